@@ -2,7 +2,7 @@
 # script or the Compose file. `quorate import` writes a spec like this one.
 
 cluster "prod" {
-  version = "3.5.33"
+  version = "3.5.37"
 
   connection "ssh" {
     user   = "deploy"

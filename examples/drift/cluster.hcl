@@ -8,7 +8,7 @@ variable "webhook" {
 }
 
 cluster "prod" {
-  version = "3.5.33"
+  version = "3.5.37"
 
   connection "ssh" {
     user   = "deploy"

@@ -2,7 +2,7 @@
 
 variable "etcd_version" {
   type    = string
-  default = "3.5.33"
+  default = "3.5.37"
 }
 
 variable "s3_endpoint" {

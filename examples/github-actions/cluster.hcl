@@ -9,7 +9,7 @@ quorate {
 }
 
 cluster "prod" {
-  version = "3.5.33"
+  version = "3.5.37"
 
   connection "ssh" {
     user   = "deploy"

@@ -9,7 +9,7 @@ locals {
 }
 
 cluster "prod" {
-  version = "3.6.14"
+  version = "3.6.18"
 
   connection "ssh" {
     user   = local.terraform.ssh_user.value

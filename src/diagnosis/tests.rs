@@ -20,7 +20,7 @@ use crate::view::{Style, status_text};
 pub(crate) const NOW: OffsetDateTime = datetime!(2026-01-02 03:04:05 UTC);
 
 fn cluster() -> Situation {
-    healthy("3.5.33")
+    healthy("3.5.37")
 }
 
 fn status(situation: &Situation) -> Status {
@@ -171,7 +171,7 @@ fn the_alarm_of_a_member_that_has_left_is_only_disarmed() {
             .alarm(kind, 1)
             .every_etcd(|etcd| etcd.alarms.iter_mut().for_each(|alarm| alarm.member = MemberId(77)));
         assert_causes(&situation, &[(Kind::StaleAlarm, "DisarmAlarm")]);
-        let refusal = situation.to("3.6.14").refused("no-alarm");
+        let refusal = situation.to("3.6.18").refused("no-alarm");
         assert!(
             refusal.contains("alarm disarm") && !refusal.contains("-compact") && !refusal.contains("-replace"),
             "{refusal}"
@@ -220,7 +220,7 @@ fn members_that_never_started() {
     assert_causes(&voter, &[(Kind::VoterNeverStarted, "AddMember, apply")]);
     let learner = cluster().also_listed(|fourth| (fourth.name, fourth.is_learner) = (String::new(), true));
     assert_causes(&learner, &[(Kind::LearnerNeverStarted, "AddMember, apply")]);
-    let failed_join = with_members("3.5.33", 1).without_leader().also_listed(|second| second.name.clear());
+    let failed_join = with_members("3.5.37", 1).without_leader().also_listed(|second| second.name.clear());
     assert_causes(&failed_join, &[(Kind::VoterNeverStarted, "recover")]);
     assert_causes(&cluster().also_listed(|_| ()), &[(Kind::Undeclared, "AddMember | AddMember, apply")]);
 }
@@ -233,7 +233,7 @@ fn a_broken_link_lowers_the_tolerance_and_stops_a_restart() {
     assert_eq!(status.quorum.unwrap().may_fail, Some(0));
     let planned = situation.planned();
     assert!(planned.contains("m1 and m3 cannot reach each other") && !planned.contains("healthy"), "{planned}");
-    situation.to("3.6.14").refused("peer-links");
+    situation.to("3.6.18").refused("peer-links");
     let isolated = assert_causes(&cluster().cut("m1", "m3").cut("m2", "m3"), &[(Kind::LinkBroken, "RepairNetwork")]);
     assert_eq!(isolated.causes[0].summary, "m3 is cut off from several peers");
     // One end alone may simply not have reconnected yet.
@@ -272,7 +272,7 @@ fn the_member_whose_data_differs_is_named() {
 #[test]
 fn states_that_a_command_or_a_block_cures() {
     assert_causes(&cluster().alarm("NOSPACE", 1), &[(Kind::QuotaReached, "defrag -compact | SetSettings, apply")]);
-    assert_causes(&healthy("3.4.45").runs("m1", "3.5.33"), &[(Kind::UnfinishedUpgrade, "apply | rollback")]);
+    assert_causes(&healthy("3.4.45").runs("m1", "3.5.37"), &[(Kind::UnfinishedUpgrade, "apply | rollback")]);
     let expired = cluster().without_leader().every_facts(|facts| {
         let mut certificate = certificate("peer-cert-file", &[]);
         (certificate.valid_now, certificate.not_after) = (false, "2025-12-31T00:00:00Z".to_owned());
@@ -284,7 +284,7 @@ fn states_that_a_command_or_a_block_cures() {
 
 #[test]
 fn empty_hosts_are_judged_by_where_the_cluster_was_last_seen() {
-    let situation = empty_hosts("3.5.33");
+    let situation = empty_hosts("3.5.37");
     let cause = |url: Option<&str>| {
         let last_seen = Vec::from_iter(url.map(|url| ("m1".parse().unwrap(), url.to_owned())));
         let (cluster, inventory) = (&situation.cluster, &situation.inventory);

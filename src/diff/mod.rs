@@ -12,6 +12,7 @@ pub(crate) mod obsolete;
 pub(crate) mod options;
 mod prelude;
 pub(crate) mod tls;
+pub(crate) mod tools;
 pub(crate) mod url_list;
 mod urls;
 mod versions;
@@ -21,6 +22,8 @@ use std::collections::BTreeMap;
 pub(crate) use address::Locator;
 use prelude::*;
 pub(crate) use urls::UrlChange;
+
+use crate::spec::model::ToolPolicy;
 
 /// What the spec declares, and what was observed.
 #[derive(Clone, Copy)]
@@ -57,6 +60,8 @@ pub(crate) enum Aspect {
     TlsAgreement,
     /// A member does not use its `address`, which may be meant only for SSH.
     UnusedAddress,
+    /// The `etcdctl` and `etcdutl` beside a member's binary.
+    Tools,
     Users,
 }
 
@@ -95,6 +100,9 @@ impl Diff {
             record(Aspect::FixedUrls, declared_urls::compare(locator, member));
             record(Aspect::UnusedAddress, locator.compare_unused(member));
             record(Aspect::TlsAgreement, tls::compare(&cluster, member, usual_tls.as_ref()));
+            if cluster.tools == ToolPolicy::Update {
+                record(Aspect::Tools, tools::compare(&cluster, member, input.knowledge));
+            }
             if let Some(observed) = input.certificates {
                 record(Aspect::Certificates, certificates::compare(input, observed, member));
             }

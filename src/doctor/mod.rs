@@ -18,6 +18,7 @@ use crate::drift::status::Status;
 use crate::drift::{NewestBackup, Outcome};
 use crate::facts::inventory::{Inventory, KeyUsage};
 use crate::facts::survey::Survey;
+use crate::health::exposure::Exposure;
 use crate::knowledge::Knowledge;
 use crate::spec::model::{Cluster, DriftPolicy};
 use crate::units::MemberName;
@@ -51,6 +52,9 @@ pub(crate) struct Report {
     pub members: Vec<Measured>,
     pub links: Vec<Link>,
     pub keys: Option<Keys>,
+    /// The known flaws of the members' releases. Absent if that is unknown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub exposure: Option<Exposure>,
     /// What could not be checked, and why.
     pub unchecked: Vec<String>,
 }
@@ -95,6 +99,7 @@ pub(crate) enum Check {
     Fragmentation,
     AutoCompaction,
     KnownDefect,
+    ReleaseExposure,
     BackupRecent,
 }
 
@@ -138,7 +143,12 @@ pub(crate) fn examine(input: &Input<'_>, status: Status, keys: Result<Keys, Stri
     let usage = keys.as_ref().map(|keys| &keys.usage);
     let mut findings = latency::findings(input, &survey, &members, &links);
     findings.extend(database::findings(input, &members, usage));
+    let exposure = Exposure::find(&survey, input.knowledge).ok();
+    if exposure.is_none() {
+        unchecked.push("security advisories: no member runs a release that quorate knows".to_owned());
+    }
     findings.extend(upkeep::findings(input, &survey, usage));
+    findings.extend(exposure.as_ref().and_then(|exposure| upkeep::exposure(input, exposure)));
     findings.sort_by_key(|finding| finding.severity);
     if input.cluster.runtime.is_external() {
         unchecked.push(
@@ -150,7 +160,7 @@ pub(crate) fn examine(input: &Input<'_>, status: Status, keys: Result<Keys, Stri
         findings.iter_mut().for_each(|finding| crate::diagnosis::external::leave_to_own_tool(&mut finding.cures));
     }
     let sampled_ms = u64::try_from(input.window.as_millis()).unwrap_or(u64::MAX);
-    Report { status, sampled_ms, findings, members, links, keys, unchecked }
+    Report { status, sampled_ms, findings, members, links, keys, exposure, unchecked }
 }
 
 fn names(members: &[MemberName]) -> String {

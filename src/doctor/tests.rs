@@ -36,7 +36,7 @@ struct Case {
 }
 
 fn case(change: impl FnOnce(Situation) -> Situation) -> Case {
-    let (before, keys) = (quiet("3.5.33"), KeyUsage::default());
+    let (before, keys) = (quiet("3.5.37"), KeyUsage::default());
     Case { after: change(before.clone()), before, keys, clocks_ms: [0; 3], backup_at: "2026-01-02T00:00:00Z" }
 }
 
@@ -115,7 +115,7 @@ fn growth_and_free_pages() {
     let sized = |it: Situation, size, used| {
         it.every_etcd(|etcd| (etcd.db_size, etcd.db_size_in_use) = (Some(Bytes::mebi(size)), Some(Bytes::mebi(used))))
     };
-    let growing = Case { before: sized(quiet("3.5.33"), 1038, 1038), ..case(|it| sized(it, 1048, 1048)) };
+    let growing = Case { before: sized(quiet("3.5.37"), 1038, 1038), ..case(|it| sized(it, 1048, 1048)) };
     assert_eq!(growing.finds(&[(Check::Growth, Severity::Warning, "")]).members[0].seconds_to_quota, Some(1000));
     let compacted = Case { before: growing.before, ..case(|it| sized(it, 1048, 100)) };
     compacted.finds(&[(Check::Fragmentation, Severity::Warning, "m1, m2 and m3")]);

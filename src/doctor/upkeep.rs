@@ -7,7 +7,9 @@ use crate::diagnosis::{Cure, SpecEdit, Step};
 use crate::drift::memory::{age, format_duration};
 use crate::facts::inventory::KeyUsage;
 use crate::facts::survey::{Survey, SurveyedMember};
+use crate::health::exposure::Exposure;
 use crate::knowledge::{Defect, Weight};
+use crate::spec::model::ExposurePolicy;
 use crate::units::{Age, Version};
 
 const RETENTION: &str = "auto-compaction-retention";
@@ -15,8 +17,13 @@ const DEFAULT_BACKUP_AGE: Age = Age::from_days(1);
 
 pub(super) fn findings(input: &Input<'_>, survey: &Survey<'_>, keys: Option<&KeyUsage>) -> Vec<Finding> {
     let versions: BTreeSet<&Version> = survey.serving_in_cluster().map(|(_, etcd)| &etcd.server_version).collect();
-    let defects =
-        versions.into_iter().flat_map(|it| input.knowledge.defects(it).map(move |found| defect(input, it, found)));
+    // The finding about exposure lists those that lose data, unless they rule the release out.
+    let has_own_finding = |defect: &&Defect| {
+        defect.weight == Weight::Refuse || !input.knowledge.flaws().iter().any(|flaw| flaw.fact == defect.fact)
+    };
+    let defects = versions.into_iter().flat_map(|version| {
+        input.knowledge.defects(version).filter(has_own_finding).map(move |found| defect(input, version, found))
+    });
     let compaction = auto_compaction(input, keys).map(|cure| Finding {
         check: Check::AutoCompaction,
         severity: Severity::Advice,
@@ -43,9 +50,30 @@ pub(super) fn auto_compaction(input: &Input<'_>, keys: Option<&KeyUsage>) -> Opt
     is_needed.then(|| Cure::of(steps).when("to keep one hour of history"))
 }
 
+fn upgrade_to(version: &Version) -> Cure {
+    let text = format!("set version = \"{version}\"");
+    Cure::of([Step::edit(SpecEdit::SetVersion, None, &[("version", &version.to_string())], text), Step::apply([])])
+}
+
+pub(super) fn exposure(input: &Input<'_>, exposure: &Exposure) -> Option<Finding> {
+    let is_ignored = input.policy.ignore.contains(crate::drift::Check::ReleaseExposure.name());
+    let problem = exposure.problem().filter(|_| !is_ignored)?;
+    Some(Finding {
+        check: Check::ReleaseExposure,
+        severity: match input.policy.releases {
+            ExposurePolicy::Advise => Severity::Advice,
+            ExposurePolicy::Warn => Severity::Warning,
+        },
+        members: Vec::new(),
+        summary: "the release exposes the cluster to known flaws".to_owned(),
+        measured: problem.observed,
+        threshold: problem.expected,
+        cures: exposure.supported.as_ref().or(exposure.patch.as_ref()).map(upgrade_to).into_iter().collect(),
+    })
+}
+
 fn defect(input: &Input<'_>, version: &Version, defect: &Defect) -> Finding {
-    let fixed = input.knowledge.latest(version.minor()).unwrap_or(&defect.use_instead).to_string();
-    let edit = Step::edit(SpecEdit::SetVersion, None, &[("version", &fixed)], format!("set version = \"{fixed}\""));
+    let fixed = input.knowledge.latest(version.minor()).unwrap_or(&defect.use_instead);
     Finding {
         check: Check::KnownDefect,
         severity: if defect.weight == Weight::Refuse { Severity::Warning } else { Severity::Advice },
@@ -53,7 +81,7 @@ fn defect(input: &Input<'_>, version: &Version, defect: &Defect) -> Finding {
         summary: format!("etcd {version} has a known defect ({})", defect.fact.name),
         measured: defect.fact.what.clone(),
         threshold: format!("{} or later", defect.use_instead),
-        cures: vec![Cure::of([edit, Step::apply([])])],
+        cures: vec![upgrade_to(fixed)],
     }
 }
 

@@ -127,7 +127,7 @@ mod tests {
 
     #[test]
     fn only_new_and_resolved_findings_are_reported() {
-        let (up, down) = (drift(healthy("3.5.33")), drift(healthy("3.5.33").down("m3")));
+        let (up, down) = (drift(healthy("3.5.37")), drift(healthy("3.5.37").down("m3")));
         let empty = Notified::default();
         assert!(change(&empty, Ok(&up)).is_none());
         let first = change(&empty, Ok(&down));
@@ -141,7 +141,7 @@ mod tests {
 
     #[test]
     fn rewording_a_finding_is_not_a_change() {
-        let mut later = drift(healthy("3.5.33").down("m3"));
+        let mut later = drift(healthy("3.5.37").down("m3"));
         let before = heard(&Notified::default(), Ok(&later));
         later.findings[0].found = "in other words".to_owned();
         assert!(change(&before, Ok(&later)).is_none());
@@ -153,7 +153,7 @@ mod tests {
     /// A member that is briefly down does not report its version, so its version finding is not resolved.
     #[test]
     fn a_finding_stays_while_its_check_cannot_run() {
-        let outdated = healthy("3.4.23").to("3.5.33");
+        let outdated = healthy("3.4.23").to("3.5.37");
         let is_about_m3 = |finding: &Finding| finding.member.as_ref().is_some_and(|name| name.as_str() == "m3");
         let (before, down) = (drift(outdated.clone()), drift(outdated.down("m3")));
         let version_findings = before.findings.iter().filter(|finding| is_about_m3(finding)).count();
@@ -170,7 +170,7 @@ mod tests {
 
     #[test]
     fn changes_during_a_run_are_reported_after_it_ends() {
-        let mut during = drift(healthy("3.5.33").down("m3"));
+        let mut during = drift(healthy("3.5.37").down("m3"));
         during.under_way = Some("20260102T030000Z-aaaaaaaa".to_owned());
         assert!(change(&Notified::default(), Ok(&during)).is_none());
         let notified = heard(&Notified::default(), Ok(&during));
@@ -180,7 +180,7 @@ mod tests {
 
     #[test]
     fn a_failed_check_is_reported_once_and_resolves_no_finding() {
-        let down = drift(healthy("3.5.33").down("m3"));
+        let down = drift(healthy("3.5.37").down("m3"));
         let before = heard(&Notified::default(), Ok(&down));
         let lost = change(&before, Err("no route"));
         assert_eq!(lost.sight, Sight::Lost { why: "no route".to_owned() });

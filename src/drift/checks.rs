@@ -50,6 +50,7 @@ checks! {
     LogIntact: "log-intact", Warning, Undeclared;
     AuthAsDeclared: "auth-as-declared", Warning, Undeclared;
     AuthUndeclared: "auth-undeclared", Warning, Undeclared;
+    ReleaseExposure: "release-exposure", Warning, Undeclared;
     // Checks of each member.
     HostReachable: "host-reachable", Critical, Unwell;
     MemberFound: "member-found", Critical, Unwell;
@@ -91,6 +92,7 @@ checks! {
     MemberRestartable: "member-restartable", Warning, Undeclared;
     KubeadmCaKey: "kubeadm-ca-key", Warning, Undeclared;
     CertificatesAsDeclared: "certificates-as-declared", Warning, Undeclared;
+    ToolsAsDeclared: "tools-as-declared", Warning, Undeclared;
 }
 
 /// How urgently a finding needs attention.

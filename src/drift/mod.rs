@@ -44,9 +44,10 @@ use crate::diff::obsolete;
 use crate::diff::{Aspect, Diff};
 use crate::drift::prelude::*;
 use crate::facts::inventory::Inventory;
+use crate::health::exposure::Exposure;
 use crate::knowledge::Knowledge;
 use crate::plan::model::ReleasePin;
-use crate::spec::model::{Cluster, DriftPolicy};
+use crate::spec::model::{Cluster, DriftPolicy, ExposurePolicy, ToolPolicy};
 use judge::Judge;
 use restart::RestartBlockers;
 
@@ -148,6 +149,9 @@ pub struct Drift {
     pub certificates: Vec<CertificateEnd>,
     /// When the latest backup was taken, in RFC 3339 format. `None` if there is no backup or the time is unknown.
     pub newest_backup: Option<String>,
+    /// The known flaws of the members' releases. Absent if that is unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) exposure: Option<Exposure>,
 }
 
 /// A check and its outcome.
@@ -238,6 +242,12 @@ impl Drift {
         self.findings.iter().filter(|finding| finding.severity == severity).count()
     }
 
+    /// Returns the exposure if it is only advice, which it is unless the spec makes it a check or ignores it.
+    pub(crate) fn advised_exposure(&self) -> Option<&Exposure> {
+        let is_a_check = self.checks.iter().any(|result| result.check == Check::ReleaseExposure);
+        self.exposure.as_ref().filter(|exposure| !exposure.is_none() && !is_a_check)
+    }
+
     /// Returns whether no host could be reached, in which case nothing is known.
     pub fn no_host_reached(&self) -> bool {
         let reached =
@@ -267,6 +277,10 @@ pub(crate) fn find_with_certificates(input: &Input<'_>, certificates: Option<&Re
     cluster::check(input, &survey, &mut judge);
     memory::check(input, &survey, &mut judge);
     auth::check(input, &diff, &mut judge);
+    let exposure = Exposure::find(&survey, input.knowledge);
+    if input.policy.releases == ExposurePolicy::Warn || input.policy.ignore.contains(Check::ReleaseExposure.name()) {
+        judge.record(Check::ReleaseExposure, None, exposure.clone().and_then(|exposure| one(exposure.problem())));
+    }
     for member in &survey.members {
         host::check(input, &survey, member, &diff, &mut judge);
         urls::check(member, &diff, &mut judge);
@@ -276,6 +290,13 @@ pub(crate) fn find_with_certificates(input: &Input<'_>, certificates: Option<&Re
                 Err(why) => Err(NotMade::unknown(why)),
             };
             judge.record(Check::CertificatesAsDeclared, Some(member.view), judged);
+        }
+        if input.cluster.tools == ToolPolicy::Update {
+            judge.record(
+                Check::ToolsAsDeclared,
+                Some(member.view),
+                diff.judged(Aspect::Tools, Some(&member.view.name)),
+            );
         }
         blockers.report(&survey, member, &mut judge);
     }
@@ -314,5 +335,6 @@ pub(crate) fn find_with_certificates(input: &Input<'_>, certificates: Option<&Re
         causes,
         certificates: host::certificate_expiries(&survey),
         newest_backup: newest_backup.map(|backup| backup.taken_at.clone()),
+        exposure: exposure.ok(),
     }
 }

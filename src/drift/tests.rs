@@ -1,5 +1,6 @@
 //! Tests the findings for each situation that a cluster can be in.
 
+mod exposure;
 mod foreign_members;
 mod restart;
 mod unknown;
@@ -109,7 +110,7 @@ pub(super) fn status_of(situation: &Situation) -> Status {
 
 #[test]
 fn a_cluster_as_declared_has_no_drift() {
-    for version in ["2.1.1", "2.3.8", "3.1.20", "3.5.33"] {
+    for version in ["2.1.1", "2.3.8", "3.1.20", "3.5.37"] {
         let drift = scenario(healthy(version)).drift();
         assert!(drift.is_none() && !drift.no_host_reached(), "{:#?}", drift.findings);
         let not_passed: Vec<_> =
@@ -121,7 +122,7 @@ fn a_cluster_as_declared_has_no_drift() {
         assert!(drift.is_clear(), "{not_passed:?}");
     }
     assert!(
-        scenario(healthy("3.5.33").processes()).drift().checks.iter().all(|result| result.check != Check::UnitEnabled)
+        scenario(healthy("3.5.37").processes()).drift().checks.iter().all(|result| result.check != Check::UnitEnabled)
     );
 }
 
@@ -161,7 +162,7 @@ fn a_binary_on_disk_that_differs_from_the_running_one_is_reported() {
 #[test]
 fn a_binary_that_differs_from_the_release_is_reported() {
     let other = Sha256::of(b"built by somebody");
-    let patched = healthy("3.5.33")
+    let patched = healthy("3.5.37")
         .host("m3", |host| host.processes[0].exe_sha256 = Some(other))
         .facts("m3", |facts| facts.binary.sha256 = Some(other));
     let found = assert_findings(patched.clone(), &[Check::BinaryOfRelease]);
@@ -169,18 +170,18 @@ fn a_binary_that_differs_from_the_release_is_reported() {
     // Without the release, the binary is compared with the other members'.
     let found = assert_findings(patched.release_missing("is not cached"), &[Check::BinaryOfRelease]);
     assert_eq!(found.member, Some(name("m3")));
-    assert!(found.declared.starts_with("etcd 3.5.33 as on the other members, sha256 "), "{found:?}");
+    assert!(found.declared.starts_with("etcd 3.5.37 as on the other members, sha256 "), "{found:?}");
     // If all members were changed alike, it is compared with the baseline.
-    let before = scenario(healthy("3.5.33").release_missing("is not cached"));
+    let before = scenario(healthy("3.5.37").release_missing("is not cached"));
     let all = ["m1", "m2", "m3"].into_iter().fold(before.situation.clone(), |situation, member| {
         situation
             .host(member, |host| host.processes[0].exe_sha256 = Some(other))
             .facts(member, |facts| facts.binary.sha256 = Some(other))
     });
     let found = DriftScenario { situation: all, ..before }.assert_findings(&[Check::BinaryOfRelease; 3]);
-    assert!(found[0].declared.starts_with("etcd 3.5.33 as of "), "{found:?}");
+    assert!(found[0].declared.starts_with("etcd 3.5.37 as of "), "{found:?}");
     // With nothing to compare against, the check is not reported as passed.
-    let unknown = scenario(healthy("3.5.33").release_missing("is not cached"));
+    let unknown = scenario(healthy("3.5.37").release_missing("is not cached"));
     let drift = DriftScenario { memory: Memory { as_left: None, ..unknown.memory }, ..unknown }.drift();
     assert!(drift.is_none());
     let result = drift.checks.iter().find(|result| result.check == Check::BinaryOfRelease).unwrap();
@@ -189,9 +190,9 @@ fn a_binary_that_differs_from_the_release_is_reported() {
 
 #[test]
 fn unit_problems_are_reported() {
-    let masked = healthy("3.5.33").unit("m1", |unit| unit.load_state = "masked".to_owned());
-    let stale = healthy("3.5.33").unit("m1", |unit| unit.need_daemon_reload = true);
-    let disabled = healthy("3.5.33").unit("m1", |unit| unit.file_state = "disabled".to_owned());
+    let masked = healthy("3.5.37").unit("m1", |unit| unit.load_state = "masked".to_owned());
+    let stale = healthy("3.5.37").unit("m1", |unit| unit.need_daemon_reload = true);
+    let disabled = healthy("3.5.37").unit("m1", |unit| unit.file_state = "disabled".to_owned());
     for (situation, check, word) in [
         (masked, Check::UnitLoaded, "it is masked"),
         (stale, Check::UnitReloaded, "has not been reloaded"),
@@ -200,28 +201,28 @@ fn unit_problems_are_reported() {
         let found = assert_findings(situation, &[check]);
         assert!(found.found.contains(word), "{found:?}");
     }
-    let by_hand = healthy("3.5.33").host("m1", |host| host.processes[0].unit = None);
+    let by_hand = healthy("3.5.37").host("m1", |host| host.processes[0].unit = None);
     assert!(assert_findings(by_hand, &[Check::MemberInUnit]).found.contains("pid 700 belongs to no unit"));
-    let own = healthy("3.5.33").declared(|cluster| cluster.members[0].unit = Some("etcd-two.service".to_owned()));
+    let own = healthy("3.5.37").declared(|cluster| cluster.members[0].unit = Some("etcd-two.service".to_owned()));
     let own = own.unit("m1", |unit| unit.name = "etcd-two.service".to_owned());
     let in_own = own.clone().host("m1", |host| host.processes[0].unit = Some("etcd-two.service".to_owned()));
     assert!(assert_findings(own, &[Check::MemberInUnit]).found.contains("pid 700 belongs to etcd.service"));
     scenario(in_own).assert_findings(&[]);
-    let by_alias = healthy("3.5.33").declared(|cluster| cluster.members[0].unit = Some("etcd2.service".to_owned()));
+    let by_alias = healthy("3.5.37").declared(|cluster| cluster.members[0].unit = Some("etcd2.service".to_owned()));
     scenario(by_alias).assert_findings(&[]);
-    let no_systemd = healthy("3.5.33").host("m1", |host| {
+    let no_systemd = healthy("3.5.37").host("m1", |host| {
         host.systemd = false;
         host.unit = None;
     });
     assert!(assert_findings(no_systemd, &[Check::UnitLoaded]).found.contains("db1 does not run systemd"));
-    let elsewhere = healthy("3.5.33").processes().host("m2", |host| host.processes.clear());
+    let elsewhere = healthy("3.5.37").processes().host("m2", |host| host.processes.clear());
     assert!(assert_findings(elsewhere, &[Check::MemberInFolder]).found.contains("no such process is running"));
 }
 
 #[test]
 fn a_changed_peer_url_is_reported() {
-    let before = scenario(healthy("3.5.33"));
-    let now = healthy("3.5.33").every_etcd(|etcd| {
+    let before = scenario(healthy("3.5.37"));
+    let now = healthy("3.5.37").every_etcd(|etcd| {
         etcd.members.iter_mut().find(|one| one.name == "m2").unwrap().peer_urls =
             vec!["http://10.0.0.99:2380".to_owned()];
     });
@@ -233,10 +234,10 @@ fn a_changed_peer_url_is_reported() {
 #[test]
 fn manual_changes_are_reported() {
     let before = scenario(
-        healthy("3.5.33").option("m2", "max-txn-ops", "128").unit("m2", |unit| unit.sha256 = Some(Sha256([1; 32]))),
+        healthy("3.5.37").option("m2", "max-txn-ops", "128").unit("m2", |unit| unit.sha256 = Some(Sha256([1; 32]))),
     );
     let by_hand =
-        healthy("3.5.33").option("m2", "snapshot-count", "77").unit("m2", |unit| unit.sha256 = Some(Sha256([2; 32])));
+        healthy("3.5.37").option("m2", "snapshot-count", "77").unit("m2", |unit| unit.sha256 = Some(Sha256([2; 32])));
     let now = DriftScenario { situation: by_hand, ..before };
     let found = now.assert_findings(&[Check::UnitUnchanged, Check::OptionsUnchanged, Check::OptionsUnchanged]);
     let texts: Vec<_> = found.iter().map(|finding| (finding.declared.as_str(), finding.found.as_str())).collect();
@@ -261,7 +262,7 @@ fn manual_changes_are_reported() {
 #[test]
 fn fragmentation_is_reported_only_if_much_space_can_be_reclaimed() {
     let with = |size, in_use| {
-        healthy("3.5.33").etcd("m1", |etcd| {
+        healthy("3.5.37").etcd("m1", |etcd| {
             (etcd.db_size, etcd.db_size_in_use) = (Some(Bytes::mebi(size)), Some(Bytes::mebi(in_use)));
         })
     };
@@ -272,7 +273,7 @@ fn fragmentation_is_reported_only_if_much_space_can_be_reclaimed() {
 
 #[test]
 fn settings_that_differ_from_the_spec_are_reported() {
-    let set = healthy("3.5.33").setting("quota-backend-bytes", "8589934592").option("m1", "quota-backend-bytes", "1");
+    let set = healthy("3.5.37").setting("quota-backend-bytes", "8589934592").option("m1", "quota-backend-bytes", "1");
     let drift_scenario = scenario(set.option("m2", "quota-backend-bytes", "8589934592"));
     // A quota of one byte is also full.
     let found =
@@ -282,7 +283,7 @@ fn settings_that_differ_from_the_spec_are_reported() {
         texts.contains(&"quota-backend-bytes = \"1\"") && texts.contains(&"quota-backend-bytes is not set"),
         "{texts:?}"
     );
-    let moved = healthy("3.5.33").declared(|cluster| cluster.members[0].data_dir = Some("/srv/etcd".to_owned()));
+    let moved = healthy("3.5.37").declared(|cluster| cluster.members[0].data_dir = Some("/srv/etcd".to_owned()));
     assert_eq!(assert_findings(moved, &[Check::DataDirAsDeclared]).declared, "/srv/etcd");
 }
 
@@ -290,7 +291,7 @@ fn settings_that_differ_from_the_spec_are_reported() {
 fn the_settings_check_does_not_pass_if_some_options_are_unreadable() {
     let unread = |quota: &str| {
         let situation =
-            healthy("3.5.33").setting("quota-backend-bytes", "8589934592").setting("snapshot-count", "5000");
+            healthy("3.5.37").setting("quota-backend-bytes", "8589934592").setting("snapshot-count", "5000");
         let situation = situation.every_facts(|facts| facts.environment_unread = true);
         ["m1", "m2", "m3"]
             .into_iter()
@@ -311,7 +312,7 @@ fn the_settings_check_does_not_pass_if_some_options_are_unreadable() {
 
 #[test]
 fn a_pending_configuration_change_is_reported() {
-    let changed = healthy("3.5.33").facts("m1", |facts| {
+    let changed = healthy("3.5.37").facts("m1", |facts| {
         let mut options = facts.options.clone();
         options.push(argument("auto-compaction-retention", "1"));
         facts.next_start = Some(NextStart { args: Vec::new(), options });
@@ -322,50 +323,50 @@ fn a_pending_configuration_change_is_reported() {
 
 #[test]
 fn a_member_list_that_differs_from_the_spec_is_reported() {
-    let found = assert_findings(healthy("3.5.33").also_listed(|_| ()), &[Check::MemberDeclared]);
+    let found = assert_findings(healthy("3.5.37").also_listed(|_| ()), &[Check::MemberDeclared]);
     assert!(found.found.contains("m4") && found.declared == "the members are m1, m2, m3", "{found:?}");
-    assert_findings(healthy("3.5.33").learner(), &[Check::NoLearner, Check::MemberDeclared]);
-    assert_findings(healthy("3.5.33").also_listed(|fourth| fourth.name.clear()), &[Check::MemberStarted]);
-    let same_name = healthy("3.5.33").also_listed(|fourth| fourth.name = "m1".to_owned());
+    assert_findings(healthy("3.5.37").learner(), &[Check::NoLearner, Check::MemberDeclared]);
+    assert_findings(healthy("3.5.37").also_listed(|fourth| fourth.name.clear()), &[Check::MemberStarted]);
+    let same_name = healthy("3.5.37").also_listed(|fourth| fourth.name = "m1".to_owned());
     assert_findings(same_name, &[Check::MemberNamesUnique]);
-    let removed = healthy("3.5.33").every_etcd(|etcd| etcd.members.retain(|listed| listed.name != "m3"));
+    let removed = healthy("3.5.37").every_etcd(|etcd| etcd.members.retain(|listed| listed.name != "m3"));
     assert_eq!(assert_findings(removed, &[Check::MemberListed]).member, Some(name("m3")));
-    let differ = healthy("3.5.33").etcd("m1", |etcd| etcd.members.truncate(2));
+    let differ = healthy("3.5.37").etcd("m1", |etcd| etcd.members.truncate(2));
     assert_findings(differ, &[Check::MemberListAgreed]);
-    let swapped = healthy("3.5.33").every_etcd(|etcd| etcd.members[0].name = "db-a".to_owned());
+    let swapped = healthy("3.5.37").every_etcd(|etcd| etcd.members[0].name = "db-a".to_owned());
     assert!(assert_findings(swapped, &[Check::MemberNamed]).found.contains("is named db-a ("));
-    let down = healthy("3.5.33").down("m3").every_etcd(|etcd| etcd.members[2].name = "db-c".to_owned());
+    let down = healthy("3.5.37").down("m3").every_etcd(|etcd| etcd.members[2].name = "db-c".to_owned());
     assert_findings(down, &[Check::MemberRunning, Check::MemberNamed]);
-    assert_findings(healthy("3.5.33").etcd("m1", |etcd| etcd.cluster_id = ClusterId(7)), &[Check::OneCluster]);
+    assert_findings(healthy("3.5.37").etcd("m1", |etcd| etcd.cluster_id = ClusterId(7)), &[Check::OneCluster]);
 }
 
 #[test]
 fn a_cluster_that_does_not_exist_yet_is_one_finding() {
-    let installed = ["m1", "m2", "m3"].into_iter().fold(healthy("3.5.33"), Situation::down);
+    let installed = ["m1", "m2", "m3"].into_iter().fold(healthy("3.5.37"), Situation::down);
     let found =
         assert_findings(installed.every_facts(|facts| facts.data_dir.has_member = false), &[Check::ClusterCreated]);
     assert!(found.found.starts_with("3 of 3 members are installed"), "{found:?}");
-    let found = assert_findings(empty_hosts("3.5.33"), &[Check::ClusterCreated]);
+    let found = assert_findings(empty_hosts("3.5.37"), &[Check::ClusterCreated]);
     assert!(found.found.starts_with("no member exists"), "{found:?}");
 }
 
 #[test]
 fn unhealthy_members_are_reported() {
-    let found = assert_findings(healthy("3.5.33").down("m3"), &[Check::MemberRunning]);
+    let found = assert_findings(healthy("3.5.37").down("m3"), &[Check::MemberRunning]);
     assert!(
         found.found.contains("etcd.service is inactive (dead)") && found.severity == Severity::Critical,
         "{found:?}"
     );
-    let found = assert_findings(healthy("3.5.33").unreachable("m3"), &[Check::HostReachable]);
+    let found = assert_findings(healthy("3.5.37").unreachable("m3"), &[Check::HostReachable]);
     assert!(found.found.contains("no route to host"), "{found:?}");
-    let absent = healthy("3.5.33").down("m1").host("m1", |host| host.member = None);
+    let absent = healthy("3.5.37").down("m1").host("m1", |host| host.member = None);
     assert_findings(absent, &[Check::MemberFound]);
-    let empty = healthy("3.5.33").down("m1").facts("m1", |facts| facts.data_dir.has_member = false);
+    let empty = healthy("3.5.37").down("m1").facts("m1", |facts| facts.data_dir.has_member = false);
     assert_findings(empty, &[Check::MemberHasData, Check::MemberRunning]);
-    let unhealthy = healthy("3.5.33").etcd("m1", |etcd| etcd.unhealthy = Some("{\"health\":\"false\"}".to_owned()));
+    let unhealthy = healthy("3.5.37").etcd("m1", |etcd| etcd.unhealthy = Some("{\"health\":\"false\"}".to_owned()));
     assert_findings(unhealthy, &[Check::MembersHealthy]);
     let silent = |kind: FailureKind| {
-        let mut situation = healthy("3.5.33");
+        let mut situation = healthy("3.5.37");
         situation.view("m1").etcd = Observed::Unknown { why: "the same text".to_owned() };
         situation.view("m1").failure.kind = kind;
         situation
@@ -374,7 +375,7 @@ fn unhealthy_members_are_reported() {
     assert_findings(silent(FailureKind::NotAsked), &[Check::MemberAsked]);
     assert_findings(silent(FailureKind::Denied { error: "a certificate is wanted".to_owned() }), &[Check::LetIn]);
     assert_findings(
-        healthy("3.5.33").etcd("m1", |etcd| etcd.denied = Some("permission denied".to_owned())),
+        healthy("3.5.37").etcd("m1", |etcd| etcd.denied = Some("permission denied".to_owned())),
         &[Check::LetIn],
     );
 }
@@ -391,30 +392,30 @@ fn quorum_is_reported_lost_only_if_that_is_certain() {
     };
     let denied = FailureKind::Denied { error: "user name is empty".to_owned() };
     for why in [&denied, &FailureKind::Tls] {
-        assert_eq!(unanswered(healthy("3.5.33"), &["m1", "m2", "m3"], why), None, "{why:?}");
-        assert_eq!(unanswered(healthy("3.5.33").down("m2").down("m3"), &["m1"], why), Some(false), "{why:?}");
-        assert_eq!(unanswered(healthy("3.5.33"), &["m1"], why), Some(true), "{why:?}");
+        assert_eq!(unanswered(healthy("3.5.37"), &["m1", "m2", "m3"], why), None, "{why:?}");
+        assert_eq!(unanswered(healthy("3.5.37").down("m2").down("m3"), &["m1"], why), Some(false), "{why:?}");
+        assert_eq!(unanswered(healthy("3.5.37"), &["m1"], why), Some(true), "{why:?}");
     }
-    assert_eq!(unanswered(healthy("3.5.33"), &["m1", "m2", "m3"], &FailureKind::NoAnswer), Some(false));
+    assert_eq!(unanswered(healthy("3.5.37"), &["m1", "m2", "m3"], &FailureKind::NoAnswer), Some(false));
 }
 
 #[test]
 fn an_unhealthy_cluster_is_reported() {
-    let found = assert_findings(healthy("3.5.33").alarm("NOSPACE", 2), &[Check::NoAlarm]);
+    let found = assert_findings(healthy("3.5.37").alarm("NOSPACE", 2), &[Check::NoAlarm]);
     assert_eq!(found.found, "alarm NOSPACE on m2");
-    let inconsistent = healthy("3.5.33").etcd("m1", |etcd| etcd.leader = None);
+    let inconsistent = healthy("3.5.37").etcd("m1", |etcd| etcd.leader = None);
     assert!(assert_findings(inconsistent, &[Check::OneLeader]).found.contains("m1 reports no leader"));
-    let lost = healthy("3.5.33").down("m2").down("m3");
+    let lost = healthy("3.5.37").down("m2").down("m3");
     let found = assert_findings(lost, &[Check::OneLeader, Check::MemberRunning, Check::MemberRunning]);
     assert!(found.found.contains("1 of 3 voters respond, which is not a quorum"), "{found:?}");
-    let full = healthy("3.5.33").every_etcd(|etcd| etcd.db_size = Some(Bytes::mebi(2040)));
+    let full = healthy("3.5.37").every_etcd(|etcd| etcd.db_size = Some(Bytes::mebi(2040)));
     assert!(assert_findings(full, &[Check::QuotaRoom; 3]).found.contains("99 %"));
-    let full = healthy("3.5.33").facts("m2", |facts| facts.data_dir.free = Bytes(0));
+    let full = healthy("3.5.37").facts("m2", |facts| facts.data_dir.free = Bytes(0));
     assert!(assert_findings(full, &[Check::DiskData]).found.contains("a member whose disk is full exits"));
-    let inconsistent = healthy("3.5.33").etcd("m1", |etcd| etcd.hash_kv.as_mut().unwrap().hash = 1);
+    let inconsistent = healthy("3.5.37").etcd("m1", |etcd| etcd.hash_kv.as_mut().unwrap().hash = 1);
     assert_findings(inconsistent.clone().alarm("CORRUPT", 1), &[Check::NoAlarm, Check::DataEqual]);
     scenario(inconsistent).policy(|policy| policy.compare_hashes = Toggle::On).assert_findings(&[Check::DataEqual]);
-    let marked = healthy("3.5.33").facts("m1", |facts| facts.data_dir.replacing = Some("torn".to_owned()));
+    let marked = healthy("3.5.37").facts("m1", |facts| facts.data_dir.replacing = Some("torn".to_owned()));
     assert_findings(marked, &[Check::ReplacementUnderWay]);
 }
 
@@ -423,7 +424,7 @@ fn hints_forbid_manual_starts_during_a_data_replacement() {
     let id = Some("20260102T040000Z-bbbbbbbb".to_owned());
     let note = Replacement { id, ..whole_rollback().replacement().unwrap().clone() };
     let text = serde_json::to_string(&note).unwrap();
-    let mut situation = healthy("3.5.33").down("m2").down("m3");
+    let mut situation = healthy("3.5.37").down("m2").down("m3");
     for member in ["m1", "m2"] {
         situation = situation.facts(member, |facts| facts.data_dir.replacing = Some(text.clone()));
     }
@@ -442,7 +443,7 @@ fn hints_forbid_manual_starts_during_a_data_replacement() {
 #[test]
 fn certificates_that_expire_soon_are_reported() {
     let with = |not_after: &str, valid: bool| {
-        healthy("3.5.33").facts("m1", |facts| {
+        healthy("3.5.37").facts("m1", |facts| {
             let mut own = certificate("cert-file", &["10.0.0.11"]);
             own.not_after = not_after.to_owned();
             own.valid_now = valid;
@@ -467,15 +468,15 @@ fn certificates_that_expire_soon_are_reported() {
 #[test]
 fn old_backups_are_reported_if_the_spec_sets_a_maximum_age() {
     let daily = |case: DriftScenario| case.policy(|policy| policy.backup = Some("1d".parse().unwrap()));
-    assert!(scenario(healthy("3.5.33")).drift().is_none());
-    assert!(daily(scenario(healthy("3.5.33")).backup("2026-01-01T12:00:00Z")).drift().is_none());
+    assert!(scenario(healthy("3.5.37")).drift().is_none());
+    assert!(daily(scenario(healthy("3.5.37")).backup("2026-01-01T12:00:00Z")).drift().is_none());
     let found =
-        daily(scenario(healthy("3.5.33")).backup("2025-12-30T03:04:05Z")).assert_findings(&[Check::BackupRecent]);
+        daily(scenario(healthy("3.5.37")).backup("2025-12-30T03:04:05Z")).assert_findings(&[Check::BackupRecent]);
     assert!(found[0].found.ends_with("3 days ago"), "{found:?}");
-    let none = daily(scenario(healthy("3.5.33"))).assert_findings(&[Check::BackupRecent]);
+    let none = daily(scenario(healthy("3.5.37"))).assert_findings(&[Check::BackupRecent]);
     assert_eq!(none[0].found, "no backup of this cluster");
-    daily(scenario(healthy("3.5.33")).backup("yesterday")).assert_findings(&[Check::BackupRecent]);
-    let mut unreadable = daily(scenario(healthy("3.5.33")));
+    daily(scenario(healthy("3.5.37")).backup("yesterday")).assert_findings(&[Check::BackupRecent]);
+    let mut unreadable = daily(scenario(healthy("3.5.37")));
     unreadable.memory.newest_backup = Err("permission denied".to_owned());
     unreadable.assert_findings(&[Check::BackupRecent]);
 }
@@ -518,7 +519,7 @@ fn an_unfinished_run_is_reported_until_the_cluster_matches_the_spec() {
 /// The unit is disabled on purpose, because something else starts it.
 #[test]
 fn a_check_that_the_spec_ignores_finds_nothing() {
-    let mut case = scenario(healthy("3.5.33").unit("m2", |unit| unit.file_state = "disabled".to_owned()));
+    let mut case = scenario(healthy("3.5.37").unit("m2", |unit| unit.file_state = "disabled".to_owned()));
     case.clone().assert_findings(&[Check::UnitEnabled]);
     case.policy.ignore = ["unit-enabled".to_owned()].into();
     let drift = case.drift();
@@ -530,7 +531,7 @@ fn a_check_that_the_spec_ignores_finds_nothing() {
 
 #[test]
 fn checks_do_not_pass_on_unreachable_hosts() {
-    let unreachable = scenario(healthy("3.5.33").unreachable("m1").unreachable("m2").unreachable("m3")).drift();
+    let unreachable = scenario(healthy("3.5.37").unreachable("m1").unreachable("m2").unreachable("m3")).drift();
     assert!(unreachable.no_host_reached() && !unreachable.is_none());
     let passed: Vec<_> = unreachable
         .checks
@@ -539,7 +540,7 @@ fn checks_do_not_pass_on_unreachable_hosts() {
         .map(|result| result.check)
         .collect();
     assert_eq!(passed, [Check::RunFinished]);
-    let one = scenario(healthy("3.5.33").unreachable("m1")).drift();
+    let one = scenario(healthy("3.5.37").unreachable("m1")).drift();
     assert!(!one.no_host_reached());
     let m1_results =
         one.checks.iter().filter(|result| result.member == Some(name("m1")) && result.check != Check::MemberListed);
@@ -557,7 +558,7 @@ fn urgent_findings_come_first() {
 
 #[test]
 fn status_describes_each_member_and_the_cluster() {
-    let up = status_of(&healthy("3.5.33").etcd("m1", |etcd| {
+    let up = status_of(&healthy("3.5.37").etcd("m1", |etcd| {
         etcd.raft_index = Some(RaftIndex(24_300));
         etcd.raft_applied_index = Some(RaftIndex(24_298));
     }));
@@ -571,11 +572,11 @@ fn status_describes_each_member_and_the_cluster() {
     assert_eq!(m1.runs_by.as_deref(), Some("etcd.service, active (running), enabled"));
     // A mere difference from the spec is not a health problem.
     assert!(status_of(&healthy("3.1.20").to("3.2.32")).is_healthy());
-    let down = status_of(&healthy("3.5.33").down("m3"));
+    let down = status_of(&healthy("3.5.37").down("m3"));
     assert_eq!((down.members[2].role, quorum(&down).may_fail, down.is_healthy()), (Role::Down, Some(0), false));
-    let lost = status_of(&healthy("3.5.33").down("m3").down("m2"));
+    let lost = status_of(&healthy("3.5.37").down("m3").down("m2"));
     assert_eq!((quorum(&lost).may_fail, lost.leader), (None, None));
-    let unreachable = status_of(&healthy("3.5.33").unreachable("m1").unreachable("m2").unreachable("m3"));
+    let unreachable = status_of(&healthy("3.5.37").unreachable("m1").unreachable("m2").unreachable("m3"));
     assert!(unreachable.no_host_reached());
     assert_eq!(
         (quorum(&unreachable).voters, quorum(&unreachable).serving, quorum(&unreachable).may_fail),

@@ -31,11 +31,20 @@ pub async fn defragment(performer: &Performer<'_>, step: &Step, observer: &mut O
     let Action::Defragment(action) = &step.action else {
         return Err(step.mismatch());
     };
-    let (client, timeout) = (performer.world.member(&action.member)?.client, action.within.duration());
+    let member = performer.world.member(&action.member)?;
+    let (client, timeout) = (member.client, action.within.duration());
+    // An external member has no facts, because its host is out of reach.
+    let needs_sync = member.facts.is_some()
+        && observer
+            .version(&action.member)
+            .is_none_or(|version| performer.world.knowledge.needs_sync_after_defrag(version));
     let before = client.status().await?.db_size;
     (performer.events)(Event::slow_operation(step.id, format!("defragmenting {}", action.member), Some(timeout)));
     observer.forget(&action.member);
     client.defragment(timeout).await?;
+    if needs_sync {
+        member.host.sync_database_dir(member.site).await?;
+    }
     Ok(done(Detail::Defragmented { before, after: client.status().await?.db_size }))
 }
 

@@ -547,6 +547,7 @@ pub fn effects(step: &Step) -> Vec<Effect> {
         Action::Prepare { .. } => vec![Effect::Prepare],
         Action::Backup(_) => vec![Effect::Backup],
         Action::CompareData { .. } => vec![Effect::CompareData],
+        Action::ReplaceTools { .. } => vec![Effect::ReplaceTools],
         Action::RepairBinary(_) => vec![Effect::RepairBinary],
         Action::FirstWrite(_) => vec![Effect::FirstWrite],
         Action::DeleteV2Keys { .. } => vec![Effect::DeleteV2Keys],

@@ -45,6 +45,7 @@ mod settings;
 mod take_backup;
 #[cfg(test)]
 mod tests;
+mod tools;
 mod v2_keys;
 pub mod wait;
 pub mod world;

@@ -506,6 +506,9 @@ pub struct BinaryFacts {
     /// There is an `etcdctl` next to it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub with_etcdctl: bool,
+    /// Only looked up if the spec updates them. The error says why that failed.
+    #[serde(skip)]
+    pub(crate) tools: Option<Result<super::tools::Tools, String>>,
     /// Only looked up for a plan, and only if the file is not the declared version or not the one that the member runs.
     #[serde(skip)]
     pub package: Option<OwningPackage>,

@@ -12,4 +12,5 @@ pub(crate) mod service;
 pub mod settings;
 pub(crate) mod survey;
 pub(crate) mod tls_files;
+pub(crate) mod tools;
 pub(crate) mod urls;

@@ -176,7 +176,8 @@ impl Inspection {
     }
 
     /// Returns the body of Docker's `containers/create`, and the further networks with the bodies that connect to them.
-    pub fn docker_request(&self, wanted: &Definition) -> (Value, Vec<(String, Value)>) {
+    /// `stored` is the daemon's own record of the container, or null.
+    pub fn docker_request(&self, wanted: &Definition, stored: &Value) -> (Value, Vec<(String, Value)>) {
         let short_id = self.id().get(..12).unwrap_or_default();
         let mut config = self.container["Config"].as_object().cloned().unwrap_or_default();
         config.retain(|key, value| self.image["Config"][key] != *value && (key != "Hostname" || *value != short_id));
@@ -186,15 +187,11 @@ impl Inspection {
             }
         }
         let list = |list: &[String]| if list.is_empty() { Value::Null } else { json!(list) };
-        let mut networks: Vec<(String, Value)> = Vec::new();
-        for (name, endpoint) in self.container["NetworkSettings"]["Networks"].as_object().into_iter().flatten() {
-            let aliases: Vec<String> =
-                words(&endpoint["Aliases"]).into_iter().filter(|alias| alias != short_id).collect();
-            let endpoint = json!({ "IPAMConfig": endpoint["IPAMConfig"], "Links": endpoint["Links"], "DriverOpts": endpoint["DriverOpts"], "Aliases": list(&aliases) });
-            networks.push((name.clone(), endpoint));
-        }
+        let attached = self.container["NetworkSettings"]["Networks"].as_object().into_iter().flatten();
+        let mut networks: Vec<(String, Value)> =
+            attached.map(|(name, _)| (name.clone(), self.endpoint_request(name, stored))).collect();
         // Before Docker 25, a container is created with one network.
-        let mode = self.text("/HostConfig/NetworkMode").replace("default", "bridge");
+        let mode = self.main_network();
         let first = networks.iter().position(|(name, _)| *name == mode).unwrap_or_default();
         let first: Map<String, Value> = (first < networks.len()).then(|| networks.remove(first)).into_iter().collect();
         let mut body = Value::Object(config);
@@ -205,6 +202,35 @@ impl Inspection {
         body["HostConfig"] = self.container["HostConfig"].clone();
         body["NetworkingConfig"] = json!({ "EndpointsConfig": first });
         (body, networks)
+    }
+
+    fn main_network(&self) -> &str {
+        match self.text("/HostConfig/NetworkMode") {
+            "default" => "bridge",
+            name => name,
+        }
+    }
+
+    /// Returns what the container was given for one network, without what Docker has generated.
+    fn endpoint_request(&self, network: &str, stored: &Value) -> Value {
+        let endpoint = &self.container["NetworkSettings"]["Networks"][network];
+        let mut request = json!({});
+        for key in ["IPAMConfig", "Links", "DriverOpts", "GwPriority"] {
+            request[key] = endpoint[key].clone();
+        }
+        let mut aliases = words(&endpoint["Aliases"]);
+        aliases.retain(|alias| Some(alias.as_str()) != self.id().get(..12));
+        if !aliases.is_empty() {
+            request["Aliases"] = json!(aliases);
+        }
+        // The address in `inspect` may be a generated one, which another container can get next. Docker 25 and later store
+        // the configured one for each network. Older ones have only that of the main network.
+        let of_network = stored["NetworkSettings"]["Networks"][network]["DesiredMacAddress"].as_str();
+        let of_container = (network == self.main_network()).then(|| self.text("/Config/MacAddress"));
+        if let Some(address) = of_network.into_iter().chain(of_container).find(|address| !address.is_empty()) {
+            request["MacAddress"] = json!(address);
+        }
+        request
     }
 
     /// Whether [`Self::podman_arguments`] can repeat its creation.
@@ -241,5 +267,38 @@ impl Inspection {
         let variables = self.variables_for(wanted).into_iter().filter(|variable| !variable.starts_with("HOSTNAME="));
         let variables: Vec<String> = variables.collect();
         variables.iter().all(|variable| !variable.contains('\n')).then(|| (arguments, variables.join("\n") + "\n"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn request(config: &Value, stored: &Value) -> (Value, Vec<(String, Value)>) {
+        let container = json!({
+            "Config": config,
+            "HostConfig": { "NetworkMode": "shop_default" },
+            "NetworkSettings": { "Networks": {
+                "backend": { "MacAddress": "02:42:ac:11:00:08", "GwPriority": -1 },
+                "shop_default": { "MacAddress": "", "GwPriority": 10 },
+            } },
+        });
+        let inspection = Inspection { container, image: Value::Null };
+        inspection.docker_request(&inspection.definition(), stored)
+    }
+
+    #[test]
+    fn a_new_container_keeps_configured_mac_addresses_and_gateway_priorities() {
+        let stored = json!({ "NetworkSettings": { "Networks": {
+            "backend": { "DesiredMacAddress": "" },
+            "shop_default": { "DesiredMacAddress": "02:00:00:00:00:01" },
+        } } });
+        let before_docker_25 = request(&json!({ "MacAddress": "02:00:00:00:00:01" }), &Value::Null);
+        for (body, others) in [request(&json!({}), &stored), before_docker_25] {
+            let main = &body["NetworkingConfig"]["EndpointsConfig"]["shop_default"];
+            assert_eq!((&main["MacAddress"], &main["GwPriority"]), (&json!("02:00:00:00:00:01"), &json!(10)));
+            let (_, backend) = &others[0];
+            assert_eq!((&backend["MacAddress"], &backend["GwPriority"]), (&Value::Null, &json!(-1)));
+        }
     }
 }

@@ -510,7 +510,7 @@ fn raising_the_version_and_allowing_rewrites_is_enough() {
     assert!(text.contains("#   discovery-fallback, enable-v2, "), "{text}");
     let imported = Situation { cluster, ..found };
     assert!(imported.plan().unwrap().is_empty());
-    let plan = imported.with_rewrites().to("3.7.1").by(&["3.5.33", "3.6.14"]).plan().unwrap();
+    let plan = imported.with_rewrites().to("3.7.1").by(&["3.5.37", "3.6.18"]).plan().unwrap();
     assert_eq!(plan.later.last().unwrap().to.to_string(), "3.7.1");
 }
 

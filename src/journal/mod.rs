@@ -186,6 +186,7 @@ pub enum Effect {
     Backup,
     CompareData,
     RepairBinary,
+    ReplaceTools,
     FirstWrite,
     DeleteV2Keys,
     RestoreKeys,

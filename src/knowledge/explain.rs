@@ -75,9 +75,12 @@ fn entries(knowledge: &Knowledge) -> impl Iterator<Item = Entry<'_>> {
             .chain(downgrade)
     });
     let defects = knowledge.lines.iter().flat_map(|line| &line.defects);
+    // Those that lose data are among the flaws.
+    let defects = defects.filter(|defect| defect.loses_data.is_none());
     let timing = &knowledge.timing;
     rung_facts
         .chain(defects.map(|x| (FactKind::Defect, &x.fact, Some(&x.versions))))
+        .chain(knowledge.flaws.iter().map(|flaw| (FactKind::Defect, &flaw.fact, Some(&flaw.versions))))
         .chain(knowledge.features.iter().map(|x| (FactKind::Feature, &x.fact, Some(&x.versions))))
         .chain(knowledge.config_rules.iter().map(|x| (FactKind::ConfigRule, &x.fact, Some(&x.versions))))
         .chain(knowledge.logs.iter().map(|x| (FactKind::LogPattern, &x.fact, Some(&x.versions))))

@@ -11,8 +11,9 @@ use super::fact::Fact;
 use super::feature::{Feature, FeatureFact};
 use super::files::Files;
 use super::flag::Flag;
+use super::flaw::{Flaw, FlawCondition, FlawKind};
 use super::log::LogPattern;
-use super::release::Line;
+use super::release::{Defect, Line};
 use super::restore::RestoreRule;
 use super::rung::{Parts, Rung};
 use super::timing::{SettleRule, StopTimeout, Timing, VersionCheck};
@@ -23,6 +24,7 @@ use crate::units::Minor;
 #[derive(Default)]
 struct Draft {
     lines: Vec<Line>,
+    flaws: Vec<Flaw>,
     rungs: Vec<Rung>,
     every_rung: Parts,
     flags: Vec<Flag>,
@@ -74,6 +76,12 @@ impl Draft {
             "minor" => self.lines.push(read_with(Line::read, reader, &mut facts, |line| {
                 line.defects.iter().map(|defect| defect.fact.clone()).collect()
             })?),
+            "security_advisory" | "data_loss" => {
+                let flaw_kind = if kind == "data_loss" { FlawKind::DataLoss } else { FlawKind::Security };
+                let flaw = Flaw::read(reader, flaw_kind)?;
+                facts.push(flaw.fact.clone());
+                self.flaws.push(flaw);
+            }
             "rung" => self.rungs.push(read_with(Rung::read, reader, &mut facts, rung_facts)?),
             "every_rung" => {
                 let parts = Parts::read(&mut reader)?;
@@ -186,6 +194,11 @@ impl Draft {
             let location = format!("config_rule \"{}\"", rule.fact.name);
             named.extend(rule.referenced_options().into_iter().map(|option| (location.clone(), option)));
         }
+        for flaw in &self.flaws {
+            if let FlawCondition::Options(options) = &flaw.condition {
+                named.extend(options.iter().map(|option| (flaw.fact.name.clone(), option.as_str())));
+            }
+        }
         let downgrade_requirements =
             self.rungs.iter().filter_map(|rung| rung.downgrade.as_ref()).flat_map(|downgrade| &downgrade.requirements);
         let requirements = self.rungs.iter().flat_map(|rung| &rung.requirements).chain(&self.every_rung.requirements);
@@ -253,6 +266,7 @@ impl Draft {
         if !self.problems.is_empty() {
             return Err(KnowledgeError::Data { from: from.to_owned(), problems: self.problems });
         }
+        self.flaws.extend(self.lines.iter().flat_map(|line| &line.defects).filter_map(Defect::as_flaw));
         let common = self.every_rung;
         for rung in &mut self.rungs {
             rung.requirements.splice(0..0, common.requirements.iter().cloned());
@@ -270,6 +284,7 @@ impl Draft {
             minors: self.lines.iter().map(|line| line.minor).collect(),
             timing: Timing { version_checks: self.version_checks, stop, settle: self.settles },
             lines: self.lines,
+            flaws: self.flaws,
             rungs: self.rungs,
             flags: self.flags,
             features: self.features,

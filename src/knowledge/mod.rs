@@ -19,6 +19,7 @@ mod fatal;
 mod feature;
 mod files;
 mod flag;
+mod flaw;
 mod listeners;
 mod load;
 mod log;
@@ -47,6 +48,7 @@ pub(crate) use fatal::{Crash, Stall, fatal_message, last_warning, peer_error};
 pub use feature::{ClientApi, Feature, FeatureFact, Features};
 pub use files::option_types;
 pub use flag::{Flag, FlagDefault, FlagKind, FlagState, OptionChange, OptionChangeKind, Replacement, UrlOfAddress};
+pub(crate) use flaw::{Flaw, FlawCondition, FlawKind};
 pub(crate) use listeners::{may_lose_plain_listener, plain_listener_fix};
 pub use log::{LogClass, LogLevel, LogMoment, LogPattern, LogVerdict};
 pub use release::{Defect, Line, ReleaseStatus, Support, Weight};
@@ -65,6 +67,7 @@ pub struct Knowledge {
     /// The minor versions, in ascending order.
     minors: Vec<Minor>,
     lines: Vec<Line>,
+    flaws: Vec<Flaw>,
     rungs: Vec<Rung>,
     flags: Vec<Flag>,
     features: Vec<FeatureFact>,
@@ -144,6 +147,11 @@ impl Knowledge {
     /// Returns the releases of a minor version.
     pub fn line(&self, minor: Minor) -> Option<&Line> {
         self.lines.iter().find(|line| line.minor == minor)
+    }
+
+    /// Returns the minor versions that still get fixes, lowest first.
+    pub(crate) fn supported_lines(&self) -> impl Iterator<Item = &Line> {
+        self.lines.iter().filter(|line| line.support == Support::Supported)
     }
 
     pub fn release_status(&self, version: &Version) -> ReleaseStatus<'_> {

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::block::Reader;
 use super::error::Problem;
 use super::fact::{Fact, Source};
+use super::flaw::{Flaw, FlawCondition, FlawKind};
 use super::versions::Versions;
 use crate::units::{Minor, Version};
 
@@ -43,6 +44,9 @@ pub struct Defect {
     /// The patch release of the same minor version to use instead.
     pub use_instead: Version,
     pub weight: Weight,
+    /// Set if the defect loses or corrupts data, to the condition under which it does.
+    #[serde(skip)]
+    pub(super) loses_data: Option<FlawCondition>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -67,7 +71,7 @@ pub enum ReleaseStatus<'a> {
     KnownBad {
         defects: Vec<&'a Defect>,
     },
-    /// Newer than the latest known patch release. Allowed with a warning.
+    /// Newer than the latest known patch release. Allowed with a note.
     NewerPatch {
         latest: &'a Version,
     },
@@ -98,6 +102,7 @@ struct DefectBody {
     versions: Versions,
     use_instead: Version,
     weight: Weight,
+    loses_data: Option<FlawCondition>,
 }
 
 impl Line {
@@ -150,9 +155,14 @@ impl Line {
 }
 
 impl Defect {
+    pub(super) fn as_flaw(&self) -> Option<Flaw> {
+        let condition = self.loses_data.clone()?;
+        Some(Flaw { fact: self.fact.clone(), kind: FlawKind::DataLoss, versions: self.versions.clone(), condition })
+    }
+
     fn read(mut reader: Reader, minor: Minor) -> Result<Self, Problem> {
         let fact = reader.fact()?;
-        let DefectBody { versions, use_instead, weight } = reader.rest()?;
+        let DefectBody { versions, use_instead, weight, loses_data } = reader.rest()?;
         let stays_inside = versions.minors_named().all(|named| named == minor);
         if !stays_inside {
             return Err(reader.problem(format!("`in` is \"{versions}\", which includes versions outside {minor}")));
@@ -162,6 +172,6 @@ impl Defect {
                 .problem(format!("`use_instead` is {use_instead}, which is not an unaffected release of {minor}")));
         }
         reader.finish()?;
-        Ok(Self { fact, versions, use_instead, weight })
+        Ok(Self { fact, versions, use_instead, weight, loses_data })
     }
 }

@@ -285,6 +285,7 @@ fn binary_facts(output: &ProbeOutput, path: &str) -> BinaryFacts {
         device: binary.space.and_then(|space| space.device),
         read_only: binary.read_only,
         with_etcdctl: binary.with_etcdctl,
+        tools: None,
         package: None,
         link_target: binary.link_target,
     }

@@ -94,6 +94,7 @@ impl Draft {
             precedes_refusal: false,
             checks,
             warnings,
+            notes: Vec::new(),
         }
     }
 }

@@ -2,8 +2,9 @@
 
 use crate::plan::checks::external::{refusal, refusal_with};
 use crate::plan::checks::health;
+use crate::plan::needs::{Gathered, Need, Outcome};
 use crate::plan::prelude::*;
-use crate::plan::versions::multi_version;
+use crate::plan::versions::{intermediate, multi_version};
 
 /// Plans `apply`, which has nothing to do or is refused.
 pub(super) fn plan(input: &Input<'_>, replace: &[MemberName]) -> Result<Plan, Vec<Refusal>> {
@@ -21,12 +22,14 @@ pub(super) fn plan(input: &Input<'_>, replace: &[MemberName]) -> Result<Plan, Ve
 }
 
 /// Returns a plan without steps that tells a rehearsal which versions its clone goes through.
-pub(crate) fn for_rehearsal(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
+pub(crate) fn for_rehearsal(input: &Input<'_>, gathered: &Gathered) -> Outcome {
     let survey = Survey::from_inventory(input.inventory);
     let mut findings = check(input, &survey);
     findings.stop_if_refused()?;
     let from = survey.serving().map(|(_, etcd)| &etcd.server_version).min();
-    let legs = multi_version::legs(input.cluster, input.inventory, input.knowledge);
+    let cluster = Cluster { via: intermediate::choose(input, gathered), ..input.cluster.clone() };
+    let legs = multi_version::legs(&cluster, input.inventory, input.knowledge);
+    gathered.require(legs.iter().map(|leg| Need::Release(leg.clone(), gathered.controller_arch.clone())))?;
     let mut plan = Draft::new(Kind::NothingToDo, from, &input.cluster.version).finish(input, &survey, findings);
     plan.declared.via = legs.into_iter().map(|version| (version.minor(), version)).collect();
     Ok(plan)

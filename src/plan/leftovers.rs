@@ -51,7 +51,7 @@ impl RunEffect {
         };
         match plan.kind {
             Kind::Restart | Kind::Defrag | Kind::Certificates | Kind::Urls => Self::Start,
-            Kind::Backup | Kind::NothingToDo | Kind::RestoreKeys | Kind::Auth => Self::Nothing,
+            Kind::Backup | Kind::NothingToDo | Kind::RestoreKeys | Kind::Auth | Kind::Tools => Self::Nothing,
             // The canceled replacement had not changed anything yet.
             _ if plan.steps().all(|step| matches!(step.action, Action::EndReplacement { gives_up: Some(_), .. })) => {
                 Self::Nothing

@@ -48,6 +48,7 @@ mod stages;
 pub(crate) mod steps;
 mod stopped;
 pub(crate) mod summary;
+mod tools;
 pub(crate) mod transition;
 pub(crate) mod urls;
 pub(crate) mod versions;

@@ -13,6 +13,7 @@ mod membership;
 mod rehearsal;
 mod restore;
 mod stage;
+mod tools;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -45,6 +46,7 @@ pub use membership::{Joining, MembershipAction, MembershipChange, MembershipOper
 pub(crate) use rehearsal::{FailedPhase, PhaseKind, RehearsalVerdict, Unrehearsed};
 pub use restore::{Proof, RestoreAction, RestoreMember, RestoreSource, SavedV2, SavedV3, SnapshotFile};
 pub(crate) use stage::StageSubject;
+pub(crate) use tools::{ToolChange, ToolSource};
 
 /// The format version of a saved plan. A plan with another version is refused.
 pub const PLAN_FORMAT: u32 = 1;
@@ -90,6 +92,9 @@ pub struct Plan {
     /// The preflight checks and their outcomes.
     pub checks: Vec<Check>,
     pub warnings: Vec<Note>,
+    /// What is worth knowing, but calls for no action.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) notes: Vec<Note>,
     /// The `-var`, `-var-file` and `-cluster` arguments given when the plan was saved, so that a command that continues
     /// its run uses the same ones.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -151,6 +156,7 @@ impl Plan {
             self.rungs.clear();
             self.later.clear();
             self.releases.clear();
+            self.notes.clear();
             self.summary.to = reached;
             self.summary.estimate = Span::default();
             return true;

@@ -95,6 +95,8 @@ pub(crate) struct Gathered {
     pub met: Vec<Need>,
     pub releases: Vec<ReleasePin>,
     pub missing: Vec<MissingRelease>,
+    /// The releases of the approved plan, if one of its later stages is being planned.
+    pub approved: Vec<Version>,
     pub past: PastChanges,
     pub verdicts: BTreeMap<MemberName, Verdict>,
 }

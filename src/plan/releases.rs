@@ -1,6 +1,7 @@
 //! Determines which releases a plan needs, and refuses if one is unavailable.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
@@ -63,6 +64,10 @@ pub(crate) struct MissingRelease {
     pub version: Version,
     pub arch: String,
     pub reason: String,
+    /// It failed for another reason than that no source has it, such as a wrong digest.
+    pub was_rejected: bool,
+    /// How long the attempt took.
+    pub took: Duration,
 }
 
 impl MissingRelease {

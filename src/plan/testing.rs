@@ -86,6 +86,7 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
         name: "prod".parse().unwrap(),
         version: version(declared),
         via: BTreeMap::new(),
+        tools: Default::default(),
         members: names.iter().enumerate().map(member).collect(),
         runtime: Runtime::Systemd(Systemd {
             unit: "etcd.service".to_owned(),
@@ -157,6 +158,7 @@ pub fn member_facts(number: usize, running: &str) -> MemberFacts {
             path: "/usr/bin/etcd".to_owned(),
             read_only: false,
             with_etcdctl: false,
+            tools: None,
             package: None,
             link_target: None,
             version: Some(version(running)),

@@ -20,6 +20,9 @@ const NO_RESTART: &str = "no";
 const DOCKER_API: &str = r#"busy=$(mktemp) || exit
 { cat; while [ -e "$busy" ]; do sleep 0.1; done; } | { docker system dial-stdio; rm -f "$busy"; }"#;
 
+const DOCKER_RECORD: &str =
+    r#"cat -- "$(docker info --format '{{.DockerRootDir}}')/containers/$0/config.v2.json" || true"#;
+
 /// Runs an engine from the directories that the host scripts also search.
 const ENGINE: &str = r#"PATH=$PATH:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin; exec "$@""#;
 
@@ -167,7 +170,7 @@ impl<'a> Bare<'a> {
         (name, policy): (&str, &str),
     ) -> Result<(), RuntimeError> {
         if self.engine == Engine::Docker {
-            let (body, networks) = model.docker_request(wanted);
+            let (body, networks) = model.docker_request(wanted, &self.stored_by_docker(model).await?);
             self.post(&format!("/containers/create?name={name}"), &body).await?;
             for (network, endpoint) in networks {
                 let path = format!(
@@ -186,6 +189,12 @@ impl<'a> Bare<'a> {
         let (arguments, variables) = model.podman_arguments(wanted, (name, policy)).ok_or_else(unknown)?;
         let words: Vec<&str> = ["podman"].into_iter().chain(arguments.iter().map(String::as_str)).collect();
         self.output(&words, variables).await.map(drop)
+    }
+
+    /// Returns the daemon's record of a container, or null if this account cannot read it.
+    async fn stored_by_docker(&self, container: &Inspection) -> Result<Value, RuntimeError> {
+        let record = self.output(&["sh", "-c", DOCKER_RECORD, container.id()], String::new()).await?;
+        Ok(serde_json::from_slice(&record).unwrap_or_default())
     }
 
     async fn post(&self, path: &str, body: &Value) -> Result<(), RuntimeError> {

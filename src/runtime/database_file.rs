@@ -1,4 +1,4 @@
-//! Checks that a running member's database file is still at its path.
+//! Operations on the database file of a running member.
 
 use std::time::Duration;
 
@@ -12,4 +12,9 @@ const FIND_DEADLINE: Duration = Duration::from_secs(60);
 pub(crate) async fn database_is_missing(host: &Host, site: &Site) -> Result<bool, RuntimeError> {
     let response = run_script(host, scripts::FIND_DATABASE, &[&site.data_dir], FIND_DEADLINE).await?;
     Ok(response.get("missing").is_some())
+}
+
+/// Syncs the directory of the database file.
+pub(super) async fn sync_database_dir(host: &Host, site: &Site) -> Result<(), RuntimeError> {
+    run_script(host, scripts::SYNC_DATABASE, &[&site.data_dir], super::COPY_DEADLINE).await.map(drop)
 }

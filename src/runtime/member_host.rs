@@ -95,6 +95,11 @@ interface! {
         ) -> Result<TrialOutcome, RuntimeError> => super::trial::try_program(self, site, trial, timeout).await;
         async fn database_is_missing(&self, site: &Site) -> Result<bool, RuntimeError>
             => super::database_is_missing(self, site).await;
+        async fn sync_database_dir(&self, site: &Site) -> Result<(), RuntimeError>
+            => super::database_file::sync_database_dir(self, site).await;
+        async fn install_tool(&self, path: &str, staged: &str, digest: Sha256) -> Result<(), RuntimeError>
+            => super::tools::install_tool(self, path, staged, digest).await;
+        async fn restore_tool(&self, path: &str) -> Result<(), RuntimeError> => super::tools::restore_tool(self, path).await;
         async fn newest_raft_snapshot(&self, site: &Site) -> Result<Option<RaftSnapshot>, RuntimeError>
             => super::newest_raft_snapshot(self, site).await;
         /// See [`wal::v2_entries`].

@@ -47,6 +47,7 @@ mod systemd;
 mod templates;
 #[cfg(test)]
 mod tests;
+pub(crate) mod tools;
 mod trial;
 
 pub use crate::site::{

@@ -31,12 +31,16 @@ scripts! {
     KEEP = "save the old binary", ["lib-save.sh", "save-binary.sh"];
     NEWEST_SNAP = "find the newest raft snapshot", ["newest-snap.sh"];
     FIND_DATABASE = "find the database file", ["find-database.sh"];
+    SYNC_DATABASE = "sync the database's directory", ["sync-database.sh"];
     FIND_KEPT = "find a saved binary", ["find-saved-binary.sh"];
     PREPARE_SWAP = "prepare the swap", ["lib-save.sh", "lib-package.sh", "prepare-swap.sh"];
     PACKAGE = "find the owning package", ["lib-package.sh", "package.sh"];
     COMMIT_SWAP = "swap the binary", ["commit-swap.sh"];
     RESTORE_BINARY = "restore the old binary", ["rollback-binary.sh"];
     DISCARD_SWAP = "discard a prepared swap", ["discard-swap.sh"];
+    FIND_TOOL = "check a tool", ["lib-tools.sh", "find-tool.sh"];
+    INSTALL_TOOL = "install a tool", ["lib-tools.sh", "install-tool.sh"];
+    RESTORE_TOOL = "restore a tool", ["lib-tools.sh", "restore-tool.sh"];
     EDIT_SETTINGS = "change the settings", ["write-settings.sh"];
     COPY_DATA = "copy the data directory", ["copy-data.sh"];
     COPY_AHEAD = "copy the data ahead of the stop", ["copy-ahead.sh"];

@@ -22,6 +22,8 @@ const CREDENTIAL_SOURCES: [&str; 7] = [
 pub(super) struct Profile {
     pub name: String,
     settings: BTreeMap<String, String>,
+    /// The settings of the `services` section that the profile names, if that exists.
+    services: Option<BTreeMap<String, String>>,
     /// Set if the user selected a profile that does not exist.
     pub missing: Option<Cause>,
 }
@@ -46,7 +48,23 @@ impl Profile {
             profile: name.to_owned(),
             files: format!("{} or {}", config.display(), credentials.display()),
         });
-        Self { name: name.to_owned(), settings: found.into_iter().flatten().flatten().collect(), missing }
+        let settings: BTreeMap<String, String> = found.into_iter().flatten().flatten().collect();
+        let services = settings
+            .get("services")
+            .and_then(|wanted| section(&read(&config), |header| name_in_header("services", header) == Some(wanted)));
+        Self { name: name.to_owned(), settings, services, missing }
+    }
+
+    /// The endpoint for S3 in the `services` section overrides the profile's own, which is for all services.
+    pub fn s3_endpoint(&self) -> Result<Option<&str>, Cause> {
+        if let (Some(wanted), None) = (self.get("services"), &self.services) {
+            // Without its endpoint, the requests for a private store would go to AWS.
+            let reason =
+                format!("the AWS profile {:?} needs a section [services {wanted}] in its config file", self.name);
+            return Err(Cause::Settings { reason });
+        }
+        let of_service = self.services.as_ref().and_then(|services| services.get("s3.endpoint_url"));
+        Ok(of_service.map(String::as_str).filter(|url| !url.is_empty()).or(self.get("endpoint_url")))
     }
 
     pub fn get(&self, setting: &str) -> Option<&str> {
@@ -65,29 +83,40 @@ impl Profile {
 }
 
 fn profile_in_config(header: &str) -> Option<&str> {
-    match header.split_once(char::is_whitespace) {
-        Some(("profile", name)) => Some(name.trim().trim_matches(['"', '\''])),
-        _ => (header == DEFAULT).then_some(DEFAULT),
-    }
+    name_in_header("profile", header).or((header == DEFAULT).then_some(DEFAULT))
 }
 
-/// Returns the settings of an INI section, without those that are nested under another by indentation.
+fn name_in_header<'h>(kind: &str, header: &'h str) -> Option<&'h str> {
+    let (own_kind, name) = header.split_once(char::is_whitespace)?;
+    (own_kind == kind).then(|| name.trim().trim_matches(['"', '\'']))
+}
+
+/// Returns the settings of an INI section. One that is nested under another by indentation is named `OUTER.INNER`.
 fn section(text: &str, is_wanted: impl Fn(&str) -> bool) -> Option<BTreeMap<String, String>> {
     let (mut found, mut is_inside, mut last_indent) = (None, false, usize::MAX);
+    let mut outer = String::new();
     for line in text.lines() {
         let (content, indent) = (line.trim(), line.len() - line.trim_start().len());
-        if content.is_empty() || content.starts_with(['#', ';']) || indent > last_indent {
+        if content.is_empty() || content.starts_with(['#', ';']) {
             continue;
         }
-        if let Some((header, _)) = content.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
+        let is_nested = indent > last_indent;
+        if let Some((header, _)) =
+            content.strip_prefix('[').and_then(|rest| rest.split_once(']')).filter(|_| !is_nested)
+        {
             (is_inside, last_indent) = (is_wanted(header), usize::MAX);
             if is_inside {
                 found = Some(BTreeMap::new());
             }
         } else if let Some((name, value)) = content.split_once(['=', ':']) {
-            last_indent = indent;
+            let mut name = name.trim().to_ascii_lowercase();
+            if is_nested {
+                name = format!("{outer}.{name}");
+            } else {
+                (outer, last_indent) = (name.clone(), indent);
+            }
             if let Some(settings) = found.as_mut().filter(|_| is_inside) {
-                settings.insert(name.trim().to_ascii_lowercase(), value.trim().to_owned());
+                settings.insert(name, value.trim().to_owned());
             }
         }
     }

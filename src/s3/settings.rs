@@ -17,11 +17,8 @@ pub(super) type Variables = BTreeMap<String, String>;
 
 /// Each setting of a profile, and the variable that overrides it. These describe the store that the profile's
 /// credentials are for, so they apply only with those.
-const STORE_SETTINGS: [(&str, &str); 3] = [
-    ("endpoint_url", "AWS_ENDPOINT"),
-    ("ca_bundle", "AWS_CA_BUNDLE"),
-    ("request_checksum_calculation", "AWS_REQUEST_CHECKSUM_CALCULATION"),
-];
+const STORE_SETTINGS: [(&str, &str); 2] =
+    [("ca_bundle", "AWS_CA_BUNDLE"), ("request_checksum_calculation", "AWS_REQUEST_CHECKSUM_CALCULATION")];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Source {
@@ -36,7 +33,7 @@ pub(super) fn from_environment(location: &S3Location) -> Result<(AmazonS3Builder
     let mut variables = aws_variables();
     let profile = Profile::selected(&variables, &std::env::home_dir().unwrap_or_else(|| "/".into()));
     let source = credential_source(&variables, &profile)?;
-    add_defaults(&mut variables, &profile, source);
+    add_defaults(&mut variables, &profile, source)?;
     let has_keys = source == Source::Profile && profile.has_only_keys();
     for setting in ["aws_access_key_id", "aws_secret_access_key", "aws_session_token"].into_iter().filter(|_| has_keys)
     {
@@ -60,13 +57,19 @@ fn aws_variables() -> Variables {
     trimmed.filter(|(name, value)| name.starts_with("AWS_") && !value.is_empty()).collect()
 }
 
-fn add_defaults(variables: &mut Variables, profile: &Profile, source: Source) {
+fn add_defaults(variables: &mut Variables, profile: &Profile, source: Source) -> Result<(), Cause> {
+    if source == Source::Profile
+        && let Some(endpoint) = profile.s3_endpoint()?
+    {
+        variables.entry("AWS_ENDPOINT".to_owned()).or_insert_with(|| endpoint.to_owned());
+    }
     let for_store = STORE_SETTINGS.into_iter().filter(|_| source == Source::Profile);
     for (setting, variable) in for_store.chain([("region", "AWS_DEFAULT_REGION")]) {
         if let Some(value) = profile.get(setting) {
             variables.entry(variable.to_owned()).or_insert_with(|| value.to_owned());
         }
     }
+    Ok(())
 }
 
 fn configure(location: &S3Location, variables: &Variables) -> Result<AmazonS3Builder, Cause> {
@@ -182,7 +185,7 @@ mod tests {
         let mut variables = variables.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
         let profile = Profile::selected(&variables, home.path());
         let source = credential_source(&variables, &profile)?;
-        add_defaults(&mut variables, &profile, source);
+        add_defaults(&mut variables, &profile, source)?;
         Ok((configure(&location, &variables)?, source))
     }
 
@@ -201,6 +204,22 @@ mod tests {
         assert_eq!(values(None, &[]), ["b", "from-profile", "http://127.0.0.1:3"]);
         let keys = [("AWS_ACCESS_KEY_ID", "a"), ("AWS_SECRET_ACCESS_KEY", "b")];
         assert_eq!(values(None, &keys), ["b", "from-profile", ""]);
+    }
+
+    #[test]
+    fn the_services_section_overrides_the_endpoint_of_the_profile() {
+        let endpoint = |variables: &[(&str, &str)], sections: &str| {
+            let profile =
+                format!("credential_process = x\nendpoint_url = http://127.0.0.1:3\nservices = own\n{sections}");
+            let (builder, _) = configured(None, variables, &profile).map_err(|cause| cause.to_string())?;
+            Ok::<_, String>(builder.get_config_value(&AmazonS3ConfigKey::S3Endpoint).unwrap())
+        };
+        let for_sts = "[services own]\nsts =\n  endpoint_url = http://127.0.0.1:5\n";
+        let for_both = format!("{for_sts}s3 =\r\n\tendpoint_url = http://127.0.0.1:4\r\n");
+        assert_eq!(endpoint(&[], &for_both).unwrap(), "http://127.0.0.1:4");
+        assert_eq!(endpoint(&[], for_sts).unwrap(), "http://127.0.0.1:3");
+        assert_eq!(endpoint(&[("AWS_ENDPOINT_URL", "http://127.0.0.1:2")], &for_both).unwrap(), "http://127.0.0.1:2");
+        assert!(endpoint(&[], "").unwrap_err().contains("[services own]"));
     }
 
     #[test]

@@ -10,7 +10,7 @@ use crate::session::{Live, Planned};
 impl Session {
     /// Plans what the spec declares, asks for approval once, and executes the plan and its later rungs.
     pub(crate) async fn apply<F: Frontend>(&self, replace: &[MemberName], frontend: &F) -> Result<Ending, F::Error> {
-        let mut planned = self.plan_declared(replace, frontend).await?;
+        let mut planned = frontend.show_planning(async |events| self.plan_apply(replace, events).await).await?;
         stop_at(&mut planned.plan, self.until)?;
         frontend.show_planning(async |_| self.attach_rehearsal(&mut planned.plan)).await?;
         frontend.report(Progress::Planned(&planned.plan));
@@ -32,14 +32,6 @@ impl Session {
         }
         self.obtain_approval(&planned, frontend).await?;
         self.run_plan(&planned.plan, planned.live, Completed::default(), frontend.stop_signal()?, frontend).await
-    }
-
-    pub(super) async fn plan_declared<F: Frontend>(
-        &self,
-        replace: &[MemberName],
-        frontend: &F,
-    ) -> Result<Planned, F::Error> {
-        frontend.show_planning(async |events| self.plan_apply(replace, events).await).await
     }
 
     async fn obtain_approval<A: Approver>(

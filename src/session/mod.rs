@@ -49,6 +49,7 @@ pub(crate) mod search_changes;
 mod sources;
 pub(crate) mod state_clusters;
 mod stored_ids;
+mod tools;
 pub(crate) mod upgrade_path;
 
 use std::path::{Path, PathBuf};

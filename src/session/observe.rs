@@ -124,6 +124,7 @@ impl Session {
         self.look_up_addresses(&mut observation.inventory, &hosts).await;
         Box::pin(links::complete(&self.cluster, &mut observation.inventory, &hosts, &peers, &options)).await;
         Box::pin(silent::look_up_progress(&mut observation)).await;
+        Box::pin(super::tools::look_up(&self.cluster, &mut observation.inventory.members, &hosts)).await;
         let gathered = Gathered { controller_arch: Platform::of_controller().arch, ..Gathered::default() };
         Ok(Live {
             hosts,

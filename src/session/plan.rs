@@ -31,6 +31,16 @@ impl Session {
 
     /// Like [`Self::plan`], but also replaces these members.
     pub(crate) async fn plan_apply(&self, replace: &[MemberName], events: Events<'_>) -> Result<Planned, SessionError> {
+        self.plan_rest(replace, Vec::new(), events).await
+    }
+
+    /// Like [`Self::plan_apply`], but keeps to the intermediate releases of a plan that was `approved`.
+    pub(super) async fn plan_rest(
+        &self,
+        replace: &[MemberName],
+        approved: Vec<Version>,
+        events: Events<'_>,
+    ) -> Result<Planned, SessionError> {
         self.state.check_migrated(&self.cluster.name)?;
         // Most hosts have the controller's platform, so read its cached release while connecting.
         let cache = self.state.cache_dir();
@@ -40,6 +50,7 @@ impl Session {
             warm_up(&self.cluster.releases, &self.cluster.version, &platform, &cache),
         );
         let mut live = live?;
+        live.gathered.approved = approved;
         let history = self.membership_history();
         let (_, leaving) = history.split_done(replace, &live.observation.inventory);
         let certificates = self.observe_certificates(&live, &leaving).await?;
@@ -62,7 +73,7 @@ impl Session {
             return self.plan(events).await;
         }
         let mut live = self.observe(Toggle::Off).await?;
-        let plan = self.decide(&mut live, events, |input, _| Ok(crate::plan::external::for_rehearsal(input)?)).await;
+        let plan = self.decide(&mut live, events, crate::plan::external::for_rehearsal).await;
         Ok(Planned { plan: plan.map_err(|error| self.with_diagnosis(error, &live))?, live })
     }
 

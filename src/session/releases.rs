@@ -2,10 +2,11 @@
 
 use std::collections::BTreeMap;
 use std::sync::Mutex;
+use std::time::Instant;
 
 use futures_util::future::join_all;
 
-use crate::artifact::{Checked, FETCH_STALL, Fetched, Platform, Release, resolve};
+use crate::artifact::{ArtifactError, Checked, FETCH_STALL, Fetched, Platform, Release, resolve};
 use crate::plan::model::{PinnedBinary, ReleasePin, StepId};
 use crate::plan::releases::MissingRelease;
 use crate::session::prelude::*;
@@ -18,11 +19,19 @@ pub async fn get(
     events: Events<'_>,
 ) -> Result<(Vec<Release>, Vec<MissingRelease>), SessionError> {
     let cache = session.state.make_cache_dir()?;
-    let each = wanted.iter().cloned().map(|(version, arch)| {
+    let each = wanted.into_iter().map(|(version, arch)| {
         let cache = cache.clone();
         async move {
+            let started = Instant::now();
+            let missing = |reason: &str, was_rejected| MissingRelease {
+                version: version.clone(),
+                arch: arch.clone(),
+                reason: one_line(reason),
+                was_rejected,
+                took: started.elapsed(),
+            };
             if let Some(from_image) = super::images::get(session, live, (&version, &arch), &cache).await {
-                return from_image;
+                return from_image.map_err(|reason| missing(&reason, false));
             }
             let reported_mib = Mutex::new(0);
             let progress = |fetched: Fetched| {
@@ -37,14 +46,15 @@ pub async fn get(
             };
             let platform = Platform::linux(&arch);
             let sources = &session.cluster.releases;
-            resolve(sources, &version, &platform, &cache, |_| None, &progress).await.map_err(|error| error.to_string())
+            let resolved = resolve(sources, &version, &platform, &cache, |_| None, &progress).await;
+            resolved.map_err(|error| missing(&error.to_string(), !matches!(error, ArtifactError::NoSource { .. })))
         }
     });
     let (mut found, mut missing) = (Vec::new(), Vec::new());
-    for (release, (version, arch)) in join_all(each).await.into_iter().zip(wanted) {
+    for release in join_all(each).await {
         match release {
             Ok(release) => found.push(release),
-            Err(error) => missing.push(MissingRelease { version, arch, reason: one_line(&error) }),
+            Err(release) => missing.push(release),
         }
     }
     Ok((found, missing))

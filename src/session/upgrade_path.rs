@@ -36,7 +36,9 @@ impl Session {
                 }
             }
             let replace = std::mem::take(&mut plan.replaces_later);
-            Planned { plan, live } = self.plan_declared(&replace, frontend).await?;
+            let releases = || approved.later.iter().map(|later| later.to.clone()).collect();
+            Planned { plan, live } =
+                frontend.show_planning(async |events| self.plan_rest(&replace, releases(), events).await).await?;
             if self.until.is_some() {
                 plan.stop_at(approved.goal().minor());
             }

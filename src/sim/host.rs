@@ -23,7 +23,7 @@ use crate::sim::raft::{Data, UNDECIDED};
 use crate::sim::replacement_files::{point_path, run_number};
 use crate::sim::scenario::DATA_SIZE;
 use crate::sim::world::{MemberNo, World};
-use crate::units::{Bytes, RaftIndex};
+use crate::units::{Bytes, RaftIndex, Sha256};
 
 /// A command on an unreachable host fails after this time.
 pub const CONNECT_TIMEOUT: u64 = 3000;
@@ -381,6 +381,18 @@ impl MemberHost for SimMember<'_> {
             Some(RaftSnapshot { index, v2_key: None })
         })
         .await
+    }
+
+    async fn sync_database_dir(&self, _site: &Site) -> Result<(), RuntimeError> {
+        unreachable!("the model cannot defragment")
+    }
+
+    async fn install_tool(&self, _path: &str, _staged: &str, _digest: Sha256) -> Result<(), RuntimeError> {
+        unreachable!("the model's hosts have no tools")
+    }
+
+    async fn restore_tool(&self, _path: &str) -> Result<(), RuntimeError> {
+        unreachable!("the model's hosts have no tools")
     }
 
     /// The model has no WAL files, so no log is ever proven clean.

@@ -367,6 +367,7 @@ fn facts(world: &World, no: MemberNo) -> MemberFacts {
             path: BINARY.to_owned(),
             read_only: false,
             with_etcdctl: false,
+            tools: None,
             package: None,
             link_target: None,
             version: binary.map(|release| release.version.clone()),

@@ -276,6 +276,7 @@ fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
         name: "prod".parse().unwrap_or_else(|_| unreachable!()),
         version: declared.clone(),
         via: BTreeMap::new(),
+        tools: Default::default(),
         members: (0..members).map(|no| declared_member(name(no), no)).collect(),
         runtime: if rng.percent(70) {
             Runtime::Systemd(Systemd {

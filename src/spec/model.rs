@@ -63,6 +63,8 @@ pub struct Cluster {
     pub runtime: Runtime,
     /// The release sources, in spec order. The first that has a release is used. Defaults to upstream.
     pub releases: Vec<ReleaseSource>,
+    #[serde(default, skip_serializing_if = "ToolPolicy::is_keep")]
+    pub(crate) tools: ToolPolicy,
     pub client: ClientAccess,
     /// The declared etcd options, keyed by flag name without dashes, with values as etcd reads them. Other options are
     /// left unchanged.
@@ -79,6 +81,23 @@ pub struct Cluster {
     /// If unset, users and roles are left alone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub auth: Option<Auth>,
+}
+
+/// What happens to the `etcdctl` and `etcdutl` beside a member's binary.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum ToolPolicy {
+    #[default]
+    Keep,
+    /// They follow the declared version.
+    Update,
+}
+
+impl ToolPolicy {
+    fn is_keep(&self) -> bool {
+        *self == Self::Keep
+    }
 }
 
 /// One `member` block, with the cluster's defaults applied.
@@ -750,10 +769,19 @@ pub struct DriftPolicy {
     pub ignore: BTreeSet<String>,
     /// The names of checks that need not be able to run. Their findings are still reported.
     pub ignore_unknown: BTreeSet<String>,
+    pub(crate) releases: ExposurePolicy,
     /// The URL to notify of changes.
     pub webhook: Option<NoticeUrl>,
     /// The base URL of an Alertmanager.
     pub alertmanager: Option<NoticeUrl>,
+}
+
+/// How `drift` and `doctor` report the known flaws of a release.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ExposurePolicy {
+    /// They do not change the exit code.
+    Advise,
+    Warn,
 }
 
 impl Default for DriftPolicy {
@@ -765,6 +793,7 @@ impl Default for DriftPolicy {
             compare_small: Toggle::On,
             ignore: BTreeSet::new(),
             ignore_unknown: BTreeSet::new(),
+            releases: ExposurePolicy::Advise,
             webhook: None,
             alertmanager: None,
         }

@@ -49,6 +49,7 @@ pub(crate) use import::ignored_variables_text;
 pub use import::{import_json, import_text};
 pub(crate) use json::rehearsed_plan_json;
 pub use json::{JSON_FORMAT, error_json, json_line, plan_json, refusals_json, stale_json};
+pub(crate) use notes::facts_text;
 pub(crate) use notes::question_text_for;
 pub use notes::{
     applying_text, backup_json, changed_file_text, diff_text, question_text, report_failed_text, report_json,

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
+use crate::knowledge::Knowledge;
 use crate::plan::model::PLAN_FORMAT;
 use crate::session::BackupSummary;
 use crate::state::StateError;
@@ -138,7 +139,28 @@ pub fn version_text() -> String {
 }
 
 pub fn version_json() -> Value {
-    Output::Version { version: env!("CARGO_PKG_VERSION"), plan_format: PLAN_FORMAT }.to_value()
+    let knowledge = Knowledge::embedded().ok();
+    Output::Version {
+        version: env!("CARGO_PKG_VERSION"),
+        plan_format: PLAN_FORMAT,
+        etcd_releases: knowledge.as_ref().map(latest_releases),
+        etcd_facts_date: knowledge.as_ref().and_then(facts_date),
+    }
+    .to_value()
+}
+
+/// Says how recent the facts about etcd are.
+pub(crate) fn facts_text(knowledge: &Knowledge) -> String {
+    let date = facts_date(knowledge).unwrap_or("an unknown date");
+    format!("etcd facts of {date}, up to {}\n", latest_releases(knowledge).join(", "))
+}
+
+fn latest_releases(knowledge: &Knowledge) -> Vec<String> {
+    knowledge.supported_lines().map(|line| line.latest.to_string()).collect()
+}
+
+fn facts_date(knowledge: &Knowledge) -> Option<&str> {
+    knowledge.supported_lines().filter_map(|line| line.released.as_deref()).max()
 }
 
 #[cfg(test)]

@@ -226,6 +226,12 @@ pub(crate) enum Output<'a> {
         version: &'a str,
         /// The format of saved plans.
         plan_format: u32,
+        /// The latest known patch of each supported minor version of etcd.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        etcd_releases: Option<Vec<String>>,
+        /// The date of the newest of them, as YYYY-MM-DD.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        etcd_facts_date: Option<&'a str>,
     },
 }
 

@@ -136,7 +136,7 @@ async fn serves_the_latest_check_and_stops_on_a_signal() {
     let address = free_address().await;
     let answers = Mutex::new(Vec::new());
     run_service(
-        vec![check_result(healthy("3.5.33").down("m3"), &DriftPolicy::default())],
+        vec![check_result(healthy("3.5.37").down("m3"), &DriftPolicy::default())],
         Some(address),
         async |checks| {
             if checks == 0 {
@@ -171,7 +171,7 @@ async fn serves_the_latest_check_and_stops_on_a_signal() {
 async fn idle_connections_do_not_block_other_clients() {
     let address = free_address().await;
     let idle = Mutex::new(Vec::new());
-    run_service(vec![check_result(healthy("3.5.33"), &DriftPolicy::default())], Some(address), async |checks| {
+    run_service(vec![check_result(healthy("3.5.37"), &DriftPolicy::default())], Some(address), async |checks| {
         if checks == 0 {
             return false;
         }
@@ -201,7 +201,7 @@ async fn a_webhook_is_notified_only_of_changes() {
     let hook = Listener::start(&[]).await;
     let policy = DriftPolicy { webhook: hook.url("/hook?token=secret"), ..DriftPolicy::default() };
     let (healthy_check, down) =
-        (check_result(healthy("3.5.33"), &policy), check_result(healthy("3.5.33").down("m3"), &policy));
+        (check_result(healthy("3.5.37"), &policy), check_result(healthy("3.5.37").down("m3"), &policy));
     let checks = vec![
         healthy_check.clone(),
         down.clone(),
@@ -240,7 +240,7 @@ async fn a_failed_notification_is_retried_and_never_shows_the_url() {
     let hook = Listener::start(&[500, 500, 500]).await;
     let policy = DriftPolicy { webhook: hook.url("/?token=secret"), ..DriftPolicy::default() };
     let reported =
-        run_service(vec![check_result(healthy("3.5.33").down("m3"), &policy)], None, async |checks| checks >= 3).await;
+        run_service(vec![check_result(healthy("3.5.37").down("m3"), &policy)], None, async |checks| checks >= 3).await;
     assert_eq!(hook.got().len(), 1);
     let problems: Vec<&str> =
         reported.iter().flat_map(|(_, problems)| problems).map(|problem| problem.seen.as_str()).collect();
@@ -249,7 +249,7 @@ async fn a_failed_notification_is_retried_and_never_shows_the_url() {
     assert_eq!((counts.notices, counts.failed_notices), (2, 1));
     let unreachable = DriftPolicy { webhook: Some(NoticeUrl("http://127.0.0.1:1/?token=secret".to_owned())), ..policy };
     let reported =
-        run_service(vec![check_result(healthy("3.5.33").down("m3"), &unreachable)], None, async |checks| checks >= 1)
+        run_service(vec![check_result(healthy("3.5.37").down("m3"), &unreachable)], None, async |checks| checks >= 1)
             .await;
     let problem = &reported[0].1[0].seen;
     assert!(problem.contains("refused") && !problem.contains("secret"), "{problem}");
@@ -260,7 +260,7 @@ async fn alertmanager_receives_active_and_resolved_alerts() {
     let manager = Listener::start(&[]).await;
     let policy = DriftPolicy { alertmanager: manager.url("/alerts/"), ..DriftPolicy::default() };
     let (healthy_check, down) =
-        (check_result(healthy("3.5.33"), &policy), check_result(healthy("3.5.33").down("m3"), &policy));
+        (check_result(healthy("3.5.37"), &policy), check_result(healthy("3.5.37").down("m3"), &policy));
     run_service(
         vec![healthy_check.clone(), down.clone(), down, failed_check(), healthy_check.clone(), healthy_check],
         None,

@@ -125,7 +125,9 @@ fn help_and_version_succeed() {
         // Options are shown with one dash, as in the documentation.
         assert!(!stdout(&output).contains(" --"), "{args:?}: {}", stdout(&output));
     }
-    assert_eq!(stdout(&run(&dir, &["version"])), format!("quorate {}\n", env!("CARGO_PKG_VERSION")));
+    let first_line = format!("quorate {}\n", env!("CARGO_PKG_VERSION"));
+    assert_eq!(stdout(&run(&dir, &["-version"])), first_line);
+    assert!(stdout(&run(&dir, &["version"])).starts_with(&format!("{first_line}etcd facts of 20")));
     let json: serde_json::Value = serde_json::from_slice(&run(&dir, &["version", "-json"]).stdout).unwrap();
     assert_eq!((&json["type"], &json["plan_format"]), (&"version".into(), &plan::model::PLAN_FORMAT.into()));
 }

@@ -10,7 +10,7 @@ DIMENSIONS=(
   'data-gone db-truncated wal-corrupt disk-full host-gone unstarted-voter leftover-learner
    data-gone-majority db-truncated-majority wal-corrupt-majority disk-full-majority host-gone-majority
    unstarted-voter-majority'
-  '3.4.23 3.5.33 3.6.14 3.7.1'
+  '3.4.23 3.5.37 3.6.18 3.7.5'
   'tls no-tls'
   'auth no-auth'
   'writer idle'

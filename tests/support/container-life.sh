@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Takes an imported cluster of containers through every command. Source it after tests/support/containers.sh. The cluster
-# runs 3.5.33 with enable-v2=false, which 3.6 drops, and the lab's registry has 3.6.14.
+# runs 3.5.37 with enable-v2=false, which 3.6 drops, and the lab's registry has 3.6.18.
 
 IMAGE=10.77.0.1:5000/etcd
 # shellcheck disable=SC2016 # the host expands this
@@ -12,14 +12,14 @@ refuses_early() {
   pids=$(etcd_pids)
   declare_version 3.6.13
   plan_refused "$IMAGE:3.6.13-0"
-  declare_version 3.5.33
+  declare_version 3.5.37
   assert_eq "$(etcd_pids)" "$pids" "etcd's processes"
 }
 
 # The image's etcd is intact, but its user cannot open the data.
 load_bad_image() {
-  on_host "$1" "$with_engine \$engine pull -q $IMAGE:3.6.14-0 && id=\$(\$engine create $IMAGE:3.6.14-0) &&
-    \$engine commit -c 'USER 65534' \$id $IMAGE:3.6.14-bad && \$engine rm \$id" >/dev/null 2>&1
+  on_host "$1" "$with_engine \$engine pull -q $IMAGE:3.6.18-0 && id=\$(\$engine create $IMAGE:3.6.18-0) &&
+    \$engine commit -c 'USER 65534' \$id $IMAGE:3.6.18-bad && \$engine rm \$id" >/dev/null 2>&1
 }
 
 rolls_back_a_bad_image() {
@@ -28,31 +28,31 @@ rolls_back_a_bad_image() {
   load_bad_image h1
   local host
   for host in h2 h3; do
-    on_host h1 "$with_engine \$engine save $IMAGE:3.6.14-bad" | on_host "$host" "$with_engine \$engine load -q" >/dev/null
+    on_host h1 "$with_engine \$engine save $IMAGE:3.6.18-bad" | on_host "$host" "$with_engine \$engine load -q" >/dev/null
   done
   add_to_cluster "release { image = \"$IMAGE:\${version}-bad\" }"
-  declare_version 3.6.14
+  declare_version 3.6.18
   run_expect 1 quorate apply -auto-approve
   assert_contains "$OUT$ERR" "permission denied"
   sed -i '/^  release {/d' "$SPEC/cluster.hcl"
-  lab_at_version 3.5.33
+  lab_at_version 3.5.37
   each_lab_host assert_same_definitions
 }
 
 resumes_an_upgrade() {
   log "an upgrade that is killed while a member is stopped resumes"
-  declare_version 3.6.14
+  declare_version 3.6.18
   in_background apply -auto-approve
   journal_reaches "$RUN" 1 "$(entry_of intent start)"
   kill -9 "$RUN"
   run_ended 137
   wait_for 60 "the hosts are unlocked" quorate apply -auto-approve
   run_expect 0 quorate plan -detailed-exitcode
-  lab_at_version 3.6.14
+  lab_at_version 3.6.18
   local host lines
   for host in h1 h2 h3; do
     lines=$(changed_lines "$host")
-    assert_contains "$(grep '^>' <<<"$lines")" "$IMAGE:3.6.14-0"
+    assert_contains "$(grep '^>' <<<"$lines")" "$IMAGE:3.6.18-0"
     assert_eq "$(grep -ciE '^< .*enable.v2' <<<"$lines")" 1 "removed options on $host"
     assert_at_most "$(wc -l <<<"$lines")" 5 "changed lines on $host: $lines"
   done
@@ -60,10 +60,10 @@ resumes_an_upgrade() {
 
 rolls_back() {
   log "rollback brings back the files as they were"
-  run_expect 0 quorate rollback -auto-approve -points -to=3.5.33
-  declare_version 3.5.33
+  run_expect 0 quorate rollback -auto-approve -points -to=3.5.37
+  declare_version 3.5.37
   run_expect 0 quorate plan -detailed-exitcode
-  lab_at_version 3.5.33
+  lab_at_version 3.5.37
   each_lab_host assert_same_definitions
 }
 

@@ -59,7 +59,7 @@ save_definitions() { definitions "$1" >"$WORK/$1.definitions"; }
 changed_lines() { definitions "$1" | { diff "$WORK/$1.definitions" - || true; } | sed -n 's/^\([<>]\)[[:space:]]*/\1 /p'; }
 assert_same_definitions() { assert_eq "$(changed_lines "$1")" "" "changes on $1"; }
 
-lab_etcdctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints "$ENDPOINTS" "${CURL_TLS[@]}" "$@"; }
+lab_etcdctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$ENDPOINTS" "${CURL_TLS[@]}" "$@"; }
 etcd_pids() { each_lab_host on_host_first 'pgrep -f ^/usr/local/bin/etcd'; }
 on_host_first() { on_host "$2" "$1"; }
 

@@ -32,7 +32,7 @@ newest_journal_has() { grep -E "$1" "$(journal)" || ! kill -0 "$RUN"; }
 issue_for_writer() {
   # The test's own spec may not have the CA yet.
   mkdir -p "$WORK/issuer"
-  printf '%s\n' 'cluster "issuer" {' 'version = "3.6.14"' 'member "m1" { address = "10.0.0.1" }' 'certificates {' \
+  printf '%s\n' 'cluster "issuer" {' 'version = "3.6.18"' 'member "m1" { address = "10.0.0.1" }' 'certificates {' \
     "ca_cert = file(\"$SPEC/ca.pem\")" "ca_key = file(\"$SPEC/ca-key.pem\")" '}' '}' >"$WORK/issuer/cluster.hcl"
   run_expect 0 "$QUORATE" -chdir="$WORK/issuer" cert client writer -no-common-name -out="$SPEC/writer"
   TLS_CLIENT=(--cacert "$SPEC/ca.pem" --cert "$SPEC/writer.pem" --key "$SPEC/writer-key.pem")

@@ -109,6 +109,15 @@ log "exit-wal" {
   sources = ["observed 3.2.32 to 3.7.1"]
 }
 
+log "exit-wal-behind-database" {
+  in      = "3.5.36..3.5, 3.6.17..3.6, 3.7.4+"
+  class   = "fatal"
+  crash   = "wal-damaged"
+  regex   = "adjusted commit index (is ahead of|[0-9]+ exceeds) the last WAL entry"
+  what    = "force-new-cluster found entries in the database that the WAL lacks."
+  sources = ["code v3.5.36:server/etcdserver/raft.go", "code v3.7.4:server/etcdserver/bootstrap.go"]
+}
+
 log "exit-database" {
   in      = "all"
   class   = "fatal"

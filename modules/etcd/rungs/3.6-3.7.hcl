@@ -13,12 +13,23 @@ rung "3.6" "3.7" {
   }
 
   hazard "leftover-v2-entries-3.7" {
+    to      = "3.7.0..3.7.3"
     hazard  = { v2-entries-in-wal = { written_by = "2.0..3.5" } }
     cure    = { raft-snapshot-by-no-ops = { snapshot_count_option = "snapshot-count" } }
     what    = "If the WAL has entries in the old v2 format after the last raft snapshot, a 3.7 member panics at startup. 3.5 and older write such entries for member attributes and the cluster version, so every cluster that was upgraded from 3.5 has them until its next raft snapshot on 3.6."
     why     = "3.7 no longer has the code to apply them."
     fix     = "While all members run 3.6, send raft no-ops (alarm list reads) until each member has taken a snapshot past the point where the last member left 3.5. If it has already happened, restore the 3.6 binary. No data is lost."
     sources = ["observed 3.5.33, 3.6.14, 3.7.1", "code v3.7.1:server/etcdserver/apply/apply.go"]
+  }
+
+  hazard "leftover-v2-requests-3.7" {
+    to      = "3.7.4+"
+    hazard  = { v2-entries-in-wal = { written_by = "2.0..3.5", accepts_metadata = true } }
+    cure    = { raft-snapshot-by-no-ops = { snapshot_count_option = "snapshot-count" } }
+    what    = "If the WAL has v2 store requests after the last raft snapshot, a 3.7 member panics at startup."
+    why     = "From 3.7.4 on, it skips the v2 entries for member attributes and the cluster version, but no others."
+    fix     = "While all members run 3.6, send raft no-ops (alarm list reads) until each member has taken a snapshot past those requests. If it has already happened, restore the 3.6 binary. No data is lost."
+    sources = ["code v3.7.4:server/etcdserver/apply/apply.go", "code v3.7.4:server/internal/legacyv2/legacyv2.go"]
   }
 
   change "old-names-in-config-are-silent" {

@@ -59,6 +59,12 @@ fn run(args: &ExplainArgs, screen: &Screen) -> Result<Exit, Failure> {
     let release = name.parse::<Version>().ok();
     let mut rungs: Vec<&str> =
         release.iter().flat_map(|release| knowledge.defects(release)).map(|defect| defect.fact.name.as_str()).collect();
+    for flaw in knowledge.flaws() {
+        let is_affected = release.as_ref().is_some_and(|release| flaw.versions.contains(release));
+        if is_affected && !rungs.contains(&flaw.fact.name.as_str()) {
+            rungs.push(&flaw.fact.name);
+        }
+    }
     rungs.extend(rungs_of(name, &knowledge));
     let option = || knowledge.option_written(name).map_or(name.as_str(), |flag| &flag.name);
     let names = if rungs.is_empty() { vec![option()] } else { rungs };

@@ -1,9 +1,10 @@
 //! `quorate version`.
 
 use crate::cli::prelude::*;
-use crate::view::{version_json, version_text};
+use crate::session::knowledge_of;
+use crate::view::{facts_text, version_json, version_text};
 
-/// Show the current quorate version.
+/// Show the quorate version, and how recent its facts about etcd are.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct VersionArgs {
     #[command(flatten)]
@@ -14,7 +15,8 @@ impl Command for VersionArgs {
     const EXAMPLES: &[Example] = &[example("quorate version -json", "Show the version as JSON.")];
 
     fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
-        invocation.screen.print(version_json, |_| version_text());
+        let knowledge = knowledge_of(None).map_err(failure_of)?;
+        invocation.screen.print(version_json, |_| version_text() + &facts_text(&knowledge));
         Ok(Exit::Success)
     }
 }

@@ -37,7 +37,7 @@ fn no_problem_of_access_leads_to_a_restart_a_replacement_or_a_recovery() {
         for count in 1..=3 {
             let situation = NAMES[..count].iter().fold(cluster(), |all, name| all.hidden(name, failure.clone()));
             let status = assert_causes(&situation, &[(kind, "GrantAccess")]);
-            let mut refusals = situation.to("3.6.14").plan().unwrap_err();
+            let mut refusals = situation.to("3.6.18").plan().unwrap_err();
             advise_refusals(&status.causes, &mut refusals);
             let text = format!("{}{refusals:?}", status_text(&status, Style::plain(100)));
             for harmful in ["restart", "-replace", "recover", "0 of 3", "lost quorum", "degraded"] {

@@ -78,7 +78,7 @@ fn a_dropped_link_shows_only_in_the_dials() {
     let status = assert_causes(&dropped, &[(Kind::LinkBroken, "RepairNetwork")]);
     assert_eq!(status.causes[0].evidence, ["m1 cannot connect to m3 at http://m3:2380: no response"]);
     assert_eq!(status.quorum.unwrap().may_fail, Some(0));
-    dropped.clone().to("3.6.14").refused("peer-links");
+    dropped.clone().to("3.6.18").refused("peer-links");
     // One URL that works is enough.
     assert_causes(&dropped.dialed("m1", "m3", DialOutcome::Reached), &[]);
     let isolated =

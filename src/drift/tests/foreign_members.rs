@@ -20,7 +20,7 @@ fn checks(status: &Status) -> Vec<Check> {
 
 #[test]
 fn a_foreign_member_among_healthy_members() {
-    let with_alarm = healthy("3.5.33").in_other_cluster("m1").etcd("m1", |etcd| {
+    let with_alarm = healthy("3.5.37").in_other_cluster("m1").etcd("m1", |etcd| {
         etcd.alarms = vec![Alarm { member: etcd.member_id, kind: "NOSPACE".to_owned() }];
     });
     let status = status_of(&with_alarm);
@@ -57,7 +57,7 @@ fn a_foreign_member_among_healthy_members() {
 fn a_foreign_member_in_a_cluster_that_has_lost_quorum() {
     // In the second case, the member of the other cluster comes last in the spec.
     for (foreign, last, down) in [(0, 1, "m3"), (2, 1, "m1")] {
-        let situation = healthy("3.5.33").in_other_cluster(&format!("m{}", foreign + 1)).down(down);
+        let situation = healthy("3.5.37").in_other_cluster(&format!("m{}", foreign + 1)).down(down);
         let status = status_of(&situation);
         assert_eq!(
             status.quorum,
@@ -74,7 +74,7 @@ fn a_foreign_member_in_a_cluster_that_has_lost_quorum() {
 
 #[test]
 fn a_foreign_cluster_with_the_same_names_is_detected_by_peer_urls() {
-    let situation = healthy("3.5.33").in_other_cluster("m1").down("m3").etcd("m1", |etcd| {
+    let situation = healthy("3.5.37").in_other_cluster("m1").down("m3").etcd("m1", |etcd| {
         etcd.members = (1..=3).map(listed).collect();
         for listed in &mut etcd.members {
             listed.peer_urls = vec![format!("http://192.0.2.{}:2380", listed.id.0 % 256)];
@@ -87,7 +87,7 @@ fn a_foreign_cluster_with_the_same_names_is_detected_by_peer_urls() {
 
 #[test]
 fn no_member_is_blamed_if_the_declared_cluster_is_unclear() {
-    let situation = healthy("3.5.33").in_other_cluster("m1").in_other_cluster("m2").down("m3");
+    let situation = healthy("3.5.37").in_other_cluster("m1").in_other_cluster("m2").down("m3");
     let status = status_of(&situation);
     assert_eq!((status.quorum, status.cluster_id, &status.leader, status.revision), (None, None, &None, None));
     assert_eq!(why(&status, 0), "it serves bad and others serve bae, so it is unclear which is the declared cluster");
@@ -108,7 +108,7 @@ fn no_member_is_blamed_if_the_declared_cluster_is_unclear() {
         );
     }
     // The other cluster's members are now the majority.
-    let more = healthy("3.5.33")
+    let more = healthy("3.5.37")
         .in_other_cluster("m1")
         .in_other_cluster("m2")
         .etcd("m2", |etcd| etcd.cluster_id = ClusterId(0xbad));
@@ -121,7 +121,7 @@ fn learners_do_not_count_toward_quorum() {
         let situation = situation.every_etcd(|etcd| etcd.members[2].is_learner = true);
         situation.etcd("m3", |etcd| etcd.is_learner = true)
     };
-    let found = scenario(is_learner(healthy("3.5.33")).down("m1")).assert_findings(&[
+    let found = scenario(is_learner(healthy("3.5.37")).down("m1")).assert_findings(&[
         Check::OneLeader,
         Check::NoLearner,
         Check::MemberRunning,
@@ -134,7 +134,7 @@ fn learners_do_not_count_toward_quorum() {
 #[test]
 fn an_unreachable_member_is_not_assumed_dead() {
     let hosts_gone =
-        healthy("3.7.1").unreachable("m1").unreachable("m3").every_etcd(|etcd| etcd.leader = Some(member_id(1)));
+        healthy("3.7.5").unreachable("m1").unreachable("m3").every_etcd(|etcd| etcd.leader = Some(member_id(1)));
     let status = status_of(&hosts_gone);
     let quorum = status.quorum.unwrap();
     assert_eq!((quorum.serving, quorum.out_of_sight, quorum.held), (1, 2, Some(true)));
@@ -147,7 +147,7 @@ fn an_unreachable_member_is_not_assumed_dead() {
 
 #[test]
 fn an_undeclared_voter_may_be_dead() {
-    let situation = healthy("3.7.1").also_listed(|listed| listed.name = "m4".to_owned());
+    let situation = healthy("3.7.5").also_listed(|listed| listed.name = "m4".to_owned());
     let status = status_of(&situation);
     let quorum = status.quorum.unwrap();
     assert_eq!((quorum.voters, quorum.out_of_sight, quorum.held), (4, 1, Some(true)));
@@ -161,7 +161,7 @@ fn an_undeclared_voter_may_be_dead() {
 
 #[test]
 fn a_full_cluster_takes_no_writes() {
-    let status = status_of(&healthy("3.7.1").alarm("NOSPACE", 2));
+    let status = status_of(&healthy("3.7.5").alarm("NOSPACE", 2));
     let text = status_text(&status, Style::plain(100));
     assert!(text.starts_with("Cluster prod is out of space and rejects writes:"), "{text}");
     assert!(text.contains("quorate defrag -compact"), "{text}");
@@ -171,7 +171,7 @@ fn a_full_cluster_takes_no_writes() {
 /// members have the same IDs.
 #[test]
 fn separate_single_member_clusters_are_not_a_healthy_cluster() {
-    let apart = ["m1", "m2", "m3"].iter().fold(healthy("3.5.33"), |all, member| {
+    let apart = ["m1", "m2", "m3"].iter().fold(healthy("3.5.37"), |all, member| {
         all.etcd(member, |etcd| {
             etcd.member_id = member_id(1);
             etcd.leader = Some(member_id(1));

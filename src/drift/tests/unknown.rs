@@ -9,7 +9,7 @@ fn names(drift: &Drift) -> Vec<(Check, Option<String>)> {
 
 #[test]
 fn no_check_disappears_with_its_source() {
-    let mut whole = scenario(healthy("3.5.33")).policy(|policy| policy.compare_small = Toggle::Off);
+    let mut whole = scenario(healthy("3.5.37")).policy(|policy| policy.compare_small = Toggle::Off);
     (whole.memory.log_until, whole.memory.log_damage) = (Some(Ok(now())), Some(Vec::new()));
     assert!(whole.drift().is_clear(), "{}", drift_text(&whole.drift(), Style::plain(100)));
     let on_hosts = |cut: &dyn Fn(Situation) -> Situation| DriftScenario {
@@ -52,13 +52,13 @@ fn only_the_gap_is_ignored_and_not_the_finding() {
             policy.ignore_unknown = ["leader-stable".to_owned(), "no-alarm".to_owned()].into();
         })
     };
-    assert!(ignoring(healthy("3.5.33").etcd("m1", |etcd| etcd.metrics = None)).drift().is_clear());
-    assert_eq!(ignoring(healthy("3.5.33").alarm("NOSPACE", 1)).drift().findings[0].check, Check::NoAlarm);
+    assert!(ignoring(healthy("3.5.37").etcd("m1", |etcd| etcd.metrics = None)).drift().is_clear());
+    assert_eq!(ignoring(healthy("3.5.37").alarm("NOSPACE", 1)).drift().findings[0].check, Check::NoAlarm);
 }
 
 #[test]
 fn what_members_share_is_printed_once() {
-    let text = drift_text(&scenario(healthy("3.5.33").to("3.6.14")).drift(), Style::plain(100));
+    let text = drift_text(&scenario(healthy("3.5.37").to("3.6.18")).drift(), Style::plain(100));
     assert!(text.contains("m1, m2, m3: version-as-declared"), "{text}");
-    assert_eq!(text.matches("declared  3.6.14").count(), 1, "{text}");
+    assert_eq!(text.matches("declared  3.6.18").count(), 1, "{text}");
 }

@@ -185,6 +185,7 @@ impl<'a> Performer<'a> {
                 let progress = (self.events, step.id);
                 compare::compare(self.world, progress, self.plan).await
             }
+            Effect::ReplaceTools => super::tools::replace(self, step).await,
             Effect::RepairBinary => super::repair::repair_binary(self, step, observer).await,
             Effect::FirstWrite => first_write::write(self, step).await,
             Effect::DeleteV2Keys => v2_keys::delete(self, step).await,

@@ -87,7 +87,7 @@ fn releases_have_the_expected_status() {
     assert!(matches!(status("3.2.31"), ReleaseStatus::Older { mentions, .. } if mentions.is_empty()));
     assert!(matches!(status("3.2.20"), ReleaseStatus::Older { mentions, .. } if mentions.len() == 3));
     assert!(
-        matches!(status("3.5.1"), ReleaseStatus::KnownBad { defects } if defects[0].use_instead == version("3.5.33"))
+        matches!(status("3.5.1"), ReleaseStatus::KnownBad { defects } if defects[0].use_instead == version("3.5.37"))
     );
     assert!(matches!(status("3.5.40"), ReleaseStatus::NewerPatch { .. }));
     for pre_release in ["3.8.0-alpha.0", "3.8.0", "3.6.0-rc.1"] {

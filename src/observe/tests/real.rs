@@ -200,6 +200,7 @@ fn cluster(version: &str, members: Vec<Member>, root: &Path) -> Cluster {
         name: "real".parse().unwrap(),
         version: version.parse().unwrap(),
         via: BTreeMap::new(),
+        tools: Default::default(),
         members,
         runtime: Runtime::Process(Process { dir: root.display().to_string() }),
         releases: Vec::new(),

@@ -8,11 +8,12 @@ use crate::diff::certificates::Observed;
 use crate::diff::{Aspect, Diff, tls};
 use crate::facts::auth::AuthFacts;
 use crate::facts::inventory;
+use crate::plan::checks::runtimes::check_untried_starts;
 use crate::plan::model::StageSubject;
 use crate::plan::needs::{FOR_BACKUP, Gathered, NoPlan, Outcome};
 use crate::plan::prelude::*;
 use crate::plan::rollback::{self, RollbackMethod, RollbackRequest};
-use crate::plan::{auth, certificates, external, maintenance, membership, projection, stopped, urls, versions};
+use crate::plan::{auth, certificates, external, maintenance, membership, projection, stopped, tools, urls, versions};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ChangeKind {
@@ -26,17 +27,20 @@ pub(super) enum ChangeKind {
     /// The version and the settings, which share a rolling pass. This kind also creates the cluster.
     Versions,
     Users,
+    /// Comes last, because nothing depends on the tools.
+    Tools,
     /// Not in the order. It takes the place of a first stage that is refused.
     Start,
 }
 
-const ORDER: [ChangeKind; 6] = [
+const ORDER: [ChangeKind; 7] = [
     ChangeKind::ExpiredCertificates,
     ChangeKind::Members,
     ChangeKind::Certificates,
     ChangeKind::Urls,
     ChangeKind::Versions,
     ChangeKind::Users,
+    ChangeKind::Tools,
 ];
 
 impl ChangeKind {
@@ -49,6 +53,7 @@ impl ChangeKind {
             Aspect::Running => matches!(self, Self::Versions | Self::Start),
             Aspect::Version | Aspect::UnfinishedVersion | Aspect::Options | Aspect::DataDir => self == Self::Versions,
             Aspect::Users => self == Self::Users,
+            Aspect::Tools => self == Self::Tools,
             Aspect::FixedUrls | Aspect::TlsAgreement | Aspect::UnusedAddress => false,
         }
     }
@@ -132,6 +137,7 @@ impl<'a> Planner<'_, 'a> {
                 Ok(None) => {}
                 Ok(Some(planned)) if planned.stage.plan.is_empty() => checked = Some(planned.stage.plan),
                 Ok(Some(mut planned)) => {
+                    check_untried_starts(&planned.stage.plan, input.inventory)?;
                     // A version change that has begun is finished in any case. One that only makes way for TLS is not.
                     let is_unfinished = |refusal: &Refusal| refusal.is(PlanRule::OneRelease);
                     planned.stage.goes_ahead &= postponed.is_none_or(|refusals| refusals.iter().any(is_unfinished));
@@ -159,8 +165,11 @@ impl<'a> Planner<'_, 'a> {
         (!self.request.is_partly_destroyed).then_some(planned)
     }
 
-    pub fn are_only_users_left(&self, diff: &Diff) -> bool {
-        let has_stage = |aspect| ORDER.iter().any(|kind| *kind != ChangeKind::Users && kind.removes(aspect));
+    /// Whether only users and tools are left to change.
+    pub fn are_members_as_declared(&self, diff: &Diff) -> bool {
+        let has_stage = |aspect| {
+            ORDER.iter().any(|kind| !matches!(kind, ChangeKind::Users | ChangeKind::Tools) && kind.removes(aspect))
+        };
         !self.is_unchecked && self.facts.replace.is_empty() && !diff.differences().any(|found| has_stage(found.aspect))
     }
 
@@ -180,6 +189,7 @@ impl<'a> Planner<'_, 'a> {
             ChangeKind::Certificates => (differs || diff.why_unknown(Aspect::Certificates).is_some()) && has_data(),
             // If no member responds, an interrupted run may have left the member list behind the options.
             ChangeKind::Urls => differs || (self.is_unchecked && diff.why_unknown(Aspect::ListedUrls).is_some()),
+            ChangeKind::Tools => differs,
             ChangeKind::Start => false,
         }
     }
@@ -192,6 +202,10 @@ impl<'a> Planner<'_, 'a> {
             ChangeKind::Urls => self.urls(input),
             ChangeKind::Versions => self.versions(input).map(Some),
             ChangeKind::Users => self.users(input),
+            ChangeKind::Tools => {
+                let (plan, after) = tools::decide(input, self.gathered)?;
+                Ok(Some(Planned::new(kind, plan, true, self.facts.with(after))))
+            }
             ChangeKind::Start => Ok(None),
         }
     }

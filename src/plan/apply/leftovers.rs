@@ -18,6 +18,7 @@ fn rule(aspect: Aspect) -> PlanRule {
             PlanRule::UrlsAsDeclared
         }
         Aspect::Users => PlanRule::AuthAsDeclared,
+        Aspect::Tools => PlanRule::ToolsAsDeclared,
     }
 }
 
@@ -31,6 +32,7 @@ fn noun(aspect: Aspect) -> &'static str {
             "URLs"
         }
         Aspect::Users => "users",
+        Aspect::Tools => "tools",
     }
 }
 
@@ -69,6 +71,10 @@ pub(super) fn report(plan: &mut Plan, input: &Input<'_>, remaining: &Diff, end: 
                 findings.rule(PlanRule::SettingsAsDeclared).warn(format!("`settings` cannot be compared: {why}"));
                 plan.differences_left += 1;
             }
+            if let Some(why) = remaining.why_unknown(Aspect::Tools) {
+                findings.rule(PlanRule::ToolsAsDeclared).warn(format!("the tools cannot be compared: {why}"));
+                plan.differences_left += 1;
+            }
         }
     }
     findings.stop_if_refused()?;
@@ -82,7 +88,9 @@ fn warn_of_refusals(plan: &Plan, refusals: &[Refusal], findings: &mut Findings) 
         Some(StageSubject::Start) => (PlanRule::StartFirst, "only the stopped members are started"),
         Some(StageSubject::Members) => (PlanRule::MembershipFirst, "only the members change"),
         Some(StageSubject::Certificates) => (PlanRule::CertificatesManaged, "only certificates change"),
-        Some(StageSubject::Version | StageSubject::Settings) => (PlanRule::StagesConverge, "the plan ends early"),
+        Some(StageSubject::Version | StageSubject::Settings | StageSubject::Users) => {
+            (PlanRule::StagesConverge, "the plan ends early")
+        }
         _ => (PlanRule::UrlsAsDeclared, "only URLs change"),
     };
     let is_about_users = |refusal: &&Refusal| refusal.is(PlanRule::AuthAsDeclared) || refusal.is(PlanRule::AuthLockout);

@@ -16,7 +16,7 @@ use crate::plan::membership::History;
 use crate::plan::model::{Note, StageSubject};
 use crate::plan::needs::{Gathered, Lookup, Need, NoPlan, Outcome};
 use crate::plan::prelude::*;
-use crate::plan::{certificates, stages, urls};
+use crate::plan::{certificates, stages, urls, versions};
 
 /// Every kind of change fits twice. All the legs of an upgrade count as one.
 const MAX_STAGES: usize = 20;
@@ -65,6 +65,7 @@ pub(super) fn plan_and_project(input: &Input<'_>, request: &Request<'_>, gathere
     warn_of_downtime_once(&mut plan);
     keep_last_of(PlanRule::EtcdctlStays, &mut plan.warnings);
     let present = input.inventory.without_absent(input.cluster);
+    plan.notes = versions::notes::about_release(&plan, &present, input.knowledge);
     plan.warnings.extend(urls::notes(&Input { inventory: &present, ..*input }));
     plan.warnings.extend(request.certificates.into_iter().flat_map(certificates::expiring_authorities));
     for name in replaced {
@@ -120,7 +121,7 @@ fn plan_stages(input: &Input<'_>, request: &Request<'_>, gathered: &Gathered, ob
             }
             Err(NoPlan::Refused(refusals)) => match planner.start_stopped().filter(|_| plans.is_empty()) {
                 Some(start) => start,
-                None => return cut_short(plans, &earlier, refusals, planner.are_only_users_left(&diff)),
+                None => return cut_short(plans, &earlier, refusals, planner.are_members_as_declared(&diff)),
             },
             Err(needs) => return Err(needs),
         };
@@ -151,15 +152,16 @@ fn leaves_minor(planned: &Planned<'_>, until: Option<Minor>) -> bool {
     planned.kind == ChangeKind::Versions && is_there && Some(plan.goal().minor()) != until
 }
 
-/// A refused stage refuses the whole plan, except for the stages at its start that go ahead anyway. No stage waits for the users.
+/// A refused stage refuses the whole plan, except for the stages at its start that go ahead anyway. No stage waits for the users
+/// or the tools.
 fn cut_short(
     mut plans: Vec<Stage>,
     diffs: &[(Diff, usize)],
     refusals: Vec<Refusal>,
-    are_only_users_left: bool,
+    are_members_as_declared: bool,
 ) -> Outcome<Course> {
     let creates = plans.iter().any(|stage| stage.plan.kind.creates_cluster());
-    if !are_only_users_left || creates {
+    if !are_members_as_declared || creates {
         plans.truncate(plans.iter().take_while(|stage| stage.goes_ahead).count());
     }
     let remaining = diffs.get(plans.len()).map(|(diff, _)| diff.clone()).unwrap_or_default();

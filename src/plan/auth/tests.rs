@@ -9,7 +9,7 @@ use crate::units::{Access, KeyRange, Permission};
 fn cluster(body: &str) -> Cluster {
     let dir = tempfile::tempdir().unwrap();
     let text =
-        format!("cluster \"c\" {{\nversion = \"3.5.33\"\nmember \"m1\" {{ address = \"10.0.0.1\" }}\n{body}\n}}\n");
+        format!("cluster \"c\" {{\nversion = \"3.5.37\"\nmember \"m1\" {{ address = \"10.0.0.1\" }}\n{body}\n}}\n");
     std::fs::write(dir.path().join("c.hcl"), text).unwrap();
     crate::session::Session::open(dir.path(), &Default::default(), None)
         .unwrap_or_else(|error| panic!("{error}"))

@@ -16,6 +16,7 @@ use crate::plan::layout;
 use crate::plan::prelude::*;
 use crate::plan::preparation::settings;
 use crate::settings::{line_to_write, live};
+use crate::spec::model::ToolPolicy;
 
 /// Checks all hosts.
 pub fn check(
@@ -44,7 +45,9 @@ pub fn check(
         planner(&runtime).check_member(cluster, member, knowledge, findings);
         certificates(member, findings);
     }
-    warn_etcdctl_not_upgraded(cluster, survey, path, findings);
+    if cluster.tools == ToolPolicy::Keep {
+        warn_etcdctl_not_upgraded(cluster, survey, path, findings);
+    }
     let is_replaced = |member: &&SurveyedMember<'_>| {
         member.facts().is_some_and(|facts| facts.binary.version.as_ref() != Some(&path.to))
     };
@@ -123,8 +126,7 @@ fn warn_etcdctl_not_upgraded(cluster: &Cluster, survey: &Survey<'_>, path: &Tran
     }
     for (dir, members) in by_dir {
         let text = format!(
-            "{dir}/etcdctl stays at the version that {} now, because quorate replaces only the server binary. The \
-             etcdctl for {} is in the release archive",
+            "{dir}/etcdctl stays at the version that {} now. To update it to {}, add release {{ tools = \"update\" }}",
             names_with_verb(&members, "has", "have"),
             cluster.version
         );

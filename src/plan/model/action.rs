@@ -131,6 +131,10 @@ pub enum Action {
     RestoreKeys(Box<super::KeyRestore>),
     /// Change users and roles, or turn authentication on or off.
     Auth(super::AuthAction),
+    /// Replace the command-line tools beside the members' binaries. Does not affect running members.
+    ReplaceTools {
+        tools: Vec<super::ToolChange>,
+    },
 }
 
 impl Action {
@@ -154,6 +158,7 @@ impl Action {
             | Self::DeleteV2Keys { .. }
             | Self::RestoreKeys(_)
             | Self::Auth(_)
+            | Self::ReplaceTools { .. }
             | Self::TakeRaftSnapshots(_)
             | Self::EnableDowngrade(_)
             | Self::CancelDowngrade(_)

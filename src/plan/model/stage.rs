@@ -25,6 +25,7 @@ pub(crate) enum StageSubject {
     /// Options change, or a binary is repaired.
     Settings,
     Version,
+    Tools,
     Users,
 }
 
@@ -60,6 +61,7 @@ impl Plan {
             Kind::Create => StageSubject::Creation,
             Kind::Membership => StageSubject::Members,
             Kind::Certificates => StageSubject::Certificates,
+            Kind::Tools => StageSubject::Tools,
             _ => StageSubject::of_steps(changes_version, self.steps()),
         })
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::knowledge::{ReleaseStatus, Rung};
+use crate::knowledge::{Flaw, ReleaseStatus, Rung};
 use crate::plan::path::{downgrade_path, unsupported_downgrade};
 use crate::plan::prelude::*;
 use crate::plan::preparation::settings;
@@ -134,11 +134,17 @@ pub fn known_release(cluster: &Cluster, knowledge: &Knowledge, findings: &mut Fi
             for defect in mentions {
                 text.push_str(&format!(". {}", defect.fact.what.trim_end_matches('.')));
             }
+            let has_fix = |flaw: &Flaw| flaw.versions.contains(version) && !flaw.versions.contains(latest);
+            if knowledge.flaws().iter().any(has_fix) {
+                text.push_str(&format!(
+                    ". {latest} also has fixes for security or data loss: quorate explain {version}"
+                ));
+            }
             findings.rule(PlanRule::ReleaseKnown).warn(text);
         }
-        ReleaseStatus::NewerPatch { latest } => findings
-            .rule(PlanRule::ReleaseKnown)
-            .warn(format!("{version} is newer than {latest}, the latest patch known to this version of quorate")),
+        ReleaseStatus::NewerPatch { .. } => {
+            findings.pass(PlanRule::ReleaseKnown, format!("{version} is a patch of a known minor version"))
+        }
         ReleaseStatus::KnownBad { defects } => {
             let why: Vec<_> = defects.iter().map(|defect| defect.fact.what.as_str()).collect();
             let instead = defects.iter().map(|defect| &defect.use_instead).max();

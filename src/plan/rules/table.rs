@@ -178,7 +178,7 @@ plan_rules! {
         "The etcdctl next to a member's binary should match the version that the member will run.",
         "quorate replaces only the server binary. An old etcdctl lacks the new version's commands, and some commands \
          moved to etcdutl in 3.6.",
-        "Install etcdctl and etcdutl from the release archive when convenient.";
+        "Set tools = \"update\" in a `release` block, or install etcdctl and etcdutl from the release archive.";
     HostReachable: "host-reachable",
         "quorate must be able to reach and inspect every host.",
         "A gate cannot pass for a host that cannot be observed.",
@@ -425,6 +425,11 @@ plan_rules! {
         "A release should be verified against a known checksum.",
         "Otherwise its checksum is trusted on first use and pinned in the plan.",
         "Set sha256 or sha256sums in the `release` block. `quorate plan -verbose` shows the digest.";
+    ReleaseExposure: "release-exposure",
+        "The members run a supported release without a security advisory or data-loss defect that applies to the cluster.",
+        "A patch release fixes these without changing anything else. An end-of-life version gets no more fixes.",
+        "Declare the version that `drift` names, and apply. This is only advice, unless the `drift` block sets releases = \
+         \"warn\".";
     ReleaseKnown: "release-known",
         "The declared version must be a known release that is not marked as bad.",
         "Some releases lose data or do not start.",
@@ -500,6 +505,10 @@ plan_rules! {
         "With the \"systemd\" runtime, each host must be running systemd.",
         "That runtime stops and starts members through their units.",
         "Declare a different runtime.";
+    ToolsAsDeclared: "tools-as-declared",
+        "With tools = \"update\", the etcdctl and etcdutl beside a member's binary have the declared version.",
+        "An older tool lacks commands, and may not read the member's snapshots.",
+        "Run `quorate apply`, which replaces them and restarts no member.";
     TrialLetIn: "trial-let-in",
         "If authentication is enabled, a test restore needs a user and a password in the spec.",
         "The restored copy has the cluster's users, but quorate connects to it without TLS and so cannot authenticate \
@@ -630,7 +639,8 @@ plan_rules! {
         "Define the new container yourself and create it without starting it. Then apply again.";
     StartScript: "start-script",
         "No operation is planned in which an image's start script could delete data or change the member list.",
-        "With peers, Bitnami's script starts a temporary etcd, and deletes the data directory if the peers reject it.",
+        "With peers, Bitnami's script starts a temporary etcd, and deletes the data directory if the peers reject it or, \
+         from 3.6 on, if it logs a fatal error.",
         "Have the containers run etcd itself, or make the change by hand.";
     ContainerReplaceable: "container-replaceable",
         "Quorate must be able to change the member's image alone, and a new container must get the mounts of the old one.",

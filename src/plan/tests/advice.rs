@@ -19,7 +19,7 @@ fn with_unknown_files(situation: Situation) -> Situation {
 }
 
 fn refused_for_options() -> Vec<Situation> {
-    let v2_to_3_6 = |keys| healthy("3.5.33").to("3.6.14").by(&["3.5.33"]).v2_data(keys, Bytes(1));
+    let v2_to_3_6 = |keys| healthy("3.5.37").to("3.6.18").by(&["3.5.37"]).v2_data(keys, Bytes(1));
     let unserved = v2_to_3_6(0).started_with("").every_etcd(|etcd| etcd.v2_keys = None).every_facts(|facts| {
         facts.data_dir.v2_left = Some(V2Left { keys: 1, first: vec!["\"/a\"".to_owned()] });
     });
@@ -28,8 +28,8 @@ fn refused_for_options() -> Vec<Situation> {
         v2_to_3_6(40).started_with("--enable-v2=true"),
         unserved,
         healthy("3.3.27").to("3.4.23").v2_data(40, Bytes(1)).started_with(""),
-        healthy("3.6.14").to("3.7.1").started_with("--experimental-initial-corrupt-check"),
-        healthy("3.5.33").started_with("").setting("snapshot-count", "5000"),
+        healthy("3.6.18").to("3.7.5").started_with("--experimental-initial-corrupt-check"),
+        healthy("3.5.37").started_with("").setting("snapshot-count", "5000"),
         with_lines("3.2.32", "3.3.27", "auto-compaction-retention: 1\n"),
     ]
 }
@@ -79,7 +79,7 @@ fn advice_does_not_name_a_setting_that_only_quorate_declared() {
 
 #[test]
 fn sudo_is_suggested_only_where_quorate_is_not_root() {
-    let upgrade = || healthy("3.5.33").to("3.6.14");
+    let upgrade = || healthy("3.5.37").to("3.6.18");
     let mut not_asked = upgrade();
     not_asked.view("m1").set_unobserved(Unobserved::not_asked(FailureKind::NotAsked, "/etc/etcd/key cannot be read"));
     for situation in [
@@ -99,7 +99,7 @@ fn sudo_is_suggested_only_where_quorate_is_not_root() {
 
 #[test]
 fn suggested_store_differs_from_the_declared_one() {
-    let situation = healthy("3.5.33").to("3.6.14").host("m1", |host| host.store_read_only = true).declared(|cluster| {
+    let situation = healthy("3.5.37").to("3.6.18").host("m1", |host| host.store_read_only = true).declared(|cluster| {
         let Runtime::Systemd(systemd) = &mut cluster.runtime else { panic!("{cluster:?}") };
         systemd.store_dir = "/opt/quorate".to_owned();
     });

@@ -50,7 +50,13 @@ impl Situation {
                         Some(pin) => gathered.releases.push(pin.clone()),
                         None => {
                             let reason = format!("no source has {}", version.minor());
-                            gathered.missing.push(MissingRelease { version, arch, reason });
+                            gathered.missing.push(MissingRelease {
+                                version,
+                                arch,
+                                reason,
+                                was_rejected: false,
+                                took: Default::default(),
+                            });
                         }
                     }
                 }
@@ -92,7 +98,7 @@ pub(super) fn refusals(outcome: Outcome) -> Vec<Refusal> {
 
 #[test]
 fn nothing_is_fetched_for_an_empty_or_refused_plan() {
-    let (plan, needs) = healthy("3.5.33").apply(&[]);
+    let (plan, needs) = healthy("3.5.37").apply(&[]);
     assert_eq!((plan.unwrap().kind, needs), (Kind::NothingToDo, vec![Need::Lookup(Lookup::Packages)]));
 
     let (refused, needs) = healthy("3.1.20").to("3.2.32").unreachable("m2").apply(&[]);
@@ -118,11 +124,11 @@ fn each_missing_release_is_refused_with_its_own_reason() {
 
 #[test]
 fn members_change_before_the_version() {
-    let mut situation = healthy("3.4.23").managed().to("3.5.33");
+    let mut situation = healthy("3.4.23").managed().to("3.5.37");
     situation.releases.extend(healthy("3.4.23").to("3.4.23").releases);
     let (plan, needs) = situation.apply(&["m2"]);
     let plan = plan.unwrap();
     assert_eq!((plan.kind, plan.summary.to.to_string()), (Kind::Membership, "3.4.23".to_owned()));
-    assert_eq!(plan.goal().to_string(), "3.5.33");
-    assert_eq!(fetched(&needs), ["3.4.23", "3.5.33"]);
+    assert_eq!(plan.goal().to_string(), "3.5.37");
+    assert_eq!(fetched(&needs), ["3.4.23", "3.5.37"]);
 }

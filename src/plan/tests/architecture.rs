@@ -32,10 +32,10 @@ fn created_members_get_the_variable_where_their_version_needs_it() {
         ("arm64", "3.2.32", true),
         ("arm64", "3.3.27", true),
         ("arm64", "3.4.45", true),
-        ("arm64", "3.5.33", false),
+        ("arm64", "3.5.37", false),
         ("ppc64le", "3.1.20", true),
         ("ppc64le", "3.2.32", false),
-        ("386", "3.5.33", true),
+        ("386", "3.5.37", true),
         ("amd64", "3.2.32", false),
     ] {
         let plan = on(arch, empty_hosts(release)).plan().unwrap();
@@ -59,14 +59,14 @@ fn an_adopted_member_needs_the_variable_or_a_rewrite() {
         "/etc/systemd/system/etcd.service.d/quorate-arch.conf: [Service]\nEnvironment=ETCD_UNSUPPORTED_ARCH=arm64\n";
     assert_eq!(rewritten_files(&rewriting.plan().unwrap()), [drop_in; 3]);
     assert!(!with_variable(rewriting, "arm").refused_by(&["unsupported-arch"; 3]).contains("\"rewrite\""));
-    on("arm64", healthy("3.4.45").to("3.5.33")).plan().unwrap();
+    on("arm64", healthy("3.4.45").to("3.5.37")).plan().unwrap();
 }
 
 #[test]
 fn a_test_restore_needs_the_release_of_the_controllers_architecture() {
-    let upgrade = on("arm64", healthy("3.4.45").to("3.5.33"));
+    let upgrade = on("arm64", healthy("3.4.45").to("3.5.37"));
     let plan = upgrade.plan().unwrap();
-    assert_eq!(test_restore_releases(&plan, "amd64"), [(version("3.5.33"), "amd64".to_owned())].into());
+    assert_eq!(test_restore_releases(&plan, "amd64"), [(version("3.5.37"), "amd64".to_owned())].into());
     assert!(test_restore_releases(&plan, "arm64").is_empty());
     let without = upgrade.declared(|cluster| cluster.backup.verify = Verify::Hash).plan().unwrap();
     assert!(test_restore_releases(&without, "amd64").is_empty());

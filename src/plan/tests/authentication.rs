@@ -56,7 +56,7 @@ fn certificate_auth_suffices_except_for_the_test_restore() {
 /// The upgrade guide calls this unsupported. It is safe only if users are not changed during the upgrade.
 #[test]
 fn upgrade_to_3_5_with_auth_needs_frozen_users() {
-    let rung = healthy("3.4.45").to("3.5.33").with_a_user().every_etcd(|etcd| etcd.auth_enabled = Some(true));
+    let rung = healthy("3.4.45").to("3.5.37").with_a_user().every_etcd(|etcd| etcd.auth_enabled = Some(true));
     rung.clone().refused_by(&["auth-frozen-3.5"]);
     let frozen = rung.declared(|cluster| cluster.rollout.users = Users::Frozen);
     let plan = frozen.plan().unwrap();

@@ -46,8 +46,8 @@ fn the_gateway_is_kept_on_where_settings_may_be_rewritten() {
 #[test]
 fn clients_are_not_locked_out_by_a_key_that_was_ignored() {
     let lines = "client-transport-security:\n  allowed-cn: [m1]\n";
-    with_lines("3.4.45", "3.5.33", lines).refused("option-that-guards");
-    with_lines("3.5.33", "3.6.14", lines).plan().unwrap();
+    with_lines("3.4.45", "3.5.37", lines).refused("option-that-guards");
+    with_lines("3.5.37", "3.6.18", lines).plan().unwrap();
 }
 
 #[test]
@@ -59,9 +59,9 @@ fn config_that_makes_the_new_version_exit_is_refused() {
         ("corrupt-check-time: 10m\n", "config-value-type"),
         ("feature-gates:\n  InitialCorruptCheck: true\n", "config-value-type"),
     ] {
-        with_lines("3.5.33", "3.6.14", lines).refused(rule);
+        with_lines("3.5.37", "3.6.18", lines).refused(rule);
     }
     let valid =
         "corrupt-check-time: 600000000000\nfeature-gates: InitialCorruptCheck=true\nclient-transport-security:\n";
-    with_lines("3.5.33", "3.6.14", valid).plan().unwrap();
+    with_lines("3.5.37", "3.6.18", valid).plan().unwrap();
 }

@@ -13,14 +13,14 @@ use crate::units::Bytes;
 
 #[test]
 fn on_empty_hosts_by_systemd() {
-    assert_snapshot!(empty_hosts("3.5.33").planned());
+    assert_snapshot!(empty_hosts("3.5.37").planned());
 }
 
 /// Quorate does not generate certificates, so missing ones are refused before any member is created.
 #[test]
 fn declared_certificates_must_exist_before_creation() {
     let with = |problem: Option<&str>| {
-        empty_hosts("3.5.33").host("m2", |host| {
+        empty_hosts("3.5.37").host("m2", |host| {
             let problem = problem.map(str::to_owned);
             host.certificates_without_member = vec![CertificateFacts { problem, ..certificate("cert-file", &[]) }];
         })
@@ -36,7 +36,7 @@ fn on_empty_hosts_as_processes() {
 
 #[test]
 fn host_name_listens_on_all_addresses() {
-    let named = empty_hosts("3.5.33").declared(|cluster| cluster.members[0].address = "db1.example".to_owned());
+    let named = empty_hosts("3.5.37").declared(|cluster| cluster.members[0].address = "db1.example".to_owned());
     let plan = named.plan().unwrap();
     let args = plan.steps().find_map(|step| match &step.action {
         Action::CreateMember(create) if create.member.as_str() == "m1" => Some(create.args.clone()),
@@ -50,13 +50,13 @@ fn host_name_listens_on_all_addresses() {
 
 #[test]
 fn an_option_that_the_version_does_not_know() {
-    let unknown = empty_hosts("3.5.33").setting("enable-v3demo", "true");
+    let unknown = empty_hosts("3.5.37").setting("enable-v3demo", "true");
     assert_snapshot!(unknown.refused("option-removed"));
 }
 
 #[test]
 fn an_option_with_a_value_that_etcd_refuses() {
-    let refused = |option: &str, value: &str, rule: &str| empty_hosts("3.5.33").setting(option, value).refused(rule);
+    let refused = |option: &str, value: &str, rule: &str| empty_hosts("3.5.37").setting(option, value).refused(rule);
     let days = refused("auto-compaction-retention", "1d", "auto-compaction-retention-form");
     assert!(days.contains("`settings` declares auto-compaction-retention = \"1d\"") && days.contains("24h"), "{days}");
     refused("log-level", "warning", "log-level-known-3.5");
@@ -70,7 +70,7 @@ fn an_option_with_a_value_that_etcd_refuses() {
     refused("listen-metrics-urls", "http://metrics:2381", "listen-metrics-urls-are-ips");
     refused("logger", "capnslog", "logger-not-capnslog");
     let good = [("auto-compaction-retention", "72h"), ("log-level", "WARN"), ("tls-min-version", "TLS1.2")];
-    let good = good.into_iter().fold(empty_hosts("3.5.33"), |hosts, (option, value)| hosts.setting(option, value));
+    let good = good.into_iter().fold(empty_hosts("3.5.37"), |hosts, (option, value)| hosts.setting(option, value));
     good.plan().unwrap();
 }
 
@@ -78,7 +78,7 @@ fn an_option_with_a_value_that_etcd_refuses() {
 #[test]
 fn certificates_with_http_urls() {
     let at = |scheme: &'static str| {
-        empty_hosts("3.5.33").declared(move |cluster| {
+        empty_hosts("3.5.37").declared(move |cluster| {
             for (member, scheme) in cluster.members.iter_mut().zip([scheme, "", ""]) {
                 member.client_url = (!scheme.is_empty()).then(|| format!("{scheme}://{}:2379", member.address));
             }
@@ -95,7 +95,7 @@ fn certificates_with_http_urls() {
 /// The replacement has a different name and a different value.
 #[test]
 fn declared_option_with_a_replacement() {
-    let refused = |option: &str, value: &str| empty_hosts("3.5.33").setting(option, value).refused("option-removed");
+    let refused = |option: &str, value: &str| empty_hosts("3.5.37").setting(option, value).refused("option-removed");
     assert!(refused("debug", "true").contains("declare log-level = \"debug\" instead"));
     assert!(refused("log-output", "stdout").contains("declare log-outputs = \"stdout\" instead"));
     assert!(refused("debug", "false").contains("remove it"));
@@ -104,13 +104,13 @@ fn declared_option_with_a_replacement() {
 
 #[test]
 fn existing_unit() {
-    let unit = healthy("3.5.33").inventory.members[2].host.known().unwrap().unit.clone();
-    assert_snapshot!(empty_hosts("3.5.33").host("m3", |host| host.unit = unit).refused("hosts-empty"));
+    let unit = healthy("3.5.37").inventory.members[2].host.known().unwrap().unit.clone();
+    assert_snapshot!(empty_hosts("3.5.37").host("m3", |host| host.unit = unit).refused("hosts-empty"));
 }
 
 #[test]
 fn existing_data_directory() {
-    let left = empty_hosts("3.5.33").host("m3", |host| host.data_without_member = Some(data_dir()));
+    let left = empty_hosts("3.5.37").host("m3", |host| host.data_without_member = Some(data_dir()));
     assert_snapshot!(left.refused("hosts-empty"));
 }
 
@@ -122,10 +122,10 @@ fn an_old_member_is_elsewhere() {
         data: vec!["/srv/kv".to_owned()],
         ..Elsewhere::default()
     };
-    let old = empty_hosts("3.5.33").host("m3", |host| host.elsewhere = elsewhere.clone());
+    let old = empty_hosts("3.5.37").host("m3", |host| host.elsewhere = elsewhere.clone());
     assert_snapshot!(old.refused("hosts-empty"));
     let timed_out = Elsewhere { unfinished: true, ..Elsewhere::default() };
-    let plan = empty_hosts("3.5.33").host("m3", |host| host.elsewhere = timed_out.clone()).plan().unwrap();
+    let plan = empty_hosts("3.5.37").host("m3", |host| host.elsewhere = timed_out.clone()).plan().unwrap();
     assert!(plan.warnings.iter().any(|note| note.rule == "hosts-empty" && note.text.contains("timed out")));
 }
 
@@ -135,16 +135,16 @@ fn existing_binary_at_the_target_path() {
     let with_binary = |version: &str| {
         let mut binary = healthy(version).inventory.members[2].host.known().unwrap().member.clone().unwrap().binary;
         binary.path = "/usr/local/bin/etcd".to_owned();
-        empty_hosts("3.5.33").host("m3", |host| host.binary_without_member = Some(binary.clone()))
+        empty_hosts("3.5.37").host("m3", |host| host.binary_without_member = Some(binary.clone()))
     };
     assert_snapshot!(with_binary("3.4.23").refused("hosts-empty"));
-    assert_eq!(with_binary("3.5.33").plan().unwrap().kind, Kind::Create);
+    assert_eq!(with_binary("3.5.37").plan().unwrap().kind, Kind::Create);
 }
 
 #[test]
 fn empty_data_directory_does_not_block() {
     let empty = DataDirFacts { has_member: false, ..data_dir() };
-    let plan = empty_hosts("3.5.33").host("m3", |host| host.data_without_member = Some(empty)).plan().unwrap();
+    let plan = empty_hosts("3.5.37").host("m3", |host| host.data_without_member = Some(empty)).plan().unwrap();
     assert_eq!(plan.kind, Kind::Create);
 }
 
@@ -152,45 +152,45 @@ fn empty_data_directory_does_not_block() {
 #[test]
 fn the_disk_for_the_data_is_not_mounted() {
     let beside = DataDirFacts { has_member: false, unmounted: Some("/var/lib".to_owned()), ..data_dir() };
-    let without = empty_hosts("3.5.33").host("m3", |host| host.data_without_member = Some(beside));
+    let without = empty_hosts("3.5.37").host("m3", |host| host.data_without_member = Some(beside));
     assert_snapshot!(without.refused("data-disk-mounted"));
 }
 
 #[test]
 fn no_space_for_the_first_wal_file() {
     let empty = |free| Some(DataDirFacts { has_member: false, free, device: Some(Device(0x803)), ..data_dir() });
-    let with = |free| empty_hosts("3.5.33").host("m3", |host| host.data_without_member = empty(free));
+    let with = |free| empty_hosts("3.5.37").host("m3", |host| host.data_without_member = empty(free));
     assert_snapshot!(with(Bytes::mebi(150)).refused("disk-data"));
     assert_eq!(with(Bytes::mebi(200)).plan().unwrap().kind, Kind::Create);
 }
 
 #[test]
 fn existing_process() {
-    let mut process = healthy("3.5.33").inventory.members[2].host.known().unwrap().processes[0].clone();
+    let mut process = healthy("3.5.37").inventory.members[2].host.known().unwrap().processes[0].clone();
     process.is_declared_member = false;
-    assert_snapshot!(empty_hosts("3.5.33").host("m3", |host| host.processes.push(process)).refused("hosts-empty"));
+    assert_snapshot!(empty_hosts("3.5.37").host("m3", |host| host.processes.push(process)).refused("hosts-empty"));
 }
 
 #[test]
 fn a_host_is_unreachable() {
-    assert_snapshot!(empty_hosts("3.5.33").unreachable("m3").refused("host-reachable"));
+    assert_snapshot!(empty_hosts("3.5.37").unreachable("m3").refused("host-reachable"));
 }
 
 #[test]
 fn adopt_on_empty_hosts() {
-    let mut nothing = empty_hosts("3.5.33");
-    nothing.cluster.runtime = healthy("3.5.33").cluster.runtime;
+    let mut nothing = empty_hosts("3.5.37");
+    nothing.cluster.runtime = healthy("3.5.37").cluster.runtime;
     assert_snapshot!(nothing.refused("nothing-to-adopt"));
 }
 
 /// Returns a cluster in which the named members were created but not started.
 pub(super) fn created(members: &[&str], has_data: bool) -> Situation {
-    let mut empty = empty_hosts("3.5.33");
+    let mut empty = empty_hosts("3.5.37");
     let plan = empty.plan().unwrap();
     // The state directory records the interrupted run.
     empty.creation = if has_data { Creation::NotKnown } else { Creation::CutOff };
-    let template: MemberFacts = healthy("3.5.33").inventory.members[0].host.known().unwrap().member.clone().unwrap();
-    let unit = healthy("3.5.33").inventory.members[0].host.known().unwrap().unit.clone();
+    let template: MemberFacts = healthy("3.5.37").inventory.members[0].host.known().unwrap().member.clone().unwrap();
+    let unit = healthy("3.5.37").inventory.members[0].host.known().unwrap().unit.clone();
     plan.steps().fold(empty, |created, step| match &step.action {
         Action::CreateMember(create) if members.contains(&create.member.as_str()) => {
             created.host(create.member.as_str(), |host| {
@@ -217,7 +217,7 @@ fn creation_interrupted_before_the_start() {
 
 #[test]
 fn corrected_creation_continues_while_systemd_retries_a_member() {
-    let processes = healthy("3.5.33").inventory.members[0].host.known().unwrap().processes.clone();
+    let processes = healthy("3.5.37").inventory.members[0].host.known().unwrap().processes.clone();
     let between_attempts = created(&NAMES, false)
         .setting("snapshot-count", "5000")
         .unit("m1", |unit| "activating".clone_into(&mut unit.active_state));
@@ -238,7 +238,7 @@ fn a_created_cluster_that_is_down_is_started_and_not_created() {
 /// The spec has a typo in the directory, or was moved, and the intended cluster is serving on that port.
 #[test]
 fn port_of_a_new_member_is_in_use() {
-    let taken = empty_hosts("3.5.33").host("m3", |host| host.listening.extend([22, 2379]));
+    let taken = empty_hosts("3.5.37").host("m3", |host| host.listening.extend([22, 2379]));
     assert_snapshot!(taken.refused("ports-free"));
     let not_started = created(&NAMES, false).host("m2", |host| host.listening.extend([2380]));
     not_started.refused("ports-free");
@@ -250,13 +250,13 @@ fn port_of_a_new_member_is_in_use() {
 #[test]
 fn stopped_cluster_above_the_declared_minor_is_started_unchanged() {
     let above = |declared: &str| {
-        let newer = created(&NAMES, true).every_facts(|facts| facts.binary.version = Some(version("3.6.14")));
+        let newer = created(&NAMES, true).every_facts(|facts| facts.binary.version = Some(version("3.6.18")));
         newer.to(declared)
     };
-    let plan = above("3.5.33").plan().unwrap();
+    let plan = above("3.5.37").plan().unwrap();
     let actions: Vec<&Action> = plan.steps().map(|step| &step.action).collect();
     assert!(matches!(actions.as_slice(), [Action::StartTogether { members }] if members.len() == 3), "{actions:?}");
-    assert_eq!((plan.kind, plan.summary.to), (Kind::Upgrade, version("3.6.14")));
+    assert_eq!((plan.kind, plan.summary.to), (Kind::Upgrade, version("3.6.18")));
     assert!(plan.warnings.iter().any(|warning| warning.rule == "members-above"));
     let refusals = above("3.4.45").plan().unwrap_err();
     assert!(refusals.iter().any(|refusal| refusal.rule == "cluster-answers"), "{refusals:?}");
@@ -264,15 +264,15 @@ fn stopped_cluster_above_the_declared_minor_is_started_unchanged() {
 
 #[test]
 fn stopped_cluster_with_two_minors_is_started_unchanged() {
-    let newer: crate::units::Version = "3.6.14".parse().unwrap();
+    let newer: crate::units::Version = "3.6.18".parse().unwrap();
     let mixed = |situation: Situation| {
         situation.host("m1", |host| host.member.as_mut().unwrap().binary.version = Some(newer.clone()))
     };
-    for declared in ["3.5.33", "3.6.14", "3.7.1"] {
+    for declared in ["3.5.37", "3.6.18", "3.7.5"] {
         let plan = mixed(created(&NAMES, true)).to(declared).plan().unwrap();
-        assert_eq!((plan.kind, plan.summary.to.to_string().as_str()), (Kind::Upgrade, "3.5.33"), "{declared}");
+        assert_eq!((plan.kind, plan.summary.to.to_string().as_str()), (Kind::Upgrade, "3.5.37"), "{declared}");
     }
-    assert_snapshot!(mixed(created(&NAMES, true)).to("3.6.14").planned());
+    assert_snapshot!(mixed(created(&NAMES, true)).to("3.6.18").planned());
     // No run leaves members on three minor versions.
     let oldest = "3.4.23".parse::<crate::units::Version>().unwrap();
     mixed(created(&NAMES, true))
@@ -303,7 +303,7 @@ fn a_cluster_that_has_served_is_not_created_again() {
         situation.creation = creation;
         situation
     };
-    for situation in [empty_hosts("3.5.33"), created(&NAMES, false)] {
+    for situation in [empty_hosts("3.5.37"), created(&NAMES, false)] {
         situation.plan().unwrap();
         with(situation.clone(), Creation::CutOff).plan().unwrap();
         with(situation.clone(), Creation::Started).refused("created-once");
@@ -313,11 +313,11 @@ fn a_cluster_that_has_served_is_not_created_again() {
     // The members exist with no record of their creation, so either the state or the data is lost.
     with(created(&NAMES, false), Creation::NotKnown).refused("created-once");
     with(created(&["m1"], false), Creation::NotKnown).refused("created-once");
-    with(empty_hosts("3.5.33"), Creation::NotReadable).refused("created-once");
+    with(empty_hosts("3.5.37"), Creation::NotReadable).refused("created-once");
     // All members were renamed in the spec, and there is no state.
     let beside = |token: &str| {
         let others = vec![("old-1".to_owned(), token.to_owned()), ("old-2".to_owned(), token.to_owned())];
-        empty_hosts("3.5.33").every_host(|host| host.beside.clone_from(&others))
+        empty_hosts("3.5.37").every_host(|host| host.beside.clone_from(&others))
     };
     assert!(beside("quorate-prod-20260101T000000").refused("created-once").contains("were the members renamed?"));
     for other in ["quorate-prod-b-20260101T000000", "quorate-product-20260101T000000", "etcd-cluster"] {
@@ -332,7 +332,7 @@ fn a_cluster_that_has_served_is_not_created_again() {
 
 #[test]
 fn a_created_cluster_that_is_down_and_a_higher_version() {
-    assert_snapshot!(created(&NAMES, true).to("3.6.14").refused("cluster-answers"));
+    assert_snapshot!(created(&NAMES, true).to("3.6.18").refused("cluster-answers"));
 }
 
 #[test]
@@ -342,7 +342,7 @@ fn absent_member_while_others_have_data() {
 
 #[test]
 fn absent_member_while_another_is_unresponsive() {
-    let process = healthy("3.5.33").inventory.members[0].host.known().unwrap().processes[0].clone();
+    let process = healthy("3.5.37").inventory.members[0].host.known().unwrap().processes[0].clone();
     let mut running = created(&["m1"], true).host("m1", |host| host.processes.push(process));
     running.view("m1").etcd = Observed::Unknown { why: "http://10.0.0.11:2379: no response within 5s".to_owned() };
     assert!(running.plan().is_err());
@@ -350,7 +350,7 @@ fn absent_member_while_another_is_unresponsive() {
 
 #[test]
 fn unresponsive_members_are_not_started_again() {
-    let process = healthy("3.5.33").inventory.members[0].host.known().unwrap().processes[0].clone();
+    let process = healthy("3.5.37").inventory.members[0].host.known().unwrap().processes[0].clone();
     let mut running = created(&NAMES, true).every_host(|host| host.processes.push(process.clone()));
     for view in &mut running.inventory.members {
         view.etcd = Observed::Unknown { why: "its certificate is not trusted".to_owned() };
@@ -370,12 +370,12 @@ fn existing_member_directory_blocks_a_process_member() {
 
 /// Returns a new cluster in which m1 failed to start because its port was in use. The others have quorum.
 fn one_never_served(client_urls: &[&str]) -> Situation {
-    let plan = empty_hosts("3.5.33").plan().unwrap();
+    let plan = empty_hosts("3.5.37").plan().unwrap();
     let args = plan.steps().find_map(|step| match &step.action {
         Action::CreateMember(create) if create.member.as_str() == "m1" => Some(create.args.clone()),
         _ => None,
     });
-    let created = healthy("3.5.33").managed().down("m1").facts("m1", |facts| {
+    let created = healthy("3.5.37").managed().down("m1").facts("m1", |facts| {
         facts.args = args.clone().unwrap();
         facts.data_dir.has_member = false;
     });
@@ -402,7 +402,7 @@ fn a_created_member_whose_port_is_still_taken_is_not_started() {
 #[test]
 fn new_cluster_with_an_unstarted_member_is_not_an_upgrade() {
     let text = one_never_served(&[]).every_etcd(|etcd| etcd.cluster_version = Some(version("3.0.0"))).planned();
-    assert!(text.starts_with("Cluster prod: 3.5.33\n") && !text.contains("point of no return"), "{text}");
+    assert!(text.starts_with("Cluster prod: 3.5.37\n") && !text.contains("point of no return"), "{text}");
 }
 
 #[test]
@@ -413,7 +413,7 @@ fn a_created_member_that_did_serve_and_has_lost_its_data_is_not_started() {
 /// They may be serving other clients, so a plan to start all members would wait in vain.
 #[test]
 fn members_that_cannot_be_queried_are_not_treated_as_down() {
-    let mut situation = healthy("3.5.33").processes().down("m3");
+    let mut situation = healthy("3.5.37").processes().down("m3");
     for member in ["m1", "m2"] {
         situation
             .view(member)

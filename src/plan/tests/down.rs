@@ -39,8 +39,8 @@ fn a_member_down_on_the_new_binary_is_started() {
 #[test]
 fn rollback_points_give_the_old_version_when_the_last_member_is_down() {
     let planned =
-        super::rollback::completed("3.4.23", "3.5.33").cluster_at("3.4").stopped_with_new_binary("m1").planned();
-    assert!(planned.contains("3.4.23 -> 3.5.33") && !planned.contains("3.4.0 ->"), "{planned}");
+        super::rollback::completed("3.4.23", "3.5.37").cluster_at("3.4").stopped_with_new_binary("m1").planned();
+    assert!(planned.contains("3.4.23 -> 3.5.37") && !planned.contains("3.4.0 ->"), "{planned}");
     assert!(!planned.contains("without one"), "{planned}");
 }
 
@@ -215,7 +215,7 @@ fn member_down_on_a_release_outside_the_path() {
             facts.binary.sha256 = Some(etcd_digest(release));
         })
     };
-    assert_snapshot!(with_binary("3.5.33").refused("binary-on-disk"));
+    assert_snapshot!(with_binary("3.5.37").refused("binary-on-disk"));
     with_binary("3.0.17").refused("binary-on-disk");
     with_binary("3.1.19").planned();
     with_binary("3.2.31").planned();

@@ -30,7 +30,7 @@ fn legs(plan: &Plan) -> Vec<String> {
 }
 
 fn down() -> Situation {
-    healthy("3.7.1").to("3.6.14").by(&["3.7.1"])
+    healthy("3.7.5").to("3.6.18").by(&["3.7.5"])
 }
 
 /// Returns a cluster whose cluster version has been lowered while all members still run the newer release.
@@ -45,25 +45,25 @@ fn one_minor_down() {
 
 #[test]
 fn downgrade_to_a_version_without_the_downgrade_api() {
-    let plan = healthy("3.6.14").to("3.5.33").by(&["3.6.14"]).plan().unwrap();
+    let plan = healthy("3.6.18").to("3.5.37").by(&["3.6.18"]).plan().unwrap();
     assert_eq!(
         (plan.kind, plan.rungs[0].from, plan.rungs[0].to),
         (Kind::Downgrade, Some(Minor::new(3, 6)), Minor::new(3, 5))
     );
     assert_eq!(
         step_summary(&plan),
-        ["enable downgrade to 3.5", "m1 3.6.14 -> 3.5.33", "m3 3.6.14 -> 3.5.33", "m2 3.6.14 -> 3.5.33"]
+        ["enable downgrade to 3.5", "m1 3.6.18 -> 3.5.37", "m3 3.6.18 -> 3.5.37", "m2 3.6.18 -> 3.5.37"]
     );
 }
 
 #[test]
 fn two_minors_down() {
-    let plan = healthy("3.7.1").to("3.5.33").by(&["3.6.14", "3.7.1"]).plan().unwrap();
-    assert_eq!((plan.kind, legs(&plan)), (Kind::Downgrade, vec!["3.6.14".to_owned(), "3.5.33".to_owned()]));
+    let plan = healthy("3.7.5").to("3.5.37").by(&["3.6.18", "3.7.5"]).plan().unwrap();
+    assert_eq!((plan.kind, legs(&plan)), (Kind::Downgrade, vec!["3.6.18".to_owned(), "3.5.37".to_owned()]));
     assert_eq!(plan.later[0].rung.from, Some(Minor::new(3, 6)));
     assert_eq!(
         crate::view::last_line(&plan).split(". ").next(),
-        Some("Plan: 3 members to downgrade; then 1 more stage, down to 3.5.33")
+        Some("Plan: 3 members to downgrade; then 1 more stage, down to 3.5.37")
     );
     let mut first = plan.clone();
     assert!(first.stop_at(Minor::new(3, 6)) && first.later.is_empty());
@@ -71,14 +71,14 @@ fn two_minors_down() {
     assert!(nothing.stop_at(Minor::new(3, 7)) && nothing.is_empty());
     assert_eq!(
         crate::view::last_line(&nothing),
-        "No changes down to 3.7. Cluster prod: 3 members at 3.7.1; the spec declares 3.5.33."
+        "No changes down to 3.7. Cluster prod: 3 members at 3.7.5; the spec declares 3.5.37."
     );
 }
 
 /// The older release cannot read the newer one's backup, so the test restore needs the newer release.
 #[test]
 fn test_restore_needs_the_running_release() {
-    let without = healthy("3.7.1").to("3.6.14");
+    let without = healthy("3.7.5").to("3.6.18");
     assert_snapshot!(without.refused("release-available"));
     let by_hash = without.declared(|cluster| cluster.backup.verify = Verify::Hash);
     assert_eq!(by_hash.plan().unwrap().kind, Kind::Downgrade);
@@ -86,15 +86,15 @@ fn test_restore_needs_the_running_release() {
         let wanted = wanted_releases(&situation.cluster, &situation.inventory, &KNOWLEDGE);
         wanted.into_iter().map(|(version, _)| version.to_string()).collect::<Vec<_>>()
     };
-    assert_eq!(wanted(&healthy("3.7.1").to("3.5.33")), ["3.5.33", "3.6.14", "3.7.1"]);
-    assert_eq!(wanted(&by_hash), ["3.6.14"]);
-    assert_eq!(wanted(&healthy("3.6.14").to("3.7.1")), ["3.7.1"]);
+    assert_eq!(wanted(&healthy("3.7.5").to("3.5.37")), ["3.5.37", "3.6.18", "3.7.5"]);
+    assert_eq!(wanted(&by_hash), ["3.6.18"]);
+    assert_eq!(wanted(&healthy("3.6.18").to("3.7.5")), ["3.7.5"]);
 }
 
 #[test]
 fn downgrade_enabled_and_no_member_downgraded() {
     let plan = version_lowered().plan().unwrap();
-    assert_eq!(step_summary(&plan), ["m1 3.7.1 -> 3.6.14", "m3 3.7.1 -> 3.6.14", "m2 3.7.1 -> 3.6.14"]);
+    assert_eq!(step_summary(&plan), ["m1 3.7.5 -> 3.6.18", "m3 3.7.5 -> 3.6.18", "m2 3.7.5 -> 3.6.18"]);
     // The downgrade is enabled, but the cluster version has not changed yet. Enabling it again is a no-op, and the step
     // waits for the change.
     let at_once = down().downgrade_enabled("3.6").plan().unwrap();
@@ -103,17 +103,17 @@ fn downgrade_enabled_and_no_member_downgraded() {
 
 #[test]
 fn some_members_already_downgraded() {
-    let some = || version_lowered().runs("m1", "3.6.14").downgrade_enabled("3.6");
+    let some = || version_lowered().runs("m1", "3.6.18").downgrade_enabled("3.6");
     assert_snapshot!(some().planned());
-    assert_eq!(step_summary(&some().plan().unwrap()), ["m3 3.7.1 -> 3.6.14", "m2 3.7.1 -> 3.6.14"]);
+    assert_eq!(step_summary(&some().plan().unwrap()), ["m3 3.7.5 -> 3.6.18", "m2 3.7.5 -> 3.6.18"]);
     // A 3.5 leader clears the downgrade state as soon as it is elected. The plan is the same.
-    let early = healthy("3.6.14").to("3.5.33").by(&["3.6.14"]).cluster_at("3.5").runs("m1", "3.5.33");
-    assert_eq!(step_summary(&early.plan().unwrap()), ["m3 3.6.14 -> 3.5.33", "m2 3.6.14 -> 3.5.33"]);
+    let early = healthy("3.6.18").to("3.5.37").by(&["3.6.18"]).cluster_at("3.5").runs("m1", "3.5.37");
+    assert_eq!(step_summary(&early.plan().unwrap()), ["m3 3.6.18 -> 3.5.37", "m2 3.6.18 -> 3.5.37"]);
 }
 
 #[test]
 fn all_members_already_downgraded() {
-    let all = healthy("3.6.14");
+    let all = healthy("3.6.18");
     assert_eq!(all.plan().unwrap().kind, Kind::NothingToDo);
     // The leader has not cleared the downgrade state yet, but the downgrade is complete.
     assert_eq!(all.downgrade_enabled("3.6").plan().unwrap().kind, Kind::NothingToDo);
@@ -121,36 +121,36 @@ fn all_members_already_downgraded() {
 
 #[test]
 fn next_leg_starts_while_the_previous_downgrade_is_enabled() {
-    let plan = healthy("3.6.14").to("3.5.33").by(&["3.6.14"]).downgrade_enabled("3.6").plan().unwrap();
+    let plan = healthy("3.6.18").to("3.5.37").by(&["3.6.18"]).downgrade_enabled("3.6").plan().unwrap();
     assert_eq!(step_summary(&plan)[0], "enable downgrade to 3.5");
 }
 
 #[test]
 fn canceled_before_the_first_member() {
-    let back = version_lowered().to("3.7.1");
+    let back = version_lowered().to("3.7.5");
     assert_snapshot!(back.planned());
     let plan = back.plan().unwrap();
     assert_eq!((plan.kind, step_summary(&plan)), (Kind::Upgrade, vec!["cancel downgrade to 3.6".to_owned()]));
     // The cluster version has not changed yet.
-    let early = healthy("3.7.1").downgrade_enabled("3.6").plan().unwrap();
+    let early = healthy("3.7.5").downgrade_enabled("3.6").plan().unwrap();
     assert_eq!(step_summary(&early), ["cancel downgrade to 3.6"]);
 }
 
 #[test]
 fn canceled_partway() {
-    let back = version_lowered().runs("m1", "3.6.14").downgrade_enabled("3.6").to("3.7.1");
-    assert_eq!(step_summary(&back.plan().unwrap()), ["cancel downgrade to 3.6", "m1 3.6.14 -> 3.7.1"]);
+    let back = version_lowered().runs("m1", "3.6.18").downgrade_enabled("3.6").to("3.7.5");
+    assert_eq!(step_summary(&back.plan().unwrap()), ["cancel downgrade to 3.6", "m1 3.6.18 -> 3.7.5"]);
     // The downgrade was canceled and is then declared again.
-    let again = version_lowered().runs("m1", "3.6.14").every_etcd(|etcd| etcd.downgrade_to = None);
-    assert_eq!(step_summary(&again.plan().unwrap()), ["m3 3.7.1 -> 3.6.14", "m2 3.7.1 -> 3.6.14"]);
+    let again = version_lowered().runs("m1", "3.6.18").every_etcd(|etcd| etcd.downgrade_to = None);
+    assert_eq!(step_summary(&again.plan().unwrap()), ["m3 3.7.5 -> 3.6.18", "m2 3.7.5 -> 3.6.18"]);
 }
 
 #[test]
 fn lower_target_declared_partway() {
-    let further = version_lowered().runs("m1", "3.6.14").downgrade_enabled("3.6").to("3.5.33").by(&["3.6.14", "3.7.1"]);
+    let further = version_lowered().runs("m1", "3.6.18").downgrade_enabled("3.6").to("3.5.37").by(&["3.6.18", "3.7.5"]);
     let plan = further.plan().unwrap();
-    assert_eq!(legs(&plan), ["3.6.14", "3.5.33"]);
-    assert_eq!(step_summary(&plan), ["m3 3.7.1 -> 3.6.14", "m2 3.7.1 -> 3.6.14"]);
+    assert_eq!(legs(&plan), ["3.6.18", "3.5.37"]);
+    assert_eq!(step_summary(&plan), ["m3 3.7.5 -> 3.6.18", "m2 3.7.5 -> 3.6.18"]);
 }
 
 #[test]
@@ -158,17 +158,17 @@ fn stopped_member_is_started_on_its_installed_binary() {
     let on_newer = version_lowered().down("m3");
     assert_eq!(step_summary(&on_newer.plan().unwrap())[0], "start m3");
     let on_older = version_lowered().stopped_with_new_binary("m3").host("m3", |host| {
-        host.staged.insert(version("3.7.1"), etcd_digest("3.7.1"));
+        host.staged.insert(version("3.7.5"), etcd_digest("3.7.5"));
     });
     let plan = on_older.plan().unwrap();
-    assert_eq!(step_summary(&plan), ["start m3", "m1 3.7.1 -> 3.6.14", "m2 3.7.1 -> 3.6.14"]);
+    assert_eq!(step_summary(&plan), ["start m3", "m1 3.7.5 -> 3.6.18", "m2 3.7.5 -> 3.6.18"]);
     // If the member fails to start, it is rolled back to the kept newer binary.
     let started = plan.steps().find_map(|step| match &step.action {
         Action::Member(action) if action.only_starts() => Some(action.clone()),
         _ => None,
     });
     let started = started.unwrap();
-    assert_eq!((started.from, started.binary.old_sha256), (version("3.7.1"), Some(etcd_digest("3.7.1"))));
+    assert_eq!((started.from, started.binary.old_sha256), (version("3.7.5"), Some(etcd_digest("3.7.5"))));
 }
 
 #[test]
@@ -181,33 +181,33 @@ fn older_binary_is_not_started_before_the_cluster_version_drops() {
 fn upgrade_is_finished_first_if_the_cluster_version_is_about_to_advance() {
     let moving = down().cluster_at("3.6");
     let plan = moving.plan().unwrap();
-    assert_eq!((plan.kind, legs(&plan)), (Kind::Upgrade, vec!["3.7.1".to_owned(), "3.6.14".to_owned()]));
+    assert_eq!((plan.kind, legs(&plan)), (Kind::Upgrade, vec!["3.7.5".to_owned(), "3.6.18".to_owned()]));
     assert!(step_summary(&plan).is_empty());
     assert_eq!(plan.later[0].rung.from, Some(Minor::new(3, 7)));
     let last_line = crate::view::last_line(&plan);
-    assert!(last_line.starts_with("Plan: no member changes; then 1 more stage, down to 3.6.14"), "{last_line}");
+    assert!(last_line.starts_with("Plan: no member changes; then 1 more stage, down to 3.6.18"), "{last_line}");
     let waits = moving.down("m2").every_etcd(|etcd| etcd.leader = Some(member_id(1)));
     assert_eq!(step_summary(&waits.plan().unwrap()), ["start m2"]);
-    let further = down().cluster_at("3.6").to("3.5.33").by(&["3.6.14", "3.7.1"]);
-    assert_eq!(legs(&further.plan().unwrap()), ["3.7.1", "3.6.14", "3.5.33"]);
+    let further = down().cluster_at("3.6").to("3.5.37").by(&["3.6.18", "3.7.5"]);
+    assert_eq!(legs(&further.plan().unwrap()), ["3.7.5", "3.6.18", "3.5.37"]);
 }
 
 #[test]
 fn enabled_downgrade_is_below_the_declared_version() {
-    let elsewhere = healthy("3.7.1").to("3.6.14").by(&["3.7.1"]).downgrade_enabled("3.5");
+    let elsewhere = healthy("3.7.5").to("3.6.18").by(&["3.7.5"]).downgrade_enabled("3.5");
     elsewhere.refused("downgrade-under-way");
 }
 
 #[test]
 fn a_newer_patch_than_the_declared_one_stays() {
-    let newer = version_lowered().runs("m1", "3.6.14").downgrade_enabled("3.6").to("3.6.13").by(&["3.7.1"]);
+    let newer = version_lowered().runs("m1", "3.6.18").downgrade_enabled("3.6").to("3.6.13").by(&["3.7.5"]);
     newer.refused("no-step-down");
 }
 
 #[test]
 fn unsupported_downgrade_is_refused() {
-    assert_snapshot!(healthy("3.7.1").to("3.3.27").by(&["3.7.1"]).refused("no-step-down"));
-    healthy("3.5.33").to("3.3.27").refused("no-step-down");
+    assert_snapshot!(healthy("3.7.5").to("3.3.27").by(&["3.7.5"]).refused("no-step-down"));
+    healthy("3.5.37").to("3.3.27").refused("no-step-down");
     healthy("3.4.45").to("3.3.27").refused("no-step-down");
 }
 
@@ -215,7 +215,7 @@ fn unsupported_downgrade_is_refused() {
 /// binary.
 #[test]
 fn downgrade_to_3_4_sets_the_compatibility_option() {
-    let situation = || healthy("3.5.33").to("3.4.45").by(&["3.5.33"]).every_facts(write_args_to_unit);
+    let situation = || healthy("3.5.37").to("3.4.45").by(&["3.5.37"]).every_facts(write_args_to_unit);
     assert_snapshot!(situation().refused("downgrade-3.5-3.4"));
     let allowed = situation().declared(|cluster| cluster.rollout.settings = SettingsPolicy::Rewrite);
     let plan = allowed.plan().unwrap();
@@ -228,19 +228,19 @@ fn downgrade_to_3_4_sets_the_compatibility_option() {
 fn single_member_on_3_4_is_upgraded_again() {
     let option =
         KNOWLEDGE.rung_down_from(Minor::new(3, 5)).and_then(crate::knowledge::Rung::compatibility_option).unwrap();
-    let situation = healthy("3.5.33").by(&["3.5.33"]).runs("m1", "3.4.45");
+    let situation = healthy("3.5.37").by(&["3.5.37"]).runs("m1", "3.4.45");
     situation.refused("members-near-cluster-version");
     let situation =
         situation.facts("m1", |facts| facts.args.push(format!("--{option}=true"))).every_facts(write_args_to_unit);
     let situation = situation.declared(|cluster| cluster.rollout.settings = SettingsPolicy::Rewrite);
-    assert_eq!(step_summary(&situation.plan().unwrap()), ["m1 3.4.45 -> 3.5.33"]);
-    let further = situation.to("3.6.14").by(&["3.5.33", "3.6.14"]);
-    assert_eq!(legs(&further.plan().unwrap()), ["3.5.33", "3.6.14"]);
+    assert_eq!(step_summary(&situation.plan().unwrap()), ["m1 3.4.45 -> 3.5.37"]);
+    let further = situation.to("3.6.18").by(&["3.5.37", "3.6.18"]);
+    assert_eq!(legs(&further.plan().unwrap()), ["3.5.37", "3.6.18"]);
 }
 
 #[test]
 fn blockers_of_a_downgrade_to_3_4() {
-    let situation = healthy("3.5.33")
+    let situation = healthy("3.5.37")
         .to("3.4.23")
         .declared(|cluster| cluster.backup.verify = Verify::Hash)
         .every_etcd(|etcd| etcd.auth_enabled = Some(true));
@@ -250,7 +250,7 @@ fn blockers_of_a_downgrade_to_3_4() {
 
 #[test]
 fn old_3_4_release_is_not_given_an_option_that_it_lacks() {
-    let situation = healthy("3.5.33").to("3.4.23").by(&["3.5.33"]).every_facts(write_args_to_unit);
+    let situation = healthy("3.5.37").to("3.4.23").by(&["3.5.37"]).every_facts(write_args_to_unit);
     let situation = situation.declared(|cluster| cluster.rollout.settings = SettingsPolicy::Rewrite);
     situation.refused("downgrade-3.5-3.4");
 }
@@ -285,7 +285,7 @@ fn feature_gates_and_options_that_the_older_version_does_not_know() {
     let gates = down().option("m2", "feature-gates", "FastLeaseKeepAlive=true,LeaseCheckpoint=true");
     assert_snapshot!(gates.refused("feature-gates-3.6"));
     down().option("m2", "feature-gates", "LeaseCheckpoint=true").planned();
-    let below = || healthy("3.6.14").to("3.5.33").by(&["3.6.14"]);
+    let below = || healthy("3.6.18").to("3.5.37").by(&["3.6.18"]);
     assert_snapshot!(below().option("m2", "feature-gates", "InitialCorruptCheck=true").refused("option-removed"));
     let renamed = below().option("m1", "compact-hash-check-time", "1m").refused("option-removed");
     assert!(renamed.contains("--experimental-compact-hash-check-time=1m"), "{renamed}");
@@ -302,7 +302,7 @@ fn two_minors_down_with_an_option_declared_by_its_older_name() {
         facts.args.push("--feature-gates=InitialCorruptCheck=true".to_owned());
         write_args_to_unit(facts);
     };
-    let below = healthy("3.7.1").to("3.5.33").by(&["3.6.14", "3.7.1"]).every_facts(with_gate).declared(|cluster| {
+    let below = healthy("3.7.5").to("3.5.37").by(&["3.6.18", "3.7.5"]).every_facts(with_gate).declared(|cluster| {
         cluster.settings.insert("experimental-initial-corrupt-check".to_owned(), "true".to_owned());
         cluster.rollout.settings = SettingsPolicy::Rewrite;
     });

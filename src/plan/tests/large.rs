@@ -17,7 +17,7 @@ fn memory(name: &str) -> u64 {
 #[ignore = "a benchmark, run by tests/bench/planner.sh"]
 fn three_rungs() {
     let members = std::env::var("QUORATE_MEMBERS").unwrap().parse().unwrap();
-    let situation = with_members("3.4.23", members).to("3.7.1").by(&["3.5.33", "3.6.14"]);
+    let situation = with_members("3.4.23", members).to("3.7.5").by(&["3.5.37", "3.6.18"]);
     let mut durations = Vec::new();
     let before = memory("VmRSS");
     // Reset the peak memory counter.
@@ -32,7 +32,7 @@ fn three_rungs() {
     }
     durations.sort();
     println!(
-        "{members} members, 3.4.23 -> 3.7.1, {steps} steps in the first rung: {:.1} ms (median of {ITERATIONS}; {:.1} to \
+        "{members} members, 3.4.23 -> 3.7.5, {steps} steps in the first rung: {:.1} ms (median of {ITERATIONS}; {:.1} to \
          {:.1}), {:.1} MB above the baseline",
         durations[ITERATIONS / 2].as_secs_f64() * 1e3,
         durations[0].as_secs_f64() * 1e3,

@@ -76,14 +76,14 @@ fn small(running: &str, members: usize) -> Situation {
 
 #[test]
 fn a_restart_takes_the_leader_last_and_leaves_pending_changes_to_apply() {
-    let mut case = healthy("3.5.33").started_with("").with_rewrites().setting("snapshot-count", "5000");
-    case.cluster.version = version("3.6.14");
+    let mut case = healthy("3.5.37").started_with("").with_rewrites().setting("snapshot-count", "5000");
+    case.cluster.version = version("3.6.18");
     case.cluster.rollout.v2_content = V2Content::Delete;
     let with_v2_keys = case.clone().v2_data(7, Bytes::mebi(1));
     let restart = |input: &Input<'_>, gathered: &_| maintenance::decide(input, Job::Restart, gathered);
     let plan = with_v2_keys.gathering(None, Default::default(), restart).0.unwrap();
     assert_eq!((plan.kind, disrupted(&plan)), (Kind::Restart, vec!["m1", "m3", "m2"]));
-    assert_eq!((&plan.summary.to, &plan.declared), (&version("3.5.33"), &case.cluster.sealed()));
+    assert_eq!((&plan.summary.to, &plan.declared), (&version("3.5.37"), &case.cluster.sealed()));
     assert!(guards_quorum(&plan) && plan.backup_member().is_some() && warns(&plan, PlanRule::SettingsAsDeclared));
     for step in plan.steps() {
         assert!(!matches!(step.action, Action::DeleteV2Keys { .. }));
@@ -99,31 +99,31 @@ fn a_restart_takes_the_leader_last_and_leaves_pending_changes_to_apply() {
 
 #[test]
 fn an_interrupted_restart_first_starts_the_stopped_member() {
-    let plan = plan_job(&healthy("3.5.33").down("m3"), Job::Restart).unwrap();
+    let plan = plan_job(&healthy("3.5.37").down("m3"), Job::Restart).unwrap();
     assert_eq!(disrupted(&plan), ["m3", "m1", "m2"]);
     assert!(matches!(&plan.steps().next().unwrap().action, Action::Member(action) if action.only_starts()));
-    let plan = plan_job(&small("3.5.33", 1).down("m1"), Job::Restart).unwrap();
+    let plan = plan_job(&small("3.5.37", 1).down("m1"), Job::Restart).unwrap();
     assert!(matches!(plan.steps().next().unwrap().action, Action::StartTogether { .. }));
 }
 
 #[test]
 fn maintenance_is_refused_in_a_troubled_cluster() {
     for job in [Job::Restart, DEFRAG] {
-        assert_eq!(rules(plan_job(&healthy("3.5.33").runs("m1", "3.6.14"), job)), ["one-release"]);
-        assert_eq!(rules(plan_job(&healthy("3.6.14").cluster_at("3.5"), job)), ["one-release"]);
-        assert_eq!(rules(plan_job(&healthy("3.5.33").alarm("CORRUPT", 1), job)), ["no-alarm"]);
-        assert_eq!(rules(plan_job(&healthy("3.5.33").unreachable("m1"), job)), ["host-reachable"]);
-        assert_eq!(rules(plan_job(&with_members("3.5.33", 2), job)), ["quorum-without-member"]);
+        assert_eq!(rules(plan_job(&healthy("3.5.37").runs("m1", "3.6.18"), job)), ["one-release"]);
+        assert_eq!(rules(plan_job(&healthy("3.6.18").cluster_at("3.5"), job)), ["one-release"]);
+        assert_eq!(rules(plan_job(&healthy("3.5.37").alarm("CORRUPT", 1), job)), ["no-alarm"]);
+        assert_eq!(rules(plan_job(&healthy("3.5.37").unreachable("m1"), job)), ["host-reachable"]);
+        assert_eq!(rules(plan_job(&with_members("3.5.37", 2), job)), ["quorum-without-member"]);
     }
-    let replaced = healthy("3.5.33").facts("m1", |facts| facts.binary.sha256 = Some(etcd_digest("3.6.14")));
+    let replaced = healthy("3.5.37").facts("m1", |facts| facts.binary.sha256 = Some(etcd_digest("3.6.18")));
     assert_eq!(rules(plan_job(&replaced, Job::Restart)), ["binary-on-disk"]);
 }
 
 #[test]
 fn maintenance_keeps_the_rollback_of_the_last_upgrade() {
-    let upgrade = healthy("3.5.33").to("3.6.14").plan().unwrap();
+    let upgrade = healthy("3.5.37").to("3.6.18").plan().unwrap();
     for job in [Job::Restart, COMPACT] {
-        let later = plan_job(&healthy("3.6.14"), job).unwrap();
+        let later = plan_job(&healthy("3.6.18"), job).unwrap();
         let needed = needed_runs([PastRun::new("2", Some(&later), true), PastRun::new("1", Some(&upgrade), true)]);
         assert_eq!(Vec::from_iter(needed.why.keys()), ["1"]);
     }
@@ -131,7 +131,7 @@ fn maintenance_keeps_the_rollback_of_the_last_upgrade() {
 
 #[test]
 fn a_full_cluster_is_compacted_defragmented_and_disarmed() {
-    let case = full(healthy("3.5.33"));
+    let case = full(healthy("3.5.37"));
     let plan = plan_job(&case, COMPACT).unwrap();
     assert!(plan.steps().any(|step| matches!(step.action, Action::Compact { revision: Revision(18_231), .. })));
     assert!(!has_gate(&plan, |gate| matches!(gate, Gate::AllHealthy { .. })) && guards_quorum(&plan));
@@ -142,14 +142,14 @@ fn a_full_cluster_is_compacted_defragmented_and_disarmed() {
 
 #[test]
 fn an_ordinary_defragmentation_tolerates_no_alarm_and_keeps_the_history() {
-    let plan = plan_job(&healthy("3.5.33"), DEFRAG).unwrap();
+    let plan = plan_job(&healthy("3.5.37"), DEFRAG).unwrap();
     assert_eq!((plan.finished_by(), disrupted(&plan)), (vec!["defrag".to_owned()], vec!["m1", "m3", "m2"]));
     assert!(!plan.tolerates_no_space() && !disarms(&plan) && plan.warnings.is_empty());
 }
 
 #[test]
 fn a_member_that_becomes_the_leader_is_defragmented_last() {
-    let plan = plan_job(&healthy("3.5.33"), DEFRAG).unwrap();
+    let plan = plan_job(&healthy("3.5.37"), DEFRAG).unwrap();
     let mut engine = Engine::new(&plan);
     let mut order = Vec::new();
     loop {
@@ -179,29 +179,29 @@ fn unsafe_releases_and_full_disks_are_not_defragmented() {
     for release in ["2.3.8", "3.1.20", "3.2.28", "3.3.18", "3.4.3", "3.5.5"] {
         assert_eq!(rules(plan_job(&healthy(release), DEFRAG)), ["defrag-safe"], "{release}");
     }
-    for (release, has_race) in [("3.2.32", true), ("3.4.45", false), ("3.5.22", true), ("3.6.14", false)] {
+    for (release, has_race) in [("3.2.32", true), ("3.4.45", false), ("3.5.22", true), ("3.6.18", false)] {
         assert_eq!(warns(&plan_job(&healthy(release), DEFRAG).unwrap(), PlanRule::DefragSafe), has_race, "{release}");
     }
-    let cramped = healthy("3.5.33").facts("m3", |facts| facts.data_dir.free = Bytes::mebi(100));
+    let cramped = healthy("3.5.37").facts("m3", |facts| facts.data_dir.free = Bytes::mebi(100));
     assert_eq!(rules(plan_job(&cramped, DEFRAG)), ["disk-data"]);
 }
 
 #[test]
 fn the_quota_can_be_raised_under_an_alarm() {
-    let case = || full(healthy("3.5.33")).started_with("").with_rewrites();
+    let case = || full(healthy("3.5.37")).started_with("").with_rewrites();
     let plan = case().setting(QUOTA, "4294967296").plan().unwrap();
     assert_eq!(disrupted(&plan), ["m1", "m3", "m2"]);
     assert!(plan.tolerates_no_space() && disarms(&plan));
 
     // A run was interrupted after the last restart.
-    let raised = full(healthy("3.5.33")).setting(QUOTA, "4294967296");
+    let raised = full(healthy("3.5.37")).setting(QUOTA, "4294967296");
     let plan = NAMES.iter().fold(raised, |case, member| case.option(member, QUOTA, "4294967296")).plan().unwrap();
     assert!(disrupted(&plan).is_empty() && disarms(&plan));
 
     for refused in [
         case().setting(QUOTA, "2200000000"),
         case().setting("snapshot-count", "5000"),
-        case().setting(QUOTA, "4294967296").to("3.6.14"),
+        case().setting(QUOTA, "4294967296").to("3.6.18"),
         case().setting(QUOTA, "4294967296").alarm("CORRUPT", 1),
     ] {
         assert!(rules(refused.plan()).contains(&"no-alarm".to_owned()));
@@ -211,8 +211,8 @@ fn the_quota_can_be_raised_under_an_alarm() {
 #[test]
 fn small_clusters_are_changed_with_stated_downtime() {
     for members in [1, 2] {
-        let upgrade = small("3.5.33", members).to("3.6.14").plan().unwrap();
-        let case = small("3.5.33", members);
+        let upgrade = small("3.5.37", members).to("3.6.18").plan().unwrap();
+        let case = small("3.5.37", members);
         for plan in [upgrade, plan_job(&case, Job::Restart).unwrap(), plan_job(&case, DEFRAG).unwrap()] {
             assert_eq!(disrupted(&plan).len(), members);
             assert!(!guards_quorum(&plan) && warns(&plan, PlanRule::QuorumWithoutMember));
@@ -227,7 +227,7 @@ fn small_clusters_are_changed_with_stated_downtime() {
 
 #[test]
 fn allow_downtime_does_not_weaken_other_plans() {
-    let plan = small("3.5.33", 3).to("3.6.14").plan().unwrap();
+    let plan = small("3.5.37", 3).to("3.6.18").plan().unwrap();
     assert!(guards_quorum(&plan) && !warns(&plan, PlanRule::QuorumWithoutMember));
     assert!(rules(small("2.3.8", 2).to("3.0.17").plan()).contains(&"quorum-without-member".to_owned()));
 }

@@ -8,7 +8,7 @@ use crate::units::ClusterId;
 
 #[test]
 fn a_learner() {
-    assert_snapshot!(healthy("3.4.45").to("3.5.33").learner().refused("no-learner"));
+    assert_snapshot!(healthy("3.4.45").to("3.5.37").learner().refused("no-learner"));
 }
 
 #[test]
@@ -55,7 +55,7 @@ fn members_of_two_clusters() {
 /// IDs.
 #[test]
 fn each_host_runs_a_separate_cluster() {
-    let separate = (2..=3).fold(healthy("3.4.23").to("3.5.33"), |all, number| {
+    let separate = (2..=3).fold(healthy("3.4.23").to("3.5.37"), |all, number| {
         all.etcd(&format!("m{number}"), |etcd| {
             etcd.member_id = member_id(1);
             etcd.leader = Some(member_id(1));

@@ -99,13 +99,13 @@ pub(super) fn warns(plan: &Plan, rule: &str) -> bool {
 
 #[test]
 fn an_unchanged_membership_is_left_to_the_regular_planner() {
-    assert!(healthy("3.5.33").down("m3").membership(&[]).is_none());
-    assert!(with_members("3.5.33", 4).not_created("m4").absent("m4").membership(&[]).is_none());
+    assert!(healthy("3.5.37").down("m3").membership(&[]).is_none());
+    assert!(with_members("3.5.37", 4).not_created("m4").absent("m4").membership(&[]).is_none());
 }
 
 #[test]
 fn each_new_member_lists_only_those_that_joined_before_it() {
-    let plan = with_members("3.5.33", 5).managed().not_created("m4").not_created("m5").changed(&[]);
+    let plan = with_members("3.5.37", 5).managed().not_created("m4").not_created("m5").changed(&[]);
     assert_eq!(outline(&plan), "backup m2, create m4, join m4, create m5, join m5");
     assert_eq!(argument_of(&plan, "m4", "initial-cluster").split(',').count(), 4);
     assert_eq!(argument_of(&plan, "m5", "initial-cluster").split(',').count(), 5);
@@ -115,7 +115,7 @@ fn each_new_member_lists_only_those_that_joined_before_it() {
 
 #[test]
 fn a_new_member_of_an_adopted_cluster_is_derived_from_the_others() {
-    let plan = with_members("3.5.33", 4)
+    let plan = with_members("3.5.37", 4)
         .option("m1", "listen-metrics-urls", "http://10.0.0.11:2381,http://10.0.0.111:2381")
         .option("m1", "log-outputs", "/var/log/m1.log")
         .option("m1", "auth-token", "jwt,pub-key=/etc/m1.pub")
@@ -133,7 +133,7 @@ fn declared_paths_of_a_new_container_are_checked_on_its_host() {
     use crate::facts::inventory::{ContainerFacts, Engine, Mount};
     let container = ContainerFacts {
         engine: Engine::Docker,
-        image: "a/etcd:3.5.33".to_owned(),
+        image: "a/etcd:3.5.37".to_owned(),
         file_kind: crate::facts::settings::SettingsKind::ContainerUnit,
         mounts: vec![Mount { inner: "/certs".to_owned(), host: "/etc/ssl/etcd".to_owned() }],
         name: None,
@@ -141,7 +141,7 @@ fn declared_paths_of_a_new_container_are_checked_on_its_host() {
         project: None,
         env_file: None,
     };
-    let Situation { cluster, inventory, .. } = with_members("3.5.33", 4)
+    let Situation { cluster, inventory, .. } = with_members("3.5.37", 4)
         .every_facts(|facts| facts.container = Some(container.clone()))
         .setting("cert-file", "/certs/server.crt")
         .not_created("m4");
@@ -152,7 +152,7 @@ fn declared_paths_of_a_new_container_are_checked_on_its_host() {
 #[test]
 fn dead_members_leave_first_and_the_leader_last() {
     let situation =
-        with_members("3.5.33", 6).not_created("m6").absent("m2").absent("m3").absent("m5").unreachable("m5");
+        with_members("3.5.37", 6).not_created("m6").absent("m2").absent("m3").absent("m5").unreachable("m5");
     let plan = situation.changed(&[]);
     assert_eq!(outline(&plan), "backup m1, remove m5, create m6, join m6, remove m3, retire m3, remove m2, retire m2");
     assert!(warns(&plan, "member-retired"));
@@ -162,7 +162,7 @@ fn dead_members_leave_first_and_the_leader_last() {
 
 #[test]
 fn a_removal_waits_for_all_other_voters() {
-    let plan = healthy("3.5.33").absent("m3").changed(&[]);
+    let plan = healthy("3.5.37").absent("m3").changed(&[]);
     let removal = plan.steps().find(|step| matches!(step.action, Action::Membership(_))).unwrap();
     let [Gate::Voters { members, peer_urls, .. }] = removal.before.as_slice() else { panic!("{removal:?}") };
     assert_eq!((members.as_slice(), peer_urls.len()), ([name("m1"), name("m2")].as_slice(), 3));
@@ -170,17 +170,17 @@ fn a_removal_waits_for_all_other_voters() {
 
 #[test]
 fn a_replacement_is_finished_by_the_same_command() {
-    let plan = healthy("3.5.33").managed().down("m3").changed(&["m3"]);
+    let plan = healthy("3.5.37").managed().down("m3").changed(&["m3"]);
     assert_eq!(outline(&plan), "backup m2, remove m3, retire m3, create m3, join m3");
     assert_eq!(plan.finished_by(), ["apply", "-replace=m3"]);
 }
 
 #[test]
 fn a_half_added_member_is_rebuilt_only_after_an_interrupted_run() {
-    let learner = healthy("3.5.33").managed().every_etcd(|etcd| etcd.members[2].is_learner = true);
+    let learner = healthy("3.5.37").managed().every_etcd(|etcd| etcd.members[2].is_learner = true);
     assert!(learner.membership(&[]).is_none());
     assert_eq!(outline(&learner.interrupted().changed(&[])), "backup m2, remove m3, retire m3, create m3, join m3");
-    let removed = healthy("3.5.33").managed().down("m3").unlisted("m3");
+    let removed = healthy("3.5.37").managed().down("m3").unlisted("m3");
     assert!(removed.membership(&[]).is_none());
     assert_eq!(outline(&removed.interrupted().changed(&[])), "backup m2, retire m3, create m3, join m3");
 }
@@ -188,7 +188,7 @@ fn a_half_added_member_is_rebuilt_only_after_an_interrupted_run() {
 #[test]
 fn a_member_that_never_started_is_found_by_its_declared_url() {
     let half_added = || {
-        let situation = with_members("3.5.33", 4).not_created("m4");
+        let situation = with_members("3.5.37", 4).not_created("m4");
         let url = situation.cluster.peer_url(&situation.cluster.members[3]);
         situation.every_etcd(|etcd| {
             etcd.members.push(crate::facts::inventory::ListedMember {
@@ -206,7 +206,7 @@ fn a_member_that_never_started_is_found_by_its_declared_url() {
 
 #[test]
 fn an_adopted_member_without_data_is_still_disabled() {
-    let emptied = || healthy("3.5.33").down("m3").facts("m3", |facts| facts.data_dir.has_member = false).absent("m3");
+    let emptied = || healthy("3.5.37").down("m3").facts("m3", |facts| facts.data_dir.has_member = false).absent("m3");
     assert_eq!(outline(&emptied().changed(&[])), "backup m2, remove m3, retire m3");
     let disabled = emptied().unlisted("m3").unit("m3", |unit| unit.file_state = "disabled".to_owned());
     assert!(disabled.membership(&[]).is_none());
@@ -214,40 +214,40 @@ fn an_adopted_member_without_data_is_still_disabled() {
 
 #[test]
 fn a_stopped_member_of_two_is_started_without_allow_downtime() {
-    let plan = with_members("3.5.33", 2).down("m1").without_leader().plan().unwrap();
+    let plan = with_members("3.5.37", 2).down("m1").without_leader().plan().unwrap();
     assert!(plan.steps().any(|step| matches!(step.action, Action::StartTogether { .. })));
 }
 
 #[test]
 fn a_host_that_now_serves_another_cluster_is_left_alone() {
-    let situation = with_members("3.5.33", 4).in_other_cluster("m4");
+    let situation = with_members("3.5.37", 4).in_other_cluster("m4");
     assert!(situation.rules_against(&["m4"]).contains(&"one-cluster".to_owned()));
     assert_eq!(outline(&situation.absent("m4").changed(&[])), "backup m2, remove m4");
 }
 
 #[test]
 fn members_change_before_the_version() {
-    let situation = with_members("3.4.45", 4).not_created("m4").absent("m1").to("3.5.33");
+    let situation = with_members("3.4.45", 4).not_created("m4").absent("m1").to("3.5.37");
     let plan =
-        Situation { releases: vec![pin("3.4.45", "amd64"), pin("3.5.33", "amd64")], ..situation }.apply(&[]).0.unwrap();
+        Situation { releases: vec![pin("3.4.45", "amd64"), pin("3.5.37", "amd64")], ..situation }.apply(&[]).0.unwrap();
     assert_eq!(plan.creation_of(&name("m4")).unwrap().version, version("3.4.45"));
     let upgraded = plan.later[0].rung.steps.iter().filter_map(|step| match &step.action {
         Action::Member(action) => Some(action.member.as_str()),
         _ => None,
     });
     assert_eq!(upgraded.collect::<Vec<_>>(), ["m3", "m4", "m2"]);
-    assert_eq!(*plan.goal(), version("3.5.33"));
+    assert_eq!(*plan.goal(), version("3.5.37"));
 }
 
 #[test]
 fn unsafe_changes_are_refused() {
     let managed = |release| healthy(release).managed();
-    assert_eq!(managed("3.5.33").down("m1").down("m3").rules_against(&["m3"]), ["membership-quorum"]);
-    assert_eq!(managed("3.5.33").rules_against(&["m1", "m2", "m3"]), ["membership-quorum"]);
-    assert_eq!(managed("3.5.33").down("m1").absent("m3").rules_against(&[]), ["members-healthy"]);
-    assert_eq!(managed("3.5.33").unreachable("m2").absent("m2").rules_against(&[]), ["one-leader"]);
-    assert_eq!(managed("3.5.33").unreachable("m3").rules_against(&["m3"]), ["host-reachable"]);
-    assert_eq!(managed("3.5.33").rules_against(&["m9"]), ["member-declared"]);
+    assert_eq!(managed("3.5.37").down("m1").down("m3").rules_against(&["m3"]), ["membership-quorum"]);
+    assert_eq!(managed("3.5.37").rules_against(&["m1", "m2", "m3"]), ["membership-quorum"]);
+    assert_eq!(managed("3.5.37").down("m1").absent("m3").rules_against(&[]), ["members-healthy"]);
+    assert_eq!(managed("3.5.37").unreachable("m2").absent("m2").rules_against(&[]), ["one-leader"]);
+    assert_eq!(managed("3.5.37").unreachable("m3").rules_against(&["m3"]), ["host-reachable"]);
+    assert_eq!(managed("3.5.37").rules_against(&["m9"]), ["member-declared"]);
     assert_eq!(managed("2.3.8").absent("m3").rules_against(&[]), ["membership-supported"]);
     assert_eq!(managed("3.2.32").not_created("m1").not_created("m3").rules_against(&[]), ["membership-supported"]);
 }
@@ -273,7 +273,7 @@ const PACKAGED_UNIT: &str = "[Service]\nEnvironment=ETCD_NAME=%H\nEnvironmentFil
 
 /// Three members with a packaged unit and an environment file each, and an empty host for m4.
 fn packaged() -> Situation {
-    (1..=3).fold(with_members("3.5.33", 4).not_created("m4"), |situation, number| {
+    (1..=3).fold(with_members("3.5.37", 4).not_created("m4"), |situation, number| {
         let (member, ip) = (format!("m{number}"), address(number));
         let variables = format!(
             "# {member} at {ip}\n# set up like m1\nETCD_DATA_DIR=/var/lib/etcd\nETCD_LISTEN_PEER_URLS=http://0.0.0.0:2380\n\
@@ -336,10 +336,10 @@ fn files_that_cannot_be_copied_fall_back_to_the_template() {
 
 #[test]
 fn the_forecast_has_the_paths_of_a_new_member() {
-    let situation = with_members("3.4.45", 4).managed().not_created("m4").to("3.5.33");
+    let situation = with_members("3.4.45", 4).managed().not_created("m4").to("3.5.37");
     let situation = situation.declared(|cluster| cluster.members[3].data_dir = Some("/srv/new".to_owned()));
     let plan =
-        Situation { releases: vec![pin("3.4.45", "amd64"), pin("3.5.33", "amd64")], ..situation }.apply(&[]).0.unwrap();
+        Situation { releases: vec![pin("3.4.45", "amd64"), pin("3.5.37", "amd64")], ..situation }.apply(&[]).0.unwrap();
     let upgrade = plan.later[0].rung.steps.iter().find_map(|step| match &step.action {
         Action::Member(action) if action.member == name("m4") => Some(action),
         _ => None,
@@ -353,7 +353,7 @@ fn the_forecast_has_the_paths_of_a_new_member() {
 
 #[test]
 fn a_corrupt_member_leaves_before_its_alarm_is_disarmed() {
-    let corrupt = healthy("3.5.33").managed().alarm("CORRUPT", 3);
+    let corrupt = healthy("3.5.37").managed().alarm("CORRUPT", 3);
     let corrupt = corrupt.every_etcd(|etcd| etcd.unhealthy = Some("ALARM CORRUPT".to_owned()));
     assert_eq!(outline(&corrupt.changed(&["m3"])), "remove m3, retire m3, disarm, backup m2, create m3, join m3");
     assert_eq!(corrupt.rules_against(&["m1"]), ["no-alarm"]);
@@ -363,7 +363,7 @@ fn a_corrupt_member_leaves_before_its_alarm_is_disarmed() {
 
 #[test]
 fn a_dead_member_leaves_before_one_that_only_reports_an_alarm() {
-    let alarmed = healthy("3.5.33").managed().down("m3").alarm("CORRUPT", 3);
+    let alarmed = healthy("3.5.37").managed().down("m3").alarm("CORRUPT", 3);
     let plan = alarmed.every_etcd(|etcd| etcd.unhealthy = Some("ALARM CORRUPT".to_owned())).changed(&["m1", "m3"]);
     assert!(outline(&plan).starts_with("remove m3, retire m3, remove m1"), "{}", outline(&plan));
 }
@@ -371,7 +371,7 @@ fn a_dead_member_leaves_before_one_that_only_reports_an_alarm() {
 #[test]
 fn a_replacement_is_not_repeated_before_the_upgrade_that_follows_it() {
     use membership::RunOutcome::{Failed, Succeeded, Unfinished};
-    let upgrading = || healthy("3.4.45").managed().to("3.5.33").by(&["3.4.45"]);
+    let upgrading = || healthy("3.4.45").managed().to("3.5.37").by(&["3.4.45"]);
     let (replacement, upgrade) = (upgrading().apply(&["m1"]).0.unwrap(), upgrading().plan().unwrap());
     let is_done = |now: Situation, outcome| {
         let runs = [(&upgrade, outcome), (&replacement, Succeeded)];
@@ -392,7 +392,7 @@ fn a_replacement_is_not_repeated_before_the_upgrade_that_follows_it() {
 #[test]
 fn an_outdated_initial_cluster_is_rewritten_where_that_is_allowed() {
     let list = "m1=http://10.0.0.11:2380,m2=http://10.0.0.12:2380";
-    let shrunk = || healthy("3.5.33").started_with("--snapshot-count=9").absent("m3");
+    let shrunk = || healthy("3.5.37").started_with("--snapshot-count=9").absent("m3");
     let written = |plan: &Plan| {
         let edits = plan.steps().filter_map(|step| match &step.action {
             Action::Membership(action) => match &action.change {
@@ -412,15 +412,15 @@ fn an_outdated_initial_cluster_is_rewritten_where_that_is_allowed() {
 
 #[test]
 fn a_member_is_replaced_under_a_no_space_alarm() {
-    let full = healthy("3.5.33").managed().down("m3").alarm("NOSPACE", 1);
+    let full = healthy("3.5.37").managed().down("m3").alarm("NOSPACE", 1);
     let plan = full.every_etcd(|etcd| etcd.unhealthy = Some("ALARM NOSPACE".to_owned())).changed(&["m3"]);
     assert!(warns(&plan, "quota-room") && plan.tolerates_no_space());
-    assert!(!healthy("3.5.33").managed().down("m3").changed(&["m3"]).tolerates_no_space());
+    assert!(!healthy("3.5.37").managed().down("m3").changed(&["m3"]).tolerates_no_space());
 }
 
 #[test]
 fn every_join_is_tried_before_anything_changes() {
-    let plan = with_members("3.5.33", 4).managed().not_created("m4").changed(&["m3"]);
+    let plan = with_members("3.5.37", 4).managed().not_created("m4").changed(&["m3"]);
     let is_trial = |change: &MembershipChange| matches!(change, MembershipChange::Trial(_));
     let first: Vec<_> =
         plan.steps().filter_map(|step| step.membership_change()).take_while(|(_, it)| is_trial(it)).collect();
@@ -435,7 +435,7 @@ fn every_join_is_tried_before_anything_changes() {
 
 #[test]
 fn a_member_without_disk_space_for_the_data_is_not_removed() {
-    let full = healthy("3.5.33").managed().down("m3").facts("m3", |facts| {
+    let full = healthy("3.5.37").managed().down("m3").facts("m3", |facts| {
         (facts.data_dir.free, facts.data_dir.device) = (Bytes::mebi(100), Some(Device(0x803)));
     });
     assert_eq!(full.rules_against(&["m3"]), ["disk-data"]);
@@ -443,7 +443,7 @@ fn a_member_without_disk_space_for_the_data_is_not_removed() {
 
 #[test]
 fn a_removed_client_url_comes_first_in_the_plan() {
-    let plan = with_members("3.5.33", 4).managed().not_created("m4").absent("m1").changed(&[]);
+    let plan = with_members("3.5.37", 4).managed().not_created("m4").absent("m1").changed(&[]);
     let text = unwrapped(&plan_text(&plan, Style::plain(100)));
     let (first, _) = text.split_once("+ member").unwrap();
     let (lost, needed) = first.split_once("They need these endpoints:").unwrap();
@@ -453,7 +453,7 @@ fn a_removed_client_url_comes_first_in_the_plan() {
     };
     assert!(lost.contains(&url("m1")) && !needed.contains(&url("m1")), "{text}");
     assert!(["m2", "m3", "m4"].iter().all(|member| needed.contains(&url(member))), "{text}");
-    assert!(!warns(&healthy("3.5.33").managed().changed(&["m3"]), "client-urls"));
+    assert!(!warns(&healthy("3.5.37").managed().changed(&["m3"]), "client-urls"));
 }
 
 #[test]
@@ -461,12 +461,12 @@ fn the_run_pauses_once_between_the_additions_and_the_removals() {
     let holding = |situation: Situation| {
         situation.managed().absent("m1").declared(|cluster| cluster.rollout.hold_before = Some(HoldPoint::Remove))
     };
-    let plan = holding(with_members("3.5.33", 4).not_created("m4")).changed(&[]);
+    let plan = holding(with_members("3.5.37", 4).not_created("m4")).changed(&[]);
     assert!(outline(&plan).ends_with("join m4, pause, remove m1, retire m1"), "{}", outline(&plan));
     let pause =
         plan.steps().find(|step| matches!(step.membership_change(), Some((_, MembershipChange::Hold)))).unwrap();
     let held = Held::from_run("run-1", &plan, pause.id).unwrap();
-    let added = holding(with_members("3.5.33", 4));
+    let added = holding(with_members("3.5.37", 4));
     assert!(outline(&added.changed(&[])).contains("pause"), "an interrupted run has not paused");
     assert!(!outline(&added.membership_after(Some(&held), &[]).unwrap().unwrap()).contains("pause"));
 }

@@ -25,6 +25,7 @@ mod properties;
 mod random;
 mod readd;
 mod recover;
+mod releases;
 mod restores;
 mod rollback;
 mod rollout;

@@ -66,7 +66,7 @@ fn required_patch_comes_first() {
 
 #[test]
 fn bad_intermediate_release_is_refused_up_front() {
-    let old = healthy("3.3.27").to("3.5.33").by(&["3.4.20"]).declared(|cluster| {
+    let old = healthy("3.3.27").to("3.5.37").by(&["3.4.20"]).declared(|cluster| {
         cluster.via.insert(Minor::new(3, 4), version("3.4.20"));
     });
     assert_snapshot!(old.refused("release-known"));
@@ -74,27 +74,27 @@ fn bad_intermediate_release_is_refused_up_front() {
 
 #[test]
 fn blocker_of_a_later_rung_is_refused_up_front() {
-    let rare = healthy("3.4.45").to("3.6.14").by(&["3.5.33"]).option("m2", "snapshot-count", "1000000");
+    let rare = healthy("3.4.45").to("3.6.18").by(&["3.5.37"]).option("m2", "snapshot-count", "1000000");
     assert_snapshot!(rare.refused("leftover-v2-entries-3.6"));
 }
 
 #[test]
 fn option_removed_in_a_later_release() {
-    let option = healthy("3.3.27").to("3.5.33").by(&["3.4.45"]).option("m2", "debug", "true");
+    let option = healthy("3.3.27").to("3.5.37").by(&["3.4.45"]).option("m2", "debug", "true");
     assert_snapshot!(option.refused("option-removed"));
     // Later releases reject the option too, but it is reported only once.
-    let further = healthy("3.3.27").to("3.7.1").by(&["3.4.45", "3.5.33", "3.6.14"]).option("m2", "debug", "true");
-    assert!(further.refused("option-removed").contains("3.5.33 does not recognize this option"));
+    let further = healthy("3.3.27").to("3.7.5").by(&["3.4.45", "3.5.37", "3.6.18"]).option("m2", "debug", "true");
+    assert!(further.refused("option-removed").contains("3.5.37 does not recognize this option"));
 }
 
 /// A rung requires a newer patch of its starting minor version than `via` sets.
 #[test]
 fn intermediate_release_too_old() {
-    let pinned = healthy("3.4.23").to("3.6.14").by(&["3.5.16"]);
+    let pinned = healthy("3.4.23").to("3.6.18").by(&["3.5.16"]);
     let pinned = pinned.declared(|cluster| _ = cluster.via.insert(Minor::new(3, 5), version("3.5.16")));
     let refusals = pinned.plan().unwrap_err();
     assert_eq!(refusals.len(), 1, "{refusals:?}");
-    assert_eq!(refusals[0].seen, "`via` sets 3.5.16 for 3.5, on the path to 3.6.14");
+    assert_eq!(refusals[0].seen, "`via` sets 3.5.16 for 3.5, on the path to 3.6.18");
 }
 
 #[test]
@@ -159,12 +159,12 @@ fn until_drops_later_rungs() {
 fn blocker_of_a_dropped_rung_is_ignored() {
     let situation = |until: Option<Minor>| {
         let mut situation =
-            healthy("3.5.33").to("3.7.1").by(&["3.6.14"]).option("m1", "experimental-compaction-batch-limit", "500");
+            healthy("3.5.37").to("3.7.5").by(&["3.6.18"]).option("m1", "experimental-compaction-batch-limit", "500");
         situation.until = until;
         situation
     };
     situation(None).refused("option-removed");
-    assert_eq!(legs(&situation(Some(Minor::new(3, 6))).plan().unwrap()), ["3.6.14"]);
+    assert_eq!(legs(&situation(Some(Minor::new(3, 6))).plan().unwrap()), ["3.6.18"]);
     situation(Some(Minor::new(3, 7))).refused("option-removed");
 }
 
@@ -211,24 +211,24 @@ fn snapshot_steps(plan: &Plan) -> Vec<(u64, usize)> {
 #[test]
 fn v2_wal_entries_are_cleared_before_3_6_and_3_7() {
     // The last raft snapshot is at 20,002, and 24,310 entries are applied.
-    assert_eq!(snapshot_steps(&healthy("3.5.33").to("3.6.14").plan().unwrap()), [(95_693, 3)]);
-    assert_eq!(snapshot_steps(&healthy("3.6.14").to("3.7.1").plan().unwrap()), [(5_693, 3)]);
-    assert_eq!(snapshot_steps(&healthy("3.4.45").to("3.5.33").plan().unwrap()), []);
+    assert_eq!(snapshot_steps(&healthy("3.5.37").to("3.6.18").plan().unwrap()), [(95_693, 3)]);
+    assert_eq!(snapshot_steps(&healthy("3.6.18").to("3.7.5").plan().unwrap()), [(5_693, 3)]);
+    assert_eq!(snapshot_steps(&healthy("3.4.45").to("3.5.37").plan().unwrap()), []);
     // Each member has its own snapshot-count, and the one that needs the most no-ops decides.
-    let counted = healthy("3.5.33").to("3.6.14").option("m1", "snapshot-count", "500000");
+    let counted = healthy("3.5.37").to("3.6.18").option("m1", "snapshot-count", "500000");
     assert_eq!(snapshot_steps(&counted.plan().unwrap()), [(495_693, 3)]);
     // A member that already runs the new version needs no snapshot.
-    let mixed = healthy("3.5.33").to("3.6.14").runs("m1", "3.6.14");
+    let mixed = healthy("3.5.37").to("3.6.18").runs("m1", "3.6.18");
     assert_eq!(snapshot_steps(&mixed.plan().unwrap())[0].1, 2);
     // A stopped member is started first, and its WAL is cleared with the others.
-    let down = healthy("3.5.33").to("3.6.14").down("m3").interrupted();
+    let down = healthy("3.5.37").to("3.6.18").down("m3").interrupted();
     assert_eq!(snapshot_steps(&down.plan().unwrap())[0].1, 3);
 }
 
 /// The v2 API is off by default from 3.4, but its keys remain in the members' store.
 #[test]
 fn unserved_v2_keys_warn_before_an_upgrade_to_3_6() {
-    let upgrade = healthy("3.4.23").to("3.6.14").by(&["3.5.33"]).every_etcd(|etcd| etcd.v2_keys = None);
+    let upgrade = healthy("3.4.23").to("3.6.18").by(&["3.5.37"]).every_etcd(|etcd| etcd.v2_keys = None);
     let warns = |plan: &Plan| plan.warnings.iter().any(|note| note.rule == "no-v2-content");
     assert!(!warns(&upgrade.plan().unwrap()));
     let with = upgrade.facts("m2", |facts| facts.data_dir.newest_snap.as_mut().unwrap().v2_keys = true);
@@ -237,7 +237,7 @@ fn unserved_v2_keys_warn_before_an_upgrade_to_3_6() {
 
 #[test]
 fn wal_starting_in_2_x_is_cleared_before_3_5() {
-    let upgrade = healthy("3.4.45").to("3.5.33");
+    let upgrade = healthy("3.4.45").to("3.5.37");
     let begins = |facts: &mut crate::facts::inventory::MemberFacts, minor: Minor| {
         facts.data_dir.newest_snap = None;
         facts.data_dir.log_begins = Some(minor);
@@ -247,7 +247,7 @@ fn wal_starting_in_2_x_is_cleared_before_3_5() {
     let old = upgrade.every_facts(|facts| begins(facts, Minor::new(2, 1)));
     assert_eq!(snapshot_steps(&old.plan().unwrap()), [(75_691, 3)]);
     // An upgrade from 2.x forecasts this before it starts.
-    let whole = healthy("2.3.8").to("3.5.33").by(&["3.0.17", "3.1.20", "3.2.32", "3.3.27", "3.4.45"]);
+    let whole = healthy("2.3.8").to("3.5.37").by(&["3.0.17", "3.1.20", "3.2.32", "3.3.27", "3.4.45"]);
     let whole = whole.every_facts(|facts| begins(facts, Minor::new(2, 1)));
     assert_eq!(snapshot_steps(&whole.v2_data(0, Bytes::mebi(1)).plan().unwrap()).len(), 1);
 }
@@ -258,17 +258,19 @@ fn a_wal_that_the_new_version_can_replay_needs_no_no_ops() {
         healthy(from).to(to).every_facts(|facts| facts.data_dir.wal_v2_entries = Some(entries))
     };
     let no_ops = |situation: Situation| snapshot_steps(&situation.plan().unwrap());
-    assert_eq!(no_ops(holding("3.5.33", "3.6.14", V2Entries::Metadata)), [(0, 3)]);
-    assert_eq!(no_ops(holding("3.5.33", "3.6.14", V2Entries::Requests)), [(95_693, 3)]);
-    assert_eq!(no_ops(holding("3.6.14", "3.7.1", V2Entries::None)), [(0, 3)]);
-    assert_eq!(no_ops(holding("3.6.14", "3.7.1", V2Entries::Metadata)), [(5_693, 3)]);
+    assert_eq!(no_ops(holding("3.5.37", "3.6.18", V2Entries::Metadata)), [(0, 3)]);
+    assert_eq!(no_ops(holding("3.5.37", "3.6.18", V2Entries::Requests)), [(95_693, 3)]);
+    assert_eq!(no_ops(holding("3.6.18", "3.7.5", V2Entries::None)), [(0, 3)]);
+    assert_eq!(no_ops(holding("3.6.18", "3.7.3", V2Entries::Metadata)), [(5_693, 3)]);
+    assert_eq!(no_ops(holding("3.6.18", "3.7.4", V2Entries::Metadata)), [(0, 3)]);
+    assert_eq!(no_ops(holding("3.6.18", "3.7.4", V2Entries::Requests)), [(5_693, 3)]);
     // One member whose WAL could not be read is enough.
-    let unread = holding("3.5.33", "3.6.14", V2Entries::None).facts("m2", |facts| facts.data_dir.wal_v2_entries = None);
+    let unread = holding("3.5.37", "3.6.18", V2Entries::None).facts("m2", |facts| facts.data_dir.wal_v2_entries = None);
     assert_eq!(no_ops(unread), [(95_693, 3)]);
     // The current WAL does not predict the WAL after the next restart.
-    assert_eq!(no_ops(holding("3.5.33", "3.7.1", V2Entries::None).by(&["3.6.14"])), [(0, 3), (5_693, 3)]);
+    assert_eq!(no_ops(holding("3.5.37", "3.7.5", V2Entries::None).by(&["3.6.18"])), [(0, 3), (5_693, 3)]);
     // A high snapshot-count matters only if no-ops are needed.
-    let rare = |entries| holding("3.5.33", "3.6.14", entries).option("m1", "snapshot-count", "9000000");
+    let rare = |entries| holding("3.5.37", "3.6.18", entries).option("m1", "snapshot-count", "9000000");
     assert_eq!(no_ops(rare(V2Entries::Metadata)), [(0, 3)]);
     rare(V2Entries::Requests).refused("leftover-v2-entries-3.6");
 }

@@ -42,12 +42,12 @@ fn replacement_is_suggested_now_only_if_the_running_version_accepts_it() {
         let text = healthy(from).to(to).by(&[from]).option("m1", option, value).refused("option-removed");
         text.split_whitespace().collect::<Vec<_>>().join(" ")
     };
-    let later = refusal("3.4.23", "3.5.33", "experimental-backend-bbolt-freelist-type", "array");
+    let later = refusal("3.4.23", "3.5.37", "experimental-backend-bbolt-freelist-type", "array");
     let advice =
-        "remove it (3.4.23 does not accept --backend-bbolt-freelist-type=array, so add that once 3.5.33 is running)";
+        "remove it (3.4.23 does not accept --backend-bbolt-freelist-type=array, so add that once 3.5.37 is running)";
     assert!(later.contains(advice), "{later}");
-    let down = refusal("3.6.14", "3.5.33", "feature-gates", "InitialCorruptCheck=true");
-    let advice = "write --experimental-initial-corrupt-check=true instead; restart the member on 3.6.14";
+    let down = refusal("3.6.18", "3.5.37", "feature-gates", "InitialCorruptCheck=true");
+    let advice = "write --experimental-initial-corrupt-check=true instead; restart the member on 3.6.18";
     assert!(down.contains(advice), "{down}");
     let now = refusal("3.3.27", "3.4.45", "ca-file", "/etc/etcd/ca.crt");
     assert!(now.contains("write --client-cert-auth=true --trusted-ca-file=/etc/etcd/ca.crt instead"), "{now}");
@@ -56,7 +56,7 @@ fn replacement_is_suggested_now_only_if_the_running_version_accepts_it() {
 #[test]
 fn an_option_under_its_old_and_its_new_name() {
     let key = |key: &str| OptionSource::ConfigFile { key: key.to_owned(), yaml_type: "string".to_owned() };
-    let to_3_6 = healthy("3.5.33").to("3.6.14");
+    let to_3_6 = healthy("3.5.37").to("3.6.18");
     let int_key = |key: &str| OptionSource::ConfigFile { key: key.to_owned(), yaml_type: "int".to_owned() };
     let old = "experimental-corrupt-check-time";
     let both = to_3_6.clone().option_from("m1", old, "4h", int_key(old));
@@ -70,7 +70,7 @@ fn an_option_under_its_old_and_its_new_name() {
 
 #[test]
 fn a_removed_option_in_the_environment() {
-    let set = healthy("3.4.23").to("3.5.33").option_from("m1", "debug", "true", OptionSource::Environment);
+    let set = healthy("3.4.23").to("3.5.37").option_from("m1", "debug", "true", OptionSource::Environment);
     assert_snapshot!(set.planned());
 }
 
@@ -89,9 +89,9 @@ fn removed_security_option_in_the_environment() {
 #[test]
 fn warning_for_several_members_is_shown_once() {
     let set = |hosts: Situation, member: &str| hosts.option_from(member, "debug", "true", OptionSource::Environment);
-    let all = ["m1", "m2", "m3"].into_iter().fold(healthy("3.4.23").to("3.5.33"), set);
+    let all = ["m1", "m2", "m3"].into_iter().fold(healthy("3.4.23").to("3.5.37"), set);
     let planned = all.planned().split_whitespace().collect::<Vec<_>>().join(" ");
-    assert!(planned.contains("debug is set in the environment of m1, m2 and m3; 3.5.33"), "{planned}");
+    assert!(planned.contains("debug is set in the environment of m1, m2 and m3; 3.5.37"), "{planned}");
     assert_eq!(planned.matches("debug is set").count(), 1, "{planned}");
 }
 
@@ -140,7 +140,7 @@ fn an_option_set_in_two_places() {
 
 #[test]
 fn argument_rules_do_not_apply_with_a_config_file() {
-    let to_3_6 = healthy("3.5.33").to("3.6.14");
+    let to_3_6 = healthy("3.5.37").to("3.6.18");
     to_3_6.clone().option("m1", "discovery-fallback", "proxy").refused("discovery-fallback-not-proxy");
     let key = "discovery-fallback".to_owned();
     let source = OptionSource::ConfigFile { key, yaml_type: "string".to_owned() };
@@ -149,7 +149,7 @@ fn argument_rules_do_not_apply_with_a_config_file() {
         .option("m1", "snapshot-count", "5000")
         .option_from("m1", "snapshot-count", "5000", OptionSource::Environment)
         .facts("m1", |facts| facts.config_file = Some("/etc/etcd/etcd.yml".to_owned()));
-    assert!(by_file.planned().contains("3.6.14"));
+    assert!(by_file.planned().contains("3.6.18"));
 }
 
 #[test]

@@ -132,42 +132,42 @@ fn interrupted_restore_finishes_whichever_data_members_serve() {
 
 #[test]
 fn a_backup_is_taken_from_the_declared_cluster() {
-    let action = backed_up(&healthy("3.5.33").in_other_cluster("m1")).unwrap();
+    let action = backed_up(&healthy("3.5.37").in_other_cluster("m1")).unwrap();
     assert_eq!(action.member, name("m2"));
     assert_eq!(action.v3.unwrap().not_older_than, Revision(18_231));
     let refused = |case: &Situation| {
         let refusals = backed_up(case).unwrap_err();
         refusals.into_iter().map(|refusal| refusal.rule).collect::<Vec<_>>()
     };
-    assert_eq!(refused(&tied("3.5.33")), ["one-cluster"]);
+    assert_eq!(refused(&tied("3.5.37")), ["one-cluster"]);
     // A single member cannot confirm that it has all acknowledged writes.
-    assert_eq!(refused(&healthy("3.5.33").in_other_cluster("m1").down("m3")), ["backup-through-quorum"]);
+    assert_eq!(refused(&healthy("3.5.37").in_other_cluster("m1").down("m3")), ["backup-through-quorum"]);
 }
 
 #[test]
 fn declared_cluster_is_chosen_by_majority_then_by_member_list() {
     let cluster_id_of = |case: &Situation| Survey::from_inventory(&case.inventory).cluster_id();
     let declared = Some(ClusterId(0xc0ff_ee00));
-    assert_eq!(cluster_id_of(&healthy("3.5.33")), declared);
-    assert_eq!(cluster_id_of(&healthy("3.5.33").in_other_cluster("m1")), declared);
+    assert_eq!(cluster_id_of(&healthy("3.5.37")), declared);
+    assert_eq!(cluster_id_of(&healthy("3.5.37").in_other_cluster("m1")), declared);
     assert_eq!(
-        cluster_id_of(&healthy("3.5.33").in_other_cluster("m1").in_other_cluster("m2")),
+        cluster_id_of(&healthy("3.5.37").in_other_cluster("m1").in_other_cluster("m2")),
         declared,
         "three clusters with one member each"
     );
     assert_eq!(
-        cluster_id_of(&healthy("3.5.33").in_other_cluster("m1").down("m2").down("m3")),
+        cluster_id_of(&healthy("3.5.37").in_other_cluster("m1").down("m2").down("m3")),
         Some(ClusterId(0xbad)),
         "the only serving member"
     );
-    assert_eq!(cluster_id_of(&tied("3.5.33")), None);
-    assert_eq!(cluster_id_of(&healthy("3.5.33").down("m1").down("m2").down("m3")), None);
+    assert_eq!(cluster_id_of(&tied("3.5.37")), None);
+    assert_eq!(cluster_id_of(&healthy("3.5.37").down("m1").down("m2").down("m3")), None);
     // After a rename, the member list still matches all members by peer URL.
-    let renamed = healthy("3.5.33").in_other_cluster("m1").down("m3").etcd("m2", |etcd| {
+    let renamed = healthy("3.5.37").in_other_cluster("m1").down("m3").etcd("m2", |etcd| {
         etcd.members.iter_mut().for_each(|listed| listed.name = format!("db-{}", listed.name));
     });
     assert_eq!(cluster_id_of(&renamed), declared);
-    let serving_count = Survey::from_inventory(&tied("3.5.33").inventory).serving_in_cluster().count();
+    let serving_count = Survey::from_inventory(&tied("3.5.37").inventory).serving_in_cluster().count();
     assert_eq!(serving_count, 0);
 }
 
@@ -185,14 +185,14 @@ fn learners_do_not_count_towards_quorum() {
     let with_m3_learner = |case: Situation| {
         case.every_etcd(|etcd| etcd.members[2].is_learner = true).etcd("m3", |etcd| etcd.is_learner = true)
     };
-    let case = with_m3_learner(healthy("3.5.33"));
+    let case = with_m3_learner(healthy("3.5.37"));
     let (later, refused) = one_leader(&case.clone().down("m1"));
     let later = later.unwrap();
     assert!(!refused && later.starts_with("1 of 2 voters up, so there is no quorum and no leader: m1 is"), "{later}");
     // Starting the stopped learner would not restore quorum.
     assert_eq!(one_leader(&case.unreachable("m1").down("m3").without_leader()), (None, true));
     // One of four voters and the learner are up, so rolling back one member does not reach the quorum of three.
-    let five = kept(with_members("3.5.33", 5).to("3.6.14"), "3.5.33");
+    let five = kept(with_members("3.5.37", 5).to("3.6.18"), "3.5.37");
     let five = five.every_etcd(|etcd| etcd.members[4].is_learner = true).etcd("m5", |etcd| etcd.is_learner = true);
     let five = ["m1", "m3", "m4"].iter().fold(five, |five, member| five.stopped_with_new_binary(member));
     let output = rollback_of(five).refused(&["no-learner", "one-leader"]);

@@ -15,7 +15,7 @@ fn printed(plan: &Plan) -> String {
 #[test]
 fn a_three_member_upgrade_fits_in_40_lines_of_100_columns() {
     let versions =
-        ["2.1.3", "2.2.5", "2.3.8", "3.0.17", "3.1.20", "3.2.32", "3.3.27", "3.4.45", "3.5.33", "3.6.14", "3.7.1"];
+        ["2.1.3", "2.2.5", "2.3.8", "3.0.17", "3.1.20", "3.2.32", "3.3.27", "3.4.45", "3.5.37", "3.6.18", "3.7.5"];
     for pair in versions.windows(2) {
         let text = printed(&healthy(pair[0]).to(pair[1]).plan().unwrap());
         assert!(text.contains("Plan: 3 members to upgrade."), "{text}");
@@ -26,23 +26,23 @@ fn a_three_member_upgrade_fits_in_40_lines_of_100_columns() {
 
 #[test]
 fn an_upgrade() {
-    assert_snapshot!(printed(&healthy("3.5.33").to("3.6.14").plan().unwrap()));
+    assert_snapshot!(printed(&healthy("3.5.37").to("3.6.18").plan().unwrap()));
 }
 
 #[test]
 fn a_downgrade() {
-    assert_snapshot!(printed(&healthy("3.6.14").to("3.5.33").by(&["3.6.14"]).plan().unwrap()));
+    assert_snapshot!(printed(&healthy("3.6.18").to("3.5.37").by(&["3.6.18"]).plan().unwrap()));
 }
 
 #[test]
 fn a_multi_version_upgrade_shows_the_options_that_later_rungs_change() {
-    let situation = healthy("3.3.27").to("3.5.33").by(&["3.4.45"]).started_with("--debug").with_rewrites();
+    let situation = healthy("3.3.27").to("3.5.37").by(&["3.4.45"]).started_with("--debug").with_rewrites();
     assert_snapshot!(printed(&situation.plan().unwrap()));
 }
 
 #[test]
 fn a_change_of_settings() {
-    let situation = healthy("3.5.33").started_with("--snapshot-count=100").with_rewrites().declared(|cluster| {
+    let situation = healthy("3.5.37").started_with("--snapshot-count=100").with_rewrites().declared(|cluster| {
         cluster.settings.insert("snapshot-count".to_owned(), "5000".to_owned());
     });
     assert_snapshot!(printed(&situation.plan().unwrap()));

@@ -9,7 +9,7 @@ use crate::plan::model::{Action, Plan};
 use crate::plan::{basis, wanted_releases};
 
 const OLD: &str = "3.4.23";
-const NEW: &str = "3.5.33";
+const NEW: &str = "3.5.37";
 
 fn packaged(situation: Situation, manager: PackageManager, is_protected: bool) -> Situation {
     let package = OwningPackage { name: "etcd-server".into(), path: "/usr/bin/etcd".into(), manager, is_protected };
@@ -64,7 +64,7 @@ fn one_warning_names_the_package_until_its_advice_is_followed() {
 fn running_member_is_repaired_without_a_restart() {
     let situation = reinstalled(upgraded(), "m2", OLD);
     let plan = situation.plan().unwrap();
-    assert_eq!(changes(&plan), ["repair m2 to 3.5.33"]);
+    assert_eq!(changes(&plan), ["repair m2 to 3.5.37"]);
     assert_eq!(plan.basis, basis::from_inventory(&situation.inventory));
     assert_snapshot!(render_plan(&plan));
 }
@@ -75,7 +75,7 @@ fn a_stopped_or_crash_looping_member_is_repaired_and_started() {
     let mut looping = upgraded().runs("m3", OLD);
     looping.view("m3").etcd = Observed::Unknown { why: "nothing listens".into() };
     for (situation, check) in [(stopped, Check::MemberRunning), (looping, Check::MemberAnswers)] {
-        assert_eq!(changes(&situation.plan().unwrap()), ["repair m3 to 3.5.33", "start m3"]);
+        assert_eq!(changes(&situation.plan().unwrap()), ["repair m3 to 3.5.37", "start m3"]);
         let findings = crate::drift::tests::scenario(situation).drift().findings;
         assert!(findings.iter().any(|finding| finding.check == check), "{findings:?}");
         let binary = findings.iter().find(|finding| finding.check == Check::BinaryOnDisk).unwrap();
@@ -87,12 +87,12 @@ fn a_stopped_or_crash_looping_member_is_repaired_and_started() {
 fn members_without_quorum_are_all_repaired_before_they_start_together() {
     let down = |situation: Situation, member: &&str| reinstalled(situation.down(member), member, OLD);
     let two = ["m1", "m3"].iter().fold(upgraded().without_leader(), down);
-    assert_eq!(changes(&two.plan().unwrap()), ["repair m1 to 3.5.33", "repair m3 to 3.5.33", "start 2 together"]);
+    assert_eq!(changes(&two.plan().unwrap()), ["repair m1 to 3.5.37", "repair m3 to 3.5.37", "start 2 together"]);
 
     let all = ["m1", "m2", "m3"].iter().fold(upgraded(), down);
     let data_of = |minor: &str| all.clone().every_facts(|facts| facts.data_dir.log_ends = minor.parse().ok());
     let planned = changes(&data_of("3.5").plan().unwrap());
-    assert_eq!(planned[2..], ["repair m3 to 3.5.33", "start 3 together"]);
+    assert_eq!(planned[2..], ["repair m3 to 3.5.37", "start 3 together"]);
     // This cluster was never upgraded. A repair would upgrade it without a backup.
     data_of("3.4").refused("cluster-answers");
 }
@@ -110,7 +110,7 @@ fn a_repair_comes_before_the_next_upgrade_and_needs_the_running_release() {
 
 #[test]
 fn a_newer_file_a_file_of_no_package_and_a_hung_member_are_still_refused() {
-    reinstalled(upgraded(), "m2", "3.6.14").refused("binary-on-disk");
+    reinstalled(upgraded(), "m2", "3.6.18").refused("binary-on-disk");
     reinstalled(healthy(NEW), "m2", OLD).refused("binary-on-disk");
     let mut hung = reinstalled(upgraded(), "m3", OLD);
     hung.view("m3").etcd = Observed::Unknown { why: "no response".into() };

@@ -9,8 +9,8 @@ use crate::spec::model::{HoldPoint, OnFailure, Toggle, Verify};
 use crate::units::{Bytes, ClusterId, RaftIndex, Revision, Span};
 
 const VERSIONS: [&str; 14] = [
-    "2.0.13", "2.1.3", "2.2.5", "2.3.8", "3.0.17", "3.1.20", "3.2.20", "3.2.32", "3.3.27", "3.4.45", "3.5.33",
-    "3.6.14", "3.7.1", "3.2.0",
+    "2.0.13", "2.1.3", "2.2.5", "2.3.8", "3.0.17", "3.1.20", "3.2.20", "3.2.32", "3.3.27", "3.4.45", "3.5.37",
+    "3.6.18", "3.7.5", "3.2.0",
 ];
 
 /// Pairs of running and declared versions, both supported and unsupported.
@@ -23,13 +23,13 @@ const STEPS: [(&str, &str); 15] = [
     ("3.2.20", "3.2.32"),
     ("3.2.32", "3.3.27"),
     ("3.3.27", "3.4.45"),
-    ("3.4.45", "3.5.33"),
-    ("3.5.33", "3.6.14"),
-    ("3.6.14", "3.7.1"),
+    ("3.4.45", "3.5.37"),
+    ("3.5.37", "3.6.18"),
+    ("3.6.18", "3.7.5"),
     ("3.2.32", "3.2.32"),
-    ("3.7.1", "3.6.14"),
-    ("3.6.14", "3.5.33"),
-    ("3.7.1", "3.5.33"),
+    ("3.7.5", "3.6.18"),
+    ("3.6.18", "3.5.37"),
+    ("3.7.5", "3.5.37"),
 ];
 
 #[derive(Debug, Clone)]
@@ -101,7 +101,7 @@ pub fn situation() -> impl Strategy<Value = Situation> {
     let changes = prop::collection::vec(change(), 0..5);
     (versions, size, changes, 0..20_u8).prop_map(|((running, declared), size, changes, empty)| {
         let mut situation = if empty == 0 { empty_hosts(declared) } else { with_members(running, size).to(declared) };
-        situation = situation.by(&[running, "3.6.14"]);
+        situation = situation.by(&[running, "3.6.18"]);
         for change in changes {
             situation = change.apply_to(situation);
         }

@@ -15,7 +15,7 @@ use crate::view::{Style, plan_text};
 const ALL_STEPS_FROM_M1: &str = "stop m1, copy m1, stop m2, stop m3, force m1, retire m2, retire m3, backup m1, create m2, join m2, create m3, join m3";
 
 fn cluster_id() -> ClusterId {
-    healthy("3.5.33").inventory.members[0].etcd.known().unwrap().cluster_id
+    healthy("3.5.37").inventory.members[0].etcd.known().unwrap().cluster_id
 }
 
 /// A request with the commit index in the WAL of each numbered member.
@@ -32,7 +32,7 @@ fn lost(members: &[&str]) -> Request {
 }
 
 fn all_down() -> Situation {
-    healthy("3.5.33").managed().down("m1").down("m2").down("m3")
+    healthy("3.5.37").managed().down("m1").down("m2").down("m3")
 }
 
 #[track_caller]
@@ -88,7 +88,7 @@ fn an_older_survivor_is_told_what_it_lacks() {
 
 #[test]
 fn unreachable_members_that_could_be_a_quorum_must_be_named() {
-    let situation = healthy("3.5.33").managed().without_leader().unreachable("m2").unreachable("m3");
+    let situation = healthy("3.5.37").managed().without_leader().unreachable("m2").unreachable("m3");
     let refusals = situation.recovery(&Request::default()).unwrap_err();
     assert!(refusals[0].fix.contains("`quorate recover -lost=m2 -lost=m3`"), "{refusals:?}");
     assert_eq!(situation.not_recovered(&lost(&["m2", "m9"])), "member-declared");
@@ -99,7 +99,7 @@ fn unreachable_members_that_could_be_a_quorum_must_be_named() {
 
 #[test]
 fn an_old_host_is_not_forgotten_when_the_address_changes() {
-    let moved = healthy("3.5.33").managed().without_leader().off_its_host("m2").off_its_host("m3");
+    let moved = healthy("3.5.37").managed().without_leader().off_its_host("m2").off_its_host("m3");
     assert!(moved.recovery(&Request::default()).is_ok(), "the declared hosts were checked");
     let moved = moved.declared(|cluster| {
         cluster.members[1].address = "10.0.9.2".to_owned();
@@ -113,8 +113,8 @@ fn an_old_host_is_not_forgotten_when_the_address_changes() {
 #[test]
 fn unsafe_recoveries_are_refused() {
     let (plain, from_m1) = (Request::default(), Request { from: Some(name("m1")), ..Request::default() });
-    let alone = || healthy("3.5.33").managed().without_leader().down("m2").down("m3");
-    assert_eq!(healthy("3.5.33").down("m3").not_recovered(&plain), "quorum-lost");
+    let alone = || healthy("3.5.37").managed().without_leader().down("m2").down("m3");
+    assert_eq!(healthy("3.5.37").down("m3").not_recovered(&plain), "quorum-lost");
     assert_eq!(all_down().not_recovered(&plain), "survivor-found");
     assert_eq!(alone().alarm("CORRUPT", 1).not_recovered(&from_m1), "survivor-found");
     assert_eq!(alone().option("m1", "force-new-cluster", "true").not_recovered(&plain), "no-forced-cluster");
@@ -128,7 +128,7 @@ fn an_interrupted_recovery_keeps_its_survivor() {
     let request = Request { forced: Some(name("m1")), ..with_logs(&[(1, 80), (2, 90)]) };
     assert_eq!(outline(&all_down().recovery(&request).unwrap()), ALL_STEPS_FROM_M1);
     let serving = || {
-        let alone = healthy("3.5.33").managed().down("m2").down("m3").unlisted("m2").unlisted("m3");
+        let alone = healthy("3.5.37").managed().down("m2").down("m3").unlisted("m2").unlisted("m3");
         alone.etcd("m1", |etcd| etcd.leader = Some(member_id(1)))
     };
     let rest = "backup m1, retire m2, retire m3, create m2, join m2, create m3, join m3";
@@ -185,7 +185,7 @@ fn an_older_log_is_not_chosen_without_evidence_against_the_newer() {
 
 #[test]
 fn a_running_learner_is_never_the_survivor() {
-    let situation = healthy("3.5.33").managed().without_leader().down("m1").down("m2");
+    let situation = healthy("3.5.37").managed().without_leader().down("m1").down("m2");
     let plan = situation.etcd("m3", |etcd| etcd.is_learner = true).recovery(&with_logs(&[(1, 1)])).unwrap();
     assert_eq!(plan.survivor().unwrap().0, &name("m1"));
 }

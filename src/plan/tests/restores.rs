@@ -127,7 +127,7 @@ fn action_types(plan: &Plan) -> Vec<String> {
 
 /// Removes every trace of the member from its host.
 fn absent(mut situation: Situation, member: &str) -> Situation {
-    let not_listening = empty_hosts("3.5.33").view(member).etcd.clone();
+    let not_listening = empty_hosts("3.5.37").view(member).etcd.clone();
     situation.view(member).etcd = not_listening;
     situation.host(member, |host| {
         host.member = None;
@@ -158,13 +158,13 @@ fn from_a_v2_backup() {
 
 #[test]
 fn on_empty_hosts() {
-    assert_snapshot!(restore(empty_hosts("3.5.33"), backup("3.5.33")).planned());
+    assert_snapshot!(restore(empty_hosts("3.5.37"), backup("3.5.37")).planned());
 }
 
 #[test]
 fn one_host_is_new() {
-    let situation = absent(healthy("3.5.33").managed(), "m3");
-    let plan = restore(situation, backup("3.5.33")).plan().unwrap();
+    let situation = absent(healthy("3.5.37").managed(), "m3");
+    let plan = restore(situation, backup("3.5.37")).plan().unwrap();
     let made: Vec<_> = plan
         .steps()
         .filter_map(|step| match &step.action {
@@ -179,12 +179,12 @@ fn one_host_is_new() {
 
 #[test]
 fn empty_host_with_adopted_members() {
-    assert_snapshot!(restore(absent(healthy("3.5.33"), "m3"), backup("3.5.33")).refused("member-found"));
+    assert_snapshot!(restore(absent(healthy("3.5.37"), "m3"), backup("3.5.37")).refused("member-found"));
 }
 
 #[test]
 fn unreachable_host() {
-    assert_snapshot!(restore(healthy("3.5.33").unreachable("m3"), backup("3.5.33")).refused("host-reachable"));
+    assert_snapshot!(restore(healthy("3.5.37").unreachable("m3"), backup("3.5.37")).refused("host-reachable"));
 }
 
 #[test]
@@ -197,8 +197,8 @@ fn all_members_are_down() {
 
 #[test]
 fn unsupported_target_version() {
-    assert_snapshot!(restore(healthy("3.6.14").to("3.5.33"), backup("3.6.14")).refused("restore-known"));
-    restore(healthy("3.7.1").to("3.6.14"), backup("3.7.1")).refused("restore-known");
+    assert_snapshot!(restore(healthy("3.6.18").to("3.5.37"), backup("3.6.18")).refused("restore-known"));
+    restore(healthy("3.7.5").to("3.6.18"), backup("3.7.5")).refused("restore-known");
     restore(healthy("3.3.27"), with_v2("3.2.32")).refused("restore-known");
     restore(healthy("2.1.3"), with_v2("2.2.5")).refused("restore-known");
 }
@@ -223,7 +223,7 @@ fn foreign_backup_warning_has_no_revision_count() {
     assert_eq!(lost(down, "staging"), foreign);
     assert!(lost(healthy("3.2.32"), "prod").contains("revisions"));
     // On empty hosts, nothing is replaced.
-    assert!(lost(empty_hosts("3.5.33"), "staging").contains("since 2026-01-01"));
+    assert!(lost(empty_hosts("3.5.37"), "staging").contains("since 2026-01-01"));
 }
 
 #[test]
@@ -377,14 +377,14 @@ fn a_backup_of_a_full_cluster_is_restored_with_its_alarm() {
 /// A backup taken during a downgrade records that the downgrade is enabled.
 #[test]
 fn restore_cancels_a_recorded_downgrade() {
-    let mut source = backup("3.6.14");
+    let mut source = backup("3.6.18");
     source.v3.as_mut().unwrap().told_down_to = Some("3.5".parse().unwrap());
-    let plan = restore(healthy("3.6.14"), source).plan().unwrap();
+    let plan = restore(healthy("3.6.18"), source).plan().unwrap();
     let index_of = |is_match: fn(&Action) -> bool| plan.steps().position(|step| is_match(&step.action)).unwrap();
     let cancel = index_of(|action| matches!(action, Action::CancelDowngrade(order) if !order.fact.is_empty()));
     assert_eq!(cancel, index_of(|action| matches!(action, Action::StartTogether { .. })) + 1);
     assert_eq!(cancel + 1, index_of(|action| matches!(action, Action::Finish { .. })));
-    let without = restore(healthy("3.6.14"), backup("3.6.14")).plan().unwrap();
+    let without = restore(healthy("3.6.18"), backup("3.6.18")).plan().unwrap();
     assert!(without.steps().all(|step| !matches!(step.action, Action::CancelDowngrade(_))));
 }
 
@@ -492,22 +492,22 @@ fn revision_warning(case: &RestoreCase) -> Option<String> {
 fn kubernetes_data_is_bumped_where_that_works_unless_0_is_given() {
     let warning = |version, bump| revision_warning(&restore(healthy(version), kubernetes_snapshot(version, bump)));
     let plan = |version, bump| restore(healthy(version), kubernetes_snapshot(version, bump)).plan().unwrap();
-    assert_eq!(plan("3.5.33", None).replacement().unwrap().bump_revision, Some(1_000_000_000));
-    assert!(warning("3.5.33", None).unwrap().ends_with("add -bump-revision=0"));
-    assert_eq!(plan("3.5.33", Some(0)).replacement().unwrap().bump_revision, None);
-    assert_eq!(plan("3.5.33", Some(0)).finished_by()[1], "-bump-revision=0");
+    assert_eq!(plan("3.5.37", None).replacement().unwrap().bump_revision, Some(1_000_000_000));
+    assert!(warning("3.5.37", None).unwrap().ends_with("add -bump-revision=0"));
+    assert_eq!(plan("3.5.37", Some(0)).replacement().unwrap().bump_revision, None);
+    assert_eq!(plan("3.5.37", Some(0)).finished_by()[1], "-bump-revision=0");
     assert_eq!(plan("3.4.23", None).replacement().unwrap().bump_revision, None);
-    assert_eq!(warning("3.5.33", Some(1_000_000_000)), None);
-    assert!(warning("3.5.33", Some(1)).unwrap().contains("a bump of 1 is too small"));
+    assert_eq!(warning("3.5.37", Some(1_000_000_000)), None);
+    assert!(warning("3.5.37", Some(1)).unwrap().contains("a bump of 1 is too small"));
     let too_old = warning("3.4.23", None).unwrap();
     assert!(too_old.contains("restart the API servers") && !too_old.contains("-bump-revision"), "{too_old}");
-    assert!(!revision_warning(&restore(healthy("3.5.33"), backup("3.5.33"))).unwrap().contains("Kubernetes"));
+    assert!(!revision_warning(&restore(healthy("3.5.37"), backup("3.5.37"))).unwrap().contains("Kubernetes"));
 }
 
 #[test]
 fn the_bump_of_a_stopped_cluster_passes_the_highest_revision_on_record() {
-    let down = NAMES.iter().fold(healthy("3.5.33"), |down, member| down.down(member));
-    let mut source = kubernetes_snapshot("3.5.33", None);
+    let down = NAMES.iter().fold(healthy("3.5.37"), |down, member| down.down(member));
+    let mut source = kubernetes_snapshot("3.5.37", None);
     source.v3.as_mut().unwrap().highest_revision = Revision(2_000_000_253);
     let plan = restore(down, source).plan().unwrap();
     assert_eq!(plan.replacement().unwrap().bump_revision, Some(3_000_000_000));
@@ -522,15 +522,15 @@ fn a_bump_that_cannot_be_performed_is_refused() {
     };
     let too_old = refusal("3.4.23", backup("3.4.23"));
     assert!(too_old.seen.contains("3.4.23 cannot bump") && too_old.fix.contains("3.4.27"), "{too_old:?}");
-    assert!(refusal("3.5.33", with_v2("3.5.33")).fix.contains("5eed5eed/snapshot.db"));
+    assert!(refusal("3.5.37", with_v2("3.5.37")).fix.contains("5eed5eed/snapshot.db"));
     assert!(refusal("2.2.5", with_v2("2.2.5")).seen.contains("only v2 keys"));
 }
 
 #[test]
 fn resumed_restore_keeps_its_original_bump() {
     let resumed = |original, asked| {
-        let case = restore(healthy("3.5.33"), kubernetes_snapshot("3.5.33", original));
-        RestoreCase { backup: kubernetes_snapshot("3.5.33", asked), ..case.interrupted(ReplacementPhase::Replacing) }
+        let case = restore(healthy("3.5.37"), kubernetes_snapshot("3.5.37", original));
+        RestoreCase { backup: kubernetes_snapshot("3.5.37", asked), ..case.interrupted(ReplacementPhase::Replacing) }
     };
     for asked in [None, Some(7)] {
         let plan = resumed(Some(7), asked).plan().unwrap();

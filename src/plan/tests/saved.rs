@@ -41,12 +41,12 @@ fn rollback_by_points() -> Plan {
 fn each_kind_matches_the_schema() {
     let plans = [
         (Kind::NothingToDo, healthy("3.1.20").plan().unwrap()),
-        (Kind::Create, empty_hosts("3.5.33").plan().unwrap()),
+        (Kind::Create, empty_hosts("3.5.37").plan().unwrap()),
         (Kind::Create, empty_hosts("3.2.32").processes().plan().unwrap()),
         (Kind::Upgrade, healthy("3.1.20").to("3.2.32").plan().unwrap()),
         (Kind::Upgrade, healthy("2.3.8").to("3.0.17").plan().unwrap()),
         (Kind::Upgrade, multi_version()),
-        (Kind::Downgrade, healthy("3.7.1").to("3.6.14").by(&["3.7.1"]).plan().unwrap()),
+        (Kind::Downgrade, healthy("3.7.5").to("3.6.18").by(&["3.7.5"]).plan().unwrap()),
         (Kind::Rollback, rollback_of(mixed("3.1.20", "3.2.32")).plan()),
         (Kind::Rollback, rollback_by_points()),
         (Kind::Restore, restore(healthy("3.2.32"), backup("3.2.32")).plan().unwrap()),

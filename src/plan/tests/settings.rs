@@ -35,7 +35,7 @@ pub fn write_args_to_unit(facts: &mut MemberFacts) {
 
 fn to_3_7() -> Situation {
     set_in_its_unit(
-        healthy("3.6.14").to("3.7.1"),
+        healthy("3.6.18").to("3.7.5"),
         "--experimental-initial-corrupt-check --experimental-corrupt-check-time=5m",
     )
 }
@@ -73,7 +73,7 @@ fn rejected_options_are_rewritten_in_the_members_step() {
 
 /// Returns members at the declared version, each with an editable unit that lacks a declared option.
 fn with_other_options() -> Situation {
-    rewriting(healthy("3.5.33").every_facts(write_args_to_unit).setting("snapshot-count", "5000"))
+    rewriting(healthy("3.5.37").every_facts(write_args_to_unit).setting("snapshot-count", "5000"))
 }
 
 #[test]
@@ -107,7 +107,7 @@ fn declared_options_are_set_and_members_restarted_one_by_one() {
     assert_eq!(down.members_changed(), 3);
     assert!(matches!(step_of(&down, "m3").operations[..], [Operation::RewriteSettings, Operation::Start { .. }]));
     // During an upgrade, the options are set together with the new binary.
-    let up = case.clone().to("3.6.14").plan().unwrap();
+    let up = case.clone().to("3.6.18").plan().unwrap();
     assert_eq!(up.members_changed(), 3);
     assert!(step_of(&up, "m1").settings.as_ref().unwrap().args.contains(&"--snapshot-count=5000".to_owned()));
     // quorate cannot change options that are set in a script.
@@ -119,7 +119,7 @@ fn declared_options_are_set_and_members_restarted_one_by_one() {
 fn option_written_by_an_interrupted_run_is_reverted_if_the_start_fails() {
     let rewrite_plan = with_other_options().plan().unwrap();
     let change = step_of(&rewrite_plan, "m3").settings.clone().unwrap();
-    let killed = written(with_other_options(), "m3", ("3.5.33", "3.5.33"), &change);
+    let killed = written(with_other_options(), "m3", ("3.5.37", "3.5.37"), &change);
     let plan = killed.down("m3").plan().unwrap();
     let first = step_of(&plan, "m3");
     assert!(matches!(first.operations[..], [Operation::Start { .. }]) && first.keeps_its_binary(), "{first:?}");
@@ -128,7 +128,7 @@ fn option_written_by_an_interrupted_run_is_reverted_if_the_start_fails() {
 
 #[test]
 fn removed_option_is_refused_and_new_option_is_set_with_its_version() {
-    let multi_version = || rewriting(healthy("3.4.45").to("3.6.14").by(&["3.5.33"]).every_facts(write_args_to_unit));
+    let multi_version = || rewriting(healthy("3.4.45").to("3.6.18").by(&["3.5.37"]).every_facts(write_args_to_unit));
     let refused = multi_version().setting("enable-v2", "false").refused("option-removed");
     assert!(refused.contains("`settings` declares enable-v2"), "{refused}");
     let plan = multi_version().setting("feature-gates", "InitialCorruptCheck=true").plan().unwrap();
@@ -143,7 +143,7 @@ fn removed_option_is_refused_and_new_option_is_set_with_its_version() {
 #[test]
 fn v2_keys_are_deleted_before_3_6_if_the_spec_allows_it() {
     let case =
-        healthy("3.5.33").to("3.6.14").by(&["3.5.33"]).v2_data(40, crate::units::Bytes::mebi(1)).every_facts(|facts| {
+        healthy("3.5.37").to("3.6.18").by(&["3.5.37"]).v2_data(40, crate::units::Bytes::mebi(1)).every_facts(|facts| {
             facts.args.push("--enable-v2=true".to_owned());
             write_args_to_unit(facts);
         });
@@ -158,7 +158,7 @@ fn v2_keys_are_deleted_before_3_6_if_the_spec_allows_it() {
     let step = step_of(&plan, "m1");
     assert!(step.keeps_its_binary() && step.settings.as_ref().unwrap().args.contains(&"--enable-v2=false".to_owned()));
     assert_eq!(plan.later.len(), 1);
-    assert_eq!((&plan.later[0].from, &plan.later[0].to), (&version("3.5.33"), &version("3.6.14")));
+    assert_eq!((&plan.later[0].from, &plan.later[0].to), (&version("3.5.37"), &version("3.6.18")));
     assert_snapshot!(render_plan(&plan));
     // Stopping before 3.6 deletes nothing.
     assert!(plan.stop_at(Minor::new(3, 5)) && plan.is_empty());
@@ -168,13 +168,13 @@ fn v2_keys_are_deleted_before_3_6_if_the_spec_allows_it() {
     let mut plan = multi_version.plan().unwrap();
     let later: Vec<(String, String)> =
         plan.later.iter().map(|later| (later.from.to_string(), later.to.to_string())).collect();
-    assert_eq!(later, [("3.5.33", "3.5.33"), ("3.5.33", "3.6.14")].map(|(from, to)| (from.to_owned(), to.to_owned())));
+    assert_eq!(later, [("3.5.37", "3.5.37"), ("3.5.37", "3.6.18")].map(|(from, to)| (from.to_owned(), to.to_owned())));
     assert!(plan.stop_at(Minor::new(3, 5)) && plan.later.is_empty());
 }
 
 #[test]
 fn rejected_value_is_rewritten_to_its_equivalent() {
-    let case = set_in_its_unit(healthy("3.4.45").to("3.5.33"), "--logger=capnslog");
+    let case = set_in_its_unit(healthy("3.4.45").to("3.5.37"), "--logger=capnslog");
     let refused = case.refused_by(&["logger-not-capnslog"]);
     assert!(refused.contains("settings = \"rewrite\"") && refused.contains("--logger=zap"), "{refused}");
     let plan = rewriting(case).plan().unwrap();
@@ -183,7 +183,7 @@ fn rejected_value_is_rewritten_to_its_equivalent() {
 
 #[test]
 fn empty_v2_api_is_disabled() {
-    let case = healthy("3.5.33").to("3.6.14").by(&["3.5.33"]).v2_data(0, crate::units::Bytes::mebi(1));
+    let case = healthy("3.5.37").to("3.6.18").by(&["3.5.37"]).v2_data(0, crate::units::Bytes::mebi(1));
     let case = set_in_its_unit(case.every_facts(write_args_to_unit), "--enable-v2=true");
     case.refused_by(&["option-removed", "v2-api-off"]);
     let plan = rewriting(case).plan().unwrap();
@@ -195,7 +195,7 @@ fn empty_v2_api_is_disabled() {
 #[test]
 fn unserved_v2_keys_are_refused_or_served_again_and_deleted() {
     let left = V2Left { keys: 40, first: ["\"/a\"", "\"/b\"", "\"/c\""].map(str::to_owned).to_vec() };
-    let case = healthy("3.5.33").to("3.6.14").by(&["3.5.33"]).every_etcd(|etcd| etcd.v2_keys = None);
+    let case = healthy("3.5.37").to("3.6.18").by(&["3.5.37"]).every_etcd(|etcd| etcd.v2_keys = None);
     let case = case.every_facts(write_args_to_unit).facts("m2", |facts| facts.data_dir.v2_left = Some(left.clone()));
     let refused = rewriting(case.clone()).refused_by(&["no-v2-content"]);
     assert!(refused.contains("the members have 40 v2 keys (\"/a\", \"/b\", \"/c\", …)"), "{refused}");
@@ -214,7 +214,7 @@ fn unserved_v2_keys_are_refused_or_served_again_and_deleted() {
         plan.warnings
     );
     let later: Vec<String> = plan.later.iter().map(|later| format!("{} {}", later.from, later.to)).collect();
-    assert_eq!(later, ["3.5.33 3.5.33", "3.5.33 3.6.14"]);
+    assert_eq!(later, ["3.5.37 3.5.37", "3.5.37 3.6.18"]);
     let then = &plan.later[0].rung.steps;
     assert!(then.iter().any(|step| matches!(step.action, Action::DeleteV2Keys { keys: 40, .. })), "{then:?}");
     assert!(then.iter().any(|step| matches!(&step.action, Action::Member(action) if serves(action, "false"))));
@@ -241,19 +241,19 @@ fn what_cannot_be_rewritten_is_refused_with_the_reason() {
 fn a_member_that_lacks_only_its_new_settings_gets_them_before_it_is_started() {
     // The run was interrupted between the binary swap and the unit rewrite.
     let interrupted = rewriting(to_3_7()).stopped_with_new_binary("m1").host("m1", |host| {
-        host.staged.insert(version("3.6.14"), etcd_digest("3.6.14"));
+        host.staged.insert(version("3.6.18"), etcd_digest("3.6.18"));
     });
     let plan = interrupted.plan().unwrap();
     let first = step_of(&plan, "m1");
     assert!(matches!(first.operations[..], [Operation::RewriteSettings, Operation::Start { .. }]), "{first:?}");
-    assert_eq!(first.from, version("3.6.14"));
+    assert_eq!(first.from, version("3.6.18"));
 }
 
 /// Options from an earlier upgrade stayed through a downgrade, because the older version accepts them too. They are not
 /// a half-finished rewrite.
 #[test]
 fn a_member_that_is_down_starts_with_the_file_that_it_ran_with() {
-    let upgraded = rewriting(rewritten(healthy("3.6.14").to("3.7.1").down("m1").interrupted()));
+    let upgraded = rewriting(rewritten(healthy("3.6.18").to("3.7.5").down("m1").interrupted()));
     let plan = upgraded.plan().unwrap();
     let first = step_of(&plan, "m1");
     assert!(first.settings.is_none() && matches!(first.operations[..], [Operation::Start { .. }]), "{first:?}");
@@ -261,7 +261,7 @@ fn a_member_that_is_down_starts_with_the_file_that_it_ran_with() {
 
 #[test]
 fn each_rung_sees_the_previous_rungs_rewrite() {
-    let multi_version = set_in_its_unit(healthy("3.4.45").to("3.6.14").by(&["3.5.33"]), "--debug --enable-v2=false");
+    let multi_version = set_in_its_unit(healthy("3.4.45").to("3.6.18").by(&["3.5.37"]), "--debug --enable-v2=false");
     let plan = rewriting(multi_version).plan().unwrap();
     let later = plan.later.iter().flat_map(|later| &later.rung.steps);
     let changes: Vec<&MemberAction> = plan
@@ -288,7 +288,7 @@ fn rewritten(case: Situation) -> Situation {
     let before = to_3_7().inventory;
     let files = before.members[0].host.known().unwrap().member.as_ref().unwrap().files.clone();
     let case = case.host("m1", |host| host.member.as_mut().unwrap().files = files);
-    written(case, "m1", ("3.6.14", "3.7.1"), &change)
+    written(case, "m1", ("3.6.18", "3.7.5"), &change)
 }
 
 /// Applies `change` to a member, as made between the two versions, and adds the record of its previous settings.
@@ -315,7 +315,7 @@ fn written(case: Situation, member: &str, (from, to): (&str, &str), change: &Set
 /// For example, when the binary is part of a read-only system image.
 #[test]
 fn options_restart_works_with_a_read_only_binary() {
-    let mut case = rewriting(healthy("3.6.14")).setting("snapshot-count", "5000");
+    let mut case = rewriting(healthy("3.6.18")).setting("snapshot-count", "5000");
     for member in ["m1", "m2", "m3"] {
         case = case.facts(member, |facts| {
             write_args_to_unit(facts);
@@ -331,14 +331,14 @@ fn rollback_reverts_the_edits_of_several_runs() {
     let files = to_3_7().inventory.members[0].host.known().unwrap().member.as_ref().unwrap().files.clone();
     let file =
         |case: &Situation| case.inventory.members[0].host.known().unwrap().member.as_ref().unwrap().files[0].clone();
-    let mut case = healthy("3.5.33").host("m1", |host| host.member.as_mut().unwrap().files = files);
+    let mut case = healthy("3.5.37").host("m1", |host| host.member.as_mut().unwrap().files = files);
     let original = file(&case).text;
     let mut texts = vec![original.clone()];
     for (from, to, line) in [
-        ("3.4.23", "3.5.33", "one"),
-        ("3.5.33", "3.5.33", "two"),
-        ("3.5.33", "3.6.14", "three"),
-        ("3.6.14", "3.5.33", ""),
+        ("3.4.23", "3.5.37", "one"),
+        ("3.5.37", "3.5.37", "two"),
+        ("3.5.37", "3.6.18", "three"),
+        ("3.6.18", "3.5.37", ""),
     ] {
         let last = texts.last().unwrap();
         let text = if line.is_empty() { texts[2].clone() } else { format!("{last}# {line}\n") };
@@ -351,7 +351,7 @@ fn rollback_reverts_the_edits_of_several_runs() {
     let back = |to: &str| settings::rollback_change(&survey.members[0], &version(to));
     let edit = back("3.4.23").unwrap().files.remove(0);
     assert_eq!(edit.apply(&file(&case).text), Some(original));
-    assert_eq!(back("3.5.33"), None, "the file already has that content");
+    assert_eq!(back("3.5.37"), None, "the file already has that content");
     // The upgrade from 3.3 did not change this file.
     let edit = back("3.3.27").unwrap().files.remove(0);
     assert!(edit.apply(&file(&case).text).is_some_and(|text| text == texts[0]));
@@ -359,7 +359,7 @@ fn rollback_reverts_the_edits_of_several_runs() {
 
 #[test]
 fn rewrite_is_reverted_with_the_binary() {
-    let plan = rollback_of(rewritten(mixed("3.6.14", "3.7.1"))).plan();
+    let plan = rollback_of(rewritten(mixed("3.6.18", "3.7.5"))).plan();
     let step = step_of(&plan, "m1");
     assert!(matches!(
         step.operations[..],
@@ -374,14 +374,14 @@ fn rewrite_is_reverted_with_the_binary() {
 
 #[test]
 fn user_edits_are_not_reverted() {
-    let case = rewritten(mixed("3.6.14", "3.7.1"));
+    let case = rewritten(mixed("3.6.18", "3.7.5"));
     let case = case.facts("m1", |facts| facts.files[0].text.push_str("# me\n"));
     assert_eq!(step_of(&rollback_of(case).plan(), "m1").settings, None);
 }
 
 #[test]
 fn rewrite_is_reverted_with_the_rollback_point() {
-    let plan = rollback_of(rewritten(completed("3.6.14", "3.7.1"))).by_points().plan();
+    let plan = rollback_of(rewritten(completed("3.6.18", "3.7.5"))).by_points().plan();
     let replaced = plan.replacement().unwrap();
     let settings_of = |member: &str| replaced.members[&name(member)].settings.as_ref();
     assert_eq!(settings_of("m1").unwrap().files.len(), 1);
@@ -392,13 +392,13 @@ fn rewrite_is_reverted_with_the_rollback_point() {
 fn a_member_that_has_its_old_binary_again_gets_its_old_settings_before_it_is_started() {
     // After a power loss, only one of the two renames persisted.
     let (old, new) = ("--experimental-initial-corrupt-check", "--feature-gates=InitialCorruptCheck=true");
-    let case = rewriting(set_in_its_unit(healthy("3.5.33").to("3.6.14").down("m1").interrupted(), old));
+    let case = rewriting(set_in_its_unit(healthy("3.5.37").to("3.6.18").down("m1").interrupted(), old));
     let facts = case.inventory.members[0].host.known().unwrap().member.clone().unwrap();
     let edit = FileEdit::between(&facts.files[0], &facts.files[0].text.replace(old, new)).unwrap();
     let args = facts.args.iter().map(|arg| arg.replace(old, new)).collect();
     let change = SettingsChange { files: vec![edit], args_before: facts.args.clone(), args };
     // 3.5 does not start with that option.
-    let case = written(case, "m1", ("3.5.33", "3.6.14"), &change);
+    let case = written(case, "m1", ("3.5.37", "3.6.18"), &change);
     let plan = case.plan().unwrap();
     let first = step_of(&plan, "m1");
     assert!(matches!(first.operations[..], [Operation::RewriteSettings, Operation::Start { .. }]), "{first:?}");
@@ -408,9 +408,9 @@ fn a_member_that_has_its_old_binary_again_gets_its_old_settings_before_it_is_sta
 #[test]
 fn earlier_rewrite_is_reverted_if_the_new_binary_fails() {
     // The run was interrupted after the swap, or during the member's rollback.
-    let case = rewritten(healthy("3.6.14").to("3.7.1").stopped_with_new_binary("m1"));
+    let case = rewritten(healthy("3.6.18").to("3.7.5").stopped_with_new_binary("m1"));
     let case = rewriting(case).host("m1", |host| {
-        host.staged.insert(version("3.6.14"), etcd_digest("3.6.14"));
+        host.staged.insert(version("3.6.18"), etcd_digest("3.6.18"));
     });
     let plan = case.plan().unwrap();
     let first = step_of(&plan, "m1");
@@ -437,8 +437,8 @@ fn config_file_the_old_binary_cannot_read_refuses_the_rollback() {
 
 #[test]
 fn a_switch_counts_under_the_name_that_the_new_version_knows() {
-    let case = healthy("3.6.14")
-        .to("3.7.1")
+    let case = healthy("3.6.18")
+        .to("3.7.5")
         .option("m1", "peer-client-cert-auth", "true")
         .facts("m1", |facts| facts.certificates = vec![certificate("peer-cert-file", &["10.9.9.9"])]);
     case.clone().option("m1", "peer-skip-client-san-verification", "true").plan().unwrap();
@@ -469,8 +469,8 @@ fn advice_for_a_config_file_names_the_section() {
 #[test]
 fn settings_are_rewritten_for_the_installed_binary_and_then_back() {
     let cases = [
-        ("3.6.14", "3.5.33", "--feature-gates=InitialCorruptCheck=true", "--experimental-initial-corrupt-check=true"),
-        ("3.5.33", "3.4.45", "--log-level=warn", "--next-cluster-version-compatible=true"),
+        ("3.6.18", "3.5.37", "--feature-gates=InitialCorruptCheck=true", "--experimental-initial-corrupt-check=true"),
+        ("3.5.37", "3.4.45", "--log-level=warn", "--next-cluster-version-compatible=true"),
     ];
     for (higher, lower, set, needed) in cases {
         let going_down = healthy(higher).to(lower).stopped_with_new_binary("m1");
@@ -493,7 +493,7 @@ fn settings_are_rewritten_for_the_installed_binary_and_then_back() {
 fn version_change_does_not_silently_change_access_control() {
     let source =
         OptionSource::ConfigFile { key: "peer-transport-security.allowed-cn".to_owned(), yaml_type: "list".to_owned() };
-    for (from, to, is_refused) in [("3.4.45", "3.5.33", true), ("3.5.33", "3.4.45", true), ("3.5.33", "3.6.14", false)]
+    for (from, to, is_refused) in [("3.4.45", "3.5.37", true), ("3.5.37", "3.4.45", true), ("3.5.37", "3.6.18", false)]
     {
         let planned = healthy(from).to(to).option_from("m1", "peer-cert-allowed-cn", "etcd", source.clone()).plan();
         let refusals = planned.err().unwrap_or_default();
@@ -504,7 +504,7 @@ fn version_change_does_not_silently_change_access_control() {
 #[test]
 fn peer_check_uses_the_client_certificate() {
     let with = |serves: &str, connects: &str| {
-        healthy("3.6.14").to("3.7.1").option("m1", "peer-client-cert-auth", "true").facts("m1", |facts| {
+        healthy("3.6.18").to("3.7.5").option("m1", "peer-client-cert-auth", "true").facts("m1", |facts| {
             facts.certificates =
                 vec![certificate("peer-cert-file", &[serves]), certificate("peer-client-cert-file", &[connects])];
         })

@@ -20,7 +20,7 @@ use crate::spec::tls_settings;
 use crate::units::Age;
 use crate::view::{Style, plan_text, refusals_text};
 
-const VERSIONS: [&str; 3] = ["3.5.33", "3.6.14", "3.7.1"];
+const VERSIONS: [&str; 3] = ["3.5.37", "3.6.18", "3.7.5"];
 const SETTING: &str = "heartbeat-interval";
 
 /// How far a member has come on the way to TLS.
@@ -255,8 +255,8 @@ proptest! {
 
 #[test]
 fn everything_changes_under_one_approval() {
-    let situation = editable("3.5.33", 4).moving(1).absent("m4").declaring_tls(TlsMode::Required).declaring_users();
-    let (plan, _) = situation.setting(SETTING, "150").declared(|cluster| cluster.version = version("3.7.1")).applied();
+    let situation = editable("3.5.37", 4).moving(1).absent("m4").declaring_tls(TlsMode::Required).declaring_users();
+    let (plan, _) = situation.setting(SETTING, "150").declared(|cluster| cluster.version = version("3.7.5")).applied();
     use StageSubject::{Addresses, ClientTls, Members, PeerTls, ServeTls, Users, Version};
     assert_eq!(plan.stages, [Members, Addresses, ServeTls, PeerTls, ClientTls, Version, Version, Users]);
     insta::assert_snapshot!(plan_text(&plan, Style::plain(100)));
@@ -265,14 +265,14 @@ fn everything_changes_under_one_approval() {
 #[test]
 fn settings_that_undo_a_stage_are_refused() {
     let situation =
-        editable("3.6.14", 3).declaring_tls(TlsMode::Required).setting("listen-client-urls", "http://0.0.0.0:2379");
+        editable("3.6.18", 3).declaring_tls(TlsMode::Required).setting("listen-client-urls", "http://0.0.0.0:2379");
     let refusals = refusals(situation.apply(&[]).0);
     assert!(refusals.iter().any(|refusal| refusal.is(PlanRule::StagesConverge)), "{refusals:?}");
 }
 
 #[test]
 fn members_that_disagree_about_tls_differ_from_a_silent_spec() {
-    let half = || editable("3.6.14", 3).at_tls(1, Tls::BesideHttp);
+    let half = || editable("3.6.18", 3).at_tls(1, Tls::BesideHttp);
     let refusals = refusals(half().apply(&[]).0);
     assert!(refusals[0].seen.starts_with("m1 uses HTTP for peers, and HTTP and HTTPS"), "{refusals:?}");
 
@@ -285,7 +285,7 @@ fn members_that_disagree_about_tls_differ_from_a_silent_spec() {
 #[test]
 fn an_address_for_ssh_only_is_no_difference() {
     let mut situation =
-        editable("3.6.14", 3).declared(|cluster| cluster.members[0].address = "bastion.example".to_owned());
+        editable("3.6.18", 3).declared(|cluster| cluster.members[0].address = "bastion.example".to_owned());
     situation = situation.facts("m2", |facts| set_argument(facts, "listen-client-urls", "http://0.0.0.0:2379"));
     let (plan, _) = situation.applied();
     assert!(!plan.finds_differences() && plan.warnings.is_empty(), "{plan:?}");
@@ -293,7 +293,7 @@ fn an_address_for_ssh_only_is_no_difference() {
 
 #[test]
 fn a_stopped_member_is_started_although_the_rest_is_refused() {
-    let mut situation = healthy("3.5.33").to("3.6.14").down("m1").unreachable("m3");
+    let mut situation = healthy("3.5.37").to("3.6.18").down("m1").unreachable("m3");
     situation.releases.clear();
     let (plan, _) = situation.applied();
     let actions: Vec<&Action> = plan.steps().map(|step| &step.action).collect();
@@ -303,7 +303,7 @@ fn a_stopped_member_is_started_although_the_rest_is_refused() {
 
 #[test]
 fn a_repair_warns_of_a_member_that_it_leaves_down() {
-    let situation = editable("3.6.14", 3)
+    let situation = editable("3.6.18", 3)
         .at_tls(1, Tls::Off)
         .every_etcd(|etcd| etcd.members[0].peer_urls = vec!["http://localhost:2380".to_owned()])
         .down("m2")
@@ -315,7 +315,7 @@ fn a_repair_warns_of_a_member_that_it_leaves_down() {
 
 #[test]
 fn a_listener_on_loopback_does_not_make_tls_optional() {
-    let mut situation = editable("3.6.14", 3).declaring_tls(TlsMode::Optional);
+    let mut situation = editable("3.6.18", 3).declaring_tls(TlsMode::Optional);
     for number in 1..=3 {
         situation = situation.at_tls(number, Tls::Required);
     }
@@ -330,8 +330,8 @@ fn a_listener_on_loopback_does_not_make_tls_optional() {
 
 #[test]
 fn until_the_running_version_makes_every_change_before_the_upgrade() {
-    let mut situation = editable("3.5.33", 3).declaring_tls(TlsMode::Required);
-    (situation.cluster.version, situation.until) = (version("3.6.14"), Some("3.5".parse().unwrap()));
+    let mut situation = editable("3.5.37", 3).declaring_tls(TlsMode::Required);
+    (situation.cluster.version, situation.until) = (version("3.6.18"), Some("3.5".parse().unwrap()));
     let (mut plan, _) = situation.applied();
     assert!(plan.stop_at("3.5".parse().unwrap()));
     assert_eq!(plan.stages, [StageSubject::ServeTls, StageSubject::PeerTls, StageSubject::ClientTls]);

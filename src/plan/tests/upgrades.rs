@@ -163,7 +163,7 @@ fn a_database_that_was_never_written_is_written_before_3_5() {
     let with = |revision, snap: Option<u64>| {
         let newest = snap.map(|index| SnapFile { size: Bytes(20_000), index: RaftIndex(index), v2_keys: false });
         healthy("3.4.23")
-            .to("3.5.33")
+            .to("3.5.37")
             .every_etcd(|etcd| etcd.revision = Some(Revision(revision)))
             .every_facts(|facts| facts.data_dir.newest_snap = newest.clone())
     };
@@ -194,7 +194,7 @@ fn open_watches_lengthen_the_estimate_of_every_stop() {
     };
     let seconds = |plan: &Plan| plan.summary.estimate.duration().as_secs();
     let notes = |plan: &Plan| plan.rungs[0].clients.join("\n");
-    let (idle, watched) = (plan("3.4.45", "3.5.33", 0), plan("3.4.45", "3.5.33", 40));
+    let (idle, watched) = (plan("3.4.45", "3.5.37", 0), plan("3.4.45", "3.5.37", 40));
     // The request timeout is 5 s plus two election timeouts.
     assert_eq!(seconds(&watched), seconds(&idle) + 3 * 10);
     assert!(notes(&watched).contains("open watch streams (40 now)") && !notes(&idle).contains("watch streams"));

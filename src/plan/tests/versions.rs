@@ -52,14 +52,14 @@ fn a_pre_release() {
 
 #[test]
 fn a_pre_release_that_the_spec_allows() {
-    let to_3_8 = healthy("3.7.1").to("3.8.0-alpha.0");
+    let to_3_8 = healthy("3.7.5").to("3.8.0-alpha.0");
     to_3_8.refused("release-known");
     let allowed = to_3_8.declared(|cluster| cluster.rollout.pre_releases = PreReleases::Allow);
     let plan = allowed.plan().unwrap();
     assert_eq!(plan.rungs[0].to, crate::units::Minor::new(3, 8));
     assert!(plan.warnings.iter().any(|note| note.rule == "release-known"), "{:?}", plan.warnings);
     // A minor version that has only pre-releases accepts no other version.
-    let release = healthy("3.7.1").to("3.8.0").refused("release-known");
+    let release = healthy("3.7.5").to("3.8.0").refused("release-known");
     assert!(release.contains("only pre-releases of 3.8 are known (3.8.0-alpha.0)"), "{release}");
 }
 

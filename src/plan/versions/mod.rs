@@ -1,8 +1,10 @@
 //! Plans the rolling passes that change the version and the settings. They first repair binaries and start stopped members.
 //! On empty hosts, the cluster is created instead.
 
+pub(super) mod intermediate;
 mod leg;
 pub(crate) mod multi_version;
+pub(super) mod notes;
 mod projection;
 mod repair;
 
@@ -22,6 +24,8 @@ pub fn plan(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
 
 /// Like [`plan`], with the releases and lookups that it needs. Also returns the inventory that the plan leaves.
 pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<(Plan, Inventory)> {
+    let input =
+        &Input { cluster: &Cluster { via: intermediate::choose(input, gathered), ..input.cluster.clone() }, ..*input };
     let Input { cluster, inventory, knowledge, .. } = *input;
     let running = || inventory.members.iter().filter_map(|view| view.etcd.known()).map(|etcd| &etcd.server_version);
     let lowest = running().map(|version| version.minor()).min();

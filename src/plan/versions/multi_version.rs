@@ -112,16 +112,21 @@ fn required_patch(
     survey: &Survey<'_>,
     knowledge: &Knowledge,
 ) -> Option<Version> {
-    let needed = rung.requirements_for(to).filter_map(|requirement| match &requirement.check {
-        Demand::MinimumPatch { at_least, when } if applies(*when, survey) => Some(at_least),
-        _ => None,
-    });
-    let needed = needed.max()?;
+    let needed = minimum_patch(rung, to, survey)?;
     let mut versions = survey.serving().map(|(_, etcd)| &etcd.server_version);
     // If the rung is already partly done, it has to be finished instead.
     let is_uniform = survey.serving().all(|(_, etcd)| etcd.server_version.minor() == minor);
     let patch = preferred_release(minor, cluster, knowledge)?;
     (is_uniform && versions.any(|version| version < needed) && patch >= needed).then(|| patch.clone())
+}
+
+/// Returns the oldest patch from which this cluster may take the rung, if it has such a limit.
+pub(super) fn minimum_patch<'r>(rung: &'r KnownRung, to: &'r Version, survey: &Survey<'_>) -> Option<&'r Version> {
+    let limits = rung.requirements_for(to).filter_map(|requirement| match &requirement.check {
+        Demand::MinimumPatch { at_least, when } if applies(*when, survey) => Some(at_least),
+        _ => None,
+    });
+    limits.max()
 }
 
 /// Returns the legs up to the minor version in `input.until`, or all legs if none reaches it or the cluster is already

@@ -20,8 +20,12 @@ main() {
     said=$(systemctl start -- "$name" 2>&1)
     # etcd also reports readiness when it stops early, as a removed member does.
     short_sleep 05
-    state=$(systemctl show --no-pager -p ActiveState -p Result -- "$name" 2>&1)
+    state=$(systemctl show --no-pager -p ActiveState -p Result -p ExecMainStatus -- "$name" 2>&1)
     end_trial
+    # 97 is the status of the guard, and 203 means that the sandbox has no shell for it.
+    case $copies:$state in
+        yes:*ExecMainStatus=97* | yes:*ExecMainStatus=203*) emit outcome not-isolated && finish ok ;;
+    esac
     case $state in
         *ActiveState=active*) emit outcome served && finish ok ;;
         *Result=timeout*) emit outcome timeout ;;
@@ -35,10 +39,28 @@ main() {
 
 trial_unit() {
     printf '[Unit]\nDescription=Trial start by quorate\nDefaultDependencies=no\n[Service]\n'
-    systemctl cat --no-pager -- "$service" 2>/dev/null | own_settings
+    settings=$(systemctl cat --no-pager -- "$service" 2>/dev/null | own_settings)
+    printf '%s\n' "$settings"
+    # The member may be using its runtime directory.
+    case $settings in *RuntimeDirectory*) echo RuntimeDirectoryPreserve=yes ;; esac
+    # systemd names the directory of the credentials after the unit, and the member's options have that path.
+    if printf '%s\n' "$settings" | grep -aqE '^[[:space:]]*(Load|Set|Import)Credential'; then
+        printf 'BindReadOnlyPaths=-/run/credentials/%s:/run/credentials/%s\n' "$name" "$service" | sed 's/\\/&&/g'
+    fi
     printf 'Type=notify\nNotifyAccess=all\nTimeoutStartSec=%s\nRuntimeMaxSec=60\nKillSignal=SIGKILL\n' "$seconds"
-    [ "$copies" = no ] || echo PrivateNetwork=yes
+    if [ "$copies" = yes ]; then
+        echo PrivateNetwork=yes
+        command="$(network_guard) \\$nl$command"
+    fi
     printf 'ExecStart=%s \\\n%s\n' "$command" "$(quoted "--data-dir=$trial" ${trial_wal:+"--wal-dir=$trial_wal"})" | with_own_names
+}
+
+# Prints a command that runs its arguments only outside the host's network. systemd ignores PrivateNetwork= if it lacks the
+# privilege, and a copy of a member must never reach the real peers.
+network_guard() {
+    # shellcheck disable=SC2016 # the guard expands these
+    printf '/bin/sh %s' "$(quoted -c 'own=$(readlink /proc/self/ns/net) && [ "$own" != "${0:-$own}" ] || exit 97; exec "$@"' \
+        "$(readlink /proc/1/ns/net 2>/dev/null)")"
 }
 
 quoted() { # WORD...
@@ -49,8 +71,13 @@ quoted() { # WORD...
 own_settings() {
     outside=
     [ "${trial%/*}" = "$real" ] && [ "${trial_wal:-$trial/wal}" = "$trial/wal" ] || outside='|ProtectSystem|Read(Only|Write)(Paths|Directories)'
+    # Before systemd 235, the end of the trial would remove the runtime directory of a member that runs.
+    runtime='[A-Za-z]*Sec|DirectoryPreserve'
+    if ! systemctl show -p RuntimeDirectoryPreserve -- "$service" 2>/dev/null | grep -q =; then
+        systemctl show -p MainPID -- "$service" 2>/dev/null | grep -qx MainPID=0 || runtime='[A-Za-z]*'
+    fi
     LEFT_OUT="^[ \t]*(Exec(Start|Stop|Reload|Condition)[A-Za-z]*|Type|Restart[A-Za-z]*|RemainAfterExit|PIDFile|BusName|Sockets|NotifyAccess\
-|Watchdog[A-Za-z]*|Timeout[A-Za-z]*|Runtime[A-Za-z]*|[A-Za-z]*Action|StartLimit[A-Za-z]*|Kill[A-Za-z]*|Standard[A-Za-z]*\
+|Watchdog[A-Za-z]*|Timeout[A-Za-z]*|Runtime($runtime)|[A-Za-z]*Action|StartLimit[A-Za-z]*|Kill[A-Za-z]*|Standard[A-Za-z]*\
 |Log(Namespace|LevelMax)|SyslogIdentifier|NetworkNamespacePath$outside)[ \t]*=" PREFIX=${service%%[@.]*} awk '
         /^[ \t]*[#;]/ { next }
         !continued && /^[ \t]*\[/ { inside = /\[Service\]/; next }

@@ -194,6 +194,7 @@ pub(super) fn blueprint(
     // The clone has throwaway certificates, and never gets the key of the live CA.
     after.certificates = None;
     after.auth = None;
+    after.tools = Default::default();
     // The rehearsal makes its own pauses, and a stall on one shared machine says little about the live hosts.
     after.rollout.hold_before = None;
     after.rollout.availability.max_stall = None;

@@ -2,9 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::super::model::{
-    Cluster, Connection, DriftPolicy, Member, Ownership, Placement, PreReleases, ReleaseSource, ToolSettings,
-};
+use super::super::model::{Cluster, Connection, DriftPolicy, Member, Ownership, Placement, PreReleases, ToolSettings};
 use super::super::schemes::{self, Misfit};
 use super::super::section::{sentence, wrong_type};
 use super::connection::{self, ConnectionConfig};
@@ -80,7 +78,7 @@ fn read_body(
     };
     check_conflicts(&members, &runtime, cx);
     taken.extend(members.iter().map(|read| UsedEndpoint::new(read, &runtime)));
-    let releases = releases(section, version.as_ref(), &runtime, cx);
+    let release::Releases { sources: releases, tools } = release::read_all(section, version.as_ref(), &runtime, cx);
     let client = section.block("client", cx).map(|block| client::read(file, block, cx)).unwrap_or_default();
     let mut settings = settings::read(section, version.as_ref(), (runtime.is_managed(), rollout.settings), cx);
     let certificates = section.block("certificates", cx).map(|block| certificates::read(file, block, cx));
@@ -115,6 +113,7 @@ fn read_body(
         absent: absent.into_iter().map(|read| read.member).collect(),
         runtime,
         releases,
+        tools,
         client,
         settings,
         rollout,
@@ -229,14 +228,6 @@ fn members(section: &Section, base: &ConnectionConfig, cx: &mut Cx) -> Vec<membe
         cx.reports.missing(SpecRule::Missing, section.site, &["member"], ("Cluster has no members", detail));
     }
     members
-}
-
-fn releases(section: &Section, version: Option<&Version>, runtime: &Runtime, cx: &mut Cx) -> Vec<ReleaseSource> {
-    let blocks = section.blocks("release");
-    if blocks.is_empty() {
-        return vec![ReleaseSource::Upstream];
-    }
-    blocks.iter().filter_map(|block| release::read(section.file, block, version, runtime, cx)).collect()
 }
 
 fn check_unique_names(names: &[Placed<MemberName>], cx: &mut Cx) {

@@ -2,14 +2,23 @@
 
 use std::collections::BTreeSet;
 
-use super::super::model::{DriftPolicy, NoticeUrl};
+use super::super::model::{DriftPolicy, ExposurePolicy, NoticeUrl};
 use super::super::section::wrong_type;
 use super::policies::toggle;
 use crate::spec::prelude::*;
 use crate::units::Age;
 
 pub const SCHEMA: Schema = Schema {
-    attributes: &["certificates", "backup", "compare_hashes", "ignore", "ignore_unknown", "webhook", "alertmanager"],
+    attributes: &[
+        "certificates",
+        "backup",
+        "compare_hashes",
+        "ignore",
+        "ignore_unknown",
+        "releases",
+        "webhook",
+        "alertmanager",
+    ],
     blocks: &[],
 };
 
@@ -17,6 +26,8 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> DriftPolicy {
     let section = Section::from_block(file, block, "drift block", cx).checked_against(&SCHEMA, cx);
     let default = DriftPolicy::default();
     let compare_hashes = toggle(&section, "compare_hashes", cx);
+    let releases =
+        section.choice("releases", &[("advise", ExposurePolicy::Advise), ("warn", ExposurePolicy::Warn)], cx);
     DriftPolicy {
         certificates: age(&section, "certificates", cx).unwrap_or(default.certificates),
         backup: age(&section, "backup", cx),
@@ -24,6 +35,7 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> DriftPolicy {
         compare_small: compare_hashes.unwrap_or(default.compare_small),
         ignore: check_names(&section, "ignore", &cx.names.checks.clone(), cx),
         ignore_unknown: check_names(&section, "ignore_unknown", &cx.names.all_checks.clone(), cx),
+        releases: releases.unwrap_or(default.releases),
         webhook: url(&section, "webhook", cx),
         alertmanager: url(&section, "alertmanager", cx),
     }

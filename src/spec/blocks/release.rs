@@ -2,55 +2,80 @@
 
 use std::collections::BTreeMap;
 
-use super::super::model::{ReleaseSource, UrlSource};
+use super::super::model::{ReleaseSource, ToolPolicy, UrlSource};
 use super::super::section::{check_characters, wrong_type};
 use crate::spec::prelude::*;
 use crate::units::{Sha256, Version};
 
-pub const SCHEMA: Schema = Schema { attributes: &["url", "sha256", "sha256sums", "image"], blocks: &[] };
+pub const SCHEMA: Schema = Schema { attributes: &["url", "sha256", "sha256sums", "image", "tools"], blocks: &[] };
 /// The template names that are filled in when a release is fetched.
 const TEMPLATE_NAMES: [&str; 3] = ["version", "arch", "os"];
 
-pub fn read(
-    file: FileId,
-    block: &Block,
-    version: Option<&Version>,
-    runtime: &Runtime,
-    cx: &mut Cx,
-) -> Option<ReleaseSource> {
-    let section = Section::from_block(file, block, "release block", cx).with_schema(&SCHEMA);
-    if !block.labels.is_empty() {
-        cx.reports.error(
-            SpecRule::Label,
-            section.site,
-            "Extraneous label for release",
-            "A release block takes no labels: release { url = … }.",
-        );
+/// What the `release` blocks of a cluster declare together.
+pub(super) struct Releases {
+    pub sources: Vec<ReleaseSource>,
+    pub tools: ToolPolicy,
+}
+
+pub(super) fn read_all(cluster: &Section, version: Option<&Version>, runtime: &Runtime, cx: &mut Cx) -> Releases {
+    let (mut sources, mut tools) = (Vec::new(), None);
+    for block in cluster.blocks("release") {
+        let section = Section::from_block(cluster.file, block, "release block", cx).with_schema(&SCHEMA);
+        if !block.labels.is_empty() {
+            let detail = "A release block takes no labels: release { url = … }.";
+            cx.reports.error(SpecRule::Label, section.site, "Extraneous label for release", detail);
+        }
+        sources.extend(read_source(&section, version, runtime, cx));
+        tools = read_tools(&section, tools, runtime, cx).or(tools);
     }
+    if sources.is_empty() {
+        sources.push(ReleaseSource::Upstream);
+    }
+    Releases { sources, tools: tools.unwrap_or_default() }
+}
+
+/// `earlier` is what another block has set.
+fn read_tools(section: &Section, earlier: Option<ToolPolicy>, runtime: &Runtime, cx: &mut Cx) -> Option<ToolPolicy> {
+    let policy = section.choice("tools", &[("keep", ToolPolicy::Keep), ("update", ToolPolicy::Update)], cx)?;
+    let site = section.site_of_attribute("tools");
+    if earlier.is_some_and(|earlier| earlier != policy) {
+        let detail = "It applies to the whole cluster, whichever source has the release. Set it in one release block.";
+        cx.reports.error(SpecRule::Release, site, "Conflicting values of tools", detail);
+    }
+    if policy == ToolPolicy::Update && (runtime.uses_images() || runtime.is_external()) {
+        let detail = "Quorate installs no binary on the hosts of this runtime, so there are no tools beside one.";
+        cx.reports.warning(SpecRule::NoEffect, Some(site), "tools has no effect", detail);
+        return None;
+    }
+    Some(policy)
+}
+
+/// Returns `None` if the block is invalid, or only sets `tools`.
+fn read_source(section: &Section, version: Option<&Version>, runtime: &Runtime, cx: &mut Cx) -> Option<ReleaseSource> {
     let mark = cx.scope.mark();
     for name in TEMPLATE_NAMES {
         cx.scope.bind(name, Value::String(UrlSource::placeholder(name)));
     }
     section.expect(cx);
     let inspected =
-        ["url", "sha256sums", "image"].map(|attribute| report_inspected_placeholder(&section, attribute, version, cx));
+        ["url", "sha256sums", "image"].map(|attribute| report_inspected_placeholder(section, attribute, version, cx));
     if inspected.contains(&true) {
         cx.scope.unbind_to(mark);
         return None;
     }
     if section.has("image") {
-        let source = super::image::read(&section, runtime, cx);
+        let source = super::image::read(section, runtime, cx);
         cx.scope.unbind_to(mark);
         return source;
     }
     let pinned = section.has("sha256") || section.has("sha256sums");
-    if !pinned {
+    if !pinned && !section.has("tools") {
         section.require("url", "url = \"https://mirror.example/etcd-v${version}-linux-${arch}.tar.gz\"", cx);
     }
-    let url = template(&section, "url", cx);
-    let sums = template(&section, "sha256sums", cx);
+    let url = template(section, "url", cx);
+    let sums = template(section, "sha256sums", cx);
     cx.scope.unbind_to(mark);
-    let sha256 = digests(&section, version, cx);
+    let sha256 = digests(section, version, cx);
     let sha256sums = sums.map(|sums| sums.value);
     if pinned && !section.has("url") {
         return Some(ReleaseSource::Url(UrlSource { url: UrlSource::upstream_url(), sha256, sha256sums }));

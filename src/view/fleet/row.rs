@@ -9,6 +9,7 @@ use crate::drift::status::Status;
 use crate::drift::sweep::Checked;
 use crate::drift::trouble::Trouble;
 use crate::drift::{Finding, Severity};
+use crate::health::exposure::Exposure;
 use crate::journal::Ending;
 use crate::plan::fleet::ClusterPlan;
 use crate::session::BackupSummary;
@@ -32,6 +33,9 @@ pub(crate) struct Row {
     pub outcome: Outcome,
     /// The running versions (`status`, `drift`, `backup`), or the planned path (`plan`, `apply`).
     pub version: Option<String>,
+    /// The known flaws of its release (`drift`).
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub exposure: Option<Exposure>,
     /// A one-line summary.
     pub detail: String,
     /// Why the command failed for this cluster.
@@ -98,7 +102,7 @@ impl Outcome {
 
 impl Row {
     fn new(cluster: &ClusterName, outcome: Outcome, version: Option<String>, detail: String) -> Self {
-        Self { cluster: cluster.clone(), wave: None, outcome, version, detail, error: None }
+        Self { cluster: cluster.clone(), wave: None, outcome, version, exposure: None, detail, error: None }
     }
 
     pub(crate) fn of_error(cluster: &ClusterName, outcome: Outcome, error: Trouble) -> Self {
@@ -130,7 +134,7 @@ impl Row {
             critical => (Outcome::Drifted, format!("{findings} ({critical} critical): {checks}")),
         };
         let detail = with_run(detail, drift.under_way.as_deref());
-        Self::new(&drift.cluster, outcome, joined(&drift.running), detail)
+        Self { exposure: drift.exposure.clone(), ..Self::new(&drift.cluster, outcome, joined(&drift.running), detail) }
     }
 
     pub(crate) fn of_plan(plan: &Plan) -> Self {

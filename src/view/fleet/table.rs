@@ -15,6 +15,7 @@ use crate::units::ClusterName;
 use crate::view::Again;
 use crate::view::fleet::{Outcome, Row};
 use crate::view::health::drift::markdown;
+use crate::view::health::exposure::brief;
 use crate::view::prelude::*;
 use crate::view::rehearsal::reminder;
 use crate::view::terminal::words::format_duration;
@@ -74,6 +75,9 @@ fn write_table(page: &mut Page, rows: &[Row]) {
     }
     columns.push(column("VERSION", rows, |row| (Tone::Plain, row.version.as_deref().unwrap_or("-").to_owned())));
     columns.push(column("RESULT", rows, |row| (row.outcome.tone(), row.outcome.word().to_owned())));
+    if rows.iter().any(|row| row.exposure.is_some()) {
+        columns.push(column("EXPOSURE", rows, |row| (Tone::Plain, brief(row.exposure.as_ref()))));
+    }
     let width = |cells: &Vec<(Tone, String)>| cells.iter().map(|(_, text)| measure_text_width(text)).max();
     let mut widths: Vec<usize> = columns.iter().map(|cells| width(cells).unwrap_or(0) + GAP).collect();
     if rows.iter().any(|row| !row.detail.is_empty()) {
@@ -100,14 +104,17 @@ pub(crate) fn fleet_markdown(rows: &[Row], shards: Option<&Shards>) -> String {
         out.push_str(&format!("{}\n\n", markdown(&shard_tally(shards))));
     }
     let has_waves = rows.iter().any(|row| row.wave.is_some());
-    out.push_str(match has_waves {
-        true => "| cluster | wave | version | result | detail |\n|---|---|---|---|---|\n",
-        false => "| cluster | version | result | detail |\n|---|---|---|---|\n",
-    });
+    let has_exposure = rows.iter().any(|row| row.exposure.is_some());
+    let mut titles = vec!["cluster"];
+    titles.extend(has_waves.then_some("wave"));
+    titles.extend(["version", "result", "detail"]);
+    titles.extend(has_exposure.then_some("exposure"));
+    out.push_str(&format!("| {} |\n|{}\n", titles.join(" | "), "---|".repeat(titles.len())));
     for row in rows {
         let wave = has_waves.then(|| row.wave.map_or_else(|| "last".to_owned(), |wave| wave.to_string()));
         let rest = [row.version.as_deref().unwrap_or("-"), row.outcome.word(), &row.detail];
-        let cells = [row.cluster.as_str()].into_iter().chain(wave.as_deref()).chain(rest);
+        let exposure = has_exposure.then(|| brief(row.exposure.as_ref()));
+        let cells = [row.cluster.as_str()].into_iter().chain(wave.as_deref()).chain(rest).chain(exposure.as_deref());
         out.push_str(&format!("| {} |\n", cells.map(markdown).collect::<Vec<_>>().join(" | ")));
     }
     out

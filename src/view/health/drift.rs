@@ -13,6 +13,7 @@ use crate::drift::{CheckResult, Drift, Finding, Outcome, Severity};
 use crate::units::whole_second;
 use crate::view::fleet::{self, Row};
 use crate::view::health::causes::write_causes;
+use crate::view::health::exposure;
 use crate::view::prelude::*;
 use crate::view::terminal::words;
 
@@ -58,6 +59,7 @@ pub fn drift_text(drift: &Drift, style: Style) -> String {
         let (noun, other) = if several { ("each", ", and so on") } else { ("it", "") };
         page.text(0, Tone::Faint, &format!("More about {noun}: quorate explain {}{other}", first.check.name()));
     }
+    exposure::write_advice(&mut page, drift);
     page.finish()
 }
 
@@ -258,6 +260,9 @@ pub fn drift_markdown(drift: &Drift) -> String {
     out.push_str(&format!("{}\n", markdown(&tally(drift))));
     for (label, which) in omitted_checks(drift) {
         out.push_str(&format!("- {label}: {}\n", markdown(&which)));
+    }
+    if let Some(advice) = exposure::advice_paragraph(drift) {
+        out.push_str(&format!("\n{}\n", markdown(&advice)));
     }
     out
 }

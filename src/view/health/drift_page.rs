@@ -10,6 +10,7 @@ use crate::units::Span;
 use crate::units::escape::escape;
 use crate::view::fleet::{self, Outcome, Row};
 use crate::view::health::drift::{headline, omitted_checks, subject, tally};
+use crate::view::health::exposure;
 use crate::view::terminal::words::{count, format_duration, span};
 
 /// The browser's refresh interval, in seconds.
@@ -56,7 +57,8 @@ pub(crate) fn sweep_page_html(last: &LastSweep, every: Span) -> String {
     rows.sort_by_key(|row| Reverse(row.outcome));
     let mut body = format!("<h1>{}</h1>\n", html(&fleet::tally(&rows)));
     body.push_str(
-        "<table>\n<thead><tr><th>cluster</th><th>version</th><th>result</th><th>detail</th></tr></thead>\n<tbody>\n",
+        "<table>\n<thead><tr><th>cluster</th><th>version</th><th>result</th><th>exposure</th>\
+         <th>detail</th></tr></thead>\n<tbody>\n",
     );
     for row in &rows {
         let class = match row.outcome {
@@ -65,10 +67,11 @@ pub(crate) fn sweep_page_html(last: &LastSweep, every: Span) -> String {
             _ => "critical",
         };
         body.push_str(&format!(
-            "<tr><td>{}</td><td>{}</td><td class=\"{class}\">{}</td><td>{}</td></tr>\n",
+            "<tr><td>{}</td><td>{}</td><td class=\"{class}\">{}</td><td>{}</td><td>{}</td></tr>\n",
             html(row.cluster.as_str()),
             html(row.version.as_deref().unwrap_or_default()),
             row.outcome.word(),
+            exposure::brief(row.exposure.as_ref()),
             html(&row.detail)
         ));
     }
@@ -129,6 +132,9 @@ fn write_drift(body: &mut String, drift: &Drift) {
         body.push_str("</tbody>\n</table>\n");
     }
     body.push_str(&format!("<p>{}</p>\n", html(&tally(drift))));
+    if let Some(advice) = exposure::advice_paragraph(drift) {
+        body.push_str(&format!("<p class=\"warning\">{}</p>\n", html(&advice)));
+    }
     let left_out = omitted_checks(drift);
     if !left_out.is_empty() {
         body.push_str("<ul>\n");

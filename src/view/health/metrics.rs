@@ -8,6 +8,8 @@ use time::format_description::well_known::Rfc3339;
 use crate::drift::latest::{Counts, Last};
 use crate::drift::sweep::{Checked, LastSweep, Shards};
 use crate::drift::{Drift, Outcome, Severity};
+use crate::health::exposure::Exposure;
+use crate::knowledge::FlawKind;
 use crate::units::escape::escape;
 use crate::units::{Bytes, ClusterName, Revision, Timestamp};
 
@@ -246,6 +248,22 @@ impl Metrics {
             self.head("quorate_backup_newest_seconds", "Unix time at which the newest backup was taken.");
             self.line("quorate_backup_newest_seconds", "", &at.to_string());
         }
+        if let Some(exposure) = &drift.exposure {
+            self.write_exposure(exposure);
+        }
+    }
+
+    fn write_exposure(&mut self, exposure: &Exposure) {
+        self.head("quorate_release_flaws", "Number of known flaws of the release that apply to the cluster, by kind.");
+        self.head("quorate_release_flaw", "A known flaw of the release that applies to the cluster (always 1).");
+        for (kind, word) in [(FlawKind::Security, "security"), (FlawKind::DataLoss, "data-loss")] {
+            self.line("quorate_release_flaws", &format!("kind=\"{word}\""), &exposure.count(kind).to_string());
+            for flaw in exposure.flaws.iter().filter(|flaw| flaw.kind == kind) {
+                self.line("quorate_release_flaw", &format!("kind=\"{word}\",name=\"{}\"", label(&flaw.name)), "1");
+            }
+        }
+        self.head("quorate_release_end_of_life", "Whether a member's minor version is end-of-life (1) or not (0).");
+        self.line("quorate_release_end_of_life", "", if exposure.end_of_life.is_some() { "1" } else { "0" });
     }
 }
 

@@ -72,7 +72,7 @@ pub fn rung_text(plan: &Plan, style: Style) -> String {
 pub(crate) fn stage_text(plan: &Plan, completed: usize, shown: &[Note], style: Style) -> String {
     let mut page = Page::new(style);
     page.text(0, Tone::Strong, &sentence(&stages::first_title(plan, completed)));
-    let mut stage = Plan { later: Vec::new(), ..plan.clone() };
+    let mut stage = Plan { later: Vec::new(), notes: Vec::new(), ..plan.clone() };
     // The warning of downtime also counts the passes that are left.
     let is_same =
         |one: &Note, other: &Note| one == other || (one.rule == other.rule && one.is(PlanRule::QuorumWithoutMember));
@@ -207,6 +207,9 @@ fn write_options<'a>(page: &mut Page, indent: usize, steps: impl Iterator<Item =
     let steps: Vec<&Step> = steps.collect();
     for (marker, text) in super::auth::changes(steps.iter().copied()) {
         write_attribute(page, indent, marker, "auth", &text);
+    }
+    for text in steps.iter().flat_map(|step| super::tools::changes(super::tools::of_action(&step.action))) {
+        write_attribute(page, indent, "~", "tool", &text);
     }
     for (member, change) in steps.iter().filter_map(|step| membership::peer_urls(&step.action)) {
         write_attribute(page, indent, "~", "peer URL", &format!("of {member}: {}", membership::url_change(change)));
@@ -371,6 +374,9 @@ fn write_notes(page: &mut Page, plan: &Plan) {
     for warning in checks.chain(notes) {
         page.hanging(0, Tone::Warn, "Warning:", &warning);
     }
+    for note in &plan.notes {
+        page.hanging(0, Tone::Plain, "Note:", &format!("{} ({})", note.text, note.rule));
+    }
     for rung in plan.rungs.iter().chain(plan.later.iter().map(|later| &later.rung)) {
         match rung.from.filter(|from| *from < rung.to) {
             Some(from) if !rung.advisories.is_empty() => {
@@ -395,6 +401,7 @@ fn marker(action: &Action) -> Option<&'static str> {
         Action::Membership(action) => membership::marker(action),
         Action::Member(_)
         | Action::RepairBinary(_)
+        | Action::ReplaceTools { .. }
         | Action::ReplaceData(_)
         | Action::StartTogether { .. }
         | Action::StopAll { .. }
@@ -456,6 +463,7 @@ pub(in crate::view) fn describe(plan: &Plan, action: &Action) -> String {
         }
         Action::EnableDowngrade(order) => format!("enable the downgrade to {}", order.to),
         Action::CancelDowngrade(order) => format!("cancel the downgrade to {}", order.to),
+        Action::ReplaceTools { tools } => super::tools::describe(tools),
         Action::RepairBinary(repair) => {
             format!("repair the binary of {}: {} -> {}", repair.member, repair.from, repair.to)
         }

@@ -15,3 +15,4 @@ pub(crate) mod refusal;
 pub(crate) mod restore;
 pub(crate) mod stages;
 pub(crate) mod step;
+mod tools;

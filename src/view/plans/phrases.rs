@@ -191,6 +191,7 @@ pub fn undo(step: &Step) -> String {
         (_, Action::Certificates(action)) if super::certificates::writes(action) => {
             "declare the previous CAs and apply; each old file is also kept as FILE.quorate-RUN".to_owned()
         }
+        (_, Action::ReplaceTools { .. }) => super::tools::UNDO.to_owned(),
         (_, Action::Auth(_)) => "declare the previous users and roles, and apply".to_owned(),
         (_, Action::Defragment(_) | Action::DisarmNoSpace { .. }) => "nothing to undo: no key changes".to_owned(),
         (Undo::NothingToUndo, Action::Member(action)) if action.readds().is_some() => {
@@ -267,6 +268,7 @@ pub fn verb(action: &Action) -> &'static str {
         Action::Prepare { .. } => "prepare",
         Action::Backup(_) => "backup",
         Action::CompareData { .. } => "compare",
+        Action::ReplaceTools { .. } => "replace",
         Action::RepairBinary(_) => "repair",
         Action::FirstWrite(_) => "write",
         Action::DeleteV2Keys { .. } => "delete",
@@ -312,6 +314,7 @@ pub fn title(action: &Action) -> String {
         Action::Backup(backup) => format!("from {}", backup.member),
         Action::CompareData { moment: Moment::BeforeFirstStop } => "before the first stop".to_owned(),
         Action::CompareData { moment: Moment::AtTheEnd } => "at the end".to_owned(),
+        Action::ReplaceTools { .. } => "tools".to_owned(),
         Action::RepairBinary(repair) => repair.member.to_string(),
         Action::FirstWrite(_) => "one key".to_owned(),
         Action::DeleteV2Keys { .. } => "v2 keys".to_owned(),
@@ -354,6 +357,7 @@ pub fn effect<'a>(effect: &'a Effect, action: Option<&Action>) -> (Option<&'a Me
         Effect::Prepare => (None, "save the old binaries and stage the new ones next to them".to_owned()),
         Effect::Preflight => (None, "check each member's options with the new binary".to_owned()),
         Effect::Backup => (None, "take and verify the backup".to_owned()),
+        Effect::ReplaceTools => (None, "replace the tools".to_owned()),
         Effect::RepairBinary => (None, "replace the binary that the package installed".to_owned()),
         Effect::FirstWrite => (None, format!("write and delete the key {FIRST_KEY}")),
         Effect::Auth => (None, "change the users and roles".to_owned()),
@@ -400,6 +404,7 @@ pub fn effect_name(effect: &Effect) -> &'static str {
         Effect::Prepare => "preparing the swaps",
         Effect::Backup => "backup",
         Effect::CompareData => "comparison",
+        Effect::ReplaceTools => "replacing the tools",
         Effect::RepairBinary => "binary repair",
         Effect::FirstWrite => "first write",
         Effect::Auth => "changing the users",

@@ -29,6 +29,9 @@ pub(crate) fn verbose_plan_text(plan: &Plan, style: Style) -> String {
     write_checks(&mut page, plan);
     page.blank();
     write_notes(&mut page, "warnings", Tone::Warn, &plan.warnings);
+    if !plan.notes.is_empty() {
+        write_notes(&mut page, "notes", Tone::Plain, &plan.notes);
+    }
     page.blank();
     write_mention(&mut page, plan);
     page.text(0, Tone::Strong, &last_line(plan));
@@ -116,6 +119,7 @@ pub(in crate::view) fn change_summary(plan: &Plan) -> String {
             if downgrades { "to downgrade" } else { "to roll back" },
         ),
         (changes(|action| !action.only_starts() && action.from == action.to), "to restart"),
+        (tally(|action| super::tools::members(super::tools::of_action(action)).len()), "to get other tools"),
     ]
     .into_iter()
     .filter(|(number, _)| *number > 0)
@@ -164,6 +168,7 @@ pub(in crate::view) fn title(plan: &Plan) -> String {
         (Kind::Certificates, _) => format!("Cluster {}: change certificates at {}", plan.cluster, summary.to),
         (Kind::Urls, _) => format!("Cluster {}: change URLs at {}", plan.cluster, summary.to),
         (Kind::Auth, _) => format!("Cluster {}: change users and roles", plan.cluster),
+        (Kind::Tools, _) => format!("Cluster {}: update the tools to {}", plan.cluster, summary.to),
         (Kind::RestoreKeys, _) => format!("Cluster {}: restore keys", plan.cluster),
         (Kind::Destroy, _) => format!("Cluster {}: destroy", plan.cluster),
         (Kind::Create, _) => format!("Cluster {}: create with etcd {}", plan.cluster, summary.to),

@@ -21,6 +21,7 @@ pub(crate) fn subject_name(subject: StageSubject) -> &'static str {
         StageSubject::ClientTls => "TLS for clients",
         StageSubject::Settings => "settings",
         StageSubject::Version => "version",
+        StageSubject::Tools => "tools",
         StageSubject::Users => "users and roles",
     }
 }

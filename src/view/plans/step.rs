@@ -167,6 +167,7 @@ pub(in crate::view) fn headline(plan: &Plan, action: &Action) -> String {
             Moment::BeforeFirstStop => "all members: compare HashKV at one revision, before the first stop".to_owned(),
             Moment::AtTheEnd => "all members: compare their data at the end".to_owned(),
         },
+        Action::ReplaceTools { tools } => super::tools::changes(tools).join("; "),
         Action::RepairBinary(repair) => {
             let restart = if repair.is_down { "" } else { ", without a restart" };
             format!("{}: {} {} -> {}{restart}", repair.member, repair.path, repair.from, repair.to)
@@ -308,7 +309,10 @@ pub(in crate::view) fn rows(plan: &Plan, step: &Step) -> Vec<Row> {
 pub(in crate::view) fn subject(action: &Action) -> Option<&MemberName> {
     match action {
         Action::Defragment(action) => Some(&action.member),
-        Action::Certificates(_) | Action::Compact { .. } | Action::DisarmNoSpace { .. } => None,
+        Action::Certificates(_)
+        | Action::Compact { .. }
+        | Action::DisarmNoSpace { .. }
+        | Action::ReplaceTools { .. } => None,
         Action::Member(member) => Some(&member.member),
         Action::CreateMember(create) => Some(&create.member),
         Action::ReplaceData(replace) => Some(&replace.member),
@@ -385,6 +389,7 @@ fn details(plan: &Plan, action: &Action) -> Vec<(&'static str, String)> {
         Action::Preflight { .. }
         | Action::Prepare { .. }
         | Action::RepairBinary(_)
+        | Action::ReplaceTools { .. }
         | Action::CompareData { .. }
         | Action::StartTogether { .. }
         | Action::CompareRestored { .. }

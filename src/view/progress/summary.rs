@@ -360,6 +360,7 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
                 Kind::Backup => "is backed up".to_owned(),
                 Kind::Urls => "has its new URLs".to_owned(),
                 Kind::Auth => "has the declared users and roles".to_owned(),
+                Kind::Tools => format!("has the tools of {to}"),
                 Kind::RestoreKeys => "has the restored keys".to_owned(),
                 Kind::Rollback if !summary.not_back.is_empty() => {
                     format!("has all its members again, but is not back at {to} yet")
@@ -397,6 +398,7 @@ pub(in crate::view) fn rollback_hint(summary: &RunSummary) -> String {
             "to use another member's data instead, stop all members and run `quorate recover -from=NAME`".to_owned()
         }
         (Kind::Urls, _) => "declare the previous addresses and apply. TLS between the members stays".to_owned(),
+        (Kind::Tools, _) => "each replaced tool is kept beside the new one, as .NAME.quorate-previous".to_owned(),
         (Kind::Auth, _) => "declare the previous users and roles, and apply".to_owned(),
         (Kind::Certificates, _) => {
             "declare the previous CA as ca_cert, keep the new one in trust, and apply".to_owned()

@@ -230,6 +230,7 @@ fn plan(kind: Kind, basis: Basis, from: Option<&str>, to: &str) -> Plan {
         replaces_later: Vec::new(),
         differences_left: 0,
         precedes_refusal: false,
+        notes: Vec::new(),
         checks: vec![
             check("members-healthy", CheckOutcome::Passed, "all 3 members are healthy, and no alarm is active"),
             check("one-version", CheckOutcome::Passed, "all members run the minor before the target"),
@@ -285,9 +286,9 @@ pub fn upgrade() -> Plan {
     plan
 }
 
-/// A downgrade from 3.7.1 to 3.6.14: the upgrade's steps, preceded by enabling the downgrade.
+/// A downgrade from 3.7.5 to 3.6.18: the upgrade's steps, preceded by enabling the downgrade.
 pub fn downgrade() -> Plan {
-    let (from, to) = ("3.7.1", "3.6.14");
+    let (from, to) = ("3.7.5", "3.6.18");
     let mut plan = Plan { kind: Kind::Downgrade, ..upgrade() };
     plan.basis = basis([Some(from); 3], Some("3.7"));
     plan.summary.from = Some(version(from));

@@ -41,14 +41,14 @@ fn status_of(situation: &Situation) -> Status {
 }
 
 fn healthy_status() -> Status {
-    status_of(&healthy("3.5.33").every_etcd(|etcd| {
+    status_of(&healthy("3.5.37").every_etcd(|etcd| {
         etcd.raft_applied_index = Some(RaftIndex(24_310));
         etcd.db_size_in_use = Some(crate::units::Bytes::mebi(12));
     }))
 }
 
 fn unhealthy_status() -> Status {
-    status_of(&healthy("3.5.33").down("m1").unreachable("m3").alarm("NOSPACE", 2))
+    status_of(&healthy("3.5.37").down("m1").unreachable("m3").alarm("NOSPACE", 2))
 }
 
 #[test]
@@ -69,7 +69,7 @@ fn drift_with_several_findings() {
 
 #[test]
 fn no_drift() {
-    assert_snapshot!(drift_text(&scenario(healthy("3.5.33")).drift(), Style::plain(100)));
+    assert_snapshot!(drift_text(&scenario(healthy("3.5.37")).drift(), Style::plain(100)));
 }
 
 #[test]
@@ -182,7 +182,7 @@ fn the_page_and_the_log_of_the_service() {
 
 #[test]
 fn notices() {
-    let (before, now) = (scenario(healthy("3.5.33").down("m3")).drift(), drifted());
+    let (before, now) = (scenario(healthy("3.5.37").down("m3")).drift(), drifted());
     let at = OffsetDateTime::from_unix_timestamp(1_767_323_045).unwrap();
     let heard = change::heard(&change::Notified::default(), Ok(&before));
     let change = change::change(&heard, Ok(&now));

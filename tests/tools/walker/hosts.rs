@@ -9,7 +9,7 @@ use std::process::{Child, Command, Stdio};
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
-use crate::spec::FIRST_QUOTA;
+use crate::spec::{FIRST_QUOTA, SNAPSHOT_COUNT};
 use crate::{Checked, FailureKind, shell};
 
 pub const SLOTS: usize = 5;
@@ -133,7 +133,8 @@ impl Hosts {
         }
         std::fs::write(known_hosts, keys)?;
         let quota = format!("quota-backend-bytes={FIRST_QUOTA}");
-        let options = [version, "--hosts", "h1 h2 h3", "--set", &quota, "--set", "bcrypt-cost=4"];
+        let snapshots = format!("snapshot-count={SNAPSHOT_COUNT}");
+        let options = [version, "--hosts", "h1 h2 h3", "--set", &quota, "--set", &snapshots, "--set", "bcrypt-cost=4"];
         shell::output(self.lab("install-etcd").args(options).args(layout.install_options().split_whitespace()))
             .map(drop)
     }

@@ -15,7 +15,7 @@ use crate::hosts::{Port, Slot};
 use crate::spec::{ADMIN, ADMIN_PASSWORD};
 use crate::{Checked, FailureKind, shell};
 
-const INTERVAL: Duration = Duration::from_millis(400);
+const INTERVAL: Duration = Duration::from_millis(700);
 const PREFIX: &str = "/walk/";
 /// Each value has this, so that a fault can find one in the WAL.
 pub const VALUE: &str = "written-by-the-walker";

@@ -7,9 +7,11 @@ use serde::{Deserialize, Serialize};
 use crate::hosts::{Hosts, Place, Port, SLOTS, Slot};
 use crate::steps::Edit;
 
-pub const VERSIONS: [&str; 4] = ["3.4.23", "3.5.33", "3.6.14", "3.7.1"];
+pub const VERSIONS: [&str; 4] = ["3.4.23", "3.5.37", "3.6.18", "3.7.5"];
 pub const GIB: u64 = 1 << 30;
 pub const FIRST_QUOTA: u64 = 2 * GIB;
+/// With the default, an upgrade from 3.4 spends most of its time on raft no-ops.
+pub const SNAPSHOT_COUNT: u64 = 2000;
 
 /// The user with the root role that quorate, the checker and the writing client log in as.
 pub const ADMIN: &str = "admin";
@@ -141,7 +143,7 @@ impl Spec {
         let mut text = format!(
             r#"cluster "walk" {{
   version  = "{version}"
-  settings = {{ quota-backend-bytes = {quota}, bcrypt-cost = 4{lenient} }}
+  settings = {{ quota-backend-bytes = {quota}, snapshot-count = {SNAPSHOT_COUNT}, bcrypt-cost = 4{lenient} }}
 {runtime}
   release {{
     url        = "file://{releases}/etcd-v${{version}}-linux-${{arch}}.tar.gz"

@@ -19,7 +19,7 @@ fn a_failed_member_is_rolled_back_and_the_hint_says_the_downgrade_is_still_enabl
         run(&downgrade(), "m2", |directive| is_start_of(directive, "m1").then(|| fail(directive)).flatten());
     assert_eq!(effects.last(), Some(&Effect::PutBack { member: name("m1") }));
     let todo = todo_of(ending).join("; ");
-    for fragment in ["still enabled", "stays at 3.6", "declare version = \"3.7.1\"", "`quorate apply`"] {
+    for fragment in ["still enabled", "stays at 3.6", "declare version = \"3.7.5\"", "`quorate apply`"] {
         assert!(todo.contains(fragment), "{fragment} is not in: {todo}");
     }
 }

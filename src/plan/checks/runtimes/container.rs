@@ -7,6 +7,14 @@ use crate::plan::prelude::*;
 use crate::spec::model::Container;
 use crate::units::Hinted as _;
 
+/// From this version on, Bitnami's script takes any fatal log line for a rejection by the peers (`is_node_still_a_member` in
+/// its `libetcd.sh`).
+const DELETES_AFTER_FATAL_ERROR: Minor = Minor::new(3, 6);
+
+/// A command is not enough, because the image's entrypoint exports variables that conflict with it.
+const BYPASS_SCRIPT: &str = "have the containers run etcd itself, one at a time: give them the entrypoint `etcd \
+                             --data-dir=/bitnami/etcd/data`, set both client URL variables, and remove ETCD_DATA_DIR";
+
 impl RuntimePlanner for Container {
     fn check_member(
         &self,
@@ -84,8 +92,33 @@ pub(in crate::plan) fn check_start_scripts(survey: &Survey<'_>, is_restore: bool
     {
         let danger =
             "that deletes its data and adds it to the cluster again if a peer rejects its member or cluster ID";
-        let hint = "have the containers run etcd itself, with a command such as `etcd --data-dir=/bitnami/etcd/data` and without \
-                    ETCD_DATA_DIR. Keys can be restored as it is, with `quorate restore -prefix=PREFIX BACKUP`";
-        refuse_script(member, danger, hint, findings);
+        let hint =
+            format!("{BYPASS_SCRIPT}. Keys can be restored as it is, with `quorate restore -prefix=PREFIX BACKUP`");
+        refuse_script(member, danger, &hint, findings);
     }
+}
+
+/// Refuses to start a member with another version or other options under a script that deletes its data if that start fails.
+/// The script also removes it from the member list, so not even a rollback point would bring it back.
+pub(in crate::plan) fn check_untried_starts(plan: &Plan, inventory: &Inventory) -> Result<(), Vec<Refusal>> {
+    let (survey, mut findings) = (Survey::from_inventory(inventory), Findings::default());
+    let has_script = |member: &&SurveyedMember<'_>| {
+        member.host().and_then(|host| host.launch.start_script).is_some_and(|script| script.has_peers)
+    };
+    let is_endangered = |member: &&SurveyedMember<'_>| {
+        let mut steps = plan.steps().chain(plan.later.iter().flat_map(|later| &later.rung.steps));
+        steps.any(|step| match &step.action {
+            Action::Member(action) if action.member == member.view.name => {
+                let is_untried = action.from != action.to || action.settings.is_some();
+                is_untried && action.to.minor() >= DELETES_AFTER_FATAL_ERROR
+            }
+            _ => false,
+        })
+    };
+    if let Some(member) = survey.members.iter().filter(has_script).find(is_endangered) {
+        let danger =
+            format!("from {DELETES_AFTER_FATAL_ERROR} on, that deletes the member's data if etcd fails to start");
+        refuse_script(member, &danger, BYPASS_SCRIPT, &mut findings);
+    }
+    findings.stop_if_refused()
 }

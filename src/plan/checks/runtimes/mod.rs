@@ -5,7 +5,7 @@ mod process;
 pub(in crate::plan) mod static_pod;
 mod systemd;
 
-pub(in crate::plan) use container::{check_start_scripts, refuse_launch_problem};
+pub(in crate::plan) use container::{check_start_scripts, check_untried_starts, refuse_launch_problem};
 
 use crate::plan::prelude::*;
 use crate::site::{CreateSpec, SiteError};

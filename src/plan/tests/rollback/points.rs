@@ -58,7 +58,7 @@ fn after_completion_with_neither_points_nor_a_backup() {
 
 #[test]
 fn supported_downgrade_is_offered() {
-    assert_snapshot!(rollback_of(completed("3.5.33", "3.6.14")).choices());
+    assert_snapshot!(rollback_of(completed("3.5.37", "3.6.18")).choices());
 }
 
 #[test]
@@ -165,19 +165,19 @@ fn saved_rollback_is_stale_if_its_points_change() {
 /// A downgrade is finished or reverted by declaring a version, not by a rollback.
 #[test]
 fn rollback_does_not_revert_a_downgrade() {
-    let middle = healthy("3.7.1").to("3.6.14").cluster_at("3.6").runs("m1", "3.6.14").downgrade_enabled("3.6");
-    assert_snapshot!(rollback_of(middle.clone()).after_run("3.7.1", "3.6.14").refused(&["downgrade-under-way"]));
+    let middle = healthy("3.7.5").to("3.6.18").cluster_at("3.6").runs("m1", "3.6.18").downgrade_enabled("3.6");
+    assert_snapshot!(rollback_of(middle.clone()).after_run("3.7.5", "3.6.18").refused(&["downgrade-under-way"]));
     rollback_of(middle).by_points().refused(&["downgrade-under-way"]);
     // A 3.5 leader has cleared the downgrade state, so only the last run shows the downgrade.
-    let early = healthy("3.6.14").to("3.5.33").cluster_at("3.5").runs("m1", "3.5.33");
-    rollback_of(early).after_run("3.6.14", "3.5.33").refused(&["downgrade-under-way"]);
-    let done = rollback_of(healthy("3.6.14").downgrade_enabled("3.6")).after_run("3.7.1", "3.6.14").nothing();
-    assert!(done.contains("declare version = \"3.7.1\""), "{done}");
+    let early = healthy("3.6.18").to("3.5.37").cluster_at("3.5").runs("m1", "3.5.37");
+    rollback_of(early).after_run("3.6.18", "3.5.37").refused(&["downgrade-under-way"]);
+    let done = rollback_of(healthy("3.6.18").downgrade_enabled("3.6")).after_run("3.7.5", "3.6.18").nothing();
+    assert!(done.contains("declare version = \"3.7.5\""), "{done}");
 }
 
 #[test]
 fn downgrade_is_offered_with_its_command_after_completion() {
-    assert_snapshot!(rollback_of(completed("3.6.14", "3.7.1")).after_run("3.6.14", "3.7.1").choices());
+    assert_snapshot!(rollback_of(completed("3.6.18", "3.7.5")).after_run("3.6.18", "3.7.5").choices());
 }
 
 #[test]

@@ -25,7 +25,7 @@ drift_reports_key() {
 serials() { on_host h1 "for file in $pki/server.crt $pki/../apiserver-etcd-client.crt; do openssl x509 -noout -serial -in \$file; done"; }
 
 start_lab 1 --containers
-lab_install kubernetes 3.6.14
+lab_install kubernetes 3.6.18
 on_host h1 kubectl create configmap kept
 import_pods h1
 run_expect 0 quorate drift

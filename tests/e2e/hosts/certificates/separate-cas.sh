@@ -10,10 +10,10 @@
 . "$TESTS/support/certificates.sh"
 
 pki=/etc/etcd/pki
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 3 --tls
-lab_etcd 3.5.33 --tls --user etcd --config env
-use_lab_spec adopted adopt 'release = "3.5.33"' 'soak = "0s"'
+lab_etcd 3.5.37 --tls --user etcd --config env
+use_lab_spec adopted adopt 'release = "3.5.37"' 'soak = "0s"'
 PKI_DAYS=10 "$TESTS/tools/pki" "$WORK/peers" h1:10.77.0.11 h2:10.77.0.12 h3:10.77.0.13
 separate() {
   on_host "$1" "systemctl stop etcd && sed -i '/PEER_TRUSTED/s/ca.crt/peer-ca.crt/' /etc/default/etcd"

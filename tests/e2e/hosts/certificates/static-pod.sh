@@ -11,7 +11,7 @@
 . "$TESTS/support/certificates.sh"
 
 start_lab 3 --containers
-lab_install static-pods 3.6.14
+lab_install static-pods 3.6.18
 import_pods h1
 PKI=/etc/kubernetes/pki/etcd
 OLD_CA=$PKI/ca
@@ -19,7 +19,7 @@ on_host h1 cat "$PKI/ca.crt" >"$SPEC/old.pem"
 # kubeadm takes a missing key to mean that the CA is external.
 on_host h3 rm "$PKI/ca.key"
 UPDATE_KUBEADM=1 rotate_on_lab_hosts
-has_pod() { assert_pod "$1" 3.6.14; }
+has_pod() { assert_pod "$1" 3.6.18; }
 each_lab_host has_pod
 
 log "kubeadm has the new key where it had the old one, and client certificates from the new CA everywhere"

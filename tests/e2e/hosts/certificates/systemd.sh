@@ -11,10 +11,10 @@
 # shellcheck source=tests/support/certificates.sh
 . "$TESTS/support/certificates.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 PKI_DAYS=365 start_lab 4 --tls
-lab_etcd 3.5.33 --tls --user etcd --hosts "h1 h2 h3"
-use_lab_spec adopted adopt 'release = "3.5.33"' 'soak = "0s"'
+lab_etcd 3.5.37 --tls --user etcd --hosts "h1 h2 h3"
+use_lab_spec adopted adopt 'release = "3.5.37"' 'soak = "0s"'
 cp "$LAB_DIR/pki/ca.crt" "$SPEC/old.pem"
 cp "$LAB_DIR/pki/ca.key" "$SPEC/old-key.pem"
 OLD_CA=old PKI=/etc/etcd/pki
@@ -29,7 +29,7 @@ assert_eq "$(on_host h4 "stat -c '%U %a' $PKI/peer.key")" "etcd 600" "the new me
 log "a new cluster"
 clear_hosts
 adopted=$SPEC
-use_lab_spec created create 'release = "3.5.33"'
+use_lab_spec created create 'release = "3.5.37"'
 cp "$adopted"/*.pem "$SPEC/"
 declare_ca new
 converge

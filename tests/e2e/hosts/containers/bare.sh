@@ -11,7 +11,7 @@
 . "$TESTS/support/container-life.sh"
 
 start_lab 3 --containers
-lab_install containers 3.5.33 bare-docker,bare-podman,bare-docker --preload 3.6.14 --set enable-v2=false
+lab_install containers 3.5.37 bare-docker,bare-podman,bare-docker --preload 3.6.18 --set enable-v2=false
 import_lab bare
 assert_contains "$(<"$SPEC/cluster.hcl")" 'runtime "container" { name = "etcd" }'
 
@@ -25,12 +25,12 @@ before=$(each_lab_host configuration)
 
 log "an upgrade keeps the configuration, and the old container"
 start_writer upgrade "$ENDPOINTS"
-change_version 3.6.14
+change_version 3.6.18
 stop_writer upgrade
-lab_at_version 3.6.14
+lab_at_version 3.6.18
 assert_eq "$(each_lab_host configuration)" "$before" "the configurations"
 for host in h1 h2 h3; do
-  assert_eq "$(engine "$host" inspect etcd.quorate-3.5.33-0 | jq -r '.[0] | "\(.State.Running) \(.HostConfig.RestartPolicy.Name)"')" "false no" "the old container"
+  assert_eq "$(engine "$host" inspect etcd.quorate-3.5.37-0 | jq -r '.[0] | "\(.State.Running) \(.HostConfig.RestartPolicy.Name)"')" "false no" "the old container"
 done
 run_expect 0 quorate drift
 rest_only_in_full_suite

@@ -13,8 +13,8 @@
 . "$TESTS/support/container-life.sh"
 
 start_lab 3 --containers
-lab_install containers 3.5.33 compose,compose,compose-env --set enable-v2=false
-"$TESTS/lab/registry" 3.6.14 pause
+lab_install containers 3.5.37 compose,compose,compose-env --set enable-v2=false
+"$TESTS/lab/registry" 3.6.18 pause
 on_host h3 'cd /opt/etcd && docker compose down && printf "  other:\n    image: 10.77.0.1:5000/pause:3.10.1\n" >>compose.yaml &&
   docker compose -p custom up -d' 2>/dev/null
 other_pid=$(on_host h3 pgrep -x pause)

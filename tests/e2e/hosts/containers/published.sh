@@ -10,7 +10,7 @@
 . "$TESTS/support/containers.sh"
 
 start_lab 1 --containers
-install_engines 3.5.33 3.6.14 pause
+install_engines 3.5.37 3.6.18 pause
 IMAGE=10.77.0.1:5000/etcd
 
 # start_project NAME: starts the Compose file on stdin, and imports it.
@@ -40,7 +40,7 @@ restores() {
 log "three members on one host"
 start_project three < <(
   # shellcheck disable=SC2016 # for Compose
-  printf 'x-member: &member\n  image: %s:${TAG:-3.5.33-0}\n  entrypoint: /usr/local/bin/etcd\nservices:\n' "$IMAGE"
+  printf 'x-member: &member\n  image: %s:${TAG:-3.5.37-0}\n  entrypoint: /usr/local/bin/etcd\nservices:\n' "$IMAGE"
   for name in etcd second third; do
     printf '  %s:\n    <<: *member\n    volumes: ["%s:/store"]\n    command:\n' "$name" "$name"
     printf '      - --%s\n' "name=$name" data-dir=/store listen-{client-urls=http://0.0.0.0:2379,peer-urls=http://0.0.0.0:2380} \
@@ -49,9 +49,9 @@ start_project three < <(
   done
   echo 'volumes: {etcd: , second: , third: }'
 )
-change_version 3.6.14
-assert_runs 3 3.6.14 --cluster
-assert_eq "$(changes)" "image: $IMAGE:\${TAG:-3.6.14-0}" "changed lines"
+change_version 3.6.18
+assert_runs 3 3.6.18 --cluster
+assert_eq "$(changes)" "image: $IMAGE:\${TAG:-3.6.18-0}" "changed lines"
 rest_only_in_full_suite
 restores
 run_expect 0 quorate apply -auto-approve -replace=second
@@ -60,7 +60,7 @@ on_host h1 "cd $DIR && docker compose --progress quiet stop"
 starts_from_import 'container = "third"'
 
 log "a member next to its application, with the tag in .env"
-on_host h1 "mkdir /opt/vectors && echo TAG=3.5.33-0 >/opt/vectors/.env"
+on_host h1 "mkdir /opt/vectors && echo TAG=3.5.37-0 >/opt/vectors/.env"
 start_project vectors <<FILE
 services:
   etcd:
@@ -78,12 +78,12 @@ FILE
 app=$(on_host h1 pgrep -x pause)
 restores
 on_host h1 "echo '    labels: [\"release=\${TAG}\"]' >>$DIR/docker-compose.yml"
-declare_version 3.6.14
+declare_version 3.6.18
 plan_refused container-replaceable "also uses the variable TAG"
 on_host h1 "cp /root/published.yml $DIR/docker-compose.yml"
 apply_spec
-assert_runs 1 3.6.14
-assert_eq "$(changes) $(on_host h1 cat "$DIR/.env")" " TAG=3.6.14-0" "the files"
+assert_runs 1 3.6.18
+assert_eq "$(changes) $(on_host h1 cat "$DIR/.env")" " TAG=3.6.18-0" "the files"
 assert_eq "$(on_host h1 pgrep -x pause)" "$app" "the application's process"
 
 log "a start script with its own variables, in the layout of Bitnami's images"
@@ -101,12 +101,12 @@ SCRIPT
   tar -C "$root" -cf - . | on_host h1 "docker import -c 'USER 1001' -c 'ENV PATH=/opt/bitnami/etcd/bin' \
     -c 'CMD [\"/opt/bitnami/scripts/etcd/run.sh\"]' - 10.77.0.1:5000/bitnami/etcd:$1" >/dev/null
 }
-load_scripted_image 3.5.33
-load_scripted_image 3.6.14
+load_scripted_image 3.5.37
+load_scripted_image 3.6.18
 start_project gateway <<FILE
 services:
   etcd:
-    image: 10.77.0.1:5000/bitnami/etcd:3.5.33
+    image: 10.77.0.1:5000/bitnami/etcd:3.5.37
     restart: always
     environment:
       ETCD_LISTEN_CLIENT_URLS: "http://0.0.0.0:2379"
@@ -117,8 +117,28 @@ services:
 volumes: {keys: }
 FILE
 restores
-change_version 3.6.14
-assert_runs 1 3.6.14
+change_version 3.6.18
+assert_runs 1 3.6.18
 on_host h1 "cd $DIR && docker compose --progress quiet stop"
 run_expect 1 quorate recover -auto-approve
 assert_contains "$OUT$ERR" start-script
+
+log "with peers, the script of 3.6 would delete the data after a failed start, so it has to be bypassed first"
+start_project peers < <(
+  echo services:
+  for name in etcd second third; do
+    printf '  %s:\n    image: 10.77.0.1:5000/bitnami/etcd:3.5.37\n    volumes: ["%s:/bitnami/etcd"]\n    environment:\n' "$name" "$name"
+    printf '      - ETCD_%s\n' "NAME=$name" LISTEN_{CLIENT_URLS=http://0.0.0.0:2379,PEER_URLS=http://0.0.0.0:2380} \
+      "ADVERTISE_CLIENT_URLS=http://$name:2379" "INITIAL_ADVERTISE_PEER_URLS=http://$name:2380" \
+      INITIAL_CLUSTER=etcd=http://etcd:2380,second=http://second:2380,third=http://third:2380
+  done
+  echo 'volumes: {etcd: , second: , third: }'
+)
+declare_version 3.6.18
+plan_refused start-script "etcd --data-dir=/bitnami/etcd/data"
+on_host h1 "cd $DIR && sed -i '/image:/a\\    entrypoint: etcd --data-dir=/bitnami/etcd/data' docker-compose.yml &&
+  docker compose --progress quiet up -d"
+wait_for 60 "the cluster is healthy" quorate status
+apply_spec
+assert_runs 3 3.6.18 --cluster
+assert_eq "$(ctl get --print-value-only fruit)" apple "the value"

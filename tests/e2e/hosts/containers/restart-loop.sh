@@ -10,7 +10,7 @@
 . "$TESTS/support/containers.sh"
 
 start_lab 2 --containers
-lab_install containers 3.5.33 bare-podman,bare-docker
+lab_install containers 3.5.37 bare-podman,bare-docker
 import_lab loop
 
 # A repair stops a member only once, so this runs the host script itself.

@@ -134,13 +134,13 @@ fixed_creation() {
   on_host h1 mkdir -p /var/lib/etcd/lost+found
   cp "$SPEC/cluster.hcl" "$WORK/right.hcl"
   sed -i 's/snapshot-count = 5000/snapshot-count = 5000, cipher-suites = "AES"/' "$SPEC/cluster.hcl"
-  run_expect 1 quorate apply -auto-approve -var release=3.5.33
+  run_expect 1 quorate apply -auto-approve -var release=3.5.37
   assert_contains "$OUT" 'unexpected TLS cipher suite'
   cp "$WORK/right.hcl" "$SPEC/cluster.hcl"
-  apply 3.5.33
+  apply 3.5.37
 }
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32 3.5.33
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32 3.5.37
 start_lab 3
 use_lab_spec created create
 existing_traces

@@ -6,10 +6,10 @@
 # shellcheck source=tests/support/lib.sh
 . "$TESTS/support/lib.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 3
 on_host h3 'mkdir /var/lib/etcd /srv/disk && mount --bind /srv/disk /var/lib/etcd'
-use_lab_spec created create 'release = "3.5.33"'
+use_lab_spec created create 'release = "3.5.37"'
 
 assert_gone() { run_expect 0 on_host "$1" '! systemctl cat etcd && ! test -e /usr/local/bin/etcd && ! test -e /var/lib/etcd/member'; }
 assert_key() { assert_eq "$(on_host h1 etcdctl get kept --print-value-only)" "$1" "the key"; }

@@ -14,8 +14,8 @@
 . "$TESTS/support/urls.sh"
 
 start_lab 3 --tls
-lab_etcd 3.6.14 --config flags --user etcd --tls
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.6.14
+lab_etcd 3.6.18 --config flags --user etcd --tls
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.6.18
 import_lab waits "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz"
 pki=/etc/etcd/pki
 

@@ -14,9 +14,9 @@
 
 IMAGE=$(sed -n 's/^ *image: //p' "$REPO/examples/fleet/job.yaml")
 start_lab 3 --containers
-lab_install kubernetes 3.5.33
-lab_etcd 3.5.33 --hosts h2
-lab_etcd 3.5.33 --hosts h3
+lab_install kubernetes 3.5.37
+lab_etcd 3.5.37 --hosts h2
+lab_etcd 3.5.37 --hosts h3
 
 log "the image"
 mkdir -p "$WORK/image/build/src/target/release"

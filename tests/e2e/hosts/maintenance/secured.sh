@@ -10,20 +10,20 @@
 # shellcheck source=tests/support/lab-members.sh
 . "$TESTS/support/lab-members.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33 3.6.14
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
 start_lab 3 --tls
 export QUORATE_VAR_password=pw-51c7e09d
 
 # Runs etcdctl as the user that the client certificate names.
 ctl() {
-  "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints "$ENDPOINTS" --command-timeout 30s \
+  "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$ENDPOINTS" --command-timeout 30s \
     --cacert "$LAB_DIR/pki/ca.crt" --cert "$LAB_DIR/pki/client.crt" --key "$LAB_DIR/pki/client.key" "$@"
 }
 
 # secured_cluster NAME "HOST..." [OPTION...]: installs a cluster with authentication, and a spec that logs in.
 secured_cluster() {
   local user
-  lab_etcd 3.5.33 --tls --user etcd --hosts "$2" --set bcrypt-cost=4 "${@:3}"
+  lab_etcd 3.5.37 --tls --user etcd --hosts "$2" --set bcrypt-cost=4 "${@:3}"
   ctl role add root
   for user in root etcd-client; do
     ctl user add "$user" --interactive=false <<<"$QUORATE_VAR_password"
@@ -31,7 +31,7 @@ secured_cluster() {
   done
   ctl auth enable
   ctl put kept value
-  use_lab_spec "$1" adopt 'release = "3.5.33"' 'soak = "0s"' 'settings_policy = "rewrite"'
+  use_lab_spec "$1" adopt 'release = "3.5.37"' 'soak = "0s"' 'settings_policy = "rewrite"'
   printf 'variable "password" {\n  type      = string\n  sensitive = true\n}\n' >"$SPEC/password.hcl"
   sed -i -e "/member \"h[^${2//[h ]/}]\"/d" -e '$i\  client {\n    user     = "root"\n    password = var.password\n  }' "$SPEC/cluster.hcl"
 }
@@ -74,12 +74,12 @@ for hosts in "h1" "h1 h2"; do
   assert_key
 
   set_variable settings '{ snapshot-count = "5000" }'
-  apply 3.6.14
+  apply 3.6.18
   assert_contains "$APPLIED" "downtime:"
-  lab_at_version 3.6.14
+  lab_at_version 3.6.18
   assert_key
   run_expect 0 quorate rollback -points -auto-approve
-  lab_at_version 3.5.33
+  lab_at_version 3.5.37
   assert_key
   ! grep -rlF --exclude=snapshot.db "$QUORATE_VAR_password" "$SPEC" || fail "the password was stored"
 done

@@ -9,16 +9,16 @@
 # shellcheck source=tests/support/lab-members.sh
 . "$TESTS/support/lab-members.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 5
-lab_etcd 3.5.33 --config env --user etcd --binary /opt/etcd/etcd --data /srv/etcd --hosts "h1 h2 h3"
+lab_etcd 3.5.37 --config env --user etcd --binary /opt/etcd/etcd --data /srv/etcd --hosts "h1 h2 h3"
 add_drop_in() {
   on_host "$1" "mkdir /etc/systemd/system/etcd.service.d && systemctl daemon-reload &&
     printf '[Service]\nSyslogIdentifier=etcd-$1\nOOMScoreAdjust=100\n' >/etc/systemd/system/etcd.service.d/local.conf &&
     systemctl daemon-reload"
 }
 each_lab_host add_drop_in
-use_lab_spec env adopt 'release = "3.5.33"' 'soak = "0s"' 'verify = "hash"'
+use_lab_spec env adopt 'release = "3.5.37"' 'soak = "0s"' 'verify = "hash"'
 start_writer all "$ENDPOINTS,http://10.77.0.14:2379,http://10.77.0.15:2379" --api v3
 
 log "an adopted cluster is not destroyed"
@@ -63,9 +63,9 @@ stop_writer all
 clear_hosts
 
 log "an instance of a template unit, with flags"
-lab_etcd 3.5.33 --unit etcd@HOST.service --hosts "h1 h2 h3"
+lab_etcd 3.5.37 --unit etcd@HOST.service --hosts "h1 h2 h3"
 on_host h1 'sed -i s/--name=h1/--name=%i/ /etc/systemd/system/etcd@.service && systemctl daemon-reload'
-use_lab_spec template adopt 'release = "3.5.33"' 'soak = "0s"' 'verify = "hash"'
+use_lab_spec template adopt 'release = "3.5.37"' 'soak = "0s"' 'verify = "hash"'
 declare_host h4
 sed -i 's/member "\(h.\)" { address = \(.*\) }/member "\1" {\n    address = \2\n    unit    = "etcd@\1.service"\n  }/' "$SPEC/cluster.hcl"
 change

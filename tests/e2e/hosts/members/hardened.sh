@@ -6,17 +6,17 @@
 # shellcheck source=tests/support/lib.sh
 . "$TESTS/support/lib.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 4 --tls
 for host in h1 h2 h3 h4; do on_host "$host" '{ id etcd || useradd --system --user-group etcd; } && install -d -o etcd /srv/wal'; done
-lab_etcd 3.5.33 --tls --hosts "h1 h2 h3" --config env --unit etcd@HOST.service --user etcd --data /var/lib/etcd/data \
+lab_etcd 3.5.37 --tls --hosts "h1 h2 h3" --config env --unit etcd@HOST.service --user etcd --data /var/lib/etcd/data \
   --set wal-dir=/srv/wal/etcd --set log-outputs=/var/log/etcd/etcd.log --unit-line ProtectSystem=strict \
   --unit-line StateDirectory=etcd --unit-line LogsDirectory=etcd --unit-line ReadWritePaths=/srv/wal
 SPEC=$WORK/spec
 mkdir "$SPEC"
 run_expect 0 quorate import "-ssh-config=$LAB_DIR/ssh_config" "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz" 10.77.0.11
 
-ctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints https://10.77.0.13:2379 "${CURL_TLS[@]}" "$@"; }
+ctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints https://10.77.0.13:2379 "${CURL_TLS[@]}" "$@"; }
 add_to_spec() { sed -i "\$i\\  $1" "$SPEC/cluster.hcl"; }
 add_to_spec 'rollout { soak = "0s" }'
 ctl put key value

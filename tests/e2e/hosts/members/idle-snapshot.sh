@@ -7,7 +7,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../../../matrix/lib.sh"
 
 entries=13000 rounds=8
-LAYOUT=env VERSION=3.6.14 TLS=no-tls AUTH=no-auth
+LAYOUT=env VERSION=3.6.18 TLS=no-tls AUTH=no-auth
 
 boot_lab systemd "$VERSION"
 install_cluster

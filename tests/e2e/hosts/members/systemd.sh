@@ -8,11 +8,11 @@
 # shellcheck source=tests/support/lab-members.sh
 . "$TESTS/support/lab-members.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 4 --tls
 
 log "a created cluster"
-use_lab_spec created create 'release = "3.5.33"'
+use_lab_spec created create 'release = "3.5.37"'
 change
 start_writer created http://10.77.0.11:2379 --api v3
 change -replace=h2
@@ -27,8 +27,8 @@ stop_writer created
 clear_hosts
 
 log "an adopted cluster with an environment file"
-lab_etcd 3.5.33 --config env --hosts "h1 h2 h3"
-use_lab_spec env adopt 'release = "3.5.33"'
+lab_etcd 3.5.37 --config env --hosts "h1 h2 h3"
+use_lab_spec env adopt 'release = "3.5.37"'
 change -replace=h2
 assert_unit h2 "active enabled"
 # It still runs with the options of its first start, which are no drift.
@@ -40,8 +40,8 @@ change
 clear_hosts
 
 log "an adopted cluster with a config file, TLS and its own account"
-lab_etcd 3.5.33 --config file --tls --user etcd --hosts "h1 h2 h3" --set snapshot-count=6000
-use_lab_spec file adopt 'release = "3.5.33"'
+lab_etcd 3.5.37 --config file --tls --user etcd --hosts "h1 h2 h3" --set snapshot-count=6000
+use_lab_spec file adopt 'release = "3.5.37"'
 start_writer file "$ENDPOINTS" --api v3 "${WRITER_TLS[@]}"
 sed -i 's/^  member "h3" .*/&\n  member "h4" { address = "10.77.0.14" }/' "$SPEC"/*.hcl
 run_expect 1 quorate plan

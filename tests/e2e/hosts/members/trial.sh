@@ -6,12 +6,12 @@
 # shellcheck source=tests/support/lib.sh
 . "$TESTS/support/lib.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 3
-lab_etcd 3.5.33 --config file --user etcd
-use_lab_spec adopted adopt 'release = "3.5.33"'
+lab_etcd 3.5.37 --config file --user etcd
+use_lab_spec adopted adopt 'release = "3.5.37"'
 
-ctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints "http://10.77.0.1${1#h}:2379" "${@:2}"; }
+ctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "http://10.77.0.1${1#h}:2379" "${@:2}"; }
 drop_in() { on_host "$1" "mkdir -p /etc/systemd/system/etcd.service.d && cat >/etc/systemd/system/etcd.service.d/test.conf && systemctl daemon-reload"; }
 lose_data() { on_host "$1" 'systemctl stop etcd && rm -r /var/lib/etcd'; }
 is_whole() {

@@ -7,7 +7,7 @@
 . "$TESTS/support/lib.sh"
 
 start_lab 3
-lab_etcd 3.5.33 --set bcrypt-cost=4
+lab_etcd 3.5.37 --set bcrypt-cost=4
 on_host h1 'mkdir /etc/systemd/system/etcd.service.d && cd /etc/systemd/system/etcd.service.d &&
   printf "[Service]\nEnvironment=ETCD_LISTEN_CLIENT_HTTP_URLS=http://127.0.0.1:2381\n" >http.conf &&
   systemctl daemon-reload && systemctl restart etcd'

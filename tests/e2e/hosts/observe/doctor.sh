@@ -10,16 +10,16 @@
 
 command -v strace >/dev/null || skip_for_now "needs strace to slow down a disk"
 [[ -c /dev/net/tun ]] || skip "needs /dev/net/tun to delay a link"
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 3
 # On a tmpfs, only the disk that the test slows down is slow.
 for host in h1 h2 h3; do on_host "$host" 'mkdir -p /srv/disk && mount -t tmpfs -o mode=755 disk /srv/disk'; done
-lab_etcd 3.5.33 --config env --data /srv/disk/etcd
+lab_etcd 3.5.37 --config env --data /srv/disk/etcd
 SPEC=$WORK/spec
 mkdir "$SPEC"
 run_expect 0 quorate import "-ssh-config=$LAB_DIR/ssh_config" "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz" 10.77.0.11
 
-ctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints "$ENDPOINTS" "$@"; }
+ctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$ENDPOINTS" "$@"; }
 leader() { quorate status -json | jq -r .status.leader || true; }
 lead() {
   local id

@@ -94,7 +94,7 @@ upgraded() {
   run_expect 0 "${IN_NET[@]}" "$QUORATE" import "-ssh-config=$LAB_DIR/ssh_config" -out=- 10.77.0.11 10.77.0.12 10.77.0.13
   for host in h1 h2 h3; do assert_contains "$OUT" "unit = \"$(unit_of "$host")\""; done
   lock=/run/quorate/$(unit_of h2).lock
-  sed -i 's/^\( *version *= *\)"[^"]*"/\1"3.5.33"/' "$WORK/$1/cluster.hcl"
+  sed -i 's/^\( *version *= *\)"[^"]*"/\1"3.5.37"/' "$WORK/$1/cluster.hcl"
   on_host h2 "systemd-run --quiet --unit=holder flock $lock sleep 600"
   wait_for 10 "$lock is held" on_host h2 "! flock -n $lock true"
   run_expect 1 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$1" apply -auto-approve
@@ -107,9 +107,9 @@ upgraded() {
   done
 }
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.33
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.37
 start_lab 3 --tls
 imported own_units 3.4.23 "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz" 10.77.0.11 -- --unit etcd@HOST.service
 imported one_host 3.2.32 10.77.0.11 -- --config flags
-imported tls_sudo 3.5.33 -user=deploy -sudo h1=10.77.0.11 10.77.0.12 10.77.0.13 -- --config env --tls --user etcd --unit etcd-main.service --binary /opt/etcd/bin/etcd
-imported file_tls 3.5.33 -user=root 10.77.0.11 -- --config file --tls --user etcd --data "/srv/etcd data"
+imported tls_sudo 3.5.37 -user=deploy -sudo h1=10.77.0.11 10.77.0.12 10.77.0.13 -- --config env --tls --user etcd --unit etcd-main.service --binary /opt/etcd/bin/etcd
+imported file_tls 3.5.37 -user=root 10.77.0.11 -- --config file --tls --user etcd --data "/srv/etcd data"

@@ -9,7 +9,7 @@
 . "$TESTS/support/containers.sh"
 
 start_lab 3 --containers
-lab_install containers 3.5.33 podman,docker,docker
+lab_install containers 3.5.37 podman,docker,docker
 import_lab slow
 
 # start_once HOST: starts the unit, whose automatic restart then stays in ExecStartPre.

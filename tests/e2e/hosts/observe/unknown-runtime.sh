@@ -10,7 +10,7 @@
 . "$TESTS/support/containers.sh"
 
 start_lab 3 --tls
-etcd=$("$TESTS/fixtures/get" 3.5.33)/etcd
+etcd=$("$TESTS/fixtures/get" 3.5.37)/etcd
 tls=/var/lib/rancher/k3s/server/tls/etcd
 
 # As in k3s, the client port serves only gRPC, and HTTP is on a loopback port.
@@ -29,7 +29,7 @@ each_lab_host start_as_k3s
 ENDPOINTS=https://10.77.0.11:2379
 CURL_TLS=(--cacert "$LAB_DIR/pki/ca.crt" --cert "$LAB_DIR/pki/client.crt" --key "$LAB_DIR/pki/client.key")
 wait_for 60 "the cluster accepts writes" lab_etcdctl put kept yes
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 release="-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz"
 
 uses_the_api() {

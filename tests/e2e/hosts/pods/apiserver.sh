@@ -46,8 +46,8 @@ watched() { jq -r '[.type, .object.metadata.name // .object.message] | join(" ")
 has_watched() { watched | grep -Fx "ADDED $1"; }
 
 start_lab 3 --containers
-lab_install static-pods 3.5.33
-"$TESTS/lab/registry" 3.6.14
+lab_install static-pods 3.5.37
+"$TESTS/lab/registry" 3.6.18
 start_apiserver
 import_lab kubeadm
 apiserver_pid=$(on_host h1 pgrep -x kube-apiserver)
@@ -62,14 +62,14 @@ writer=$!
 on_exit stop_child "$writer"
 wait_for 20 "the first writes" has_written 10
 
-change_version 3.6.14
-lab_at_version 3.6.14
+change_version 3.6.18
+lab_at_version 3.6.18
 wait_for 20 "writes after the upgrade" has_written $(($(wc -l <"$WORK/acknowledged") + 10))
 touch "$WORK/stop"
 wait "$writer"
 
 # Read from etcd itself, because kube-apiserver serves lists from the cache that also feeds the watch.
-"${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.6.14)/etcdctl" --endpoints "${ENDPOINTS##*,}" "${CURL_TLS[@]}" \
+"${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.6.18)/etcdctl" --endpoints "${ENDPOINTS##*,}" "${CURL_TLS[@]}" \
   get --prefix --keys-only --sort-by=CREATE /registry/configmaps/default/w | sed -n 's|.*/||p' >"$WORK/stored"
 assert_eq "$(comm -23 <(sort "$WORK/acknowledged") <(sort "$WORK/stored") | xargs)" "" "acknowledged writes that are lost"
 wait_for 20 "the watch delivers the last write" has_watched "$(tail -n 1 "$WORK/stored")"

@@ -11,11 +11,11 @@
 
 crictl=$("$TESTS/fixtures/crictl")
 start_lab 1 --containers
-lab_install static-pods 3.5.33 --set snapshot-count=100
-programs=$("$TESTS/fixtures/get" 3.6.14)
-"$TESTS/fixtures/make-image" "$WORK/image.tar" "$IMAGE:3.6.14-0" "$programs"/{etcd,etcdctl}
+lab_install static-pods 3.5.37 --set snapshot-count=100
+programs=$("$TESTS/fixtures/get" 3.6.18)
+"$TESTS/fixtures/make-image" "$WORK/image.tar" "$IMAGE:3.6.18-0" "$programs"/{etcd,etcdctl}
 "$TESTS/lab/registry" "$WORK/image.tar"
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.6.14
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.6.18
 
 on_host h1 'install /dev/stdin /opt/crictl' <"$crictl"
 on_host h1 sh -es <<'SCRIPT'
@@ -28,10 +28,10 @@ SCRIPT
 import_pods -sudo "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz" deploy-h1
 pod_etcdctl h1 put fruit apple
 
-declare_version 3.6.14
+declare_version 3.6.18
 change apply
-assert_contains "$(on_host h1 cat /var/log/crictl)" "pull $IMAGE:3.6.14-0"
-assert_pod h1 3.6.14
+assert_contains "$(on_host h1 cat /var/log/crictl)" "pull $IMAGE:3.6.18-0"
+assert_pod h1 3.6.18
 run_expect 0 quorate backup
 pod_etcdctl h1 put fruit pear
 change restore "$(quorate backup list -json | jq -r '.backups[-1].id')"

@@ -9,40 +9,40 @@
 . "$TESTS/support/pods.sh"
 
 start_lab 3 --containers
-lab_install static-pods 3.5.33 --set snapshot-count=100 --cgroup-driver cgroupfs
+lab_install static-pods 3.5.37 --set snapshot-count=100 --cgroup-driver cgroupfs
 import_pods h1
 start_writer pods "$ENDPOINTS" --api v3 "${WRITER_TLS[@]}"
 pids() { each_lab_host pod_pid; }
 before=$(pids)
-old=$("$TESTS/fixtures/get" 3.5.33) new=$("$TESTS/fixtures/get" 3.6.14)
+old=$("$TESTS/fixtures/get" 3.5.37) new=$("$TESTS/fixtures/get" 3.6.18)
 
 # This etcd passes every check, and exits as a member.
 mkdir "$WORK/bad"
 cc -O1 -static -DEVERYWHERE=0 -DHANGS=0 '-DWHERE="/var/lib/etcd"' "-DREAL=\"$new/etcd\"" -o "$WORK/bad/etcd" "$TESTS/specs/bad_etcd.c"
 for host in h1 h2 h3; do on_host "$host" "mkdir -p $new && cat >$new/etcd && chmod +x $new/etcd" <"$new/etcd"; done
-"$TESTS/fixtures/make-image" "$WORK/bad.tar" "$IMAGE:3.6.14-bad" "$WORK/bad/etcd" "$new"/etcd{ctl,utl}
-"$TESTS/fixtures/make-image" "$WORK/mislabeled.tar" "$IMAGE:3.6.14-mislabeled" "$old"/etcd{,ctl}
+"$TESTS/fixtures/make-image" "$WORK/bad.tar" "$IMAGE:3.6.18-bad" "$WORK/bad/etcd" "$new"/etcd{ctl,utl}
+"$TESTS/fixtures/make-image" "$WORK/mislabeled.tar" "$IMAGE:3.6.18-mislabeled" "$old"/etcd{,ctl}
 "$TESTS/lab/registry" "$WORK/bad.tar" "$WORK/mislabeled.tar"
 
 log "a missing tag and a wrong version are refused"
-declare_version 3.6.14
+declare_version 3.6.18
 run_expect 1 quorate apply -auto-approve
 assert_contains "$OUT$ERR" release-available
-assert_contains "$OUT$ERR" "$IMAGE:3.6.14-0"
+assert_contains "$OUT$ERR" "$IMAGE:3.6.18-0"
 declare_in_cluster "release { image = \"$IMAGE:\${version}-mislabeled\" }"
 run_expect 1 quorate apply -auto-approve
-assert_contains "$OUT$ERR" "contains etcd 3.5.33, not 3.6.14"
+assert_contains "$OUT$ERR" "contains etcd 3.5.37, not 3.6.18"
 assert_eq "$(pids)" "$before" "processes after the refusals"
 
 log "a member whose image does not come up is rolled back"
 sed -i 's/-mislabeled/-bad/' "$SPEC/cluster.hcl"
 run_expect 1 quorate apply -auto-approve
 assert_contains "$OUT$ERR" "this disk does not please me"
-for host in h1 h2 h3; do assert_pod "$host" 3.5.33; done
-lab_at_version 3.5.33
+for host in h1 h2 h3; do assert_pod "$host" 3.5.37; done
+lab_at_version 3.5.37
 
 log "a run that is killed while a manifest is moved out resumes"
-"$TESTS/lab/registry" 3.6.14
+"$TESTS/lab/registry" 3.6.18
 sed -i -e 's/-bad/-0/' -e 's/^  rollout {$/&\n    hold_before = "no-return"/' "$SPEC/cluster.hcl"
 in_background apply -auto-approve
 journal_reaches "$RUN" 1 "$(entry_of intent stop)"
@@ -56,11 +56,11 @@ assert_contains "$OUT" Paused
 
 log "rollback returns to the old image"
 run_expect 0 quorate rollback -auto-approve
-for host in h1 h2 h3; do assert_pod "$host" 3.5.33; done
-lab_at_version 3.5.33
+for host in h1 h2 h3; do assert_pod "$host" 3.5.37; done
+lab_at_version 3.5.37
 
 sed -i /hold_before/d "$SPEC/cluster.hcl"
 change apply
-for host in h1 h2 h3; do assert_pod "$host" 3.6.14; done
-lab_at_version 3.6.14
+for host in h1 h2 h3; do assert_pod "$host" 3.6.18; done
+lab_at_version 3.6.18
 stop_writer pods

@@ -12,9 +12,9 @@
 . "$TESTS/support/pages.sh"
 
 start_lab 1 --containers
-lab_install static-pods 3.5.33 --preload 3.6.14 --set snapshot-count=100
+lab_install static-pods 3.5.37 --preload 3.6.18 --set snapshot-count=100
 # Not sed -i: the kubelet would restart the pod if it noticed the temporary file in its folder.
-on_host h1 "cp -p $MANIFEST /etc/kubernetes/edited && sed -i -e '1i # Was $IMAGE:3.5.33-0' -e 's/--name=h1/& # the node/' \
+on_host h1 "cp -p $MANIFEST /etc/kubernetes/edited && sed -i -e '1i # Was $IMAGE:3.5.37-0' -e 's/--name=h1/& # the node/' \
   /etc/kubernetes/edited && mv /etc/kubernetes/edited $MANIFEST"
 import_pods h1
 pod_etcdctl h1 put before upgrade
@@ -22,14 +22,14 @@ page_shows_lab_plan how-to/static-pods "$UNMARKED_STEPS" "${PLAN_FOOTNOTES[@]}"
 
 log "an upgrade changes only the image"
 on_host h1 cp "$MANIFEST" /root/before.yaml
-declare_version 3.6.14
+declare_version 3.6.18
 change apply
-assert_contains "$CHANGED" "etcd.local.imageTag to 3.6.14-0"
+assert_contains "$CHANGED" "etcd.local.imageTag to 3.6.18-0"
 assert_contains "$CHANGED" "image sha256:"
-lab_at_version 3.6.14
-assert_pod h1 3.6.14
+lab_at_version 3.6.18
+assert_pod h1 3.6.18
 assert_eq "$(on_host h1 "diff /root/before.yaml $MANIFEST | grep '^[<>]'" | xargs)" \
-  "< image: $IMAGE:3.5.33-0 > image: $IMAGE:3.6.14-0" "changed lines"
+  "< image: $IMAGE:3.5.37-0 > image: $IMAGE:3.6.18-0" "changed lines"
 assert_contains "$(pod_etcdctl h1 get before)" upgrade
 
 # The kubelet acts on the copy at once, so this comes last.
@@ -43,10 +43,10 @@ stray_copy_is_refused() {
 rest_only_in_full_suite
 
 log "the flags that 3.7 drops are rewritten"
-"$TESTS/lab/load-image" h1 containerd 3.7.1
-declare_version 3.7.1
+"$TESTS/lab/load-image" h1 containerd 3.7.5
+declare_version 3.7.5
 change apply
-assert_pod h1 3.7.1
+assert_pod h1 3.7.5
 assert_not_contains "$(on_host h1 cat "$MANIFEST")" --experimental-
 assert_contains "$(on_host h1 cat "$MANIFEST")" "--name=h1 # the node"
 
@@ -72,7 +72,7 @@ run_expect 0 quorate status
 run_expect 0 quorate drift
 
 log "drift finds a manifest that kubeadm has rewritten"
-on_host h1 "sed -i s/3.5.33/3.7.1/ /root/kubeadm.yaml && kubeadm init phase etcd local --config /root/kubeadm.yaml"
+on_host h1 "sed -i s/3.5.37/3.7.5/ /root/kubeadm.yaml && kubeadm init phase etcd local --config /root/kubeadm.yaml"
 run_expect 2 quorate drift
 assert_contains "$OUT" manifest-unchanged
 assert_contains "$OUT" kubeadm-config

@@ -9,7 +9,7 @@
 . "$TESTS/support/pods.sh"
 
 start_lab 1 --containers
-lab_install static-pods 3.5.33
+lab_install static-pods 3.5.37
 import_pods h1
 pod_etcdctl h1 put before backup
 run_expect 0 quorate backup
@@ -33,5 +33,5 @@ assert_contains "$OUT$ERR" "no member came up"
 on_host h1 sed -i /--mistyped/d "$MANIFEST"
 change restore "$backup"
 assert_contains "$CHANGED" "kube-apiserver, kube-controller-manager and kube-scheduler"
-assert_pod h1 3.5.33
+assert_pod h1 3.5.37
 assert_contains "$(pod_etcdctl h1 get before)" backup

@@ -6,15 +6,15 @@
 # shellcheck source=tests/support/lib.sh
 . "$TESTS/support/lib.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 4 --tls
 
 lose_data() { on_host "$1" 'systemctl stop etcd && rm -r /var/lib/etcd/member'; }
 is_not_forced() { ! on_host "$1" 'systemctl show -p ExecStart etcd; systemctl cat etcd' | grep force-new-cluster; }
-ctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.33)/etcdctl" "${CTL[@]}" "$@"; }
+ctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" "${CTL[@]}" "$@"; }
 
 log "a created cluster, with the controller killed during the forced start"
-use_lab_spec created create 'release = "3.5.33"'
+use_lab_spec created create 'release = "3.5.37"'
 run_expect 0 quorate apply -auto-approve
 CTL=(--endpoints http://10.77.0.12:2379)
 ctl put key created
@@ -37,8 +37,8 @@ for host in h1 h2 h3; do
 done
 
 log "an adopted cluster with a config file and TLS, whose survivor is stopped"
-lab_etcd 3.5.33 --config file --tls --user etcd --hosts "h1 h2 h3"
-use_lab_spec adopted adopt 'release = "3.5.33"' 'settings_policy = "rewrite"'
+lab_etcd 3.5.37 --config file --tls --user etcd --hosts "h1 h2 h3"
+use_lab_spec adopted adopt 'release = "3.5.37"' 'settings_policy = "rewrite"'
 CTL=(--endpoints https://10.77.0.11:2379 "${CURL_TLS[@]}")
 ctl put key adopted
 lose_data h2

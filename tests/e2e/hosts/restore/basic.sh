@@ -87,29 +87,29 @@ replacing() {
 
 one_host_was_replaced() {
   local v3 host
-  log "created, 3.5.33: h2 is replaced by an empty host"
+  log "created, 3.5.37: h2 is replaced by an empty host"
   use_lab_spec created create
-  apply 3.5.33
+  apply 3.5.37
   ENDPOINTS=http://10.77.0.11:2379,http://10.77.0.12:2379,http://10.77.0.13:2379 CURL_TLS=()
   put3 data/1 one
   put3 data/2 two
   v3=$(all3 10.77.0.12)
-  backup_now 3.5.33
+  backup_now 3.5.37
   put3 data/1 later
   on_host h2 'systemctl --quiet disable --now etcd.service; userdel etcd
     rm -rf /etc/systemd/system/etcd.service /var/lib/etcd* /usr/local/bin/etcd* /usr/local/lib/quorate; systemctl daemon-reload'
-  run_expect 0 quorate restore -auto-approve -var release=3.5.33 "$BACKUP"
-  assert_no_changes 3.5.33
+  run_expect 0 quorate restore -auto-approve -var release=3.5.37 "$BACKUP"
+  assert_no_changes 3.5.37
   for host in 11 12 13; do assert_eq "$(all3 "10.77.0.$host")" "$v3" "keys of 10.77.0.$host"; done
   assert_eq "$(on_host h2 'systemctl is-enabled etcd.service; stat -c %U:%a /var/lib/etcd' | xargs)" "enabled etcd:700" "h2"
 }
-ctl3() { ETCDCTL_API=3 "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.33)/etcdctl" "$@"; }
+ctl3() { ETCDCTL_API=3 "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" "$@"; }
 put3() { ctl3 --endpoints 10.77.0.11:2379 put "$1" "$2" >/dev/null; }
 all3() { ctl3 --endpoints "$1:2379" get '' --prefix --consistency=s -w json | jq -cS '[.kvs[] | [.key, .value, .mod_revision]]'; }
 
 host_client='client = { ca = "/etc/etcd/pki/ca.crt", cert = "/etc/etcd/pki/client.crt", key = "/etc/etcd/pki/client.key" }'
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 2.2.5 3.1.20 3.5.33
+"$TESTS/fixtures/release-dir" "$RELEASES" 2.2.5 3.1.20 3.5.37
 start_lab 3 --tls
 adopted env_tls_sudo 3.1.20 adopt-all 'user = "deploy"' 'become = "sudo"' "$host_client" 'unit = "etcd-main"' -- \
   --config env --tls --user etcd --unit etcd-main.service --data "/srv/etcd data"

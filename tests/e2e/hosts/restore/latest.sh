@@ -10,12 +10,12 @@
 # shellcheck source=tests/support/follow.sh
 . "$TESTS/support/follow.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 3 --tls
-lab_etcd 3.5.33 --tls
+lab_etcd 3.5.37 --tls
 export QUORATE_VAR_etcd_password=lab-password
 login=()
-ctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints "$ENDPOINTS" "${CURL_TLS[@]}" "${login[@]}" "$@"; }
+ctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$ENDPOINTS" "${CURL_TLS[@]}" "${login[@]}" "$@"; }
 revision() { ctl get x -w json | jq .header.revision; }
 SPEC=$WORK/spec
 mkdir "$SPEC"

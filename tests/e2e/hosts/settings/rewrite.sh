@@ -44,7 +44,7 @@ files() {
 # Prints whether systemd needs a reload, and the command line of the running member.
 started_with() { on_host "$1" "systemctl show -p NeedDaemonReload $UNIT; tr '\\0' '\\n' </proc/\$(systemctl show -p MainPID --value $UNIT)/cmdline"; }
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.33
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.37
 start_lab 3
 lab_etcd 3.4.23 --config flags
 # An empty database would block the upgrade to 3.5.
@@ -54,20 +54,20 @@ use_lab_spec settings adopt
 before=$(files)
 
 log "refused, with the suggested change"
-run_expect 1 quorate plan -var release=3.5.33
+run_expect 1 quorate plan -var release=3.5.37
 for word in "--debug is set as an argument of h1" "--log-output is set as an argument of h2" "+++ $unit" "+++ $drop_in" \
   "+++ $environment" "+++ $variables_drop_in"; do
   assert_contains "$OUT$ERR" "$word"
 done
 
 log "rewritten, then rolled back"
-run_expect 0 quorate apply -auto-approve -var release=3.5.33 -var settings_policy=rewrite -var hold_before=no-return
+run_expect 0 quorate apply -auto-approve -var release=3.5.37 -var settings_policy=rewrite -var hold_before=no-return
 assert_contains "$OUT" "the spec sets hold_before"
-run_expect 0 quorate rollback -auto-approve -var release=3.5.33 -var settings_policy=rewrite
+run_expect 0 quorate rollback -auto-approve -var release=3.5.37 -var settings_policy=rewrite
 assert_eq "$(files)" "$before" "the files after the rollback"
 
 log "rewritten"
-apply 3.5.33 -var settings_policy=rewrite
+apply 3.5.37 -var settings_policy=rewrite
 after=$(sed -e 's/--debug="true"/--log-level=debug/' -e 's/^debug: true /log-level: "debug" /' -e 's/EXPERIMENTAL_BACKEND/BACKEND/' \
   -e 's/LOG_OUTPUT=/LOG_OUTPUTS=/' <<<"$before" | grep -v "^cat: ")
 assert_eq "$(files | grep -v "^cat: " | sed '/^# By quorate/,/^ExecStart=.*--log-outputs=stderr --logger=zap/d')" "$after" \
@@ -80,12 +80,12 @@ for host in h1 h2 h3; do assert_contains "$(started_with "$host")" "NeedDaemonRe
 
 log "declared options"
 declared=(-var settings_policy=rewrite -var 'settings={"snapshot-count"="5000","log-level"="warn"}')
-run_expect 0 quorate apply -auto-approve -var release=3.5.33 "${declared[@]}"
-assert_contains "$OUT" "restart on 3.5.33 with new options"
+run_expect 0 quorate apply -auto-approve -var release=3.5.37 "${declared[@]}"
+assert_contains "$OUT" "restart on 3.5.37 with new options"
 for host in h1 h2; do assert_contains "$(started_with "$host")" --snapshot-count=5000; done
 assert_contains "$(started_with h1)" --log-level=warn
 assert_eq "$(on_host h2 systemctl show -P Environment "$UNIT")" "GOGC=70 ETCD_LOG_LEVEL=warn" "the variables of h2"
 assert_contains "$(on_host h3 "cat $config")" 'log-level: "warn"   # for a while'
 assert_contains "$(on_host h3 "cat $config")" 'snapshot-count: 5000'
 for host in h1 h2 h3; do assert_contains "$(started_with "$host")" "NeedDaemonReload=no"; done
-run_expect 0 quorate plan -detailed-exitcode -var release=3.5.33 "${declared[@]}"
+run_expect 0 quorate plan -detailed-exitcode -var release=3.5.37 "${declared[@]}"

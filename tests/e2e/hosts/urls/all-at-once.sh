@@ -15,8 +15,8 @@
 . "$TESTS/support/urls.sh"
 
 start_lab 4
-lab_etcd 3.5.33 --config file --user etcd
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33 3.6.14
+lab_etcd 3.5.37 --config file --user etcd
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
 import_lab all "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz"
 run_expect 0 quorate cert init
 ENDPOINTS=${ENDPOINTS%,*}
@@ -29,7 +29,7 @@ done
 start_writer all "$ENDPOINTS,$moved" --user app:s3cret
 
 log "every kind of change"
-sed -i 's/^  member "h4" {$/&\n    state = "absent"/; s/^  version = .*/  version = "3.6.14"\n  settings = { snapshot-count = 5000 }/' \
+sed -i 's/^  member "h4" {$/&\n    state = "absent"/; s/^  version = .*/  version = "3.6.18"\n  settings = { snapshot-count = 5000 }/' \
   "$SPEC/cluster.hcl"
 declare_moved h1 h2 h3
 declare_ca ca 'tls = "optional"'
@@ -46,7 +46,7 @@ converge
 assert_contains "$APPLIED" "remove each old address only while its member is stopped"
 ENDPOINTS=$moved CURL_TLS=(--user quorate:s3cret-admin)
 assert_eq "$(listed peerURLs)" "$(sed 's/http:/https:/g; s/2379/2380/g' <<<"$moved")" "the peer URLs"
-assert_eq "$(lab_etcdctl endpoint status -w json | jq -r '[.[].Status.version] | unique[]')" 3.6.14 "the versions"
+assert_eq "$(lab_etcdctl endpoint status -w json | jq -r '[.[].Status.version] | unique[]')" 3.6.18 "the versions"
 assert_contains "$(on_host h2 'cat /etc/etcd/*.y*ml')" "snapshot-count: 5000"
 run_expect 0 quorate drift
 

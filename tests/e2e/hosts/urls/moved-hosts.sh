@@ -15,8 +15,8 @@
 . "$TESTS/support/urls.sh"
 
 start_lab 3
-lab_etcd 3.6.14 --config file --user etcd
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.6.14
+lab_etcd 3.6.18 --config file --user etcd
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.6.18
 import_lab moved "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz"
 lab_etcdctl put fruit apple >/dev/null
 ids=$(member_ids)

@@ -16,8 +16,8 @@
 . "$TESTS/support/urls.sh"
 
 start_lab 3
-lab_etcd 3.5.33 --config env --user etcd
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
+lab_etcd 3.5.37 --config env --user etcd
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 import_lab secure "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz"
 ids=$(member_ids)
 run_expect 0 quorate cert init

@@ -15,8 +15,8 @@
 . "$TESTS/support/urls.sh"
 
 start_lab 1 --tls
-lab_etcd 3.5.33 --tls
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
+lab_etcd 3.5.37 --tls
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 import_lab single "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz"
 allow_downtime
 lab_etcdctl put fruit apple >/dev/null

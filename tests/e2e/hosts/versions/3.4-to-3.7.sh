@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Covers the newest versions on lab hosts over SSH. An adopted 3.4.23 cluster is upgraded to 3.7.1, downgraded to 3.5.33
+# Covers the newest versions on lab hosts over SSH. An adopted 3.4.23 cluster is upgraded to 3.7.5, downgraded to 3.5.37
 # and upgraded again, each in one apply. A client writes throughout and loses nothing.
 # runs: first
 # shellcheck source=tests/lib.sh
@@ -17,7 +17,7 @@ reach_version() {
   lab_at_version "$1"
 }
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33 3.6.14 3.7.1
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18 3.7.5
 start_lab 3
 # A low snapshot count means fewer no-ops before the logs are free of v2 entries.
 lab_etcd 3.4.23 --set snapshot-count=2000
@@ -27,7 +27,7 @@ for _ in 1 2 3 4 5; do
 done
 use_lab_spec rungs adopt 'soak = "0s"' 'verify = "hash"'
 start_writer rungs "$ENDPOINTS" --api v3
-reach_version 3.7.1 3
-reach_version 3.5.33 2
-reach_version 3.7.1 2
+reach_version 3.7.5 3
+reach_version 3.5.37 2
+reach_version 3.7.5 2
 stop_writer rungs

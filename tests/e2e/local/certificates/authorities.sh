@@ -7,7 +7,7 @@
 # shellcheck source=tests/support/certificates.sh
 . "$TESTS/support/certificates.sh"
 
-use_tls_spec authorities 3.5.33
+use_tls_spec authorities 3.5.37
 cd "$SPEC"
 openssl genrsa -traditional -out pkcs1-key.pem 2048
 openssl pkey -in pkcs1-key.pem -out rsa8-key.pem

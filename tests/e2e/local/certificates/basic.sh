@@ -9,7 +9,7 @@
 # shellcheck source=tests/support/certificates.sh
 . "$TESTS/support/certificates.sh"
 
-use_tls_spec basic 3.5.33
+use_tls_spec basic 3.5.37
 run_expect 0 quorate cert init
 assert_eq "$(stat -c %a "$SPEC/ca-key.pem")" 600 "the key's mode"
 run_expect 1 quorate cert init

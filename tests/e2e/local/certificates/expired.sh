@@ -10,14 +10,14 @@
 # shellcheck source=tests/support/certificates.sh
 . "$TESTS/support/certificates.sh"
 
-use_tls_spec expired 3.5.33
+use_tls_spec expired 3.5.37
 run_expect 0 quorate cert init
 declare_ca ca
 run_expect 0 quorate cert client app
 converge
 cp "$SPEC"/{ca,both}.pem
 ctl() {
-  "$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints "$ENDPOINTS" --command-timeout 30s --dial-timeout 30s \
+  "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$ENDPOINTS" --command-timeout 30s --dial-timeout 30s \
     --cacert "$SPEC/both.pem" --cert "$SPEC/app.pem" --key "$SPEC/app-key.pem" "$@"
 }
 ctl put kept value

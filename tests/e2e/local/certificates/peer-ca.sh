@@ -10,7 +10,7 @@
 # shellcheck source=tests/support/certificates.sh
 . "$TESTS/support/certificates.sh"
 
-use_tls_spec peer-ca 3.5.33
+use_tls_spec peer-ca 3.5.37
 client_ports=$(sed -n '1~2p' <<<"$PORTS") peer_ports=$(sed -n '2~2p' <<<"$PORTS")
 
 # make_ca NAME [ISSUER]: NAME.pem has the CA and its issuer.

@@ -10,7 +10,7 @@
 # shellcheck source=tests/support/certificates.sh
 . "$TESTS/support/certificates.sh"
 
-use_tls_spec split 3.5.33
+use_tls_spec split 3.5.37
 run_expect 0 quorate cert init
 run_expect 0 quorate cert init -out=peer-ca
 cp "$SPEC"/{ca,both}.pem

@@ -8,8 +8,8 @@
 # shellcheck source=tests/support/maintenance.sh
 . "$TESTS/support/maintenance.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
-use_process_spec destroy 'release = "3.5.33"' 'soak = "0s"'
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
+use_process_spec destroy 'release = "3.5.37"' 'soak = "0s"'
 
 answer() { run_expect "$1" "$TESTS/tools/on-a-terminal" "$2"$'\n' "$QUORATE" -chdir="$SPEC" destroy; }
 assert_gone() {
@@ -51,7 +51,7 @@ for member in m1 m2 m3; do stop_manually "$member" KILL; done
 mkdir "$WORK/unmounted"
 mv "$SPEC"/members/m[123] "$WORK/unmounted"
 run_expect 0 quorate destroy -auto-approve
-refused 3.5.33 created-once
+refused 3.5.37 created-once
 mv "$WORK"/unmounted/* "$SPEC/members"
 
 log "no quorum, no backup"
@@ -90,7 +90,7 @@ run_expect 0 quorate destroy -auto-approve -skip-backup
 assert_eq "$(newest_backup)" "$backup" "the newest backup"
 sed -i '/"run-ended"/d' "$(journal)"
 touch "$SPEC/.quorate/runs/served-test"
-refused 3.5.33 created-once
+refused 3.5.37 created-once
 run_expect 0 quorate destroy -auto-approve
 run_expect 0 quorate apply -auto-approve
 assert_key ""

@@ -10,9 +10,9 @@
 # shellcheck source=tests/support/pages.sh
 . "$TESTS/support/pages.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33 3.6.14
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
 make_short_dir
-WORK=$SHORT use_process_spec test 'release = "3.5.33"' 'hold_before = null' 'verify = "restore"' 'soak = "0s"'
+WORK=$SHORT use_process_spec test 'release = "3.5.37"' 'hold_before = null' 'verify = "restore"' 'soak = "0s"'
 run_expect 0 quorate fmt
 port=$("$TESTS/tools/free-ports" 1)
 BACKUP=
@@ -83,7 +83,7 @@ set_variable verify '"hash"'
 run_documented recover 0 "quorate recover -lost=m2 -lost=m3"
 
 # Pause while versions are mixed, then roll back: first directly, then through a saved plan.
-set_variable release '"3.6.14"'
+set_variable release '"3.6.18"'
 set_variable hold_before '"no-return"'
 run_documented resume 0 "quorate apply"
 run_documented rollback 0 "quorate rollback"
@@ -97,7 +97,7 @@ run_documented drift 0 "quorate fmt -check -diff -recursive"
 run_documented drift 0 "quorate validate"
 run_documented drift 0 "quorate plan -out=pr.plan"
 run_documented drift 0 "quorate show -markdown pr.plan"
-assert_contains "$OUT" "3.5.33"
+assert_contains "$OUT" "3.5.37"
 run_shown upgrade 0 "quorate plan -out=upgrade.plan" '/^Saved to/,$'
 run_shown upgrade 0 "quorate apply upgrade.plan"
 # Refused, as the page explains, because the cluster has changed since.
@@ -143,11 +143,14 @@ for page in shared-state encrypt-backups; do commands "$page" | sed "s/^/$page: 
 # e2e/local/external/basic.sh imports by URL, and e2e/hosts/observe/unknown-runtime.sh over SSH.
 commands external | sed "s/^/external: /" >>"$WORK/typed"
 
+# versions/exposure.sh runs these.
+commands exposure | sed "s/^/exposure: /" >>"$WORK/typed"
+
 # e2e/local/fleet/basic.sh and team.sh run these.
 for page in fleets sweep-in-shards rename; do commands "$page" | sed "s/^/$page: /" >>"$WORK/typed"; done
 
 # e2e/local/certificates/basic.sh applies these.
-use_process_spec certificates 'release = "3.5.33"'
+use_process_spec certificates 'release = "3.5.37"'
 run_documented certificates 0 "quorate cert init"
 run_documented rotate-ca 0 "quorate cert init -out=new-ca"
 declare_ca new-ca

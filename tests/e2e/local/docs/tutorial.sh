@@ -10,7 +10,7 @@ tutorial=tutorial/first-cluster
 make_short_dir
 first=$SHORT/first
 mkdir "$first" "$WORK/releases" "$WORK/bin"
-"$TESTS/fixtures/release-dir" "$WORK/releases" 3.5.33 3.6.14
+"$TESTS/fixtures/release-dir" "$WORK/releases" 3.5.37 3.6.18
 
 # The wrapper answers the approval prompt with -auto-approve. Everything else runs verbatim.
 cat >"$WORK/bin/quorate" <<WRAPPER

@@ -10,8 +10,8 @@
 # shellcheck source=tests/support/follow.sh
 . "$TESTS/support/follow.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33 3.6.14
-start_cluster live 3.5.33 --tls
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
+start_cluster live 3.5.37 --tls
 ENDPOINTS=$(<"$WORK/live/endpoints") pki=$WORK/live/pki
 first=${ENDPOINTS%%,*}
 CURL_TLS=(--cacert "$pki/ca.crt" --cert "$pki/client.crt" --key "$pki/client.key")
@@ -61,12 +61,12 @@ for command in restart "restore $backup" recover rollback destroy "apply -replac
   run_expect 1 quorate $command -auto-approve
   assert_contains "$OUT$ERR" runtime-external
 done
-declare_version 3.6.14
+declare_version 3.6.18
 as_user 1 plan
 assert_contains "$OUT$ERR" "quorate rehearse"
 run_expect 0 quorate rehearse
-assert_contains "$OUT" 3.6.14
-declare_version 3.5.33
+assert_contains "$OUT" 3.6.18
+declare_version 3.5.37
 assert_eq "$(pids)" "$before" "the members' processes"
 
 log "one endpoint"

@@ -23,8 +23,8 @@ as_user() {
 keys() { ctl m1 get --prefix / -w json | jq -c .kvs; }
 value() { ctl m1 get "$1" --print-value-only; }
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
-use_members_spec log 3.5.33 'verify = "hash"' 'keep = 1'
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
+use_members_spec log 3.5.37 'verify = "hash"' 'keep = 1'
 set_backup 'log_interval = "200ms"'
 run_expect 0 quorate apply -auto-approve
 

@@ -27,7 +27,7 @@ restores() {
   assert_eq "$(ctl m1 get /key --print-value-only)" "$1" "the restored value"
 }
 
-one_member damage 3.5.33 'verify = "hash"'
+one_member damage 3.5.37 'verify = "hash"'
 STORE=$SPEC/.quorate/backups port=$("$TESTS/tools/free-ports" 1)
 start_service follower -follow
 log_reaches 1

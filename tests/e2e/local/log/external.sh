@@ -15,8 +15,8 @@
 # shellcheck source=tests/support/s3.sh
 . "$TESTS/support/s3.sh"
 
-versions=(3.6.14)
-[[ -z ${QUORATE_TEST_FULL:-} ]] || versions=(3.5.16 3.5.33 3.6.14 3.7.1)
+versions=(3.6.18)
+[[ -z ${QUORATE_TEST_FULL:-} ]] || versions=(3.5.16 3.5.37 3.6.18 3.7.5)
 "$TESTS/tools/pki" "$WORK/pki" m:127.0.0.1
 tls=(--cacert "$WORK/pki/ca.crt" --cert "$WORK/pki/client.crt" --key "$WORK/pki/client.key")
 mapfile -t ports < <("$TESTS/tools/free-ports" 6)
@@ -107,7 +107,7 @@ HCL
     "4 $(sha256sum <"$SPEC/etcd.db" | cut -d' ' -f1) 600" "the revision, digest and mode"
   run_expect 1 quorate backup export -to-revision=3 "-out=$SPEC/etcd.db"
   assert_contains "$ERR" "it already exists"
-  "$("$TESTS/fixtures/get" "${version/3.5.16/3.5.33}")/etcdutl" snapshot restore "$SPEC/etcd.db" "--data-dir=$SPEC/restored" --name=m0 \
+  "$("$TESTS/fixtures/get" "${version/3.5.16/3.5.37}")/etcdutl" snapshot restore "$SPEC/etcd.db" "--data-dir=$SPEC/restored" --name=m0 \
     "--initial-cluster=m0=$(peer_url 0)" "--initial-advertise-peer-urls=$(peer_url 0)" >/dev/null 2>&1
   start_member 0 "--data-dir=$SPEC/restored"
   wait_for 60 "a read" ctl - get /key

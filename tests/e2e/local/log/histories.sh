@@ -14,8 +14,8 @@
 # shellcheck source=tests/support/s3.sh
 . "$TESTS/support/s3.sh"
 
-versions=(3.6.14) steps=80 seed=${QUORATE_TEST_SEED:-1}
-[[ -z ${QUORATE_TEST_FULL:-} ]] || versions=(3.4.23 3.5.33 3.6.14 3.7.1) steps=160 seed=${QUORATE_TEST_SEED:-$RANDOM}
+versions=(3.6.18) steps=80 seed=${QUORATE_TEST_SEED:-1}
+[[ -z ${QUORATE_TEST_FULL:-} ]] || versions=(3.4.23 3.5.37 3.6.18 3.7.5) steps=160 seed=${QUORATE_TEST_SEED:-$RANDOM}
 echo "note: seed $seed"
 RANDOM=$seed
 

@@ -61,7 +61,7 @@ objects() { k -n shop get secret,configmap,service,deployment,serviceaccount,wid
 has_pod() { [[ -n $(k -n shop get pods -o name) ]]; }
 is_gone() { [[ -z $(k get "$@" --ignore-not-found -o name) ]]; }
 
-one_member kubernetes 3.5.33 'verify = "hash"'
+one_member kubernetes 3.5.37 'verify = "hash"'
 start_service follower -follow
 log_reaches 1
 start_kubernetes

@@ -17,7 +17,7 @@
 . "$TESTS/support/s3.sh"
 
 start_s3
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.33
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.37
 use_members_spec outages 3.4.23 'verify = "hash"'
 age-keygen -o "$WORK/key" 2>/dev/null
 set_backup 'to = "s3://quorate/backups"' "encrypt_to = [\"$(age-keygen -y "$WORK/key")\"]" 'log_interval = "100ms"'
@@ -33,7 +33,7 @@ launch_s3
 log_reaches "$(revision)"
 
 log "an upgrade, and a new user"
-sed -i s/3.4.23/3.5.33/ "$SPEC/test.auto.hclvars"
+sed -i s/3.4.23/3.5.37/ "$SPEC/test.auto.hclvars"
 run_expect 0 quorate apply -auto-approve
 stop_writer load
 wait_for 120 "a base of the new version" has_ranges '.[0].bases | length == 2'

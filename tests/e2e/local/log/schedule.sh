@@ -11,8 +11,8 @@
 # shellcheck source=tests/support/s3.sh
 . "$TESTS/support/s3.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
-use_members_spec scheduled 3.5.33 'verify = "hash"' 'keep = 2'
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
+use_members_spec scheduled 3.5.37 'verify = "hash"' 'keep = 2'
 set_backup 'keep_weekly = 4'
 declare_members m1
 run_expect 0 quorate apply -auto-approve

@@ -15,8 +15,11 @@
 # shellcheck source=tests/support/s3.sh
 . "$TESTS/support/s3.sh"
 
-versions=(3.7.1) deleted=50000 writes=12000
-[[ -z ${QUORATE_TEST_FULL:-} ]] || versions=(3.4.23 3.5.33 3.6.14 3.7.1) deleted=500000 writes=1000000
+versions=(3.7.5) deleted=50000 writes=12000
+if [[ -n ${QUORATE_TEST_FULL:-} ]]; then
+  mapfile -t versions < <(sample 3.6.18 3.7.5 3.4.23 3.5.37)
+  deleted=500000 writes=1000000
+fi
 fill() { "$LOAD" fill "$(endpoint m1)" "$@" >/dev/null; }
 slow_ctl() { ctl m1 --command-timeout=120s "$@"; }
 hash_at() { slow_ctl endpoint hashkv "--rev=$1" -w json | jq '.[0].HashKV.hash'; }
@@ -66,7 +69,7 @@ rest_only_in_full_suite
 
 log "a response above the limit is read from a snapshot"
 version=limit
-one_member limit 3.6.14 'verify = "hash"' 'settings = { unsafe-no-fsync = "true" }'
+one_member limit 3.6.18 'verify = "hash"' 'settings = { unsafe-no-fsync = "true" }'
 start_service limit -follow
 log_reaches 1
 stop_service

@@ -7,8 +7,8 @@
 # shellcheck source=tests/support/maintenance.sh
 . "$TESTS/support/maintenance.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.6.14
-use_process_spec basic 'release = "3.6.14"' 'soak = "0s"' 'verify = "hash"' 'settings = { quota-backend-bytes = "8Mi" }'
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.6.18
+use_process_spec basic 'release = "3.6.18"' 'soak = "0s"' 'verify = "hash"' 'settings = { quota-backend-bytes = "8Mi" }'
 run_expect 0 quorate apply -auto-approve
 
 log "without approval, only the plan is shown"

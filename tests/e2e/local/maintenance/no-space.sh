@@ -8,7 +8,7 @@
 # shellcheck source=tests/support/maintenance.sh
 . "$TESTS/support/maintenance.sh"
 
-for release in ${QUORATE_TEST_RELEASES:-3.3.27 3.4.23 3.5.33 3.7.1}; do
+for release in ${QUORATE_TEST_RELEASES:-3.3.27 3.4.23 3.5.37 3.7.5}; do
   log "$release"
   "$TESTS/fixtures/release-dir" "$RELEASES" "$release"
   use_process_spec "v$release" "release = \"$release\"" 'settings_policy = "rewrite"' 'soak = "300ms"'

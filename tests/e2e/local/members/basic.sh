@@ -7,8 +7,8 @@
 # shellcheck source=tests/support/members.sh
 . "$TESTS/support/members.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
-use_members_spec members 3.5.33 'verify = "hash"'
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
+use_members_spec members 3.5.37 'verify = "hash"'
 run_expect 0 quorate apply -auto-approve
 start_writer all "$(endpoints)" --api v3
 
@@ -28,7 +28,7 @@ never_unreachable
 has_voters m1 m2 m3 m4 m5
 
 log "5 to 3, with the leader among those that leave"
-etcdctl=$("$TESTS/fixtures/get" 3.5.33)/etcdctl
+etcdctl=$("$TESTS/fixtures/get" 3.5.37)/etcdctl
 "$etcdctl" --endpoints "$(endpoints),$(endpoint m4),$(endpoint m5)" move-leader "$(id_of m4 m1)"
 declare_members "m2 m3 m5"
 run_expect 1 quorate plan

@@ -11,8 +11,8 @@
 # shellcheck source=tests/support/recover.sh
 . "$TESTS/support/recover.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
-use_members_spec corrupt 3.5.33
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
+use_members_spec corrupt 3.5.37
 declare_members m1
 run_expect 0 quorate apply -auto-approve
 ctl m1 put key value

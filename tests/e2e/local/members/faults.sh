@@ -8,8 +8,8 @@
 # shellcheck source=tests/support/members.sh
 . "$TESTS/support/members.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33 3.6.14
-use_members_spec faults 3.5.33 'verify = "hash"'
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
+use_members_spec faults 3.5.37 'verify = "hash"'
 run_expect 0 quorate apply -auto-approve
 start_writer all "$(endpoints)" --api v3
 
@@ -35,7 +35,7 @@ for operation in retire add start promote; do
 done
 
 log "killed in the upgrade that follows a replacement, with another member down"
-mixed=(apply -auto-approve -replace=m2 -var release=3.6.14)
+mixed=(apply -auto-approve -replace=m2 -var release=3.6.18)
 before=$(journals)
 in_background "${mixed[@]}"
 wait_for 60 "the upgrade's journal" started_or_exited "$((before + 1))"
@@ -45,5 +45,5 @@ wait "$RUN" 2>/dev/null || true
 wait_for 60 "the host scripts have exited" scripts_exited
 run_expect 0 quorate "${mixed[@]}"
 assert_contains "$OUT$ERR" "m2 is not replaced again"
-at_version 3.6.14
+at_version 3.6.18
 stop_writer all

@@ -7,8 +7,8 @@
 # shellcheck source=tests/support/members.sh
 . "$TESTS/support/members.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
-use_members_spec move 3.5.33 'verify = "hash"'
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
+use_members_spec move 3.5.37 'verify = "hash"'
 run_expect 0 quorate apply -auto-approve
 declare_members "m2 m3 m4" m1
 

@@ -12,8 +12,8 @@
 # shellcheck source=tests/support/maintenance.sh
 . "$TESTS/support/maintenance.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
-use_members_spec full 3.5.33 'settings = { quota-backend-bytes = "4Mi" }'
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
+use_members_spec full 3.5.37 'settings = { quota-backend-bytes = "4Mi" }'
 run_expect 0 quorate apply -auto-approve
 ctl m1 put key value
 fill_quota

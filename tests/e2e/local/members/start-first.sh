@@ -13,8 +13,8 @@
 # shellcheck source=tests/support/urls.sh
 . "$TESTS/support/urls.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
-use_process_spec start-first 'release = "3.5.33"' 'soak = "0s"' 'verify = "hash"'
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
+use_process_spec start-first 'release = "3.5.37"' 'soak = "0s"' 'verify = "hash"'
 converge
 ENDPOINTS=$(endpoint m2)
 wait_for 30 "a voter is added" lab_etcdctl member add ghost "--peer-urls=http://127.0.0.1:$("$TESTS/tools/free-ports" 1)"

@@ -8,31 +8,31 @@
 # shellcheck source=tests/support/members.sh
 . "$TESTS/support/members.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.2.32 3.4.23 3.5.33 3.6.14 3.7.1
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.2.32 3.4.23 3.5.37 3.6.18 3.7.5
 
 log "one member grows to three"
 use_members_spec grown 3.4.23
 declare_members m1
 run_expect 0 quorate apply -auto-approve
-"$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints "$(endpoint m1)" put before growing
+"$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$(endpoint m1)" put before growing
 declare_members "m1 m2 m3"
 run_expect 0 quorate apply -auto-approve
 assert_contains "$OUT" "initial-cluster"
 has_voters m1 m2 m3
 
 log "3.5 keeps the members that were added after the last write"
-sed -i 's/3.4.23/3.6.14/' "$SPEC/test.auto.hclvars"
+sed -i 's/3.4.23/3.6.18/' "$SPEC/test.auto.hclvars"
 run_expect 0 quorate apply -auto-approve
 ! grep -h "Removing zombie member" "$SPEC"/members/*/log || fail "members were treated as removed"
 has_voters m1 m2 m3
 "$TESTS/cluster/stop" "$SPEC"
 
 log "members, version and settings in one edit"
-use_members_spec mixed 3.6.14 'settings_policy = "rewrite"'
+use_members_spec mixed 3.6.18 'settings_policy = "rewrite"'
 run_expect 0 quorate apply -auto-approve
 start_writer mixed "$(endpoints)" --api v3
 declare_members "m2 m3 m4" m1
-sed -i 's/3.6.14/3.7.1/' "$SPEC/test.auto.hclvars"
+sed -i 's/3.6.18/3.7.5/' "$SPEC/test.auto.hclvars"
 echo 'settings = { snapshot-count = 7000 }' >>"$SPEC/test.auto.hclvars"
 run_expect 0 quorate apply -auto-approve
 has_voters m2 m3 m4
@@ -41,7 +41,7 @@ assert_contains "$(cat "$SPEC/members/m2/args")" --snapshot-count=7000
 stop_writer mixed
 
 log "with authentication"
-etcdctl=("$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints "$(endpoint m2)")
+etcdctl=("$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$(endpoint m2)")
 "${etcdctl[@]}" user add root:members-password
 "${etcdctl[@]}" user grant-role root root
 "${etcdctl[@]}" auth enable

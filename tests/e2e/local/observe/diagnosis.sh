@@ -18,8 +18,8 @@ as_user() {
 }
 has_exited() { [[ -z $(pid_of "$1") ]]; }
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
-use_members_spec broken 3.5.33 'verify = "hash"' 'settings = { auto-compaction-retention = "1" }'
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
+use_members_spec broken 3.5.37 'verify = "hash"' 'settings = { auto-compaction-retention = "1" }'
 run_expect 0 quorate apply -auto-approve
 for n in {1..20}; do ctl m1 put "/app/users/$n" "secret-value-$(printf '%02000d' "$n")" >/dev/null; done
 ctl m1 put key original

@@ -94,7 +94,7 @@ upgraded() {
   local member spec=$WORK/upgraded/cluster.hcl
   "$TESTS/cluster/stop" "$SPEC"
   use_process_spec to_3_6 'settings = { snapshot-count = "200" }'
-  apply 3.5.33
+  apply 3.5.37
   for member in m1 m2 m3; do
     stop_manually "$member"
     printf '%s\n' --enable-v2=true --proxy-failure-wait=1000 --discovery-fallback=proxy >>"$SPEC/members/$member/args"
@@ -103,15 +103,15 @@ upgraded() {
   done
   etcdctl3 put kept yes >/dev/null
   run_expect 0 import "-process=$SPEC/members" "-out=$spec" "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz"
-  sed -i 's/^  version = .*/  version = "3.6.14"\n  rollout {\n    settings = "rewrite"\n    soak = "0s"\n  }/' "$spec"
+  sed -i 's/^  version = .*/  version = "3.6.18"\n  rollout {\n    settings = "rewrite"\n    soak = "0s"\n  }/' "$spec"
   run_expect 0 "$QUORATE" "-chdir=$WORK/upgraded" validate
   run_expect 0 "$QUORATE" "-chdir=$WORK/upgraded" apply -auto-approve
-  at_version 3.6.14
+  at_version 3.6.18
   run_expect 0 "$QUORATE" "-chdir=$WORK/upgraded" plan -detailed-exitcode
   run_expect 0 "$QUORATE" "-chdir=$WORK/upgraded" drift
 }
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32 3.5.33 3.6.14
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32 3.5.37 3.6.18
 use_process_spec import
 apply 3.2.32
 for part in imported by_ssh refuses upgraded; do

@@ -5,9 +5,9 @@
 # shellcheck source=tests/support/lib.sh
 . "$TESTS/support/lib.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 use_process_spec names
-apply 3.5.33
+apply 3.5.37
 stop_manually m2
 sed -i 's/^--name=m2$/--name=m1/' "$SPEC/members/m2/args"
 start_manually m2

@@ -20,7 +20,7 @@ quorate {
   }
 }
 cluster "main" {
-  version = "3.5.33"
+  version = "3.5.37"
   runtime "process" {
     dir = "/srv/etcd"
   }

@@ -9,8 +9,8 @@
 # shellcheck source=tests/support/recover.sh
 . "$TESTS/support/recover.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
-use_members_spec recover 3.5.33 'verify = "hash"'
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
+use_members_spec recover 3.5.37 'verify = "hash"'
 run_expect 0 quorate apply -auto-approve
 
 log "a cluster with quorum is refused"
@@ -35,7 +35,7 @@ echo "$OUT"
 assert_contains "$OUT" "Plan: recover from m2, 2 members to replace."
 note_done
 is_recovered key new
-assert_file "$(echo "$SPEC"/members/m2/data.quorate-*-v3.5.33)/member/snap/db"
+assert_file "$(echo "$SPEC"/members/m2/data.quorate-*-v3.5.37)/member/snap/db"
 assert_file "$(echo "$SPEC"/members/m1.quorate-replaced-*)/data/member/snap/db"
 assert_file "$(dirname "$(journal)")/report.html"
 

@@ -10,8 +10,8 @@
 # shellcheck source=tests/support/recover.sh
 . "$TESTS/support/recover.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
-use_members_spec killed 3.5.33 'verify = "hash"'
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
+use_members_spec killed 3.5.37 'verify = "hash"'
 run_expect 0 quorate apply -auto-approve
 
 for operation in ${RECOVER_KILL_AT:-copy-data retire force restart add start promote}; do

@@ -9,8 +9,8 @@
 # shellcheck source=tests/support/recover.sh
 . "$TESTS/support/recover.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
-use_members_spec proof 3.5.33 'verify = "hash"'
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
+use_members_spec proof 3.5.37 'verify = "hash"'
 run_expect 0 quorate apply -auto-approve
 
 has_key() { [[ $(ctl "$1" get key --consistency=s --print-value-only) == "$2" ]]; }

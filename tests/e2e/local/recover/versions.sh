@@ -10,7 +10,7 @@
 # shellcheck source=tests/support/recover.sh
 . "$TESTS/support/recover.sh"
 
-for release in ${RECOVER_RELEASES-3.4.23 3.5.33 3.6.14 3.7.1}; do
+for release in ${RECOVER_RELEASES-3.4.23 3.5.37 3.6.18 3.7.5}; do
   log "$release"
   "$TESTS/fixtures/release-dir" "$RELEASES" "$release"
   use_members_spec "v$release" "$release"

@@ -8,7 +8,7 @@
 # shellcheck source=tests/support/rehearse.sh
 . "$TESTS/support/rehearse.sh"
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.33 3.6.14
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.37 3.6.18
 "$TESTS/tools/pki" "$WORK/pki" all:127.0.0.1
 pki=$WORK/pki
 use_process_spec secured 'release = "3.4.23"' 'soak = "0s"' 'settings_policy = "rewrite"' "settings = {
@@ -35,9 +35,9 @@ if ETCDCTL_USER=root:wrong etcdctl get greeting; then exit 1; fi
 if curl -fsS --cacert "$ETCDCTL_CACERT" "${ETCDCTL_ENDPOINTS%%,*}/version"; then exit 1; fi
 echo "logged in as $ETCDCTL_USER"
 CHECK
-run_expect 0 quorate rehearse -json -var release=3.6.14 -check=./smoke-test
+run_expect 0 quorate rehearse -json -var release=3.6.18 -check=./smoke-test
 assert_phases restore check-before apply check-mixed apply apply check-mixed apply check-after
-assert_eq "$(result '[.phases[-1].versions[]] | join(" ")')" "3.6.14 3.6.14 3.6.14"
+assert_eq "$(result '[.phases[-1].versions[]] | join(" ")')" "3.6.18 3.6.18 3.6.18"
 assert_eq "$(result '.omitted_options | join(" ")')" log-outputs
 assert_contains "$OUT" "logged in as root:"
 assert_not_contains "$OUT$ERR$(cat "$(result .report)")" hush-hush

@@ -58,7 +58,7 @@ both_of_3_4() {
   put_data_v2 "$(endpoint m1)"
   local v3 v2
   v3=$(own_v3 m1) v2=$(own_v2 m1)
-  backup_now 3.5.33
+  backup_now 3.5.37
   write_after_v3
   write_after_v2
   restore 3.4.23
@@ -102,7 +102,7 @@ v2_of() {
   [[ $(cluster_id m1) != "$id" ]] || fail "the restored cluster has the old cluster id"
 }
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 2.3.8 3.1.20 3.2.32 3.4.23 3.5.33 3.6.14
+"$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 2.3.8 3.1.20 3.2.32 3.4.23 3.5.37 3.6.18
 for case in "${@:-all}"; do
   case $case in
     all)
@@ -118,7 +118,7 @@ for case in "${@:-all}"; do
       log "2.2.5"
       v2_of 2.2.5 2.3.8
       "$TESTS/cluster/stop" "$SPEC"
-      for version in 3.2.32 3.5.33 3.6.14; do
+      for version in 3.2.32 3.5.37 3.6.18; do
         log "$version, while a client writes"
         v3_of "$version"
         "$TESTS/cluster/stop" "$SPEC"

@@ -31,7 +31,7 @@ refused_restore() {
 }
 
 use_process_spec fresh
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.5.33 3.6.14
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.5.37 3.6.18
 apply 3.1.20
 put_data_v3
 put_data_v2 "$(endpoint m1)"
@@ -40,7 +40,7 @@ backup_now 3.1.20
 
 log "refusals"
 refused_restore "there is no backup nothing" -var release=3.1.20 nothing
-refused_restore restore-known -var release=3.5.33 "$BACKUP"
+refused_restore restore-known -var release=3.5.37 "$BACKUP"
 refused_restore bump-revision-supported -var release=3.1.20 -bump-revision=1000 "$BACKUP"
 cp -a "$BACKUP_DIR" "$WORK/damaged"
 printf x | dd of="$WORK/damaged/snapshot.db" bs=1 seek=20000 conv=notrunc status=none
@@ -65,18 +65,18 @@ restore 3.1.20
 assert_matches_backup "$v3" "$v2"
 "$TESTS/cluster/stop" "$SPEC"
 
-log "3.5.33 with a WAL directory: all members are gone, then quorum is lost with one left"
+log "3.5.37 with a WAL directory: all members are gone, then quorum is lost with one left"
 use_process_spec fresh35 'settings = { wal-dir = "wal" }'
-apply 3.5.33
+apply 3.5.37
 put_data_v3
 v3=$(own_v3 m1)
-backup_now 3.5.33
+backup_now 3.5.37
 for member in m1 m2 m3; do lose "$member"; done
-restore 3.5.33
+restore 3.5.37
 assert_matches_backup "$v3" -
 lose m1
 lose m2
-restore 3.5.33
+restore 3.5.37
 assert_matches_backup "$v3" -
 
 log "a plain snapshot file with a revision bump, interrupted, and finished by its id alone"
@@ -86,16 +86,16 @@ revision=$(etcdctl3 del last -w json | jq .header.revision)
 etcdctl3 compact --physical "$revision" >/dev/null
 v3=$(own_v3 m1) file="$WORK/saved by hand/etcd.db"
 mkdir "${file%/*}"
-"$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints "$(endpoint m1)" snapshot save "$file" >/dev/null 2>&1
+"$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$(endpoint m1)" snapshot save "$file" >/dev/null 2>&1
 run_expect 0 "$QUORATE" -chdir="${file%/*}" backup verify etcd.db
 write_after_v3
-in_background restore -auto-approve -var release=3.5.33 -bump-revision=1000 "$file"
+in_background restore -auto-approve -var release=3.5.37 -bump-revision=1000 "$file"
 journal_reaches "$RUN" 1 "$(entry_of outcome replace-data)"
 kill -9 "$RUN"
 run_ended 137
 wait_for 60 "the scripts of the killed run have exited" scripts_exited
 BACKUP=$(jq -r .source "$SPEC/members/m1/data.quorate-replacing")
-restore 3.5.33
+restore 3.5.37
 assert_contains "$RESTORED" "snapshot file of etcd 3.5"
 assert_matches_backup "$v3" -
 assert_eq "$(etcdctl3 get last -w json | jq .header.revision)" $((revision + 1000)) "the revision after the bump"
@@ -106,11 +106,11 @@ assert_eq "$(ls -A "${file%/*}")" etcd.db "files next to the snapshot"
 # A backup from a newer minor version is not restored to an older one.
 refused_down() {
   use_process_spec down
-  apply 3.6.14
+  apply 3.6.18
   put_data_v3
-  backup_now 3.6.14
-  refused_restore restore-known -var release=3.5.33 "$BACKUP"
-  refused_restore restore-known -var release=3.5.33 "$BACKUP_DIR/snapshot.db"
+  backup_now 3.6.18
+  refused_restore restore-known -var release=3.5.37 "$BACKUP"
+  refused_restore restore-known -var release=3.5.37 "$BACKUP_DIR/snapshot.db"
 }
 "$TESTS/cluster/stop" "$SPEC"
 log "from 3.6 to 3.5"

@@ -25,7 +25,7 @@ set_quota() {
   run_expect 0 quorate apply -auto-approve
 }
 
-one_member quota 3.5.33 'settings = { quota-backend-bytes = 100000000 }' 'settings_policy = "rewrite"' 'allow_downtime = true'
+one_member quota 3.5.37 'settings = { quota-backend-bytes = 100000000 }' 'settings_policy = "rewrite"' 'allow_downtime = true'
 start_service follower -follow
 log_reaches 1
 

@@ -32,19 +32,19 @@ during_a_downgrade() {
   local keys
   # The name contains "=", which env could mistake for an assignment.
   use_process_spec down=up 'soak = "0s"' 'hold_before = "no-return"'
-  apply 3.6.14
+  apply 3.6.18
   put_data_v3
   # The run pauses with etcd's downgrade enabled and some members on the older minor version.
-  run_expect 0 quorate apply -auto-approve -var release=3.5.33
+  run_expect 0 quorate apply -auto-approve -var release=3.5.37
   assert_contains "$OUT" "Paused after"
   keys=$(own_v3 m1)
-  backup_now 3.5.33
-  run_expect 0 quorate restore -auto-approve -var release=3.6.14 "$BACKUP"
+  backup_now 3.5.37
+  run_expect 0 quorate restore -auto-approve -var release=3.6.18 "$BACKUP"
   assert_contains "$OUT" "records a downgrade in progress"
   note_done "during a downgrade: "
-  at_version 3.6.14
+  at_version 3.6.18
   assert_matches_backup "$keys" -
-  assert_no_changes 3.6.14
+  assert_no_changes 3.6.18
 }
 
 # A disk fills up after the restored data is staged. No member is left down.
@@ -85,7 +85,7 @@ a_disk_that_fills_up() {
 }
 all_respond() { responds m1 && responds m2 && responds m3; }
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.33 3.6.14
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.37 3.6.18
 for case in "${@:-full during_a_downgrade a_disk_that_fills_up}"; do
   for part in $case; do
     log "${part//_/ }"

@@ -38,7 +38,7 @@ rejected() {
 }
 
 start_s3
-use_process_spec https 'release = "3.5.33"'
+use_process_spec https 'release = "3.5.37"'
 cd "$WORK"
 self_signed ca -subj /CN=ca
 self_signed own -subj /CN=store -addext subjectAltName=IP:127.0.0.1

@@ -31,7 +31,7 @@ sso_login() {
 
 start_s3
 cli=$("$TESTS/fixtures/conda" awscli=2.36.47 --with-dependencies) || skip_for_now "the AWS CLI cannot be installed"
-use_process_spec profiles 'release = "3.5.33"'
+use_process_spec profiles 'release = "3.5.37"'
 s3 open -X PUT
 start_relay
 S3_ENDPOINT=$RELAY use_s3_state

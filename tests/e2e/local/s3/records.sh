@@ -156,7 +156,7 @@ MOCK
 }
 
 start_s3
-use_process_spec records 'release = "3.5.33"'
+use_process_spec records 'release = "3.5.37"'
 for scenario in migrates_a_released_state finds_damage_and_prunes encrypts_while_migrating opens_a_released_bucket \
   refuses_a_store_that_ignores_conditions explains_access_problems uses_an_instance_role; do
   log "$scenario"

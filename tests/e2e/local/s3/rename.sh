@@ -9,8 +9,8 @@
 . "$TESTS/support/s3.sh"
 
 start_s3
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
-use_process_spec team 'release = "3.5.33"' 'soak = "0s"'
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
+use_process_spec team 'release = "3.5.37"' 'soak = "0s"'
 use_s3_state
 age-keygen -o "$WORK/key.txt" 2>/dev/null
 set_backup "encrypt_to = [\"$(age-keygen -y "$WORK/key.txt")\"]"

@@ -75,7 +75,7 @@ resets() {
 
 start_s3
 start_relay
-use_process_spec stores 'release = "3.5.33"'
+use_process_spec stores 'release = "3.5.37"'
 s3 vault -X PUT -H 'x-amz-bucket-object-lock-enabled: true'
 S3_BUCKET=vault
 S3_ENDPOINT=$RELAY use_s3_state

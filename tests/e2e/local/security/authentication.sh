@@ -169,9 +169,9 @@ several_rungs() {
   # Give ann all keys, so that only the calls that need the root role still fail.
   ctl 3.4.23 role grant-permission all readwrite --prefix '' >"$WORK/ctl-out" || fail "etcdctl role: $(cat "$WORK/ctl")"
   declare_user ann
-  refused 3.5.33 let-in 'Snapshot: denied to user "ann"' 'etcdctl user grant-role ann root'
+  refused 3.5.37 let-in 'Snapshot: denied to user "ann"' 'etcdctl user grant-role ann root'
   declare_user root
-  refused 3.5.33 auth-frozen-3.5 "authentication is enabled"
+  refused 3.5.37 auth-frozen-3.5 "authentication is enabled"
   # A restore restarts the members' logs, so an old token is worse than none.
   backup_now 3.4.23
   ctl_each 3.4.23 <<<"put data/1 overwritten"
@@ -179,33 +179,33 @@ several_rungs() {
   assert_eq "$(data 3.4.23)" "$before" "data"
   # The spec declares that users will not change during the upgrade.
   sed -i 's/^  rollout {/&\n    users = "frozen"/' "$SPEC/cluster.hcl"
-  run_expect 0 quorate apply -auto-approve -var release=3.5.33 -var hold_before=no-return
+  run_expect 0 quorate apply -auto-approve -var release=3.5.37 -var hold_before=no-return
   assert_contains "$OUT" 'with users = "frozen"'
   # A user is added anyway.
   for member in m1 m2 m3; do
-    if curl -fsS -m 5 "$(endpoint "$member")/version" | grep -F 3.5.33 >/dev/null; then newer=$member; else older=$member; fi
+    if curl -fsS -m 5 "$(endpoint "$member")/version" | grep -F 3.5.37 >/dev/null; then newer=$member; else older=$member; fi
   done
-  ETCDCTL_API=3 ETCDCTL_USER=$CTL_USER "$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints "$(endpoint "$newer")" \
+  ETCDCTL_API=3 ETCDCTL_USER=$CTL_USER "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$(endpoint "$newer")" \
     user add late:secret >"$WORK/ctl-out"
-  apply 3.5.33
+  apply 3.5.37
   assert_contains "$APPLIED" "user \"late\" has no password on $older, so anyone can log in as that user."
   assert_contains "$APPLIED" "The password was set while versions were mixed."
-  assert_eq "$(data 3.5.33)" "$before" "data"
+  assert_eq "$(data 3.5.37)" "$before" "data"
 }
 
 # Releases since 2026 reject every request from an unauthenticated client.
 strict_members() {
   use_process_spec v35
   declare_user root
-  apply 3.5.33
+  apply 3.5.37
   CTL_USER=''
-  enable_auth 3.5.33
+  enable_auth 3.5.37
   declare_client
-  refused 3.6.14 let-in m1 Status "denied to a client without a user"
+  refused 3.6.18 let-in m1 Status "denied to a client without a user"
   declare_user root '"not-the-password"'
-  refused 3.6.14 let-in m1 Authenticate 'denied to user "root"'
+  refused 3.6.18 let-in m1 Authenticate 'denied to user "root"'
   declare_user root
-  run_expect 2 quorate plan -detailed-exitcode -var release=3.6.14
+  run_expect 2 quorate plan -detailed-exitcode -var release=3.6.18
 }
 
 # Authenticates by a certificate's common name. 3.2 uses only that, and 3.3 prefers a user and password.
@@ -283,7 +283,7 @@ set_v2() {
     fail "v2 auth: $1: $(cat "$WORK/v2")"
 }
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 2.3.8 3.1.20 3.2.32 3.3.27 3.4.23 3.5.33 3.6.14
+"$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 2.3.8 3.1.20 3.2.32 3.3.27 3.4.23 3.5.37 3.6.18
 mkdir "$WORK/output"
 # Check that the search can find the password.
 printf '%s\n' "$PASSWORD" >"$WORK/password"
@@ -291,9 +291,9 @@ grep -qaF "$PASSWORD" "$WORK/password" || fail "the search does not find the pas
 log "user and password: 3.1.20 -> 3.2.32"
 with_a_user
 rest_only_in_full_suite
-log "3.2.32 -> 3.3.27 -> 3.4.23 -> 3.5.33"
+log "3.2.32 -> 3.3.27 -> 3.4.23 -> 3.5.37"
 several_rungs
-log "3.5.33 members"
+log "3.5.37 members"
 strict_members
 log "certificates: 3.2.32 -> 3.3.27 -> 3.4.23"
 by_certificate

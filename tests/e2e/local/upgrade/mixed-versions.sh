@@ -49,8 +49,8 @@ observed() {
   echo "note: $old and $new: all members survived plan and backup"
 }
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.0.17 3.1.20 3.2.32 3.3.27 3.4.23 3.5.33 3.6.14
-for rung in "3.4.23 3.5.33 2" "3.5.33 3.6.14 2" "3.3.27 3.4.23 2" "3.0.17 3.1.20 2" "3.1.20 3.2.32 2" "3.2.32 3.3.27 2"; do
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.0.17 3.1.20 3.2.32 3.3.27 3.4.23 3.5.37 3.6.18
+for rung in "3.4.23 3.5.37 2" "3.5.37 3.6.18 2" "3.3.27 3.4.23 2" "3.0.17 3.1.20 2" "3.1.20 3.2.32 2" "3.2.32 3.3.27 2"; do
   read -r old new status <<<"$rung"
   log "$old and $new"
   mixed "at-$old" "$old" "$new"
@@ -87,7 +87,7 @@ for member in m1 m2 m3; do serves "$member" 3.1.20 || fail "$member is not at 3.
 assert_eq "$(data_v3)" "$data" "data"
 "$TESTS/cluster/stop" "$SPEC"
 
-log "3.5.33 with the v2 API, and 3.6.14"
-mixed v2 3.5.33 3.6.14 'settings = { enable-v2 = "true" }'
-run_expect 1 quorate plan -var release=3.6.14
+log "3.5.37 with the v2 API, and 3.6.18"
+mixed v2 3.5.37 3.6.18 'settings = { enable-v2 = "true" }'
+run_expect 1 quorate plan -var release=3.6.18
 all_live "plan"

@@ -6,9 +6,9 @@
 # shellcheck source=tests/support/lib.sh
 . "$TESTS/support/lib.sh"
 
-etcdctl() { ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints "$(endpoints)" "$@"; }
-serves() { ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.5.33)/etcdctl" --endpoints "$(endpoint "$1")" get x --consistency=s >/dev/null 2>&1; }
-reports_healthy() { quorate status -var release=3.5.33 >"$WORK/status" 2>&1; }
+etcdctl() { ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$(endpoints)" "$@"; }
+serves() { ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$(endpoint "$1")" get x --consistency=s >/dev/null 2>&1; }
+reports_healthy() { quorate status -var release=3.5.37 >"$WORK/status" 2>&1; }
 
 http_ports() {
   local ports member
@@ -22,10 +22,10 @@ http_ports() {
   ! curl -fsS -m 2 -o /dev/null "$(endpoint m1)/version" 2>/dev/null || fail "HTTP is still served on the client port"
   wait_for 30 "status reports all members healthy" reports_healthy
   assert_contains "$(cat "$WORK/status")" "3 of 3 voters up"
-  run_expect 0 quorate plan -detailed-exitcode -var release=3.5.33
-  run_expect 0 quorate apply -auto-approve -var release=3.6.14
-  note_done "3.6.14: "
-  run_expect 0 quorate status -var release=3.6.14
+  run_expect 0 quorate plan -detailed-exitcode -var release=3.5.37
+  run_expect 0 quorate apply -auto-approve -var release=3.6.18
+  note_done "3.6.18: "
+  run_expect 0 quorate status -var release=3.6.18
 }
 
 learner() {
@@ -41,26 +41,26 @@ learner() {
   start_manually m3
   wait_for 30 "m3 is serving" serves m3
   wait_for 30 "m3 is a learner" is_learner
-  run_expect 0 quorate status -json -var release=3.5.33
+  run_expect 0 quorate status -json -var release=3.5.37
   assert_eq "$(json "$WORK/OUT" '.status.members[] | select(.name == "m3") | .unwell')" null "health of m3"
-  run_expect 2 quorate drift -json -var release=3.5.33
+  run_expect 2 quorate drift -json -var release=3.5.37
   assert_eq "$(json "$WORK/OUT" '[.drift.findings[].check] | unique | join(" ")')" "no-learner options-unchanged" "drift"
-  run_expect 1 quorate plan -var release=3.6.14
+  run_expect 1 quorate plan -var release=3.6.18
   assert_contains "$OUT$ERR" no-learner
   assert_not_contains "$OUT$ERR" member-answers
 }
 m3_has_exited() { [[ -z $(pid_of m3) ]]; }
 is_learner() {
-  quorate status -json -var release=3.5.33 >"$WORK/status" 2>&1 || true
+  quorate status -json -var release=3.5.37 >"$WORK/status" 2>&1 || true
   [[ $(json "$WORK/status" '.status.members[] | select(.name == "m3") | .role') == learner ]]
 }
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33 3.6.14
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
 use_process_spec learner 'soak = "0s"' 'verify = "hash"'
-apply 3.5.33
+apply 3.5.37
 log "a learner"
 learner
 use_process_spec ports 'soak = "0s"' 'verify = "hash"'
-apply 3.5.33
+apply 3.5.37
 log "HTTP on a separate port"
 http_ports

@@ -143,30 +143,30 @@ from_3_3_to_3_4() {
 
 # Reuses the previous case's cluster, which is no slower than creating one.
 from_3_4_to_3_5() {
-  local TO=3.5.33 before options=(--debug --log-package-levels=etcdserver=DEBUG --log-output=stderr
+  local TO=3.5.37 before options=(--debug --log-package-levels=etcdserver=DEBUG --log-output=stderr
     --experimental-backend-bbolt-freelist-type map --logger=zap)
   with_options m1 "${options[@]}"
   GONE=(debug log-package-levels log-output experimental-backend-bbolt-freelist-type)
   refused_with "${options[@]:0:4}"
   before=$(args m1)
-  run_expect 2 quorate plan -detailed-exitcode -json -var release=3.5.33 -var settings_policy=rewrite
+  run_expect 2 quorate plan -detailed-exitcode -json -var release=3.5.37 -var settings_policy=rewrite
   assert_contains "$(jq -r '.. | objects | .hunks? // empty | .[].new[]' <<<"$OUT")" --log-level=debug
-  run_expect 0 quorate apply "${rewrite[@]}" -var release=3.5.33
+  run_expect 0 quorate apply "${rewrite[@]}" -var release=3.5.37
   runs_with m1 --log-level=debug --log-outputs=stderr --backend-bbolt-freelist-type map
-  at_version 3.5.33
+  at_version 3.5.37
 
   log "roll back to the rollback points"
-  run_expect 0 quorate rollback -points -auto-approve -var release=3.5.33
+  run_expect 0 quorate rollback -points -auto-approve -var release=3.5.37
   at_version 3.4.23
   assert_eq "$(args m1)" "$before" "the file after the rollback"
   assert_eq "$(argv m1)" "$before" "the arguments of m1"
 }
 
 from_3_5_to_3_6() {
-  local TO=3.6.14 before
+  local TO=3.6.18 before
   # A low snapshot count means fewer no-ops before the logs are free of v2 entries.
   use_process_spec from_3_5 'soak = "0s"' 'verify = "hash"' 'settings = { snapshot-count = "1000" }'
-  apply 3.5.33
+  apply 3.5.37
   local options=(--enable-v2=false --experimental-enable-v2v3= --proxy off --proxy-dial-timeout=0 --proxy-failure-wait=0
     --proxy-read-timeout=0 --proxy-refresh-interval=0 --proxy-write-timeout=0)
   with_options m1 "${options[@]}"
@@ -176,21 +176,21 @@ from_3_5_to_3_6() {
 
   log "rollback with mixed versions"
   before=$(args m1)
-  run_expect 0 quorate apply "${rewrite[@]}" -var release=3.6.14 -var hold_before=no-return
+  run_expect 0 quorate apply "${rewrite[@]}" -var release=3.6.18 -var hold_before=no-return
   runs_with m1
-  run_expect 0 quorate rollback "${rewrite[@]}" -var release=3.6.14
-  at_version 3.5.33
+  run_expect 0 quorate rollback "${rewrite[@]}" -var release=3.6.18
+  at_version 3.5.37
   assert_eq "$(args m1)" "$before" "the file after the rollback"
   assert_eq "$(argv m1)" "$before" "the arguments of m1"
 
   log "the complete upgrade"
-  run_expect 0 quorate apply "${rewrite[@]}" -var release=3.6.14
+  run_expect 0 quorate apply "${rewrite[@]}" -var release=3.6.18
   runs_with m1
-  at_version 3.6.14
+  at_version 3.6.18
 }
 
 from_3_6_to_3_7() {
-  local TO=3.7.1 before file config=$SPEC/members/m2/etcd.yml
+  local TO=3.7.5 before file config=$SPEC/members/m2/etcd.yml
   local switches=(compact-hash-check-enabled enable-distributed-tracing enable-lease-checkpoint enable-lease-checkpoint-persist
     initial-corrupt-check peer-skip-client-san-verification stop-grpc-service-on-defrag txn-mode-write-with-shared-buffer)
   local options=("${switches[@]/#/--experimental-}" --experimental-memory-mlock=false --discovery-proxy=
@@ -215,10 +215,10 @@ from_3_6_to_3_7() {
   log "a binary that fails to start"
   before=$(args m1 && args m3)
   file=$(cat "$config")
-  run_expect 1 quorate apply "${rewrite[@]}" -var release=3.7.1 -var "releases=$WORK/exits" -var ready_timeout=5s
+  run_expect 1 quorate apply "${rewrite[@]}" -var release=3.7.5 -var "releases=$WORK/exits" -var ready_timeout=5s
   assert_contains "$OUT" "this disk does not please me"
   wait_for 30 "all members respond" eval 'responds m1 && responds m2 && responds m3'
-  at_version 3.6.14
+  at_version 3.6.18
   assert_eq "$(jq -r 'select(.entry == "outcome" and .effect.operation.type == "rewrite-settings") | .result.result' "$(journal)")" \
     "done" "result of the rewrite before the start"
   assert_eq "$(args m1 && args m3)" "$before" "the files after the automatic rollback"
@@ -226,13 +226,13 @@ from_3_6_to_3_7() {
   assert_eq "$(cat "$config")" "$file" "the config file"
 
   log "a file that changed after planning"
-  run_expect 0 quorate plan -out="$WORK/stale.plan" -var release=3.7.1 -var settings_policy=rewrite
+  run_expect 0 quorate plan -out="$WORK/stale.plan" -var release=3.7.5 -var settings_policy=rewrite
   echo "# me" >>"$config"
   run_expect 1 quorate apply "$WORK/stale.plan"
   assert_contains "$OUT$ERR" "m2: digest of its settings files was"
 
   log "the complete upgrade"
-  run_expect 0 quorate apply "${rewrite[@]}" -var release=3.7.1
+  run_expect 0 quorate apply "${rewrite[@]}" -var release=3.7.5
   runs_with m1 --enable-distributed-tracing --peer-skip-client-san-verification --corrupt-check-time=10m \
     --feature-gates=CompactHashCheck=true,LeaseCheckpoint=true,LeaseCheckpointPersist=true,InitialCorruptCheck=true,StopGRPCServiceOnDefrag=true,TxnModeWriteWithSharedBuffer=true
   assert_contains "$(cat "$config")" 'feature-gates: "InitialCorruptCheck=true,LeaseCheckpoint=false"
@@ -241,9 +241,9 @@ corrupt-check-time: 600000000000
 # me'
   assert_eq "$(stat -c %a "$config")" 640 "mode of the config file"
   assert_eq "$(cat "$SPEC/members/m3/env")" $'# checked\nETCD_FEATURE_GATES=InitialCorruptCheck=true' "the variables of m3"
-  at_version 3.7.1
+  at_version 3.7.5
   [[ -z $(find "$SPEC/members" -name '*.quorate-new') ]] || fail "a staged file was left behind"
-  assert_no_changes 3.7.1
+  assert_no_changes 3.7.5
 }
 
 # Settings that the spec declares for existing members are refused if the spec keeps settings. Otherwise they are
@@ -251,53 +251,53 @@ corrupt-check-time: 600000000000
 declared() {
   local before member count='settings={"snapshot-count"="5000"}'
   use_process_spec declared 'soak = "0s"' 'verify = "hash"'
-  apply 3.5.33
+  apply 3.5.37
   etcdctl3 put begun yes >/dev/null
-  run_expect 1 quorate plan -var release=3.5.33 -var "$count"
+  run_expect 1 quorate plan -var release=3.5.37 -var "$count"
   assert_contains "$OUT$ERR" settings-as-declared
   assert_contains "$OUT$ERR" 'settings = "rewrite"'
   log "declared options"
   start_writer declared "$(endpoints)" --api v3
-  run_expect 0 quorate apply "${rewrite[@]}" -var release=3.5.33 -var "$count"
+  run_expect 0 quorate apply "${rewrite[@]}" -var release=3.5.37 -var "$count"
   note_done "declared options: "
   stop_writer declared
   GONE=()
   for member in m1 m2 m3; do runs_with "$member" --snapshot-count=5000; done
-  run_expect 0 quorate plan -detailed-exitcode -var settings_policy=rewrite -var release=3.5.33 -var "$count"
-  run_expect 0 quorate drift -var release=3.5.33 -var "$count" -var verify=hash
+  run_expect 0 quorate plan -detailed-exitcode -var settings_policy=rewrite -var release=3.5.37 -var "$count"
+  run_expect 0 quorate drift -var release=3.5.37 -var "$count" -var verify=hash
 
   log "a value that etcd cannot parse, and one that it fails to start with"
   before=$(running)
-  run_expect 1 quorate apply "${rewrite[@]}" -var release=3.5.33 -var 'settings={"snapshot-count"="many"}'
+  run_expect 1 quorate apply "${rewrite[@]}" -var release=3.5.37 -var 'settings={"snapshot-count"="many"}'
   assert_eq "$(running)" "$before" "processes after an invalid value"
-  run_expect 1 quorate apply "${rewrite[@]}" -var release=3.5.33 -var 'settings={"snapshot-count"="5000","log-outputs"="/nowhere/log"}'
+  run_expect 1 quorate apply "${rewrite[@]}" -var release=3.5.37 -var 'settings={"snapshot-count"="5000","log-outputs"="/nowhere/log"}'
   assert_contains "$OUT" "runs with its old options again"
   wait_for 30 "all members respond" eval 'responds m1 && responds m2 && responds m3'
   GONE=(log-outputs)
   for member in m1 m2 m3; do runs_with "$member" --snapshot-count=5000; done
   # A member that was down also gets its old file back, and starts with it.
   stop_manually m3 KILL
-  run_expect 1 quorate apply "${rewrite[@]}" -var release=3.5.33 -var 'settings={"snapshot-count"="5000","log-outputs"="/nowhere/log"}'
+  run_expect 1 quorate apply "${rewrite[@]}" -var release=3.5.37 -var 'settings={"snapshot-count"="5000","log-outputs"="/nowhere/log"}'
   wait_for 30 "all members respond" eval 'responds m1 && responds m2 && responds m3'
   for member in m1 m2 m3; do runs_with "$member" --snapshot-count=5000; done
   # Kill the run right after the rewrite. The next run finds the member down with the new options, and restores the old
   # ones.
-  in_background apply "${rewrite[@]}" -var release=3.5.33 -var 'settings={"snapshot-count"="5000","log-outputs"="/nowhere/log"}'
+  in_background apply "${rewrite[@]}" -var release=3.5.37 -var 'settings={"snapshot-count"="5000","log-outputs"="/nowhere/log"}'
   journal_reaches "$RUN" 1 "$(entry_of outcome rewrite-settings)"
   kill -9 "$RUN"
   run_ended 137
-  run_expect 1 quorate apply "${rewrite[@]}" -var release=3.5.33 -var 'settings={"snapshot-count"="5000","log-outputs"="/nowhere/log"}'
+  run_expect 1 quorate apply "${rewrite[@]}" -var release=3.5.37 -var 'settings={"snapshot-count"="5000","log-outputs"="/nowhere/log"}'
   assert_contains "$OUT" "runs with its old options again"
   wait_for 30 "all members respond" eval 'responds m1 && responds m2 && responds m3'
   for member in m1 m2 m3; do runs_with "$member" --snapshot-count=5000; done
   # With valid settings, a stopped member starts with them, and the others are restarted in the same run.
   stop_manually m3 KILL
-  run_expect 0 quorate apply "${rewrite[@]}" -var release=3.5.33 -var 'settings={"snapshot-count"="6000"}'
+  run_expect 0 quorate apply "${rewrite[@]}" -var release=3.5.37 -var 'settings={"snapshot-count"="6000"}'
   for member in m1 m2 m3; do runs_with "$member" --snapshot-count=6000; done
 }
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 2.3.8 3.0.17 3.2.32 3.3.27 3.4.23 3.5.33 3.6.14 3.7.1
-BAD_VERSION=3.7.1 BAD_BESIDE=3.6.14 bad_release "$WORK/exits" EVERYWHERE=0 HANGS=0
+"$TESTS/fixtures/release-dir" "$RELEASES" 2.3.8 3.0.17 3.2.32 3.3.27 3.4.23 3.5.37 3.6.18 3.7.5
+BAD_VERSION=3.7.5 BAD_BESIDE=3.6.18 bad_release "$WORK/exits" EVERYWHERE=0 HANGS=0
 # Arguments select the parts to run.
 for part in "${@:-from_2_3_to_3_0 from_3_2_to_3_3 from_3_3_to_3_4 from_3_4_to_3_5 from_3_5_to_3_6 from_3_6_to_3_7 declared}"; do
   for one in $part; do

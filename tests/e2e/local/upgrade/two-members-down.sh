@@ -72,9 +72,9 @@ upgraded() {
   "$TESTS/cluster/stop" "$SPEC"
 }
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 3.1.20 3.2.32 3.5.33
+"$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 3.1.20 3.2.32 3.5.37
 brought_up 2.2.5
 brought_up 3.2.32
-brought_up 3.5.33
+brought_up 3.5.37
 upgraded 2.1.1 2.2.5 v2
 upgraded 3.1.20 3.2.32 v3

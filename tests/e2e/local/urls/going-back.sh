@@ -14,7 +14,7 @@
 # shellcheck source=tests/support/urls.sh
 . "$TESTS/support/urls.sh"
 
-version=3.6.14
+version=3.6.18
 "$TESTS/fixtures/release-dir" "$RELEASES" "$version"
 
 # converges_or_advises: applies the spec without TLS. If that is refused, follows the advice.
@@ -57,8 +57,8 @@ done
 
 log "the rollback points of an upgrade from before TLS was required"
 "$TESTS/cluster/stop" "$SPEC"
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
-use_process_spec points 'release = "3.5.33"' 'soak = "0s"' 'verify = "hash"'
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
+use_process_spec points 'release = "3.5.37"' 'soak = "0s"' 'verify = "hash"'
 converge
 ENDPOINTS=$(endpoints)
 run_expect 0 quorate cert init

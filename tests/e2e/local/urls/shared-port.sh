@@ -20,7 +20,7 @@ assert_port_refused() {
   assert_contains "$OUT$ERR" 3.4.25
 }
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.33
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.37
 use_process_spec shared 'release = "3.4.23"' 'soak = "0s"' 'verify = "hash"'
 converge
 ENDPOINTS=$(endpoints) before=$(running)
@@ -37,14 +37,14 @@ assert_eq "$(running)" "$before" processes
 
 log "after an upgrade, it gets TLS"
 sed -i '/^  certificates {$/,/^  }$/d' "$SPEC"/*.hcl
-set_variable release '"3.5.33"'
+set_variable release '"3.5.37"'
 converge
 declare_ca ca 'tls = "optional"'
 converge
 stop_writer plain
 assert_not_contains "$(listed peerURLs)" http:
 for url in ${ENDPOINTS//,/ }; do
-  assert_contains "$(curl -fsS -m 5 "${TLS_CLIENT[@]}" "${url/http/https}/version")" 3.5.33
+  assert_contains "$(curl -fsS -m 5 "${TLS_CLIENT[@]}" "${url/http/https}/version")" 3.5.37
 done
 run_expect 0 quorate drift
 

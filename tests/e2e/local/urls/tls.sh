@@ -14,7 +14,7 @@
 # shellcheck source=tests/support/urls.sh
 . "$TESTS/support/urls.sh"
 
-version=${1:-3.5.33}
+version=${1:-3.5.37}
 "$TESTS/fixtures/release-dir" "$RELEASES" "$version"
 use_process_spec tls "release = \"$version\"" 'soak = "0s"' 'verify = "hash"'
 converge

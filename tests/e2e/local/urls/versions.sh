@@ -5,7 +5,7 @@
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 
-for version in 3.7.1 3.6.14 3.4.23; do
+for version in 3.7.5 3.6.18 3.4.23; do
   log "$version"
   # shared-port.sh covers TLS on 3.4.23.
   [[ $version == 3.4.23 ]] || "$TESTS/e2e/local/urls/tls.sh" "$version"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Downgrades from 3.5 to 3.4, for which etcd has no API. The 3.4 members need an option to accept a 3.5 cluster, which
-# quorate adds with their binary and removes on upgrade. Downgrades from 3.6.14 in one apply under a writing client,
+# quorate adds with their binary and removes on upgrade. Downgrades from 3.6.18 in one apply under a writing client,
 # upgrades again, and kills a downgrade after one member, once to reverse it and once to finish it. Needs 3.4.32 or
 # later.
 # suite: full
@@ -26,14 +26,14 @@ killed_after_one() {
 }
 
 "$TESTS/fixtures/get" 3.4.45 >/dev/null || skip "etcd 3.4.32 and later is available only as an upstream release, and upstream is unreachable"
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.4.45 3.5.33 3.6.14
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.4.45 3.5.37 3.6.18
 use_process_spec down 'soak = "0s"' 'settings = { snapshot-count = "2000" }'
-apply 3.6.14
+apply 3.6.18
 put_data_v3
 v3=$(data_v3)
 
 log "refused unless settings may be rewritten"
-refused 3.4.45 downgrade-3.5-3.4 'settings = "rewrite"' "declare 3.5.33 to stop before this rung"
+refused 3.4.45 downgrade-3.5-3.4 'settings = "rewrite"' "declare 3.5.37 to stop before this rung"
 echo 'settings_policy = "rewrite"' >>"$SPEC/test.auto.hclvars"
 
 log "downgrade by two minor versions"
@@ -44,15 +44,15 @@ set_on 3
 assert_eq "$(data_v3)" "$v3" "v3 data"
 
 log "upgrade again, which removes the option"
-apply 3.5.33
-at_version 3.5.33
+apply 3.5.37
+at_version 3.5.37
 set_on 0
 
 log "a downgrade that is killed after one member and reversed"
 killed_after_one 3.4.45
 set_on 1
-apply 3.5.33
-at_version 3.5.33
+apply 3.5.37
+at_version 3.5.37
 set_on 0
 
 log "a downgrade that is killed after one member and finished"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Downgrades 3.7.1 -> 3.6.14 -> 3.5.33 with etcd's downgrade API, under a writing client that loses nothing. The run is
+# Downgrades 3.7.5 -> 3.6.18 -> 3.5.37 with etcd's downgrade API, under a writing client that loses nothing. The run is
 # killed right after the downgrade is enabled and again after one member, and apply finishes it. The cluster is then
-# upgraded to 3.6.14 again. A downgrade can be reversed halfway, and a member whose older binary fails to start is
+# upgraded to 3.6.18 again. A downgrade can be reversed halfway, and a member whose older binary fails to start is
 # rolled back. Downgrades that etcd does not support are refused.
 # suite: full
 # shellcheck source=tests/lib.sh
@@ -60,54 +60,54 @@ restart_with() {
   wait_for 20 "$1 responds" responds "$1"
 }
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33 3.6.14 3.7.1
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18 3.7.5
 use_process_spec down 'soak = "0s"' 'settings = { snapshot-count = "2000" }'
-apply 3.7.1
+apply 3.7.5
 put_data_v3
 v3=$(data_v3)
 
 log "refusals"
 refused 3.3.27 no-step-down "etcd can downgrade a 3.7 cluster only as far as 3.4" " restore BACKUP"
-with_option m1 --feature-gates=FastLeaseKeepAlive=true refused 3.6.14 feature-gates-3.6 FastLeaseKeepAlive
+with_option m1 --feature-gates=FastLeaseKeepAlive=true refused 3.6.18 feature-gates-3.6 FastLeaseKeepAlive
 
 log "a downgrade that is killed twice"
 start_writer down "$(endpoints)" --api v3
-run_expect 2 quorate plan -detailed-exitcode -var release=3.5.33
-assert_contains "$OUT" "3.7.1 -> 3.6.14 -> 3.5.33"
+run_expect 2 quorate plan -detailed-exitcode -var release=3.5.37
+assert_contains "$OUT" "3.7.5 -> 3.6.18 -> 3.5.37"
 assert_contains "$OUT" "enable the downgrade to 3.6"
-killed 3.5.33 has outcome enable-downgrade 1
-assert_eq "$(each_version etcdserver)" "3 3.7.1" "versions after enabling the downgrade"
-assert_eq "$(backup_tools)" 3.7.1 "tools version of the backup before the downgrade"
-killed 3.5.33 has outcome start 1
+killed 3.5.37 has outcome enable-downgrade 1
+assert_eq "$(each_version etcdserver)" "3 3.7.5" "versions after enabling the downgrade"
+assert_eq "$(backup_tools)" 3.7.5 "tools version of the backup before the downgrade"
+killed 3.5.37 has outcome start 1
 assert_eq "$(each_version etcdcluster)" "3 3.6.0" "cluster versions halfway"
-run_expect 1 quorate rollback -auto-approve -var release=3.5.33
+run_expect 1 quorate rollback -auto-approve -var release=3.5.37
 assert_contains "$OUT$ERR" downgrade-under-way
-apply 3.5.33
-at_version 3.5.33
+apply 3.5.37
+at_version 3.5.37
 assert_eq "$(data_v3)" "$v3" "v3 data"
 
 log "upgrade again"
-apply 3.6.14
-at_version 3.6.14
+apply 3.6.18
+at_version 3.6.18
 assert_eq "$(each_version storage)" "3 3.6.0" "storage versions"
 
 log "a downgrade that is reversed after one member"
-killed 3.5.33 has outcome start 1
-apply 3.6.14
+killed 3.5.37 has outcome start 1
+apply 3.6.18
 assert_contains "$APPLIED" "the downgrade to 3.5 is canceled"
-at_version 3.6.14
+at_version 3.6.18
 log "a downgrade that is reversed before the first member"
-killed 3.5.33 has outcome enable-downgrade 1
-apply 3.6.14
-at_version 3.6.14
+killed 3.5.37 has outcome enable-downgrade 1
+apply 3.6.18
+at_version 3.6.18
 log "an older binary that fails to start"
-BAD_VERSION=3.5.33 BAD_BESIDE=3.6.14 bad_release "$WORK/exits" EVERYWHERE=0 HANGS=0
-run_expect 1 quorate apply -auto-approve -var release=3.5.33 -var "releases=$WORK/exits"
+BAD_VERSION=3.5.37 BAD_BESIDE=3.6.18 bad_release "$WORK/exits" EVERYWHERE=0 HANGS=0
+run_expect 1 quorate apply -auto-approve -var release=3.5.37 -var "releases=$WORK/exits"
 assert_contains "$OUT" "runs its old binary again"
 assert_contains "$OUT" "the downgrade is still enabled"
-assert_eq "$(each_version etcdserver)" "3 3.6.14" "versions after the rollback"
+assert_eq "$(each_version etcdserver)" "3 3.6.18" "versions after the rollback"
 assert_eq "$(each_version etcdcluster)" "3 3.5.0" "cluster versions after the rollback"
-apply 3.6.14
-at_version 3.6.14
+apply 3.6.18
+at_version 3.6.18
 stop_writer down
 assert_eq "$(data_v3)" "$v3" "v3 data"

@@ -75,7 +75,7 @@ nothing_written() {
   log "nothing written before 3.5"
   use_process_spec unwritten 'soak = "0s"' 'verify = "hash"'
   apply 3.4.23
-  apply 3.5.33
+  apply 3.5.37
   wrote_first members-taken-for-removed
   ! grep -h "Removing zombie member" "$SPEC"/members/*/log || fail "members were treated as removed"
   "$TESTS/cluster/stop" "$SPEC"
@@ -105,7 +105,7 @@ marked_as_removed() {
   log "members that the database marks as removed"
   use_process_spec removed 'soak = "0s"' 'settings = { snapshot-count = "2000" }'
   apply 3.4.23
-  release=$("$TESTS/fixtures/get" 3.5.33)
+  release=$("$TESTS/fixtures/get" 3.5.37)
   for member in m1 m2 m3; do
     stop_manually "$member"
     cp --remove-destination "$release/etcd" "$SPEC/members/$member/etcd"
@@ -114,17 +114,17 @@ marked_as_removed() {
   done
   wait_for 30 "the cluster is at 3.5" cluster_version_is 3.5.0
   etcdctl3 put written too-late >/dev/null
-  run_expect 1 quorate apply -auto-approve -var release=3.6.14
+  run_expect 1 quorate apply -auto-approve -var release=3.6.18
   assert_contains "$OUT" "marks current members as removed"
   assert_eq "$(jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)")" "" "members stopped"
-  at_version 3.5.33
+  at_version 3.5.37
   "$TESTS/cluster/stop" "$SPEC"
 }
 
-rungs=("3.3.27 3.4.23 v3" "3.4.23 3.5.33 v3" "3.5.33 3.6.14 v3" "3.6.14 3.7.1 v3" "3.7.1 3.8.0-alpha.0 v3")
+rungs=("3.3.27 3.4.23 v3" "3.4.23 3.5.37 v3" "3.5.37 3.6.18 v3" "3.6.18 3.7.5 v3" "3.7.5 3.8.0-alpha.0 v3")
 [[ ${1:-} == from-3.3 ]] ||
   rungs=("2.1.1 2.2.5 v2" "2.2.5 2.3.8 v2" "3.0.17 3.1.20 v3" "3.1.20 3.2.32 v3" "3.2.32 3.3.27 v3")
-versions=(3.0.17 3.1.20 3.4.23 3.5.33 3.6.14)
+versions=(3.0.17 3.1.20 3.4.23 3.5.37 3.6.18)
 for rung in "${rungs[@]}"; do
   read -r from to api <<<"$rung"
   versions+=("$from" "$to")

@@ -55,14 +55,14 @@ created_on_3_4() {
   v3=$(data_v3)
   send_health_requests
   run_expect 2 quorate plan -detailed-exitcode -var release=3.7.1
-  assert_contains "$OUT" "3.4.23 -> 3.5.33 -> 3.6.14 -> 3.7.1"
+  assert_contains "$OUT" "3.4.23 -> 3.5.37 -> 3.6.18 -> 3.7.1"
   assert_contains "$OUT" "clears leftover-v2-entries-3.6"
   assert_contains "$OUT" "clears leftover-v2-entries-3.7"
-  apply 3.5.33
+  apply 3.5.37
   assert_eq "$(snapshots)" 0 "raft snapshots before clearing"
   log "3.6 without clearing"
-  fails_without 3.6.14 "detected disallowed v2 WAL"
-  at_version 3.5.33
+  fails_without 3.6.18 "detected disallowed v2 WAL"
+  at_version 3.5.37
   log "interrupted while clearing"
   in_background apply -auto-approve -var release=3.7.1 -until 3.6
   journal_reaches "$RUN" 1 "$(entry_of intent take-raft-snapshots)"
@@ -78,18 +78,18 @@ created_on_3_4() {
   # The snapshots also cover the v2 entries that 3.5 wrote at startup.
   apply 3.7.1
   assert_eq "$(clearing)" skipped "clearing the log before 3.7"
-  echo "note: 3.5.33 to 3.7.1 in $((SECONDS - start_time)) s"
+  echo "note: 3.5.37 to 3.7.1 in $((SECONDS - start_time)) s"
   stop_writer quiet
   at_version 3.7.1
   assert_eq "$(data_v3)" "$v3" "v3 data"
 }
 
-plan_mentions() { has_text "$(quorate plan -var release=3.6.14)" "$1"; }
+plan_mentions() { has_text "$(quorate plan -var release=3.6.18)" "$1"; }
 
 created_on_3_5() {
   local v3
   use_process_spec young 'soak = "0s"' 'verify = "hash"'
-  apply 3.5.33
+  apply 3.5.37
   put_data_v3
   v3=$(data_v3)
   send_health_requests
@@ -97,13 +97,13 @@ created_on_3_5() {
   etcdctl3 watch data/1 >/dev/null 2>&1 &
   wait_for 20 "the plan counts the watch" plan_mentions "open watch streams (1 now)"
   pkill -P $!
-  assert_eq "$(quorate plan -json -var release=3.6.14 | jq '.plan.rungs[0].steps[].action.no_ops // empty')" 0 "planned no-ops"
-  apply 3.6.14
+  assert_eq "$(quorate plan -json -var release=3.6.18 | jq '.plan.rungs[0].steps[].action.no_ops // empty')" 0 "planned no-ops"
+  apply 3.6.18
   assert_eq "$(clearing)" skipped
   assert_eq "$(snapshots)" 0 "raft snapshots"
   log "3.7 without clearing"
   fails_without 3.7.1 "unmarshal should never fail"
-  at_version 3.6.14
+  at_version 3.6.18
   log "3.7 with clearing"
   apply 3.7.1
   cleared_by 10000
@@ -118,7 +118,7 @@ with_v2_api() {
   start_manually m1
   wait_for 20 "m1 responds" responds m1
   "$@"
-  run_expect 1 quorate plan -var release=3.6.14
+  run_expect 1 quorate plan -var release=3.6.18
   assert_contains "$OUT$ERR" v2-api-off
   stop_manually m1
   sed -i '$d' "$SPEC/members/m1/args"
@@ -138,42 +138,42 @@ put_v2_beside_one_that_expires() {
 # A v2 key that no API shows any more. The plan counts it, and one apply deletes it if the spec allows that.
 with_v2_keys() {
   use_process_spec keys 'soak = "0s"' 'verify = "hash"' 'settings = { snapshot-count = "2000" }'
-  apply 3.5.33
+  apply 3.5.37
   with_v2_api put_v2 left
-  refused 3.6.14 no-v2-content 'the members have 1 v2 key ("/left"), but do not serve the v2 API' 'settings = { enable-v2 = "true" }'
+  refused 3.6.18 no-v2-content 'the members have 1 v2 key ("/left"), but do not serve the v2 API' 'settings = { enable-v2 = "true" }'
   start_writer keys "$(endpoints)" --api v3
-  run_expect 0 quorate apply -auto-approve -var release=3.6.14 -var settings_policy=rewrite -var v2_content=delete
+  run_expect 0 quorate apply -auto-approve -var release=3.6.18 -var settings_policy=rewrite -var v2_content=delete
   stop_writer keys
   assert_contains "$OUT" "the members' data contains 1 v2 key (\"/left\"), which only the v2 API can delete"
   assert_contains "$OUT" "deleted 1 v2 key"
-  at_version 3.6.14
+  at_version 3.6.18
 }
 
 # A key that the members' files did not reveal is found in the raft snapshot, before any member is stopped.
 with_undetected_v2_keys() {
   local before
   use_process_spec unseen 'soak = "0s"' 'verify = "hash"' 'settings = { snapshot-count = "2000" }'
-  apply 3.5.33
+  apply 3.5.37
   with_v2_api put_v2_beside_one_that_expires
   before=$(running)
-  run_expect 1 quorate apply -auto-approve -var release=3.6.14
+  run_expect 1 quorate apply -auto-approve -var release=3.6.18
   assert_contains "$OUT" "the v2 store still contains keys, users or roles"
   assert_eq "$(running)" "$before" "processes"
   assert_contains "$OUT" 'settings = { enable-v2 = "true" }'
   # Follow the hint: serve the keys again, then delete them.
-  apply 3.5.33 -var settings_policy=rewrite -var 'settings={ snapshot-count = "2000", enable-v2 = "true" }'
+  apply 3.5.37 -var settings_policy=rewrite -var 'settings={ snapshot-count = "2000", enable-v2 = "true" }'
   assert_contains "$(curl -fsS -m 5 "$(endpoint m2)/v2/keys/left")" '"value":"x"'
-  run_expect 0 quorate apply -auto-approve -var release=3.6.14 -var settings_policy=rewrite -var v2_content=delete
+  run_expect 0 quorate apply -auto-approve -var release=3.6.18 -var settings_policy=rewrite -var v2_content=delete
   assert_contains "$OUT" "deleted 1 v2 key"
-  at_version 3.6.14
+  at_version 3.6.18
 }
 
 # Keys that all members serve block the upgrade until the spec allows deleting them. They are then backed up and
 # deleted.
 v2_keys_deleted() {
-  local member given=(-var release=3.6.14 -var settings_policy=rewrite -var v2_content=delete) runs
+  local member given=(-var release=3.6.18 -var settings_policy=rewrite -var v2_content=delete) runs
   use_process_spec given_up 'soak = "0s"' 'verify = "hash"' 'settings = { snapshot-count = "200" }'
-  apply 3.5.33
+  apply 3.5.37
   etcdctl3 put begun yes >/dev/null
   for member in m1 m2 m3; do
     stop_manually "$member"
@@ -195,19 +195,19 @@ v2_keys_deleted() {
   curl -fsS -m 5 -o /dev/null -X PUT -H 'Content-Type: application/json' -d '{"user":"root","password":"x"}' "$(endpoint m1)/v2/auth/users/root"
   curl -fsS -m 5 -o /dev/null -X PUT "$(endpoint m1)/v2/auth/enable"
   curl -fsS -m 5 -o /dev/null -u root:x -X DELETE "$(endpoint m1)/v2/auth/enable"
-  refused 3.6.14 no-v2-content "3 v2 keys, including hidden keys under /_coreos.com" \
+  refused 3.6.18 no-v2-content "3 v2 keys, including hidden keys under /_coreos.com" \
     'directory "/empty", role "guest", user "root"' "v2-api-off"
   start_writer given_up "$(endpoints)" --api v3
   run_expect 0 quorate apply -auto-approve "${given[@]}"
   stop_writer given_up
   assert_contains "$OUT" "deleted 3 v2 keys"
-  at_version 3.6.14
+  at_version 3.6.18
   run_expect 0 quorate plan -detailed-exitcode "${given[@]}"
   runs=("$SPEC"/.quorate/backups/*/manifest.json)
   assert_eq "$(jq '.v2 != null' "${runs[0]}")" true "the first backup has the keys"
 }
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.33 3.6.14 3.7.1
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.37 3.6.18 3.7.1
 own_modules
 if [[ $# -gt 0 ]]; then "$@" && exit; fi
 created_on_3_5

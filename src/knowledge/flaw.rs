@@ -1,0 +1,119 @@
+//! The flaws that a release exposes a cluster to: security advisories, and defects that lose data.
+
+use serde::{Deserialize, Serialize};
+
+use super::block::Reader;
+use super::error::Problem;
+use super::{Fact, Knowledge, Versions};
+use crate::units::{Minor, Version};
+
+/// The name of the one flaw that quorate works around.
+const DEFRAG_NOT_SYNCED: &str = "defrag-not-synced";
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Flaw {
+    pub fact: Fact,
+    pub kind: FlawKind,
+    pub versions: Versions,
+    pub condition: FlawCondition,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum FlawKind {
+    Security,
+    DataLoss,
+}
+
+/// What a cluster needs for a flaw to matter.
+#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum FlawCondition {
+    Always,
+    /// Authentication is enabled.
+    Auth,
+    /// The member serves TLS to clients or peers.
+    Tls,
+    OneMember,
+    /// The member has all of these options.
+    Options(Vec<String>),
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct FlawBody {
+    since: Minor,
+    fixed: Vec<Version>,
+    when: FlawCondition,
+}
+
+impl Flaw {
+    pub(super) fn read(mut reader: Reader, kind: FlawKind) -> Result<Self, Problem> {
+        let fact = reader.fact()?;
+        let FlawBody { since, fixed, when } = reader.rest()?;
+        let versions = affected_ranges(since, &fixed).parse().map_err(|_| {
+            reader.problem("`fixed` must have at most one release of each minor version, ascending from `since`")
+        })?;
+        reader.finish()?;
+        Ok(Self { fact, kind, versions, condition: when })
+    }
+}
+
+/// Returns the releases before the fixes, in the notation of [`Versions`].
+fn affected_ranges(since: Minor, fixed: &[Version]) -> String {
+    if fixed.is_empty() {
+        return format!("{since}+");
+    }
+    let mut ranges = Vec::new();
+    let mut first = since;
+    for fix in fixed {
+        let minor = fix.minor();
+        if let Some(last_patch) = fix.patch().checked_sub(1) {
+            ranges.push(format!("{first}..{minor}.{last_patch}"));
+        } else if first != minor {
+            ranges.push(format!("{first}..{}", Minor::new(minor.major(), minor.number().saturating_sub(1))));
+        }
+        first = Minor::new(minor.major(), minor.number() + 1);
+    }
+    ranges.join(", ")
+}
+
+impl Knowledge {
+    /// Returns all flaws, including the defects of single minor versions that lose data.
+    pub(crate) fn flaws(&self) -> &[Flaw] {
+        &self.flaws
+    }
+
+    /// Whether this release leaves the directory of a defragmented database unsynced.
+    pub(crate) fn needs_sync_after_defrag(&self, version: &Version) -> bool {
+        self.flaws.iter().any(|flaw| flaw.fact.name == DEFRAG_NOT_SYNCED && flaw.versions.contains(version))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn minor_versions_without_a_fix_stay_affected() {
+        let ranges = |fixed: &[&str]| {
+            let fixed: Vec<Version> = fixed.iter().map(|version| version.parse().unwrap()).collect();
+            affected_ranges(Minor::new(3, 3), &fixed)
+        };
+        assert_eq!(ranges(&["3.5.32", "3.6.13", "3.7.0"]), "3.3..3.5.31, 3.6..3.6.12");
+        assert_eq!(ranges(&["3.4.2", "3.7.0"]), "3.3..3.4.1, 3.5..3.6");
+        assert_eq!(ranges(&[]), "3.3+");
+        assert!(ranges(&["3.6.1", "3.5.1"]).parse::<Versions>().is_err());
+    }
+
+    #[test]
+    fn no_supported_minor_version_ends_with_a_flaw() {
+        let knowledge = Knowledge::embedded().unwrap();
+        for line in knowledge.supported_lines() {
+            let left = knowledge.flaws().iter().find(|flaw| flaw.versions.contains(&line.latest));
+            assert_eq!(left, None, "{}", line.latest);
+        }
+        assert!(knowledge.needs_sync_after_defrag(&Version::new(3, 6, 17)));
+    }
+}

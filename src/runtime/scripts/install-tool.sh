@@ -1,0 +1,31 @@
+# Replaces a tool with one rename, and keeps the old one beside it. Arguments: PATH STAGED DIGEST.
+#
+# A link is replaced by a file, because its target may belong to a package or to another installation.
+main() {
+    path=$1 staged=$2 wanted=$3
+    digest "$path"
+    [ "$digest" != "$wanted" ] || finish ok
+    new=${path%/*}/.${path##*/}.quorate-new
+    rm -f -- "$new"
+    trap 'rm -f -- "$new"' EXIT
+    output=$(write_new 2>&1) || refuse_failed "writing $new" "$output"
+    digest "$new"
+    [ "$digest" = "$wanted" ] || refuse digest "$staged has digest ${digest:-unreadable}"
+    [ -n "$(tool_version "$new")" ] || refuse failed "$staged does not run on this host"
+    flush "$new"
+    if [ -e "$path" ]; then
+        name_previous "$path"
+        # If the tool is a symbolic link, this keeps the link itself.
+        output=$({ rm -f -- "$previous" && ln -- "$path" "$previous"; } 2>&1) || refuse_failed "keeping $path" "$output"
+    fi
+    output=$(mv -f -- "$new" "$path" 2>&1) || refuse_failed "renaming $new to $path" "$output"
+    finish ok
+}
+
+# The new file gets the owner and mode of the old one. A first etcdutl gets those of etcdctl.
+write_new() {
+    model=$path
+    [ -e "$model" ] || model=${path%/*}/etcdctl
+    cat -- "$staged" >"$new" && chown -- "$(stat -L -c %u:%g -- "$model")" "$new" &&
+        chmod -- "$(stat -L -c %a -- "$model")" "$new" && chmod u+x -- "$new"
+}

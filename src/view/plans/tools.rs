@@ -1,0 +1,39 @@
+//! Describes the replacement of `etcdctl` and `etcdutl`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use crate::plan::model::{ToolChange, ToolSource};
+use crate::view::prelude::*;
+use crate::view::terminal::words::listed;
+
+pub(super) const UNDO: &str = "the tools follow the version: `quorate rollback` restores the previous ones with it";
+
+pub(super) fn of_action(action: &Action) -> &[ToolChange] {
+    match action {
+        Action::ReplaceTools { tools } => tools,
+        _ => &[],
+    }
+}
+
+pub(super) fn members(tools: &[ToolChange]) -> Vec<&str> {
+    tools.iter().map(|tool| tool.member.as_str()).collect::<BTreeSet<_>>().into_iter().collect()
+}
+
+pub(super) fn describe(tools: &[ToolChange]) -> String {
+    let restores = tools.iter().all(|tool| tool.source == ToolSource::Previous);
+    format!("{} tools of {}", if restores { "restore the previous" } else { "update the" }, listed(&members(tools)))
+}
+
+/// Returns a line for each change. Members with the same change share it.
+pub(super) fn changes(tools: &[ToolChange]) -> Vec<String> {
+    let mut members_by_change: BTreeMap<String, Vec<&str>> = BTreeMap::new();
+    for tool in tools {
+        let from = tool.from.as_ref().map_or_else(|| "none".to_owned(), Version::to_string);
+        let to = match &tool.source {
+            ToolSource::Staged { version, .. } => version.to_string(),
+            ToolSource::Previous => "the previous file".to_owned(),
+        };
+        members_by_change.entry(format!("{} {from} -> {to}", tool.path)).or_default().push(tool.member.as_str());
+    }
+    members_by_change.into_iter().map(|(change, members)| format!("{change} on {}", listed(&members))).collect()
+}

@@ -1,0 +1,49 @@
+#!/usr/bin/env bash
+# A trial start gets the unit's runtime directory and credentials, and never runs a copy of a member on the host's network.
+# suite: full
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
+start_lab 3
+lab_etcd 3.5.37 --user etcd
+use_lab_spec adopted adopt 'release = "3.5.37"'
+ctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "http://10.77.0.1${1#h}:2379" "${@:2}"; }
+# drop_in HOST UNIT
+drop_in() { on_host "$1" "install -D -m 644 /dev/stdin /etc/systemd/system/$2.d/test.conf && systemctl daemon-reload"; }
+lose_data() { on_host "$1" 'systemctl stop etcd && rm -r /var/lib/etcd/member'; }
+ctl h1 put key value
+
+log "a stopped member has neither directory"
+on_host h2 'install -m 600 /dev/stdin /etc/token.key' <<<secret
+drop_in h2 etcd.service <<UNIT
+[Service]
+RuntimeDirectory=etcd
+LoadCredential=key:/etc/token.key
+Environment=ETCD_LOG_OUTPUTS=stderr,/run/etcd/log
+Environment=ETCD_AUTH_TOKEN=jwt,sign-method=HS256,priv-key=/run/credentials/etcd.service/key
+UNIT
+on_host h2 systemctl restart etcd
+lose_data h2
+on_host h2 'test ! -e /run/etcd && test ! -e /run/credentials/etcd.service/key'
+run_expect 0 quorate apply -auto-approve -replace=h2
+assert_eq "$(ctl h2 get key --print-value-only)" value
+
+log "a running member keeps its runtime directory through a trial"
+lose_data h1
+lose_data h3
+trials_that_served() { on_host h2 "journalctl --sync; journalctl -u 'quorate-trial-*' | grep -c 'forcing restart member'" || true; }
+# Without an answer, it stops after its plan.
+plan_recovery() { quorate recover >"$WORK/plan" 2>&1 </dev/null || true; }
+plan_recovery
+assert_eq "$(trials_that_served)" 1 "copies that were started; $(<"$WORK/plan")"
+on_host h2 'test -e /run/etcd/log && test -e /run/credentials/etcd.service/key'
+
+log "systemd does not give the trial a network of its own"
+drop_in h2 quorate-trial-.service <<<$'[Service]\nPrivateNetwork=no'
+run_expect 0 quorate recover -auto-approve
+assert_eq "$(trials_that_served)" 1 "copies that were started"
+assert_contains "$(on_host h2 "journalctl -u 'quorate-trial-*'")" status=97
+assert_eq "$(ctl h1 get key --print-value-only)" value

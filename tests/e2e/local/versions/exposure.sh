@@ -1,0 +1,60 @@
+#!/usr/bin/env bash
+# A cluster on an older patch is told of its flaws, is defragmented safely, and loses them in an upgrade whose mirror has
+# only an older patch for the intermediate rung.
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/pages.sh
+. "$TESTS/support/pages.sh"
+
+# The hosts' scripts find this sync first.
+install -D /dev/stdin "$WORK/bin/sync" <<SCRIPT
+#!/bin/sh
+echo "\$*" >>"$WORK/synced"
+exec $(type -P sync) "\$@"
+SCRIPT
+# defrag_syncs COUNT: checks how many database directories a defragmentation syncs.
+defrag_syncs() {
+  : >"$WORK/synced"
+  PATH=$WORK/bin:$PATH run_expect 0 quorate defrag -auto-approve
+  assert_eq "$(sort -u "$WORK/synced" | grep -c "$SPEC/members/m./data/member/snap$")" "$1" "synced directories"
+}
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33 3.6.14 3.7.5
+use_process_spec exposed 'release = "3.5.33"' 'soak = "0s"' 'verify = "hash"'
+apply 3.5.33
+put_data_v3
+data=$(data_v3)
+
+log "by default, exposure is advice"
+run_expect 0 "$QUORATE" -chdir="$SPEC" drift
+page_shows how-to/exposure "quorate drift" '/ checks: /,/^$/'
+run_expect 0 "$QUORATE" -chdir="$SPEC" drift -all
+page_shows how-to/exposure "quorate drift -all"
+assert_all_shown how-to/exposure
+run_expect 0 quorate drift -json -prometheus="$WORK/metrics"
+assert_eq "$(jq -r '.drift.exposure | [.patch, .flaws[].name] | join(" ")' <<<"$OUT")" \
+  "3.5.37 defrag-not-synced snapshot-not-synced empty-range-end"
+assert_contains "$(<"$WORK/metrics")" 'quorate_release_flaws{cluster="test",kind="data-loss"} 3'
+sed -i '$i\  drift { releases = "warn" }' "$SPEC/cluster.hcl"
+run_expect 2 quorate drift
+assert_contains "$OUT" "release-exposure (warning)"
+defrag_syncs 3
+
+log "an archive with a wrong digest is not skipped for an older patch"
+archive=$(echo "$RELEASES"/etcd-v3.6.14-*)
+echo damaged >"${archive/3.6.14/3.6.17}"
+refused 3.7.5 release-available 3.6.17
+rm "${archive/3.6.14/3.6.17}"
+
+log "the upgrade"
+sed -i 's/3.5.33/3.7.5/' "$SPEC/test.auto.hclvars"
+apply 3.7.5
+assert_contains "$APPLIED" "3.5.33 -> 3.6.14 -> 3.7.5"
+assert_contains "$APPLIED" "3.7.5 fixes defrag-not-synced, snapshot-not-synced and empty-range-end"
+at_version 3.7.5
+assert_eq "$(data_v3)" "$data" "v3 data"
+assert_eq "$(find "$SPEC"/members/m?/data -name '*.snap' | wc -l)" 0 "raft snapshots, which 3.7.5 does not need"
+run_expect 0 quorate drift
+defrag_syncs 0
