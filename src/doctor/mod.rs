@@ -143,7 +143,7 @@ pub(crate) fn examine(input: &Input<'_>, status: Status, keys: Result<Keys, Stri
     let usage = keys.as_ref().map(|keys| &keys.usage);
     let mut findings = latency::findings(input, &survey, &members, &links);
     findings.extend(database::findings(input, &members, usage));
-    let exposure = Exposure::find(&survey, input.knowledge).ok();
+    let exposure = Exposure::find(&input.cluster.version, &survey, input.knowledge).ok();
     if exposure.is_none() {
         unchecked.push("security advisories: no member runs a release that quorate knows".to_owned());
     }

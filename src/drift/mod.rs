@@ -277,7 +277,7 @@ pub(crate) fn find_with_certificates(input: &Input<'_>, certificates: Option<&Re
     cluster::check(input, &survey, &mut judge);
     memory::check(input, &survey, &mut judge);
     auth::check(input, &diff, &mut judge);
-    let exposure = Exposure::find(&survey, input.knowledge);
+    let exposure = Exposure::find(&input.cluster.version, &survey, input.knowledge);
     if input.policy.releases == ExposurePolicy::Warn || input.policy.ignore.contains(Check::ReleaseExposure.name()) {
         judge.record(Check::ReleaseExposure, None, exposure.clone().and_then(|exposure| one(exposure.problem())));
     }

@@ -58,6 +58,25 @@ impl Properties {
         }
     }
 
+    /// Returns the variables in which systemd gives a system unit its directories, such as `STATE_DIRECTORY`.
+    pub(crate) fn directory_variables(&self) -> Vec<(String, String)> {
+        let mut variables = vec![("CREDENTIALS_DIRECTORY".to_owned(), format!("/run/credentials/{}", self.get("Id")))];
+        for (property, variable, root) in [
+            ("RuntimeDirectory", "RUNTIME_DIRECTORY", "/run"),
+            ("StateDirectory", "STATE_DIRECTORY", "/var/lib"),
+            ("CacheDirectory", "CACHE_DIRECTORY", "/var/cache"),
+            ("LogsDirectory", "LOGS_DIRECTORY", "/var/log"),
+            ("ConfigurationDirectory", "CONFIGURATION_DIRECTORY", "/etc"),
+        ] {
+            let paths: Vec<String> =
+                split_words(self.get(property)).iter().map(|name| format!("{root}/{name}")).collect();
+            if !paths.is_empty() {
+                variables.push((variable.to_owned(), paths.join(":")));
+            }
+        }
+        variables
+    }
+
     /// Returns the unit file and its drop-ins, in the order in which they are read.
     pub fn unit_files(&self) -> impl Iterator<Item = String> {
         let fragment = Some(self.get("FragmentPath")).filter(|path| !path.is_empty());

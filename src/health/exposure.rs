@@ -18,7 +18,7 @@ pub(crate) struct Exposure {
     pub flaws: Vec<ApplicableFlaw>,
     /// The lowest minor version of a member, if it no longer gets fixes.
     pub end_of_life: Option<Minor>,
-    /// The patch to declare, if one of the same minor version fixes any of the flaws.
+    /// The patch to declare, if the latest one of the declared minor version fixes any of the flaws.
     pub patch: Option<Version>,
     /// The nearest supported release, if the minor version is end-of-life.
     pub supported: Option<Version>,
@@ -54,7 +54,7 @@ impl From<Option<bool>> for Applies {
 }
 
 impl Exposure {
-    pub fn find(survey: &Survey<'_>, knowledge: &Knowledge) -> Result<Self, NotMade> {
+    pub fn find(declared: &Version, survey: &Survey<'_>, knowledge: &Knowledge) -> Result<Self, NotMade> {
         let versions: BTreeSet<&Version> = survey.members.iter().filter_map(version_of).collect();
         let (Some(oldest), Some(newest)) = (versions.first(), versions.last()) else {
             return Err(NotMade::unknown("no member's version is known"));
@@ -63,8 +63,9 @@ impl Exposure {
             let line = knowledge.line(version.minor()).filter(|line| line.support != Support::PreRelease);
             line.ok_or_else(|| NotMade::unknown(format!("quorate knows no release of etcd {}", version.minor())))
         };
+        // The advice must not lead to an older release than a member runs, or than the spec already declares.
+        let newest = if line_of(declared).is_ok() { declared.max(newest) } else { newest };
         let (oldest_line, newest_line) = (line_of(oldest)?, line_of(newest)?);
-        // No member may get an older release than it runs.
         let patch = (&newest_line.latest).max(newest);
         let supported = knowledge.supported_lines().find(|line| line.minor >= newest_line.minor);
         let is_end_of_life = oldest_line.support == Support::EndOfLife;

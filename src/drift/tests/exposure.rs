@@ -35,6 +35,7 @@ fn the_release_to_declare_is_never_older_than_that_of_a_member() {
     assert!(exposure(healthy("3.6.18")).is_none());
     assert_eq!(exposure(healthy("3.6.14")).patch, Some(version("3.6.18")));
     assert_eq!(exposure(healthy("3.5.33").runs("m1", "3.6.99")).patch, Some(version("3.6.99")));
+    assert_eq!(exposure(healthy("3.5.33").to("3.7.1")).patch, Some(version("3.7.5")));
     let last = exposure(healthy("3.4.45"));
     assert_eq!((last.end_of_life, last.patch), (Some(version("3.4.45").minor()), None));
     assert_eq!(last.supported, Some(version("3.5.37")));

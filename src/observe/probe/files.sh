@@ -36,14 +36,36 @@ report_binary() {
     fi
 }
 
+# Sets $credential to the file that systemd will copy to PATH at the next start, or to nothing. A unit has its credentials only
+# while it runs. The files of a directory are named ID_FILE.
+find_credential() { # PATH
+    credential=
+    case $1 in /run/credentials/*/*) [ ! -e "$1" ] || return 0 ;; *) return 0 ;; esac
+    credential_unit=${1#/run/credentials/}
+    credential_unit=$(busctl --no-pager call org.freedesktop.systemd1 /org/freedesktop/systemd1 org.freedesktop.systemd1.Manager \
+        LoadUnit s "${credential_unit%%/*}" 2>/dev/null | cut -d '"' -f 2)
+    credential=$(busctl --no-pager get-property org.freedesktop.systemd1 "$credential_unit" org.freedesktop.systemd1.Service \
+        LoadCredential 2>/dev/null |
+        WANTED=${1##*/} awk -F '"' '{
+            for (i = 2; i < NF; i += 4) {
+                path = ($(i + 2) ~ "^/" ? "" : "/etc/credstore/") $(i + 2)
+                if ($i == ENVIRON["WANTED"]) { found = path; break }
+                if (index(ENVIRON["WANTED"], $i "_") == 1) found = path "/" substr(ENVIRON["WANTED"], length($i) + 2)
+            }
+            print found
+        }')
+}
+
 report_file() {
     emit "$1" "$2"
+    find_credential "$2"
+    set -- "$1" "${credential:-$2}"
     if [ ! -f "$2" ]; then
         emit missing
         return 0
     fi
     emit file - "$(stat -L -c '%s %a %u %U %Y' "$2" 2>/dev/null)"
-    case $1 in cert | key | config) ! denied -r "$2" || emit denied "$account" ;; esac
+    case $1 in cert | key | config) [ -n "$credential" ] || ! denied -r "$2" || emit denied "$account" ;; esac
     if [ ! -r "$2" ]; then
         emit unreadable
         return 0

@@ -508,7 +508,7 @@ plan_rules! {
     ToolsAsDeclared: "tools-as-declared",
         "With tools = \"update\", the etcdctl and etcdutl beside a member's binary have the declared version.",
         "An older tool lacks commands, and may not read the member's snapshots.",
-        "Run `quorate apply`, which replaces them and restarts no member.";
+        "Run `quorate plan` to see what `apply` would change. It replaces the tools last.";
     TrialLetIn: "trial-let-in",
         "If authentication is enabled, a test restore needs a user and a password in the spec.",
         "The restored copy has the cluster's users, but quorate connects to it without TLS and so cannot authenticate \

@@ -68,7 +68,8 @@ fn find_unit(output: &ProbeOutput) -> Setup {
     }
     let files = setup.environment_files.iter().filter_map(|path| output.file("env", path));
     let files = files.map(|file| environment_file::variables(&String::from_utf8_lossy(&file.content)));
-    let environment = systemd::merged(std::iter::once(unit.variables.clone()).chain(files));
+    let environment =
+        systemd::merged([properties.directory_variables(), unit.variables.clone()].into_iter().chain(files));
 
     let main_pid: Option<u32> = properties.get("MainPID").parse().ok().filter(|&pid| pid != 0);
     let process = process_of_unit(output, main_pid, properties.get("Id"), &mut setup.notes);

@@ -68,6 +68,7 @@ report_unit() {
     show=$(systemctl show --no-pager -p Id -p LoadState -p ActiveState -p SubState -p UnitFileState -p MainPID \
         -p NeedDaemonReload -p Type -p Restart -p FragmentPath -p DropInPaths -p TimeoutStopUSec -p User \
         -p Group -p SupplementaryGroups -p RequiredBy -p BoundBy -p ConsistsOf \
+        -p RuntimeDirectory -p StateDirectory -p CacheDirectory -p LogsDirectory -p ConfigurationDirectory \
         -p WorkingDirectory -p ExecStart -p EnvironmentFiles -p Environment -- "$name" 2>/dev/null)
     [ -n "$show" ] || return 0
     # The one-time arguments of an interrupted run are not the member's configuration. The next start removes them.
@@ -97,6 +98,7 @@ report_unit() {
             # Keep only these properties, because an environment value could span several lines.
             Id=* | LoadState=* | ActiveState=* | SubState=* | UnitFileState=* | MainPID=* | NeedDaemonReload=* | Type=* | Restart=* | \
                 FragmentPath=* | DropInPaths=* | TimeoutStopUSec=* | User=* | Group=* | SupplementaryGroups=* | WorkingDirectory=* | \
+                RuntimeDirectory=?* | StateDirectory=?* | CacheDirectory=?* | LogsDirectory=?* | ConfigurationDirectory=?* | \
                 ExecStart=* | EnvironmentFile*=*) unit_state=$unit_state$line$nl ;;
             *) continue ;;
         esac

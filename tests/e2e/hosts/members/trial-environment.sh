@@ -7,10 +7,10 @@
 . "$TESTS/support/lib.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
-start_lab 3
-lab_etcd 3.5.37 --user etcd
+start_lab 3 --tls
+lab_etcd 3.5.37 --user etcd --tls --config flags
 use_lab_spec adopted adopt 'release = "3.5.37"'
-ctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "http://10.77.0.1${1#h}:2379" "${@:2}"; }
+ctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" "${CURL_TLS[@]}" --endpoints "https://10.77.0.1${1#h}:2379" "${@:2}"; }
 # drop_in HOST UNIT
 drop_in() { on_host "$1" "install -D -m 644 /dev/stdin /etc/systemd/system/$2.d/test.conf && systemctl daemon-reload"; }
 lose_data() { on_host "$1" 'systemctl stop etcd && rm -r /var/lib/etcd/member'; }
@@ -18,14 +18,22 @@ ctl h1 put key value
 
 log "a stopped member has neither directory"
 on_host h2 'install -m 600 /dev/stdin /etc/token.key' <<<secret
+# shellcheck disable=SC2016 # for systemd
+on_host h2 'sed -i "s|/etc/etcd/pki/|\${CREDENTIALS_DIRECTORY}/pki_|g; s|/var/lib/etcd|\${STATE_DIRECTORY}|" /etc/systemd/system/etcd.service'
 drop_in h2 etcd.service <<UNIT
 [Service]
 RuntimeDirectory=etcd
+StateDirectory=etcd
+StateDirectoryMode=0700
+LoadCredential=pki:/etc/etcd/pki
 LoadCredential=key:/etc/token.key
 Environment=ETCD_LOG_OUTPUTS=stderr,/run/etcd/log
 Environment=ETCD_AUTH_TOKEN=jwt,sign-method=HS256,priv-key=/run/credentials/etcd.service/key
 UNIT
 on_host h2 systemctl restart etcd
+run_expect 0 quorate drift
+on_host h2 systemctl stop etcd
+run_expect 0 quorate apply -auto-approve
 lose_data h2
 on_host h2 'test ! -e /run/etcd && test ! -e /run/credentials/etcd.service/key'
 run_expect 0 quorate apply -auto-approve -replace=h2

@@ -24,6 +24,7 @@ set_aside() {
   assert_no_file "$SPEC/members/$1/data/member/snap/db"
   assert_no_file "$SPEC/members/$1/data.quorate-replacing"
 }
+is_stopped() { [[ -z $(pid_of "$1") ]]; }
 three_members() { assert_eq "$(ids | grep -c .)" 3 "listed members"; }
 
 a_new_binary_does_not_come_up() {
@@ -106,6 +107,7 @@ the_last_one_does_not_come_up() {
   run_expect 1 quorate apply -auto-approve -var release=3.0.17 -var "releases=$WORK/briefly"
   last=$(stopped)
   assert_eq "$(wc -l <<<"$last")" 1 "stopped members: $last"
+  wait_for 30 "the failing binary, which was started again, has exited" is_stopped "$last"
   assert_contains "$OUT" "no other member runs 2.3"
   assert_contains "$OUT" "fix what keeps $last from starting"
   assert_no_file "$SPEC/members/$last/data.quorate-replacing"
