@@ -33,7 +33,7 @@ learner() {
   id=$(etcdctl member list | awk -F', ' '$3 == "m3" { print $1 }')
   peer=$(sed -n 's/^--initial-advertise-peer-urls=//p' "$dir/args")
   # etcd rejects membership changes just after a cluster starts.
-  wait_for 30 "m3 is removed from the cluster" etcdctl member remove "$id"
+  wait_for 30 "m3 is removed from the cluster" remove_member "$id"
   wait_for 20 "m3 has exited" m3_has_exited
   mv "$dir/data" "$WORK/data-of-m3"
   wait_for 30 "m3 is added as a learner" etcdctl member add m3 --learner --peer-urls="$peer"
@@ -48,6 +48,12 @@ learner() {
   run_expect 1 quorate plan -var release=3.6.18
   assert_contains "$OUT$ERR" no-learner
   assert_not_contains "$OUT$ERR" member-answers
+}
+# A member that serves its own removal may stop before it answers, so the member list decides.
+remove_member() {
+  local members
+  etcdctl member remove "$1" || true
+  members=$(etcdctl member list) && [[ $members != *"$1"* ]]
 }
 m3_has_exited() { [[ -z $(pid_of m3) ]]; }
 is_learner() {

@@ -16,8 +16,8 @@ versions() {
   assert_contains "$OUT$ERR" '"3.2"'
 }
 
-# A process that is running but unresponsive, first alone and then with another member down. A stopped member could be
-# started (two-members-down.sh), but a hung one cannot.
+# A process that is running but unresponsive, first alone and then with another member down. The stopped member can be
+# started, but the hung one still prevents the upgrade.
 unhealthy_members() {
   local pid
   pid=$(pid_of m2)
@@ -28,7 +28,9 @@ unhealthy_members() {
   stop_manually m2 KILL
   pid=$(pid_of m3)
   kill -STOP "$pid"
-  refused 3.2.32 member-answers "the process of m3 is running, but etcd does not respond"
+  run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32
+  assert_contains "$OUT" "only the stopped members are started"
+  assert_contains "$OUT" "Plan: 1 member to start."
   kill -CONT "$pid"
   start_manually m2
   for member in m1 m2 m3; do wait_for 20 "$member responds again" responds "$member"; done
