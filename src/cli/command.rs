@@ -40,11 +40,10 @@ pub(super) trait Subcommands {
     fn examples(path: &str) -> &'static [Example];
 }
 
-/// Defines an enum of commands, in the order of the help. A variant's name in lower case is the command's name.
+/// Defines an enum of commands, in the order of the help. A variant's name in kebab case is the command's name.
 macro_rules! subcommands {
     ($vis:vis enum $name:ident { $($variant:ident($args:ty)),+ $(,)? }) => {
         #[derive(Debug, clap::Subcommand)]
-        #[command(rename_all = "lower")]
         $vis enum $name {
             $($variant($args)),+
         }
@@ -64,7 +63,7 @@ macro_rules! subcommands {
 
             fn examples(path: &str) -> &'static [Example] {
                 let (name, inner) = path.split_once(' ').map_or((path, None), |(name, inner)| (name, Some(inner)));
-                $(if name == stringify!($variant).to_lowercase() {
+                $(if name.replace('-', "") == stringify!($variant).to_lowercase() {
                     return inner.map_or(<$args>::EXAMPLES, <$args>::subcommand_examples);
                 })+
                 &[]

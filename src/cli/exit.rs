@@ -22,7 +22,7 @@ pub const MEANINGS: &[Meaning] = &[
         codes: &[2],
         meaning: "`plan -detailed-exitcode`: the cluster differs from the spec. `drift`: drift was found. `status`: the cluster is \
              unhealthy. `doctor`: it is unhealthy, or has a warning. `import`: it is unhealthy, or the generated spec does \
-             not produce an empty plan. `rehearse`: the rehearsal failed.",
+             not produce an empty plan. `rehearse`: the rehearsal failed. `maintain`: something is left to a person.",
     },
     Meaning { codes: &[3], meaning: "`fmt -check`: a file is not formatted." },
     Meaning {
@@ -69,7 +69,7 @@ impl Exit {
     /// Returns the exit status for a run's outcome. A paused run counts as a success.
     pub fn of(ending: &Ending) -> Self {
         match ending {
-            Ending::Succeeded | Ending::Held { .. } => Self::Success,
+            Ending::Succeeded | Ending::Held { .. } | Ending::WindowClosed { .. } => Self::Success,
             Ending::Failed { .. } => Self::Error,
             Ending::Interrupted { signal } => Self::Interrupted(match signal.trim_start_matches("SIG") {
                 "TERM" => Signal::Terminate,

@@ -81,7 +81,9 @@ impl Failure {
                 let todo = "run `quorate validate` to see all errors and their locations".to_owned();
                 return Trouble { rule, seen: format!("the spec is not valid: {what}"), todo: vec![todo] };
             }
-            // A drift check makes no plan, so it produces neither of these.
+            Self::Refused { refusals, .. } if let Some(first) = refusals.iter().min() => {
+                return Trouble { rule: first.rule.clone(), seen: first.seen.clone(), todo: vec![first.fix.clone()] };
+            }
             Self::Refused { cluster, .. } => {
                 (CommandRule::StepDone, format!("the plan for cluster {cluster} was refused"), vec![])
             }

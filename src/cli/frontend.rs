@@ -69,10 +69,10 @@ impl<'a> TerminalFrontend<'a> {
     }
 
     fn signals(&self) -> Result<&Signals, Failure> {
+        drop(self.interrupt_guard.take());
         if let Some(signals) = self.signals.get() {
             return Ok(signals);
         }
-        drop(self.interrupt_guard.take());
         let signals = Signals::listen()?;
         Ok(self.signals.get_or_init(|| signals))
     }

@@ -164,6 +164,13 @@ impl<'a> Needs<'a> {
         &self.member.view.name
     }
 
+    /// Whether the member needs anything besides a later expiry date for certificates that are still valid.
+    pub fn is_more_than_renewal(&self) -> bool {
+        let changes_trust =
+            self.changes_ca || self.has_stale_trust || !self.trust.is_empty() || self.kubeadm.key.is_some();
+        changes_trust || self.is_expired || self.renewals.iter().any(|file| !file.names.is_empty())
+    }
+
     pub fn ca_files(&self) -> impl Iterator<Item = &'a TlsFile> + use<'a> {
         self.files.iter().filter(|file| file.purpose == Purpose::Trust)
     }

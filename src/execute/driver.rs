@@ -17,6 +17,7 @@ use crate::execute::prelude::*;
 use crate::execute::rollback_point;
 use crate::execute::wait::{Verdict, Wait, gates_failed_entry, gates_passed_entry, is_stale, millis};
 use crate::journal::{Effect, Ending, Entry, GateStage};
+use crate::spec::hooks::HookPoint;
 use crate::units::Span;
 
 /// If an observation takes longer than this, the driver reports what it is waiting for.
@@ -66,6 +67,7 @@ pub(crate) async fn drive(
         performer: Performer::new(plan, world, id, &counted),
         clock: world.clock.stopwatch(),
         ready_at: None,
+        has_run_hook: false,
         watcher,
         stall_written: false,
         suspended_wait: None,
@@ -104,6 +106,8 @@ struct Driver<'a> {
     clock: Stopwatch<'a>,
     /// When a step's preceding gates last passed, by the monotonic and the wall clock.
     ready_at: Option<Stopwatch<'a>>,
+    /// A hook has run since then, and may have done anything to the cluster.
+    has_run_hook: bool,
     watcher: &'a mut dyn AvailabilityProbe,
     stall_written: bool,
     /// A wait that was interrupted to journal a stop request or a stall.
@@ -208,6 +212,26 @@ impl<'a> Driver<'a> {
                         }
                         continue;
                     }
+                    if self.engine.begins_a_turn() && self.is_window_closed() {
+                        return Ok(Ending::WindowClosed { before: step.id });
+                    }
+                    // Such a hook may send clients back to the member.
+                    if effect.hook_point() == Some(HookPoint::AfterStart) {
+                        let gates: Vec<Gate> =
+                            step.after.iter().filter(|gate| !gate.is_fixed_wait()).cloned().collect();
+                        match self.await_gates(step, GateStage::After, &gates, stop, stop_written).await {
+                            Some(Entry::StepDone { .. }) => {}
+                            Some(failure) => {
+                                self.write(failure)?;
+                                continue;
+                            }
+                            None if self.is_grace_over() => {
+                                return Ok(Ending::Interrupted { signal: TERMINATE.to_owned() });
+                            }
+                            None => continue,
+                        }
+                    }
+                    self.has_run_hook |= effect.hook_point().is_some();
                     match self.write(Entry::Intent { step: step.id, effect: effect.clone() }) {
                         // A shared state renews its lock with each intent.
                         Err(ExecuteError::State(error)) if !lock_lost && error.is_lost_lock() => {
@@ -282,6 +306,10 @@ impl<'a> Driver<'a> {
         }
     }
 
+    fn is_window_closed(&self) -> bool {
+        self.performer.plan.window().is_some_and(|window| !window.is_open(self.world.clock.wall().into()))
+    }
+
     /// Returns whether a wait must end because of SIGTERM.
     fn is_grace_over(&self) -> bool {
         let is_over = |at: Duration| self.clock.elapsed() >= at + TERMINATION_GRACE;
@@ -331,10 +359,10 @@ impl<'a> Driver<'a> {
     }
 
     /// Returns whether the current member is about to be stopped on an outdated observation, which happens if the
-    /// controller was suspended.
+    /// controller was suspended, and after a hook.
     fn observation_is_stale(&self) -> bool {
-        self.engine.is_before_a_stop()
-            && self.ready_at.is_some_and(|at| is_stale(at.elapsed(), at.wall_elapsed().unwrap_or_default()))
+        let is_old = |at: Stopwatch<'_>| is_stale(at.elapsed(), at.wall_elapsed().unwrap_or_default());
+        self.engine.is_before_a_stop() && (self.has_run_hook || self.ready_at.is_some_and(is_old))
     }
 
     fn write(&mut self, entry: Entry) -> Result<(), ExecuteError> {
@@ -355,6 +383,7 @@ impl<'a> Driver<'a> {
         stop_known: bool,
     ) -> Option<Entry> {
         if gates.is_empty() {
+            self.has_run_hook = false;
             return Some(gates_passed_entry(stage, step, &GateObservation::default(), None, Duration::ZERO));
         }
         let mut wait = match self.suspended_wait.take().filter(|(id, at, _)| *id == step.id && *at == stage) {
@@ -410,7 +439,7 @@ impl<'a> Driver<'a> {
             match wait.update(judgement, ask_health, now) {
                 Verdict::Holds => {
                     if stage == GateStage::Before {
-                        self.ready_at = Some(observed_at);
+                        (self.ready_at, self.has_run_hook) = (Some(observed_at), false);
                     }
                     return Some(gates_passed_entry(
                         stage,

@@ -2,12 +2,14 @@
 //! entries, so starting and resuming are the same.
 
 mod advice;
+mod hooks;
 
 use std::collections::BTreeSet;
 
 use crate::journal::{Effect, EffectResult, Ending, Entry, GateStage};
 use crate::knowledge::RestoreMeans;
 use crate::plan::model::{Action, Gate, MemberAction, MembershipChange, Operation, Plan, Step, StepId};
+use crate::spec::hooks::HookPoint;
 use crate::spec::model::OnFailure;
 use crate::units::{MemberName, Minor};
 
@@ -280,9 +282,8 @@ impl<'p> Engine<'p> {
         let Some(step) = self.plan.step(id) else {
             return unknown_step(id);
         };
-        let waits_for_time = |gate: &Gate| matches!(gate, Gate::Soak { .. } | Gate::V2Settle { .. });
         let is_ending_early = self.early_ending(None).is_some();
-        let keep = |gate: &&Gate| !is_ending_early || !waits_for_time(gate);
+        let keep = |gate: &&Gate| !is_ending_early || !gate.is_fixed_wait();
         Directive::Await { step, stage: GateStage::After, gates: step.after.iter().filter(keep).cloned().collect() }
     }
 
@@ -302,6 +303,11 @@ impl<'p> Engine<'p> {
         let Some(step) = self.plan.step(id) else {
             return;
         };
+        // The gates are checked again after a hook. The member has been prepared by then, so it keeps its turn.
+        if let done @ 1.. = self.leading_hooks_done(step) {
+            self.phase = self.after_effect(id, done);
+            return;
+        }
         if self.disrupts_leader(step)
             && self.deferrals < MAX_DEFERRALS
             && self.other_members_of_rung(step).next().is_some()
@@ -350,7 +356,9 @@ impl<'p> Engine<'p> {
         };
         self.phase = match (&self.phase, failed) {
             (Phase::Effects { step, next }, None) if *step == id => self.after_effect(id, next + 1),
-            (Phase::Effects { step, next }, Some(failure)) if *step == id => self.effect_failed(id, *next, failure),
+            (Phase::Effects { step, next }, Some(failure)) if *step == id => self
+                .host_work_failed(id, *next, result, &failure)
+                .unwrap_or_else(|| self.effect_failed(id, *next, failure)),
             (Phase::RollingBack { step, failure }, None) if *step == id => {
                 Phase::GatesUndo { step: id, failure: failure.clone() }
             }
@@ -448,6 +456,10 @@ impl<'p> Engine<'p> {
             GateStage::After => format!("after the step: {why}"),
             GateStage::Undo => format!("after the rollback: {why}"),
         };
+        // The same gates precede the `after_start` hooks.
+        if stage == GateStage::After && matches!(self.phase, Phase::Effects { .. }) {
+            self.phase = Phase::GatesAfter { step: id };
+        }
         self.phase = match (&self.phase, stage) {
             (Phase::GatesAfter { .. }, GateStage::After) if self.should_roll_back(id, details) => {
                 Phase::RollingBack { step: id, failure: Failure { reason, todo: Vec::new() } }
@@ -504,7 +516,7 @@ impl<'p> Engine<'p> {
     }
 }
 
-fn can_roll_back(action: &MemberAction) -> bool {
+pub(super) fn can_roll_back(action: &MemberAction) -> bool {
     action.binary.old_sha256.is_some() || (action.keeps_its_binary() && action.settings.is_some())
 }
 
@@ -538,7 +550,12 @@ pub fn effects(step: &Step) -> Vec<Effect> {
             let transfer = action
                 .hand_over
                 .map(|how| Effect::Operate { member: member(), operation: Operation::HandOver { how } });
-            transfer.into_iter().chain([Effect::Defragment { member: member() }]).collect()
+            let hooks = |point| {
+                let calls = action.hooks.iter().filter(move |call| call.hook.point == point);
+                calls.map(move |call| Effect::Operate { member: member(), operation: Operation::Hook(call.clone()) })
+            };
+            let work = transfer.into_iter().chain([Effect::Defragment { member: member() }]);
+            hooks(HookPoint::BeforeStop).chain(work).chain(hooks(HookPoint::AfterStart)).collect()
         }
         Action::Certificates(_) => vec![Effect::Certificates],
         Action::DisarmNoSpace { .. } => vec![Effect::DisarmNoSpace],
@@ -590,7 +607,7 @@ pub fn effects(step: &Step) -> Vec<Effect> {
 /// Returns whether a run can end before this effect without leaving a member down.
 fn stop_is_safe(step: &Step, next: usize) -> bool {
     match &step.action {
-        Action::Defragment(_) => true,
+        Action::Defragment(_) => effects(step).get(next).and_then(Effect::hook_point) != Some(HookPoint::AfterStart),
         Action::Member(action) => {
             !action.operations.iter().take(next).any(|operation| matches!(operation, Operation::Stop { .. }))
                 && action.operations.iter().skip(next).any(|operation| matches!(operation, Operation::Stop { .. }))

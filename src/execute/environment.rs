@@ -17,7 +17,9 @@ use crate::facts::inventory::{EtcdFacts, MemberFacts, Observed};
 use crate::journal::{Entry, Line};
 use crate::knowledge::Knowledge;
 use crate::observe::QuickOptions;
-use crate::plan::model::{BackupAction, CertificateAction, Certification, CreateAction, ReleasePin, RestoreAction};
+use crate::plan::model::{
+    BackupAction, CertificateAction, Certification, CreateAction, HookCall, Neighbor, Reboot, ReleasePin, RestoreAction,
+};
 use crate::runtime::{MemberHost, MemberRuntime, Site};
 use crate::spec::model::Cluster;
 use crate::state::StateError;
@@ -34,6 +36,8 @@ pub(crate) struct Environment<'a> {
     pub backups: &'a dyn Backups,
     /// `None` unless the run has a CA.
     pub certificates: Option<&'a dyn Certificates>,
+    /// `None` in the simulation, which has no hooks and no reboots.
+    pub host_work: Option<&'a dyn HostWork>,
     /// `None` unless the run restores keys.
     pub key_writes: Option<&'a super::restore_keys::KeyWrites>,
 }
@@ -105,6 +109,23 @@ pub(crate) trait Certificates: Send + Sync {
     async fn certify(&self, run: &str, member: &MemberName, wanted: &Certification) -> Result<(), ExecuteError>;
     /// Installs the CAs, keys and certificates that a new member's options name.
     async fn provision(&self, run: &str, action: &CreateAction) -> Result<(), ExecuteError>;
+}
+
+/// What happens to a member's host during its turn, besides the change of the member itself.
+#[async_trait]
+pub(crate) trait HostWork: Send + Sync {
+    async fn run_hook(&self, turn: &Turn<'_>, call: &HookCall) -> Performed;
+    async fn reboot(&self, turn: &Turn<'_>, reboot: &Reboot) -> Performed;
+    async fn await_neighbors(&self, turn: &Turn<'_>, neighbors: &[Neighbor]) -> Performed;
+}
+
+/// One member's step of a run.
+pub(crate) struct Turn<'a> {
+    pub plan: &'a Plan,
+    pub run: &'a str,
+    pub step: StepId,
+    pub member: &'a MemberName,
+    pub events: Events<'a>,
 }
 
 /// A backup that was taken and verified.

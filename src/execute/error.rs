@@ -10,6 +10,10 @@ use crate::units::Minor;
 
 #[derive(Debug, thiserror::Error)]
 pub enum ExecuteError {
+    #[error("cannot observe the host of {member}: {why}")]
+    HostUnobserved { member: MemberName, why: String },
+    #[error("{member} of cluster {cluster} cannot stop now: {why}")]
+    CannotStop { cluster: crate::units::ClusterName, member: MemberName, why: String },
     #[error(transparent)]
     Runtime(#[from] RuntimeError),
     #[error(transparent)]

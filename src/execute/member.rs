@@ -132,9 +132,10 @@ async fn running_file(performer: &Performer<'_>, name: &MemberName) -> Result<St
 
 /// Transfers leadership away from the member, if it is the leader and its version supports that.
 pub(super) async fn transfer_leadership(
-    performer: &Performer<'_>,
+    world: &Environment<'_>,
     member: &MemberName,
     how: HandOver,
+    tolerates_no_space: bool,
     observer: &mut Observer<'_>,
 ) -> Result<EffectResult, ExecuteError> {
     if how != HandOver::MoveLeader {
@@ -147,15 +148,15 @@ pub(super) async fn transfer_leadership(
             }
         }));
     }
-    let started = performer.world.clock.stopwatch();
+    let started = world.clock.stopwatch();
     let mut pause = Duration::from_millis(5);
     let mut requested: Option<MemberName> = None;
     while started.elapsed() < LEADER_TRANSFER_TIMEOUT {
         let observation = observer.observation(&[], false).await;
         match (observation.leader(), &requested) {
             (Some(leader), None) if leader == member => {
-                let (successor, id) = transferee(member, &observation, observer, performer.plan.tolerates_no_space())?;
-                performer.world.member(member)?.client.move_leader(id).await?;
+                let (successor, id) = transferee(member, &observation, observer, tolerates_no_space)?;
+                world.member(member)?.client.move_leader(id).await?;
                 requested = Some(successor);
                 continue;
             }
@@ -166,7 +167,7 @@ pub(super) async fn transfer_leadership(
             // Either the transfer is still pending, or no leader is visible and it may be this member.
             _ => {}
         }
-        performer.world.clock.sleep(pause).await;
+        world.clock.sleep(pause).await;
         pause = (pause * 2).min(Duration::from_millis(200));
     }
     let (member, waited) = (member.clone(), LEADER_TRANSFER_TIMEOUT);

@@ -54,4 +54,5 @@ pub use crate::journal;
 pub use driver::StopSignal;
 pub use effects::NONE_CAME_UP;
 pub use error::ExecuteError;
+pub(crate) use live::prepare_stop::prepare_stop;
 pub use live::{Controller, execute};

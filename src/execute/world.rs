@@ -33,6 +33,8 @@ pub struct World {
     /// The CAs, if the run may issue certificates.
     pub(crate) authority: Option<crate::pki::Authorities>,
     pub(crate) key_writes: Option<std::sync::Arc<super::restore_keys::KeyWrites>>,
+    /// The other clusters on the hosts that the run reboots.
+    pub(crate) neighbors: Vec<World>,
 }
 
 /// A backup that was opened for a restore.

@@ -1,6 +1,7 @@
 //! What an observation found, as plain data. `observe` produces it, and the pure decisions consume it.
 
 pub(crate) mod auth;
+pub(crate) mod boot;
 mod compat;
 pub mod inventory;
 pub(crate) mod keys;

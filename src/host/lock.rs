@@ -108,6 +108,7 @@ impl Hinted for LockError {
 pub struct HostLock {
     host: String,
     path: String,
+    request: LockRequest,
     state: watch::Receiver<State>,
     heartbeat_request: Arc<Notify>,
     /// Dropping this releases the lock.
@@ -134,6 +135,11 @@ impl HostLock {
     /// Returns the lock's path on the host.
     pub fn path(&self) -> &str {
         &self.path
+    }
+
+    /// Returns the request that takes the same lock again.
+    pub(crate) fn request(&self) -> &LockRequest {
+        &self.request
     }
 
     /// Checks that the lock is still held. This only sends a heartbeat if the last response is too old.
@@ -246,6 +252,7 @@ impl Host {
         HostLock {
             host: self.label().to_owned(),
             path: request.path(),
+            request: request.clone(),
             state,
             heartbeat_request,
             hold: Some(hold),

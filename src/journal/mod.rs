@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use self::availability::Answers;
 use crate::legacy;
 use crate::plan::model::{MembershipOperation, Operation, StepId};
+use crate::spec::hooks::HookPoint;
 use crate::units::{
     Advised, Bytes, Hinted, MemberId, MemberName, Minor, RaftIndex, Revision, Sha256, Version, one_line,
 };
@@ -278,6 +279,8 @@ pub enum FailureCause {
     AllMembersExited,
     /// A forced start failed, and the survivor has its original data again.
     Undone,
+    /// The member is left stopped, because a hook has changed what it would run, or its host has not come back.
+    CannotStart,
 }
 
 /// Returns the first signal that asked the run to stop.
@@ -289,6 +292,13 @@ pub fn stop_signal(lines: &[Line]) -> Option<&str> {
 }
 
 impl Effect {
+    pub(crate) fn hook_point(&self) -> Option<HookPoint> {
+        match self {
+            Self::Operate { operation: Operation::Hook(call), .. } => Some(call.hook.point),
+            _ => None,
+        }
+    }
+
     /// Returns whether the effect can be abandoned midway. Such an effect needs no cleanup, and may take minutes.
     pub fn can_be_abandoned(&self) -> bool {
         matches!(self, Self::TakeRaftSnapshots | Self::RestoreKeys)
@@ -326,6 +336,14 @@ pub enum Detail {
     Defragmented {
         before: Bytes,
         after: Bytes,
+    },
+    /// The end of what a hook has printed.
+    HookOutput {
+        lines: Vec<String>,
+    },
+    /// The host's new boot ID.
+    Rebooted {
+        boot_id: String,
     },
     /// The members whose NOSPACE alarm was disarmed.
     Disarmed {
@@ -488,5 +506,9 @@ pub enum Ending {
         reason: String,
         rolled_back: Option<MemberName>,
         todo: Vec<String>,
+    },
+    /// The maintenance window closed between two members. Nothing is left half done.
+    WindowClosed {
+        before: StepId,
     },
 }

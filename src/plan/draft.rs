@@ -92,6 +92,8 @@ impl Draft {
             replaces_later: Vec::new(),
             differences_left: 0,
             precedes_refusal: false,
+            is_unattended: false,
+            reboots_if_required: false,
             checks,
             warnings,
             notes: Vec::new(),
@@ -103,4 +105,13 @@ pub(super) fn number_steps(rungs: &mut [Rung]) {
     for (number, step) in (1..).zip(rungs.iter_mut().flat_map(|rung| &mut rung.steps)) {
         step.id = StepId(number);
     }
+}
+
+/// Changes the steps of a finished plan, and drops those for which `edit` returns false.
+pub(super) fn edit_steps(plan: &mut Plan, mut edit: impl FnMut(&mut Step) -> bool) {
+    for rung in &mut plan.rungs {
+        rung.steps.retain_mut(&mut edit);
+    }
+    number_steps(&mut plan.rungs);
+    plan.summary.estimate = estimate::total(plan.steps());
 }

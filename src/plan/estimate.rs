@@ -65,6 +65,8 @@ pub fn member(operations: &[Operation], after: &[Gate]) -> Span {
             Span::default()
         }
         Operation::UpdatePeerUrls(_) | Operation::CheckPeerUrls { .. } => Span::default(),
+        Operation::Hook(_) | Operation::AwaitNeighbors { .. } => Span::default(),
+        Operation::Reboot(_) => Span::from_secs(90),
         Operation::LeaveCluster | Operation::JoinCluster => SHORT,
         Operation::Stop { .. } => Span::from_secs(1),
         Operation::CopyDataDir { size, .. } => at_rate(*size, DISK),

@@ -50,7 +50,7 @@ impl RunEffect {
             _ => false,
         };
         match plan.kind {
-            Kind::Restart | Kind::Defrag | Kind::Certificates | Kind::Urls => Self::Start,
+            Kind::Restart | Kind::Reboot | Kind::Defrag | Kind::Certificates | Kind::Urls => Self::Start,
             Kind::Backup | Kind::NothingToDo | Kind::RestoreKeys | Kind::Auth | Kind::Tools => Self::Nothing,
             // The canceled replacement had not changed anything yet.
             _ if plan.steps().all(|step| matches!(step.action, Action::EndReplacement { gives_up: Some(_), .. })) => {

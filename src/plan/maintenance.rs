@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::plan::checks::external::{self, HostCommand};
 use crate::plan::checks::{disk_space, health, hosts, quorum, quota, safe_start};
 use crate::plan::create::start;
-use crate::plan::data_swap;
 use crate::plan::needs::{FOR_BACKUP, Gathered, Outcome};
 use crate::plan::pass::{assemble, check_binaries_on_disk, nonempty_refusals, run_preflight_checks};
 use crate::plan::prelude::*;
@@ -15,6 +14,7 @@ use crate::plan::preparation::settings;
 use crate::plan::steps::upgrade::{self, StepInputs};
 use crate::plan::steps::{backup, defrag};
 use crate::plan::summary::rung;
+use crate::plan::{data_swap, hooks};
 use crate::spec::model::V2Content;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -33,6 +33,12 @@ impl Job {
 }
 
 pub(crate) fn decide(input: &Input<'_>, job: Job, gathered: &Gathered) -> Outcome {
+    let mut plan = without_hooks(input, job, gathered)?;
+    hooks::attach(&mut plan);
+    Ok(plan)
+}
+
+pub(super) fn without_hooks(input: &Input<'_>, job: Job, gathered: &Gathered) -> Outcome {
     if input.cluster.runtime.is_external() {
         if job == Job::Restart {
             external::check_command(input.cluster, HostCommand::Restart)?;
@@ -87,7 +93,7 @@ fn as_it_runs(declared: &Cluster, version: &Version) -> Cluster {
 }
 
 /// Returns the release that all members run, and refuses while a version change is unfinished.
-fn common_release<'a>(survey: &Survey<'a>, findings: &mut Findings) -> Option<&'a Version> {
+pub(super) fn common_release<'a>(survey: &Survey<'a>, findings: &mut Findings) -> Option<&'a Version> {
     let versions: BTreeSet<&Version> = survey.members.iter().filter_map(transition::version_of).collect();
     let version = *versions.first()?;
     let mut cluster_versions = survey.serving().filter_map(|(_, etcd)| etcd.cluster_version.as_ref());

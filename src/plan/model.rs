@@ -41,6 +41,7 @@ pub use gate::Gate;
 pub(crate) use keys::{KeyCount, KeyDiff, KeyFilter, KeyRestore, KeySource, key_name};
 pub use kind::Kind;
 pub use maintenance::DefragAction;
+pub(crate) use maintenance::{HookCall, Neighbor, Reboot, StopConditions};
 pub use member::{BinaryChange, HandOver, MemberAction, Operation, Role};
 pub use membership::{Joining, MembershipAction, MembershipChange, MembershipOperation, Retirement, Suspension};
 pub(crate) use rehearsal::{FailedPhase, PhaseKind, RehearsalVerdict, Unrehearsed};
@@ -89,6 +90,12 @@ pub struct Plan {
     /// The plan only starts members, because the rest was refused. That is planned again afterwards, and may still be refused.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) precedes_refusal: bool,
+    /// `maintain` made the plan, so it may run without a person.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_unattended: bool,
+    /// The plan reboots only the hosts that ask for it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) reboots_if_required: bool,
     /// The preflight checks and their outcomes.
     pub checks: Vec<Check>,
     pub warnings: Vec<Note>,
@@ -200,6 +207,12 @@ impl Plan {
             .any(|gate| matches!(gate, Gate::AllServe { .. } | Gate::Voters { no_space: true, .. }))
     }
 
+    /// Returns the window outside which no member's turn may begin. A repair has none.
+    pub(crate) fn window(&self) -> Option<&crate::spec::maintenance::Window> {
+        let is_routine = self.is_unattended && !self.kind.changes_members();
+        self.declared.maintenance.as_ref().filter(|_| is_routine)?.window.as_ref()
+    }
+
     /// Returns whether any step stages a release on a host.
     pub fn releases_needed(&self) -> bool {
         self.steps().any(|step| matches!(step.action, Action::Stage { .. }))
@@ -289,6 +302,10 @@ impl Plan {
 
     /// Returns the `quorate` arguments that finish an interrupted run of this plan.
     pub fn finished_by(&self) -> Vec<String> {
+        // `maintain` does not try a failed replacement again.
+        if self.is_unattended && !self.kind.changes_members() {
+            return vec!["maintain".to_owned()];
+        }
         let backup = self.restored_from().map(|backup| {
             // An ID only resolves in the spec's backup directory.
             let in_backup_dir = backup.path == self.declared.backup.dir.join(&backup.id);
@@ -301,6 +318,7 @@ impl Plan {
         let skips_backup = self.warnings.iter().any(|note| note.is(PlanRule::FinalBackup));
         std::iter::once(self.kind.command().to_owned())
             .chain(skips_backup.then(|| "-skip-backup".to_owned()))
+            .chain(self.reboots_if_required.then(|| "-if-required".to_owned()))
             .chain(compacts.then(|| "-compact".to_owned()))
             .chain(bump.map(|bump| format!("-bump-revision={bump}")))
             .chain(backup)

@@ -87,6 +87,8 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
         version: version(declared),
         via: BTreeMap::new(),
         tools: Default::default(),
+        hooks: Vec::new(),
+        maintenance: None,
         members: names.iter().enumerate().map(member).collect(),
         runtime: Runtime::Systemd(Systemd {
             unit: "etcd.service".to_owned(),
@@ -105,6 +107,7 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
             hold_before: None,
             on_failure: OnFailure::RollbackMember,
             ready_timeout: Span::from_secs(600),
+            reboot_timeout: None,
             stop_timeout: Span::from_secs(60),
             version_timeout: Span::from_secs(60),
             catch_up_timeout: Span::from_secs(600),

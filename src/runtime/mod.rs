@@ -10,6 +10,7 @@
 
 mod bare;
 mod binary;
+pub(crate) mod boot;
 mod certificates;
 mod compat;
 mod container;
@@ -22,6 +23,7 @@ mod error;
 mod external;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzzing;
+pub(crate) mod hook;
 mod image;
 mod installer;
 mod leftovers;

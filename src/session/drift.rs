@@ -26,7 +26,7 @@ use crate::units::Span;
 use crate::units::{Hinted, MemberName, Timestamp};
 
 /// Long enough for an election, or a member's shutdown, to finish.
-const RECHECK_DELAY: Duration = Duration::from_secs(2);
+pub(super) const RECHECK_DELAY: Duration = Duration::from_secs(2);
 
 /// How long `status` waits for etcd to respond.
 const STATUS_TIMEOUT: Span = Span::from_secs(2);
@@ -44,8 +44,8 @@ struct Found {
     certificates: Option<Result<crate::diff::certificates::Observed, String>>,
 }
 
-/// Says why the certificates cannot be compared.
-fn reason(error: SessionError) -> String {
+/// Returns what has gone wrong, without the hints.
+pub(super) fn reason(error: SessionError) -> String {
     match error {
         SessionError::Refused(refusals) => {
             refusals.into_iter().map(|refusal| refusal.seen).collect::<Vec<_>>().join("; ")
@@ -259,7 +259,7 @@ pub(super) fn run_on_hosts(inventory: &Inventory) -> Option<String> {
 fn outcome(run: &StoredRun, is_under_way: bool) -> RunOutcome {
     match run.journal.lines.last().map(|line| &line.entry) {
         Some(Entry::RunEnded { ending }) => match ending {
-            Ending::Succeeded => RunOutcome::Succeeded,
+            Ending::Succeeded | Ending::WindowClosed { .. } => RunOutcome::Succeeded,
             Ending::Held { .. } => RunOutcome::Held,
             Ending::Interrupted { signal } => RunOutcome::Interrupted { signal: signal.clone() },
             Ending::Failed { reason, .. } => RunOutcome::Failed { reason: reason.clone() },

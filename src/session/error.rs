@@ -200,7 +200,9 @@ fn execute_hint(error: &ExecuteError) -> &'static str {
         ExecuteError::NoRelease { .. } => "check the `release` blocks, then create a new plan",
         ExecuteError::NotSeen { .. } => "check that the host is reachable, then plan again",
         ExecuteError::OldBinaryGone { .. } => "restore the member's running binary to its path, then plan again",
-        ExecuteError::NoHeir { .. } => "make the other members healthy, then run `quorate apply` again",
+        ExecuteError::NoHeir { .. } | ExecuteError::CannotStop { .. } | ExecuteError::HostUnobserved { .. } => {
+            "make the other members healthy, then run `quorate apply` again"
+        }
         ExecuteError::NoWayBack { .. } => {
             "check the member's log for why the new binary failed; run `quorate plan` to see the remaining work"
         }

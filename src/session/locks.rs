@@ -50,6 +50,10 @@ impl Session {
         Ok(())
     }
 
+    pub(crate) fn unlock(&mut self) {
+        self.lock = None;
+    }
+
     /// Returns the previous holder if it died without releasing the lock. A holder that never started its run is
     /// ignored.
     pub fn left_by(&self) -> Option<&Holder> {

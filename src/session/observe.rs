@@ -47,6 +47,8 @@ pub struct Live {
     pub(super) keys_from_history: Option<super::restore_keys::FromHistory>,
     pub(super) locks: HostLocks,
     pub(super) scope: Scope,
+    /// The other clusters on the hosts that the plan reboots, each with its locks.
+    pub(super) neighbors: Vec<super::neighbors::OpenNeighbor>,
 }
 
 impl Live {
@@ -70,6 +72,9 @@ impl Live {
 
     /// Releases the locks and closes all connections.
     pub async fn close(self) {
+        for neighbor in self.neighbors {
+            Box::pin(neighbor.live.close()).await;
+        }
         self.locks.held.release().await;
         for host in self.hosts.into_values().flatten() {
             host.close().await;
@@ -136,6 +141,7 @@ impl Session {
             keys_from_history: None,
             locks,
             scope,
+            neighbors: Vec::new(),
         })
     }
 

@@ -268,5 +268,5 @@ pub(super) fn cluster_of(run: &StoredRun) -> Option<ClusterName> {
 
 pub(super) fn has_succeeded(run: &StoredRun) -> bool {
     let last = run.journal.lines.last().map(|line| &line.entry);
-    matches!(last, Some(Entry::RunEnded { ending: Ending::Succeeded }))
+    matches!(last, Some(Entry::RunEnded { ending: Ending::Succeeded | Ending::WindowClosed { .. } }))
 }

@@ -18,6 +18,8 @@ pub(super) struct Registry {
     /// The state of all clusters.
     pub state: State,
     pub declared: BTreeSet<ClusterName>,
+    /// A reboot looks for those that share a host. Empty if the spec has only one.
+    pub clusters: Vec<Cluster>,
     settings: ToolSettings,
     /// The baseline and the IDs of each cluster in the state. They are read only if a cluster is not the one that its own
     /// baseline names.
@@ -31,6 +33,7 @@ impl Registry {
         Self {
             state: State::from_settings(&spec.settings),
             declared: spec.clusters.iter().map(|cluster| cluster.name.clone()).collect(),
+            clusters: if spec.clusters.len() > 1 { spec.clusters.clone() } else { Vec::new() },
             settings: spec.settings.clone(),
             stored: OnceLock::new(),
             claims: Mutex::default(),

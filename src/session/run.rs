@@ -83,7 +83,8 @@ impl Session {
         hosts_settled: &Notify,
         run: impl Future<Output = Result<Ending, ExecuteError>>,
     ) -> Result<Ending, ExecuteError> {
-        if plan.kind.is_only_a_client() {
+        // Only a person can accept what was changed by hand.
+        if plan.kind.is_only_a_client() || (plan.is_unattended && !plan.kind.changes_members()) {
             return run.await;
         }
         let mut run = std::pin::pin!(run);
@@ -115,7 +116,7 @@ impl Session {
         hosts
             .retain(|name, _| !plan.kind.only_changes_members() || plan.adds(name) || plan.edits_initial_cluster(name));
         let mut inventory = self.observe_again(Purpose::Check, &self.cluster, &hosts).await.inventory;
-        let is_unchanged = |name: &MemberName| !hosts.contains_key(name) && !plan.removes(name);
+        let is_unchanged = |name: &MemberName| !hosts.contains_key(name) && !plan.removes(name) && !plan.is_unattended;
         let unchanged = live.observation.inventory.members.iter().filter(|view| is_unchanged(&view.name));
         inventory.members.extend(unchanged.cloned());
         inventory
@@ -153,6 +154,31 @@ impl Session {
             .key_writes
             .as_ref()
             .and_then(|it| Some((it.source.clone()?, "keys are being restored from it".to_owned())));
+        let neighbors = live.neighbors.iter().map(|neighbor| neighbor.session.serving_world(&neighbor.live));
+        Ok(World {
+            // A run that takes no backup must work while their store is down.
+            needed_backups: match plan.backup_member() {
+                Some(_) => records::needed_backups(&self.state, &self.cluster, Some(Timestamp::now()))?
+                    .into_iter()
+                    .chain(source)
+                    .collect(),
+                None => BTreeMap::new(),
+            },
+            neighbors: neighbors.collect::<Result<_, _>>()?,
+            ..self.world_of(members, live)?
+        })
+    }
+
+    /// Returns access to the members that serve, for checking gates and moving leadership.
+    pub(super) fn serving_world(&self, live: &Live) -> Result<World, SessionError> {
+        let mut members = BTreeMap::new();
+        for view in live.observation.inventory.members.iter().filter(|view| view.etcd.known().is_some()) {
+            members.insert(view.name.clone(), self.member_world(live, &view.name)?);
+        }
+        self.world_of(members, live)
+    }
+
+    fn world_of(&self, members: BTreeMap<MemberName, MemberWorld>, live: &Live) -> Result<World, SessionError> {
         let by_version =
             |release: &Release| ((release.version.clone(), release.platform.arch.clone()), release.dir.clone());
         Ok(World {
@@ -164,15 +190,9 @@ impl Session {
             authority: None,
             key_writes: live.key_writes.clone(),
             restore: live.restore.clone(),
-            // A run that takes no backup must work while their store is down.
-            needed_backups: match plan.backup_member() {
-                Some(_) => records::needed_backups(&self.state, &self.cluster, Some(Timestamp::now()))?
-                    .into_iter()
-                    .chain(source)
-                    .collect(),
-                None => BTreeMap::new(),
-            },
+            needed_backups: BTreeMap::new(),
             locks: live.locks.held.clone(),
+            neighbors: Vec::new(),
         })
     }
 

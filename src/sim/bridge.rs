@@ -305,6 +305,7 @@ impl Sim {
         }
         let backups = SimBackups::new(&bridge);
         let environment = Environment {
+            host_work: None,
             certificates: None,
             key_writes: None,
             cluster: &cluster,

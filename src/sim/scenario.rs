@@ -277,6 +277,8 @@ fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
         version: declared.clone(),
         via: BTreeMap::new(),
         tools: Default::default(),
+        hooks: Vec::new(),
+        maintenance: None,
         members: (0..members).map(|no| declared_member(name(no), no)).collect(),
         runtime: if rng.percent(70) {
             Runtime::Systemd(Systemd {
@@ -299,6 +301,7 @@ fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
             hold_before: rng.percent(15).then_some(HoldPoint::NoReturn),
             on_failure: if rng.percent(85) { OnFailure::RollbackMember } else { OnFailure::Halt },
             ready_timeout: pick_duration(rng, &[6, 12, 30]),
+            reboot_timeout: None,
             stop_timeout: pick_duration(rng, &[5, 10, 30]),
             version_timeout: pick_duration(rng, &[10, 20, 40]),
             catch_up_timeout: pick_duration(rng, &[5, 15, 40]),

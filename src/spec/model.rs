@@ -81,6 +81,11 @@ pub struct Cluster {
     /// If unset, users and roles are left alone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub auth: Option<Auth>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) hooks: Vec<super::hooks::Hook>,
+    /// If unset, `maintain` does nothing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) maintenance: Option<super::maintenance::Maintenance>,
 }
 
 /// What happens to the `etcdctl` and `etcdutl` beside a member's binary.
@@ -518,6 +523,9 @@ pub struct Rollout {
     /// The timeout for a started member to become healthy. Defaults to 10 min, because a large database is slow to
     /// open.
     pub ready_timeout: Span,
+    /// The timeout for a rebooted host to accept a login again. Defaults to 20 min.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) reboot_timeout: Option<Span>,
     /// The timeout for a member to exit after SIGTERM. It is never shorter than etcd's own shutdown can take. Defaults
     /// to 60 s.
     pub stop_timeout: Span,
@@ -544,6 +552,11 @@ pub struct Rollout {
     pub pre_releases: PreReleases,
     #[serde(default, skip_serializing_if = "Availability::is_default")]
     pub availability: Availability,
+}
+
+impl Rollout {
+    /// A physical server can take ten minutes. Plans omit this default.
+    pub(crate) const REBOOT_TIMEOUT: Span = Span::from_secs(20 * 60);
 }
 
 /// How client availability is probed during a run, and how long a stall is allowed.

@@ -24,6 +24,7 @@ pub(crate) mod rehearsal;
 mod report;
 mod suggested;
 pub(crate) mod terminal;
+pub(crate) mod upkeep;
 
 #[cfg(any(test, feature = "fuzz"))]
 #[cfg_attr(not(test), allow(dead_code))]

@@ -40,6 +40,10 @@ pub(crate) enum Output<'a> {
         #[serde(skip_serializing_if = "Option::is_none")]
         rehearsal: Option<&'a Rehearsal>,
     },
+    /// The member can stop now: `prepare-stop`.
+    StopPrepared { cluster: &'a ClusterName, member: &'a MemberName, leader: Option<&'a MemberName> },
+    /// No host asks for a reboot: `reboot -if-required`.
+    NoReboot { cluster: &'a ClusterName },
     /// The result of a rehearsal on a clone: `rehearse`.
     Rehearsal { rehearsal: &'a Rehearsal },
     /// The current state of the cluster: `status`.

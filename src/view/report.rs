@@ -16,7 +16,9 @@ use minijinja::{AutoEscape, Environment, UndefinedBehavior};
 use serde_json::{Value, json};
 
 use crate::execute::event::UnexpectedLines;
+use crate::journal::Detail;
 use crate::journal::Ending;
+use crate::plan::model::Operation;
 use crate::plan::model::{NoReturn, Rung};
 use crate::session::BackupSummary;
 use crate::units::escape::{escape_json, escape_lines};
@@ -105,6 +107,20 @@ fn visible(value: Value, verbatim: bool) -> minijinja::Value {
     }
 }
 
+fn hook_output(line: &Line) -> Option<Value> {
+    let Entry::Outcome { effect: Effect::Operate { member, operation: Operation::Hook(call) }, result, .. } =
+        &line.entry
+    else {
+        return None;
+    };
+    let (EffectResult::Done { detail: Detail::HookOutput { lines } } | EffectResult::Failed { log: lines, .. }) =
+        result
+    else {
+        return None;
+    };
+    Some(json!({ "member": member, "hook": crate::view::plans::hooks::describe(call), "lines": lines }))
+}
+
 fn context(input: &ReportInput<'_>) -> Value {
     let summary = summary(input.plan, input.lines, input.record, None).map(|mut summary| {
         summary.again = input.again.clone().unwrap_or(summary.again);
@@ -131,6 +147,7 @@ fn context(input: &ReportInput<'_>) -> Value {
         "points_use": summary.as_ref().map(|summary| parts(&use_of_points(summary))),
         "go_back": input.again.clone().unwrap_or_else(|| bare_command(record)).as_command("rollback").command(),
         "points_put_back": summary.as_ref().is_some_and(|summary| !summary.kind.downgrades()),
+        "hooks": input.lines.iter().filter_map(hook_output).collect::<Vec<_>>(),
         "unexpected": input.unexpected,
         "plan": input.plan.map(plan_part),
         "basis": input.plan.map(basis),
@@ -201,6 +218,7 @@ fn next(input: &ReportInput<'_>, summary: Option<&RunSummary>) -> Vec<String> {
         Some(Ending::Held { .. }) => {
             vec![format!("run {again} to continue from the pause"), format!("or roll back: {}", rollback_hint(summary))]
         }
+        Some(Ending::WindowClosed { .. }) => vec![format!("run {again} in the next maintenance window")],
         Some(Ending::Interrupted { .. }) => vec![format!("run {again} to finish from the current state")],
         Some(Ending::Failed { todo, rolled_back, .. }) => {
             let back = rolled_back

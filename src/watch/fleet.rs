@@ -10,7 +10,7 @@ use tokio::sync::watch;
 
 use super::change::NotificationState;
 use super::send::Sender;
-use super::{Counts, Latest, Options, Published, Trouble, WatchError, schedule, start_server};
+use super::{Counts, Latest, MaintenanceBoard, Options, Published, Trouble, WatchError, schedule, start_server};
 use crate::drift::sweep::{Checked, LastSweep};
 use crate::spec::model::DriftPolicy;
 use crate::units::{ClusterName, Span};
@@ -26,11 +26,12 @@ pub(crate) type Swept = Result<Vec<(Checked, DriftPolicy)>, Trouble>;
 pub(crate) fn run(
     runtime: &Handle,
     options: Options,
+    maintenance: Option<MaintenanceBoard>,
     sweep: impl Fn() -> Swept,
     on_sweep: impl Fn(&LastSweep, &[Trouble]),
     mut stop: watch::Receiver<Option<String>>,
 ) -> Result<(), WatchError> {
-    let published = Arc::new(Published::default());
+    let published = Arc::new(Published { maintenance, ..Published::default() });
     let server = runtime.block_on(start_server(options, &published))?;
     let mut service = Service::default();
     loop {

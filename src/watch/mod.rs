@@ -14,6 +14,7 @@ mod serve;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -31,6 +32,7 @@ pub use crate::drift::latest::{Counts, Last};
 use crate::drift::sweep::LastSweep;
 use crate::spec::model::DriftPolicy;
 use crate::units::{ClusterName, Hinted, Span};
+use crate::view::health::metrics::MaintenanceMetrics;
 use change::NotificationState;
 pub use compat::*;
 use send::Sender;
@@ -54,7 +56,11 @@ pub struct CheckResult {
 #[derive(Debug, Default)]
 struct Published {
     last: Mutex<Option<(Latest, Instant)>>,
+    maintenance: Option<MaintenanceBoard>,
 }
+
+/// The metrics that the maintenance service adds to those of its drift checks.
+pub(crate) type MaintenanceBoard = Arc<Mutex<BTreeMap<ClusterName, MaintenanceMetrics>>>;
 
 #[derive(Debug, Clone)]
 enum Latest {

@@ -19,7 +19,7 @@ use tokio::task::{AbortHandle, JoinSet};
 
 use crate::units::Span;
 use crate::view::health::drift_page::sweep_page_html;
-use crate::view::health::metrics::sweep_service_metrics;
+use crate::view::health::metrics::{maintenance_metrics, sweep_service_metrics};
 use crate::view::{page_html, watch_metrics};
 use crate::watch::{Latest, Published, schedule};
 
@@ -85,11 +85,14 @@ pub(super) async fn serve(listener: TcpListener, pages: Pages) {
 pub(super) fn drift_page(path: &str, published: &Published, every: Span) -> Response<Full<Bytes>> {
     match path {
         "/metrics" => {
-            let metrics = match published.last() {
+            let mut metrics = match published.last() {
                 None => watch_metrics(None),
                 Some((Latest::One(last), _)) => watch_metrics(Some(&last)),
                 Some((Latest::Fleet(sweep), _)) => sweep_service_metrics(&sweep),
             };
+            if let Some(board) = &published.maintenance {
+                metrics += &maintenance_metrics(&board.lock().unwrap_or_else(std::sync::PoisonError::into_inner));
+            }
             text(StatusCode::OK, METRICS, metrics)
         }
         "/healthz" => health(published, every),

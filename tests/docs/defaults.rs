@@ -55,6 +55,7 @@ fn setting_a_default_equals_omitting_it() {
         let fixed = match block.as_str() {
             "member \"NAME\"" => continue,
             "runtime \"process\"" => "dir = \"/srv/etcd\"\n",
+            "hook \"while_stopped\"" => "command = [\"true\"]\n",
             "release" => "url = \"file:///srv/etcd-${version}\"\n",
             "certificates" => "ca_cert = \"/ca.pem\"\nca_key = \"/ca-key.pem\"\n",
             _ => "",

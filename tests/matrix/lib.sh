@@ -16,6 +16,8 @@
 . "$TESTS/matrix/stalls.sh"
 # shellcheck source=tests/matrix/repairs.sh
 . "$TESTS/matrix/repairs.sh"
+# shellcheck source=tests/matrix/unattended.sh
+. "$TESTS/matrix/unattended.sh"
 # shellcheck source=tests/matrix/advice.sh
 . "$TESTS/matrix/advice.sh"
 # shellcheck source=tests/matrix/clients.sh

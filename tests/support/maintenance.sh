@@ -46,3 +46,12 @@ kill_at() {
   run_ended 137
   wait_for 30 "the host scripts have exited" scripts_exited
 }
+
+# declare_blocks: puts the blocks on standard input at the end of the cluster block, in place of those from the last call.
+declare_blocks() {
+  { sed '/^  # more blocks$/,$d; $d' "$SPEC/cluster.hcl" && echo '  # more blocks' && cat && echo '}'; } >"$WORK/spec.part"
+  cat "$WORK/spec.part" >"$SPEC/cluster.hcl"
+}
+
+# briefly ARG...: runs quorate with its default output, as the how-to pages show it.
+briefly() { "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" "$@"; }

@@ -10,25 +10,23 @@ use time::OffsetDateTime;
 
 use crate::atomic_file::{self, Kind};
 use crate::cli::fleet::args::FleetOptions;
-use crate::cli::fleet::driver::{Driver, READS};
+use crate::cli::fleet::driver::Driver;
 use crate::cli::fleet::report::{self, Report};
+use crate::cli::fleet::sweep::{check, render, report_on, show_troubles, sweep, sweep_quietly};
 use crate::cli::prelude::*;
 use crate::cli::service::{log_style, parse_interval, parse_listen_address};
 use crate::cli::signals::Signals;
-use crate::drift::Drift;
-use crate::drift::latest::CHECK_TIMEOUT;
 use crate::drift::sweep::{Checked, LastSweep, SHARD_FORMAT, Shard, ShardResult, Shards};
-use crate::execute::StopSignal;
-use crate::session::fleet::{Fleet, pool};
-use crate::session::{CommandRule, Session};
+use crate::session::CommandRule;
+use crate::session::fleet::Fleet;
 use crate::spec::cluster_names;
 use crate::units::{ClusterName, Hinted, Span};
-use crate::view::fleet::{FleetCommand, FleetProgress, Outcome, Row, fleet_json, fleet_markdown, shard_gap};
+use crate::view::fleet::{FleetCommand, Outcome, Row, fleet_json, fleet_markdown, shard_gap};
 use crate::view::health::drift::{sweep_junit, sweep_log_text};
 use crate::view::health::metrics::{sweep_metrics, sweep_service_metrics};
 use crate::view::{
-    Looked, Output, ProgressFormat, check_log_text, drift_json, drift_junit, drift_junit_failed, drift_markdown,
-    drift_metrics, drift_text, error_json, json_line, ruled_error_text, watch_metrics,
+    Looked, check_log_text, drift_json, drift_junit, drift_junit_failed, drift_metrics, error_json, json_line,
+    watch_metrics,
 };
 use crate::watch::{self, CheckResult, Last, Trouble};
 
@@ -136,21 +134,6 @@ fn run_once(args: &DriftArgs, context: &Context) -> Result<Exit, Failure> {
     Ok(if drift.is_clear() { Exit::Success } else { Exit::Found })
 }
 
-async fn check(context: &Context, session: &Session) -> Result<Drift, Failure> {
-    let mut drift = session::drift(session).await?;
-    again::in_findings(context, &mut drift.findings, &session.sensitive);
-    again::in_causes(context, &mut drift.causes, &session.sensitive);
-    Ok(drift)
-}
-
-fn render(drift: &Drift, markdown: bool, screen: &Screen) -> String {
-    match screen.format {
-        Format::Json => screen.json(drift_json(drift)),
-        Format::Human if markdown => drift_markdown(drift),
-        Format::Human => drift_text(drift, screen.style()),
-    }
-}
-
 /// Writes the metrics and JUnit files for a failed check.
 fn write_failed(args: &DriftArgs, cluster: &str, started: Instant, failure: &Failure) -> Result<(), Failure> {
     let now = OffsetDateTime::now_utc();
@@ -198,12 +181,7 @@ fn print_check(args: &DriftArgs, context: &Context, last: &Last, problems: &[Tro
 
 /// Prints the problems of the service itself, and writes its metrics. The service continues if that fails.
 fn publish(args: &DriftArgs, problems: &[Trouble], screen: &Screen, metrics: impl FnOnce() -> String) {
-    for Trouble { rule, seen, todo } in problems {
-        match screen.format {
-            Format::Json => screen.out.write(&json_line(&error_json(seen, todo, Some(rule)))),
-            Format::Human => screen.err.write(&ruled_error_text(seen, todo, rule, log_style(&screen.err_terminal))),
-        }
-    }
+    show_troubles(problems, screen);
     if let Some(Err(failure)) = args.prometheus.as_ref().map(|path| write(path, &metrics())) {
         failure.show(screen);
     }
@@ -276,48 +254,6 @@ fn check_or_collect(args: &DriftArgs, context: &Context) -> Result<Swept, Failur
     Ok((checks, None, stored))
 }
 
-/// Checks every cluster. Once `stop` has a value, the remaining checks are abandoned.
-fn sweep(driver: &Driver<'_>, fleet: &Fleet, progress: &FleetProgress, stop: Option<&StopSignal>) -> Vec<Checked> {
-    let screen = &driver.context.screen;
-    let checks = pool::each(&fleet.clusters, driver.parallelism(READS), |selected| {
-        let (name, started) = (&selected.cluster.name, Instant::now());
-        progress.start(name);
-        let (session, context) = (fleet.session(selected), driver.context_of(name, progress));
-        let stopped = async {
-            match stop.cloned() {
-                Some(mut stop) => drop(stop.wait_for(Option::is_some).await),
-                None => std::future::pending().await,
-            }
-        };
-        let checked = driver.run(async {
-            tokio::select! {
-                biased;
-                () = stopped => Ok(None),
-                drift = tokio::time::timeout(CHECK_TIMEOUT, check(&context, &session)) => drift.ok().transpose().map(Some),
-            }
-        });
-        let drift = match checked.transpose()? {
-            Ok(Some(drift)) => Ok(drift),
-            Ok(None) => Err(Trouble::timed_out()),
-            Err(failure) => {
-                Err(failure.with_options(&again::command(&context, &["plan"], &session.sensitive)).summarize())
-            }
-        };
-        let checked = Checked { cluster: name.clone(), drift, took: started.elapsed(), at: OffsetDateTime::now_utc() };
-        report_on(&checked, false, &context.screen).finished(progress, screen);
-        Some(checked)
-    });
-    session::warn_about_state(driver.context, fleet);
-    checks.into_iter().flatten().collect()
-}
-
-fn report_on(checked: &Checked, markdown: bool, screen: &Screen) -> Report {
-    let row = Row::of_check(checked);
-    let Ok(drift) = &checked.drift else { return Report::of_error(row, screen) };
-    let is_routine = drift.is_clear() && screen.format == Format::Human;
-    Report::new(row, if is_routine { String::new() } else { render(drift, markdown, screen) })
-}
-
 /// Stores the checks if they are a shard's, and hands them back.
 fn store(args: &DriftArgs, fleet: &Fleet, clusters: Vec<Checked>) -> (Vec<Checked>, Result<(), Failure>) {
     let Some(shard) = args.fleet.shard else { return (clusters, Ok(())) };
@@ -369,10 +305,7 @@ fn sweep_on_schedule(args: &DriftArgs, every: Span, context: &Context) -> Result
     let (signals, screen) = (driver.listen()?, &context.screen);
     let sweep_once = || {
         let fleet = args.fleet.open(context).map_err(|failure| failure.summarize())?;
-        // The log gets a summary of each sweep instead.
-        let silent = || Output::to(std::io::sink());
-        let progress = FleetProgress::new(fleet.clusters.len(), ProgressFormat::Json, silent(), silent());
-        let checks = sweep(&driver, &fleet, &progress, Some(&signals.stop()));
+        let checks = sweep_quietly(&driver, &fleet, &signals.stop());
         if signals.requested().is_some() {
             return Ok(Vec::new());
         }
@@ -391,7 +324,7 @@ fn sweep_on_schedule(args: &DriftArgs, every: Span, context: &Context) -> Result
         publish(args, problems, screen, || sweep_service_metrics(last));
     };
     let options = watch::Options { every, listen: args.listen };
-    let ran = watch::fleet::run(driver.runtime.handle(), options, sweep_once, on_sweep, signals.stop());
+    let ran = watch::fleet::run(driver.runtime.handle(), options, None, sweep_once, on_sweep, signals.stop());
     ran.map_err(|error| Failure::advised(CommandRule::MachineFit, error.advised()))?;
     Ok(Exit::Success)
 }

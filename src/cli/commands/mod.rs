@@ -13,9 +13,12 @@ mod explain;
 mod fmt;
 mod graph;
 mod import;
+mod maintain;
 mod man;
 mod output;
 mod plan;
+mod prepare_stop;
+mod reboot;
 mod recover;
 mod rehearse;
 mod report;
@@ -35,7 +38,8 @@ use super::prelude::*;
 /// The headings of `quorate help`, each with its commands.
 pub(super) const GROUPS: &[(&str, &[&str])] = &[
     ("Write a spec", &["import", "validate", "fmt", "output", "cert"]),
-    ("Change a cluster", &["plan", "show", "graph", "rehearse", "apply", "restart", "defrag", "destroy"]),
+    ("Change a cluster", &["plan", "show", "graph", "rehearse", "apply", "destroy"]),
+    ("Maintain a cluster", &["restart", "defrag", "reboot", "prepare-stop", "maintain"]),
     ("Check a cluster", &["status", "drift", "doctor"]),
     ("Back up and repair", &["backup", "restore", "rollback", "recover"]),
     ("Runs and state", &["runs", "report", "state", "unlock", "clean"]),
@@ -55,6 +59,9 @@ subcommands! {
         Recover(recover::RecoverArgs),
         Restart(restart::RestartArgs),
         Defrag(defrag::DefragArgs),
+        Reboot(reboot::RebootArgs),
+        PrepareStop(prepare_stop::PrepareStopArgs),
+        Maintain(maintain::MaintainArgs),
         Destroy(destroy::DestroyArgs),
         Cert(cert::CertArgs),
         Show(show::ShowArgs),

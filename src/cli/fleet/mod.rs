@@ -5,4 +5,5 @@ pub(super) mod args;
 pub(super) mod driver;
 pub(super) mod plan;
 pub(super) mod report;
+pub(super) mod sweep;
 pub(super) mod waves;

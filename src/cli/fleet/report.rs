@@ -34,15 +34,10 @@ impl Report {
     ) -> Self {
         let failure = failure.with_options(&again::command(context, &["plan"], sensitive));
         let screen = &context.screen;
-        let Failure::Refused { refusals, .. } = &failure else {
+        if !matches!(failure, Failure::Refused { .. }) {
             return Self::of_error(Row::of_error(cluster, Outcome::Failed, failure.summarize()), screen);
-        };
-        let first = refusals.iter().min().map(|refusal| Trouble {
-            rule: refusal.rule.clone(),
-            seen: refusal.seen.clone(),
-            todo: vec![refusal.fix.clone()],
-        });
-        let row = Row::of_error(cluster, Outcome::Refused, first.unwrap_or_else(|| failure.summarize()));
+        }
+        let row = Row::of_error(cluster, Outcome::Refused, failure.summarize());
         match screen.format {
             Format::Json => Self::new(row, json_line(&failure.json())),
             Format::Human => Self { row, out: String::new(), err: failure.text(screen) },
@@ -102,7 +97,7 @@ pub(in crate::cli) fn exit_of(rows: &[Row]) -> Exit {
     let any = |outcomes: &[Outcome]| rows.iter().any(|row| outcomes.contains(&row.outcome));
     if any(&[Outcome::Failed, Outcome::Refused, Outcome::Missing]) {
         Exit::Error
-    } else if any(&[Outcome::Unhealthy, Outcome::Drifted, Outcome::Unknown]) {
+    } else if any(&[Outcome::Unhealthy, Outcome::Drifted, Outcome::Unknown, Outcome::Blocked]) {
         Exit::Found
     } else {
         Exit::Success

@@ -11,6 +11,8 @@ use futures_util::future::join_all;
 use tokio::sync::Mutex;
 
 use crate::execute::clock::TaskHandle;
+use crate::execute::engine::can_roll_back;
+use crate::execute::environment::Turn;
 use crate::execute::log_watch::LogWatch;
 use crate::execute::logs::Logs;
 use crate::execute::membership::peer_urls;
@@ -23,7 +25,7 @@ use crate::execute::{
     take_backup, v2_keys,
 };
 use crate::journal::Effect;
-use crate::plan::model::Operation;
+use crate::plan::model::{HandOver, Operation};
 use crate::runtime::{FLUSH_DEADLINE, PreflightOutcome, PreparedSwap, RollbackPoint};
 use crate::state::stamp_of;
 use crate::units::one_line;
@@ -175,7 +177,10 @@ impl<'a> Performer<'a> {
             Effect::Operate { member, operation: Operation::HandOver { how } }
                 if matches!(step.action, Action::Defragment(_)) =>
             {
-                member::transfer_leadership(self, member, *how, observer).await
+                self.hand_over(member, *how, observer).await
+            }
+            Effect::Operate { member, operation: operation @ Operation::Hook(_) } => {
+                self.work_on_host(step, member, operation, observer).await
             }
             Effect::Stage => self.stage(step).await,
             Effect::Preflight => self.preflight(step).await,
@@ -204,7 +209,7 @@ impl<'a> Performer<'a> {
             Effect::ReplaceBinary { .. } => data_swap::replace_binary(self, step, observer).await,
             Effect::EndReplacement => data_swap::end(self, step).await,
             Effect::Operate { operation, .. } => match &step.action {
-                Action::Member(action) => self.operate(step.id, action, operation, observer).await,
+                Action::Member(action) => self.operate(step, action, operation, observer).await,
                 _ => Err(step.mismatch()),
             },
             Effect::Create { .. } => match &step.action {
@@ -214,6 +219,10 @@ impl<'a> Performer<'a> {
             Effect::StartTogether => self.start_together(step, observer).await,
             Effect::Membership { operation, .. } => super::membership::perform(self, step, *operation, observer).await,
             Effect::PutBack { .. } => match &step.action {
+                // A hook or a reboot has failed, in a step that changes nothing of the member.
+                Action::Member(action) if !can_roll_back(action) => {
+                    member::start_member(self, action, self.plan.declared.rollout.ready_timeout, observer).await
+                }
                 Action::Member(action) => roll_back(self, action, observer).await,
                 _ => Err(step.mismatch()),
             },
@@ -256,21 +265,42 @@ impl<'a> Performer<'a> {
         self.unflushed.push((member.clone(), point));
     }
 
+    pub(super) async fn hand_over(&self, name: &MemberName, how: HandOver, observer: &mut Observer<'_>) -> Performed {
+        member::transfer_leadership(self.world, name, how, self.plan.tolerates_no_space(), observer).await
+    }
+
+    async fn work_on_host(
+        &self,
+        step: &Step,
+        member: &MemberName,
+        operation: &Operation,
+        observer: &mut Observer<'_>,
+    ) -> Performed {
+        let turn = Turn { plan: self.plan, run: self.run, step: step.id, member, events: self.events };
+        observer.forget(member);
+        match (self.world.host_work, operation) {
+            (Some(work), Operation::Hook(call)) => work.run_hook(&turn, call).await,
+            (Some(work), Operation::Reboot(reboot)) => work.reboot(&turn, reboot).await,
+            (Some(work), Operation::AwaitNeighbors { neighbors }) => work.await_neighbors(&turn, neighbors).await,
+            _ => Err(step.mismatch()),
+        }
+    }
+
     async fn operate(
         &mut self,
-        step: StepId,
+        step: &Step,
         action: &MemberAction,
         operation: &Operation,
         observer: &mut Observer<'_>,
     ) -> Performed {
         self.world.member(&action.member)?.host.be_ready();
         match operation {
-            Operation::HandOver { how } => member::transfer_leadership(self, &action.member, *how, observer).await,
+            Operation::HandOver { how } => self.hand_over(&action.member, *how, observer).await,
             Operation::Stop { timeout } => member::stop_member(self, action, *timeout, observer).await,
-            Operation::CopyDataDir { size, .. } => rollback_point::take(self, step, action, *size, observer).await,
+            Operation::CopyDataDir { size, .. } => rollback_point::take(self, step.id, action, *size, observer).await,
             Operation::SwapBinary => member::swap(self, action, observer).await,
             Operation::UpdatePeerUrls(change) => {
-                peer_urls::update(self, (step, &action.member), change, observer).await
+                peer_urls::update(self, (step.id, &action.member), change, observer).await
             }
             Operation::CheckPeerUrls { urls } => peer_urls::check_after_restart(self, &action.member, urls).await,
             Operation::RewriteSettings => settings::rewrite(self, action).await,
@@ -279,12 +309,15 @@ impl<'a> Performer<'a> {
             Operation::JoinCluster => Readd::new(self, action)?.join(observer).await,
             Operation::SetDataAside => Readd::new(self, action)?.set_aside().await,
             Operation::StartJoining { .. } => Readd::new(self, action)?.start(observer).await,
+            Operation::Hook(_) | Operation::Reboot(_) | Operation::AwaitNeighbors { .. } => {
+                self.work_on_host(step, &action.member, operation, observer).await
+            }
         }
     }
 }
 
 /// The result of an effect. An error becomes a failed result in the journal.
-pub(super) type Performed = Result<EffectResult, ExecuteError>;
+pub(crate) type Performed = Result<EffectResult, ExecuteError>;
 
 pub(super) fn done(detail: Detail) -> EffectResult {
     EffectResult::Done { detail }

@@ -2,7 +2,10 @@
 
 mod backups;
 mod certificates;
+mod hooks;
 mod peers;
+pub(crate) mod prepare_stop;
+mod reboot;
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -14,16 +17,19 @@ use crate::etcd::{Comparison, KeyDigest, PageMismatch, compare_members};
 use crate::execute::StopSignal;
 use crate::execute::availability::probe::{self, Watcher};
 use crate::execute::availability::{Answers, Stalled};
-use crate::execute::clock::SystemClock;
+use crate::execute::clock::{Clock, SystemClock};
 use crate::execute::driver::{RunRecords, drive};
-use crate::execute::environment::{AvailabilityProbe, Events, JournalWriter, MemberHandle, Observer};
+use crate::execute::environment::{AvailabilityProbe, Events, HostWork, JournalWriter, MemberHandle, Observer, Turn};
 use crate::execute::prelude::*;
+use crate::execute::wait::millis;
 use crate::execute::world::{MemberWorld, World};
-use crate::facts::inventory::{EtcdFacts, Observed};
+use crate::facts::inventory::{EtcdFacts, HostFacts, Observed};
 use crate::journal::{Ending, Entry, Line};
-use crate::observe::{QuickOptions, quick};
+use crate::observe::{FileCache, ObserveOptions, Purpose, QuickOptions, observe_member_for, quick};
+use crate::plan::model::{HookCall, Neighbor, Reboot};
 use crate::runtime::member_runtime;
-use crate::state::{JournalFile, Run, StateError};
+use crate::spec::model::Toggle;
+use crate::state::{JournalFile, Run, StateError, new_id};
 
 /// The user and host that execute the run, for the journal.
 #[derive(Debug, Clone)]
@@ -41,17 +47,7 @@ pub async fn execute(
     stop: StopSignal,
     events: &(dyn Fn(Event) + Send + Sync),
 ) -> Result<Ending, ExecuteError> {
-    let environment = Environment {
-        cluster: &world.cluster,
-        knowledge: &world.knowledge,
-        members: world.members.iter().map(|(name, member)| (name.clone(), handle(member))).collect(),
-        release_dirs: &world.release_dirs,
-        clock: &SystemClock,
-        observer: world,
-        backups: world,
-        key_writes: world.key_writes.as_deref(),
-        certificates: if world.authority.is_some() { Some(world) } else { None },
-    };
+    let environment = environment(world);
     let started = Entry::RunStarted {
         run: run.id.clone(),
         cluster: plan.cluster.to_string(),
@@ -71,6 +67,21 @@ pub async fn execute(
         events(Event::Notice { text });
     }
     ending
+}
+
+fn environment(world: &World) -> Environment<'_> {
+    Environment {
+        cluster: &world.cluster,
+        knowledge: &world.knowledge,
+        members: world.members.iter().map(|(name, member)| (name.clone(), handle(member))).collect(),
+        release_dirs: &world.release_dirs,
+        clock: &SystemClock,
+        observer: world,
+        backups: world,
+        key_writes: world.key_writes.as_deref(),
+        certificates: if world.authority.is_some() { Some(world) } else { None },
+        host_work: Some(world),
+    }
 }
 
 fn handle(member: &MemberWorld) -> MemberHandle<'_> {
@@ -110,6 +121,61 @@ impl Observer for World {
 
     async fn check_locks(&self) -> Result<(), String> {
         self.locks.check().await
+    }
+}
+
+#[async_trait]
+impl HostWork for World {
+    async fn run_hook(&self, turn: &Turn<'_>, call: &HookCall) -> Performed {
+        hooks::run(self, turn, call).await
+    }
+
+    async fn reboot(&self, turn: &Turn<'_>, reboot: &Reboot) -> Performed {
+        reboot::reboot(self, turn, reboot).await
+    }
+
+    async fn await_neighbors(&self, turn: &Turn<'_>, neighbors: &[Neighbor]) -> Performed {
+        reboot::await_neighbors(self, turn, neighbors).await
+    }
+}
+
+impl World {
+    /// Observes a member's host, as a plan would.
+    async fn observe_host(&self, name: &MemberName) -> Result<HostFacts, ExecuteError> {
+        let declared = self.cluster.members.iter().find(|member| member.name == *name);
+        let declared = declared.ok_or_else(|| ExecuteError::UnknownMember { member: name.clone() })?;
+        let options = ObserveOptions {
+            knowledge: &self.knowledge,
+            seen_files: &FileCache::default(),
+            now: time::OffsetDateTime::now_utc(),
+            nonce: new_id(),
+            probe_deadline: Duration::from_secs(30),
+            etcd_deadline: Duration::from_secs(1),
+            hashes: Toggle::Off,
+        };
+        let host = Ok(self.member(name)?.host.clone());
+        match observe_member_for(Purpose::Check, &self.cluster, declared, &host, &[], &options).await.view.host {
+            Observed::Known(facts) => Ok(facts),
+            Observed::Unknown { why } => Err(ExecuteError::HostUnobserved { member: name.clone(), why }),
+        }
+    }
+}
+
+impl Turn<'_> {
+    /// Awaits `work`, and reports what it is waiting for meanwhile.
+    async fn wait_for<T>(&self, what: String, timeout: Duration, work: impl Future<Output = T>) -> T {
+        let (clock, started): (&dyn Clock, _) = (&SystemClock, std::time::Instant::now());
+        let report = || {
+            let (waited_ms, bound_ms) = (millis(started.elapsed()), millis(timeout));
+            (self.events)(Event::Waiting {
+                step: self.step,
+                for_what: vec![what.clone()],
+                waited_ms,
+                bound_ms,
+                soaking: false,
+            });
+        };
+        clock.report_while(Duration::from_secs(1), work, report).await
     }
 }
 

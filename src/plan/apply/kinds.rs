@@ -13,7 +13,9 @@ use crate::plan::model::StageSubject;
 use crate::plan::needs::{FOR_BACKUP, Gathered, NoPlan, Outcome};
 use crate::plan::prelude::*;
 use crate::plan::rollback::{self, RollbackMethod, RollbackRequest};
-use crate::plan::{auth, certificates, external, maintenance, membership, projection, stopped, tools, urls, versions};
+use crate::plan::{
+    auth, certificates, external, hooks, maintenance, membership, projection, stopped, tools, urls, versions,
+};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ChangeKind {
@@ -106,7 +108,16 @@ pub(super) struct Planned<'a> {
 }
 
 impl<'a> Planned<'a> {
-    fn new(kind: ChangeKind, plan: Plan, goes_ahead: bool, after: Option<Facts<'a>>) -> Self {
+    fn new(kind: ChangeKind, mut plan: Plan, goes_ahead: bool, after: Option<Facts<'a>>) -> Self {
+        let is_repair = match kind {
+            ChangeKind::ExpiredCertificates | ChangeKind::Start => true,
+            ChangeKind::Urls => goes_ahead,
+            _ => false,
+        };
+        // The planner of a rollback has added its hooks.
+        if !is_repair && !plan.kind.rolls_back() {
+            hooks::attach(&mut plan);
+        }
         let stage = Stage { plan, goes_ahead, is_emergency_start: kind == ChangeKind::Start };
         Self { kind, stage, after, checked: None }
     }

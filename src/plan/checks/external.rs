@@ -34,6 +34,7 @@ pub fn refuse_unobserved(member: &SurveyedMember<'_>, why: &str, findings: &mut 
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum HostCommand {
     Restart,
+    Reboot,
     Restore,
     Recover,
     Rollback,
@@ -45,6 +46,9 @@ pub(crate) fn check_command(cluster: &Cluster, command: HostCommand) -> Result<(
     let (observed, hint) = match command {
         _ if !cluster.runtime.is_external() => return Ok(()),
         HostCommand::Restart => ("a restart stops each member", HINT),
+        HostCommand::Reboot => {
+            ("a reboot needs access to each host", "run `quorate prepare-stop NAME` before each reboot")
+        }
         HostCommand::Restore => (
             "a restore of the whole cluster stops all members",
             "to bring back keys without a stop, add -prefix, -key or -namespace. Otherwise write a snapshot file, as with \

@@ -138,6 +138,20 @@ pub enum Action {
 }
 
 impl Action {
+    pub(crate) fn hooks(&self) -> Vec<&super::HookCall> {
+        match self {
+            Self::Defragment(action) => action.hooks.iter().collect(),
+            Self::Member(action) => {
+                let calls = action.operations.iter().filter_map(|operation| match operation {
+                    super::Operation::Hook(call) => Some(call),
+                    _ => None,
+                });
+                calls.collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
     /// Returns the one member that does not serve during this action, while the others do. The engine postpones such an
     /// action while its member is the leader, and never starts it on an outdated observation.
     pub(crate) fn disrupts(&self) -> Option<&MemberName> {

@@ -54,6 +54,10 @@ pub enum Gate {
 }
 
 impl Gate {
+    pub(crate) fn is_fixed_wait(&self) -> bool {
+        matches!(self, Self::Soak { .. } | Self::V2Settle { .. })
+    }
+
     /// Returns the gate's timeout, or its duration if it is a fixed wait.
     pub fn within(&self) -> Span {
         match self {

@@ -37,6 +37,8 @@ pub enum Kind {
     Auth,
     /// `etcdctl` and `etcdutl` are replaced.
     Tools,
+    /// The hosts are rebooted, one at a time.
+    Reboot,
 }
 
 impl Kind {
@@ -44,6 +46,7 @@ impl Kind {
     pub(crate) fn command(self) -> &'static str {
         match self {
             Self::Restart => "restart",
+            Self::Reboot => "reboot",
             Self::Defrag => "defrag",
             Self::Destroy => "destroy",
             Self::Backup => "backup",
@@ -73,67 +76,67 @@ macro_rules! questions {
 questions! {
     /// The plan may stop all members at once, which the user must have requested explicitly.
     pub may_stop_all: Certificates | Destroy | Rollback | Restore | Urls,
-        not Restart | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Membership | Recover | RestoreKeys | Auth | Tools;
+        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Membership | Recover | RestoreKeys | Auth | Tools;
     /// The run changes nothing, so it does not count as the latest run.
     pub(crate) only_reads: Backup,
-        not Restart | Defrag | NothingToDo | Create | Upgrade | Downgrade | Rollback | Restore | Destroy | Certificates
+        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | Downgrade | Rollback | Restore | Destroy | Certificates
         | Membership | Recover | RestoreKeys | Urls | Auth | Tools;
     /// The run leaves the members' versions, number and data directories as they are.
-    pub(crate) is_maintenance: Restart | Defrag | Certificates | RestoreKeys | Urls | Auth | Tools,
+    pub(crate) is_maintenance: Restart | Reboot | Defrag | Certificates | RestoreKeys | Urls | Auth | Tools,
         not NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy | Membership | Recover;
     /// The run is a client of one member. Others may be down, and nothing about them is accepted as the drift baseline.
     pub(crate) is_only_a_client: Backup | RestoreKeys,
-        not Restart | Defrag | NothingToDo | Create | Upgrade | Downgrade | Rollback | Restore | Destroy | Certificates
+        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | Downgrade | Rollback | Restore | Destroy | Certificates
         | Membership | Recover | Urls | Auth | Tools;
     /// `apply` changes an existing cluster with it, and may follow it with another plan.
     pub(crate) is_phase_of_apply: Upgrade | Downgrade | Certificates | Membership | Urls | Auth | Tools,
-        not Restart | Defrag | NothingToDo | Create | Backup | Rollback | Restore | Destroy | Recover | RestoreKeys;
+        not Restart | Reboot | Defrag | NothingToDo | Create | Backup | Rollback | Restore | Destroy | Recover | RestoreKeys;
     /// The members move toward the declared version, or are restarted at it.
     pub(crate) moves_to_declared_version: Upgrade | Downgrade,
-        not Restart | Defrag | NothingToDo | Create | Backup | Rollback | Restore | Destroy | Certificates | Membership
+        not Restart | Reboot | Defrag | NothingToDo | Create | Backup | Rollback | Restore | Destroy | Certificates | Membership
         | Recover | RestoreKeys | Urls | Auth | Tools;
     /// The members get a newer release, or keep theirs.
     pub(crate) upgrades: Upgrade,
-        not Restart | Defrag | NothingToDo | Create | Downgrade | Backup | Rollback | Restore | Destroy | Certificates
+        not Restart | Reboot | Defrag | NothingToDo | Create | Downgrade | Backup | Rollback | Restore | Destroy | Certificates
         | Membership | Recover | RestoreKeys | Urls | Auth | Tools;
     /// The members get an older minor version through etcd's downgrade API.
     pub(crate) downgrades: Downgrade,
-        not Restart | Defrag | NothingToDo | Create | Upgrade | Backup | Rollback | Restore | Destroy | Certificates
+        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | Backup | Rollback | Restore | Destroy | Certificates
         | Membership | Recover | RestoreKeys | Urls | Auth | Tools;
     /// The members return to the binaries, and maybe the data, that they had before.
     pub(crate) rolls_back: Rollback,
-        not Restart | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Restore | Destroy | Certificates
+        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Restore | Destroy | Certificates
         | Membership | Recover | RestoreKeys | Urls | Auth | Tools;
     /// The data comes from a backup.
     pub(crate) restores: Restore,
-        not Restart | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Destroy | Certificates
+        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Destroy | Certificates
         | Membership | Recover | RestoreKeys | Urls | Auth | Tools;
     /// The cluster has no quorum at first, and some hosts may be gone.
     pub(crate) recovers: Recover,
-        not Restart | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy
+        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy
         | Certificates | Membership | RestoreKeys | Urls | Auth | Tools;
     /// Members leave or join, so the observation includes absent and new members.
     pub(crate) changes_members: Membership | Recover,
-        not Restart | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy
+        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy
         | Certificates | RestoreKeys | Urls | Auth | Tools;
     /// The members that neither leave nor join keep running as they are.
     pub(crate) only_changes_members: Membership,
-        not Restart | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy
+        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy
         | Certificates | Recover | RestoreKeys | Urls | Auth | Tools;
     /// The members' certificates or CAs change.
     pub(crate) changes_certificates: Certificates,
-        not Restart | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy
+        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy
         | Membership | Recover | RestoreKeys | Urls | Auth | Tools;
     /// The cluster does not exist before the run.
     pub(crate) creates_cluster: Create,
-        not Restart | Defrag | NothingToDo | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy | Certificates
+        not Restart | Reboot | Defrag | NothingToDo | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy | Certificates
         | Membership | Recover | RestoreKeys | Urls | Auth | Tools;
     /// The run also works on empty hosts.
     pub(crate) may_create_cluster: Create | Restore,
-        not Restart | Defrag | NothingToDo | Upgrade | Downgrade | Backup | Rollback | Destroy | Certificates
+        not Restart | Reboot | Defrag | NothingToDo | Upgrade | Downgrade | Backup | Rollback | Destroy | Certificates
         | Membership | Recover | RestoreKeys | Urls | Auth | Tools;
     /// No member is left after the run.
     pub(crate) ends_cluster: Destroy,
-        not Restart | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Certificates
+        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Certificates
         | Membership | Recover | RestoreKeys | Urls | Auth | Tools;
 }

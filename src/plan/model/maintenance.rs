@@ -1,9 +1,10 @@
-//! The parameters of the actions that reclaim database space.
+//! The parameters of defragmentations, reboots and hooks.
 
 use serde::{Deserialize, Serialize};
 
-use crate::plan::model::{HandOver, Role};
-use crate::units::{Bytes, MemberName, Span};
+use crate::plan::model::{Gate, HandOver, Role};
+use crate::spec::hooks::{Hook, RollingOperation};
+use crate::units::{Bytes, ClusterName, MemberName, Span};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -18,4 +19,42 @@ pub struct DefragAction {
     pub in_use: Option<Bytes>,
     /// The timeout for the defragmentation.
     pub within: Span,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) hooks: Vec<HookCall>,
+}
+
+/// A hook, for one member.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct HookCall {
+    pub(crate) hook: Hook,
+    pub(crate) operation: RollingOperation,
+}
+
+/// The reboot of a stopped member's host.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct Reboot {
+    /// The kernel's boot ID at planning time. A host with another one has rebooted, and is not rebooted again.
+    pub(crate) boot_id: String,
+    pub(crate) timeout: Span,
+    pub(crate) neighbors: Vec<Neighbor>,
+}
+
+/// A member of another cluster of the spec, on the same host.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct Neighbor {
+    pub(crate) cluster: ClusterName,
+    pub(crate) stop: StopConditions,
+}
+
+/// What must hold before something other than Quorate stops a member.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct StopConditions {
+    pub member: MemberName,
+    pub gates: Vec<Gate>,
+    /// `None` if the member is stopped already, or alone.
+    pub hand_over: Option<HandOver>,
 }

@@ -44,6 +44,13 @@ impl MemberAction {
         self.from == self.to && self.binary.old_sha256.is_none() && starts && has_another_reason
     }
 
+    pub(crate) fn reboot(&self) -> Option<&super::Reboot> {
+        self.operations.iter().find_map(|operation| match operation {
+            Operation::Reboot(reboot) => Some(reboot),
+            _ => None,
+        })
+    }
+
     /// Returns whether the member is down and only has to be started on its installed binary.
     pub fn only_starts(&self) -> bool {
         !self.operations.iter().any(|operation| matches!(operation, Operation::Stop { .. } | Operation::SwapBinary))
@@ -115,6 +122,14 @@ pub enum Operation {
     /// left unchanged. The marker file is removed once the member responds.
     StartJoining {
         timeout: Span,
+    },
+    /// Run a command of the spec, and check that it has left the member's binary and options alone.
+    Hook(super::HookCall),
+    /// Reboot the host once its neighbors can stop, wait for it, and take its locks again.
+    Reboot(super::Reboot),
+    /// Wait until the other clusters on a rebooted host are healthy again.
+    AwaitNeighbors {
+        neighbors: Vec<super::Neighbor>,
     },
 }
 

@@ -113,6 +113,7 @@ pub(crate) fn decide(input: &Input<'_>, asked: &RollbackRequest, gathered: &Gath
     if let Rollback::Plan(plan) = &mut rollback {
         going_back::review(plan, input)?;
         crate::plan::tools::add_to_rollback(plan, input.inventory);
+        crate::plan::hooks::attach(plan);
     }
     Ok(rollback)
 }

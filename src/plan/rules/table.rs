@@ -383,6 +383,22 @@ plan_rules! {
         "A version change must be finished before members are restarted or defragmented.",
         "While versions are mixed, only an upgrade or a rollback knows which gates and rollbacks apply.",
         "Finish it with `quorate apply`, or revert it with `quorate rollback`.";
+    RebootNeighbors: "reboot-neighbors",
+        "Every other cluster of the spec on a host can do without that host.",
+        "A reboot stops all members on the host, whichever cluster they belong to.",
+        "Repair the other cluster. If the spec does not declare it, add it.";
+    RebootRequired: "reboot-required",
+        "With -if-required, each host can report whether it needs a reboot.",
+        "A host that cannot would otherwise keep its old kernel unnoticed.",
+        "On RHEL, install dnf-plugins-core or yum-utils. Elsewhere, leave out -if-required.";
+    RebootSafe: "reboot-safe",
+        "The member starts at boot with its data, and Quorate runs on another machine.",
+        "A member that stays down after a reboot leaves the cluster one failure from an outage.",
+        "Enable the unit, and list the data disk in /etc/fstab.";
+    RebootedOnce: "rebooted-once",
+        "A host that an unfinished run has rebooted within the last day is not rebooted again.",
+        "Repeating an interrupted command must finish it, not start it over.",
+        "To reboot it again, run `quorate reboot` once more after this run.";
     SettingsRewritten: "settings-rewritten",
         "Options that the new version does not accept are rewritten in the file that sets them, as part of the \
          member's step.",
@@ -514,6 +530,10 @@ plan_rules! {
         "The restored copy has the cluster's users, but quorate connects to it without TLS and so cannot authenticate \
          by certificate.",
         "Set `user` and `password` in the `client` block, or verify = \"hash\" in the `backup` block.";
+    UnattendedRepair: "unattended-repair",
+        "`maintain` replaces a member only if the others are healthy, hold the same data, and match the spec.",
+        "Without a person, nothing may be rebuilt from doubtful data, and no edit of the spec may be applied.",
+        "Check `quorate status`, then run `quorate apply -replace=NAME`.";
     UnitTakesAlong: "unit-takes-along",
         "No other service on the host should stop with a member's unit.",
         "When a unit stops, systemd also stops the units that require it, and does not start them again.",

@@ -148,7 +148,15 @@ fn defragment(from: &StepInputs<'_>, member: &SurveyedMember<'_>, steps: &mut Ve
     let (db_size, in_use) = sizes(member);
     let duration = estimate::read(in_use.unwrap_or(db_size)).duration() + estimate::wait(&after).duration();
     let hand_over = rolling::hand_over(from, &from.path.to);
-    let action = DefragAction { member: name.clone(), role, hand_over, db_size, in_use, within: timeout(db_size) };
+    let action = DefragAction {
+        member: name.clone(),
+        role,
+        hand_over,
+        db_size,
+        in_use,
+        within: timeout(db_size),
+        hooks: Vec::new(),
+    };
     let defragment = Action::Defragment(action);
     steps.push(Step::new(defragment, why).before(before).after(after).takes(duration.into()));
 }

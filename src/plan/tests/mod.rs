@@ -33,5 +33,6 @@ mod safe_start;
 mod saved;
 mod settings;
 mod stages;
+mod unattended;
 mod upgrades;
 mod versions;

@@ -33,7 +33,7 @@ impl Session {
     }
 }
 
-async fn boot_id(host: &Host) -> Option<String> {
+pub(in crate::session) async fn boot_id(host: &Host) -> Option<String> {
     let output = host.run(&Command::new("cat", &[BOOT_ID]).privilege(Privilege::Login)).await.ok()?;
     let id = std::str::from_utf8(&output.stdout).ok()?.trim();
     let is_uuid = id.len() == 36 && id.bytes().all(|byte| byte.is_ascii_hexdigit() || byte == b'-');

@@ -1,7 +1,7 @@
 //! Many clusters of one spec. The spec and the knowledge are loaded once, and each cluster gets its own [`Session`] only
 //! while it is worked on.
 
-mod hosts;
+pub(super) mod hosts;
 pub(crate) mod pool;
 mod selection;
 mod shards;

@@ -3,6 +3,7 @@
 mod creation;
 mod destruction;
 mod last_run;
+mod recent;
 #[cfg(test)]
 mod tests;
 

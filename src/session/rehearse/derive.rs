@@ -209,10 +209,11 @@ pub(super) fn blueprint(
     Some(Blueprint { before, after, options, omitted })
 }
 
-/// Returns the cluster with a local state, and with its backups unencrypted in `dir`.
+/// Returns the cluster with a local state, with its backups unencrypted in `dir`, and without hooks, which are meant for the
+/// real hosts.
 pub(super) fn without_outside_references(declared: &Cluster, dir: &Path) -> Cluster {
     let backup = BackupPolicy { dir: dir.join("backups"), s3: None, encrypt_to: Vec::new(), ..declared.backup.clone() };
-    Cluster { backup, shared_state: None, ..declared.clone() }
+    Cluster { backup, shared_state: None, hooks: Vec::new(), ..declared.clone() }
 }
 
 /// Returns the names for the clone's certificates. etcd can take a client's common name as its user.

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::auth::{Auth, User};
 use super::super::section::check_characters;
-use super::{certificates, client, member};
+use super::{client, lists, member};
 use crate::spec::model::Password;
 use crate::spec::prelude::*;
 use crate::units::{Access, KeyRange, Permission};
@@ -26,7 +26,7 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> Auth {
     }
     for (name, user) in named(&section, ("user", "user block", &USER), cx) {
         let password = client::password(&user, cx).map(Password::Inline);
-        let roles = certificates::strings(&user, "roles", cx).into_iter().map(|role| role.value).collect();
+        let roles = lists::strings(&user, "roles", cx).into_iter().map(|role| role.value).collect();
         match member::is_absent(&user, cx) {
             true => auth.absent_users.extend([name]),
             false => auth.users.extend([(name, User { password, roles })]),

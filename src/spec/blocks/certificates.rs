@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use super::super::model::{Certificates, DeclaredCa, Pem, TlsMode};
-use super::super::section::wrong_type;
 use super::client;
+use super::lists::strings;
 use crate::spec::prelude::*;
 use crate::units::Age;
 
@@ -84,24 +84,6 @@ fn declared_ca(section: &Section, example: &str, cx: &mut Cx) -> Option<Declared
     let trust = strings(section, "trust", cx);
     let trust = trust.into_iter().filter_map(|item| client::pem_from(item, "trust", "CERTIFICATE", cx)).collect();
     Some(DeclaredCa { ca_cert: ca_cert?, ca_key: ca_key?, trust })
-}
-
-pub(super) fn strings(section: &Section, name: &str, cx: &mut Cx) -> Vec<Placed<String>> {
-    let Some(Placed { value, site }) = section.plain_value(name, cx) else { return Vec::new() };
-    let (Value::List(items, _) | Value::Set(items)) = &value else {
-        wrong_type(site, name, "a list of strings", &value, cx);
-        return Vec::new();
-    };
-    let mut strings = Vec::new();
-    for item in items {
-        match item {
-            Value::String(value) => strings.push(Placed { value: value.clone(), site }),
-            other => {
-                wrong_type(site, name, "a list of strings", other, cx);
-            }
-        }
-    }
-    strings
 }
 
 fn host_name(Placed { value, site }: Placed<String>, cx: &mut Cx) -> Option<String> {

@@ -7,7 +7,9 @@ use super::super::schemes::{self, Misfit};
 use super::super::section::{sentence, wrong_type};
 use super::connection::{self, ConnectionConfig};
 use super::shared::UsedEndpoint;
-use super::{auth, certificates, client, drift, member, placement, policies, release, runtime, settings};
+use super::{
+    auth, certificates, client, drift, hook, maintenance, member, placement, policies, release, runtime, settings,
+};
 use crate::spec::prelude::*;
 use crate::units::{ClusterName, MemberName, Minor, Version, VersionError};
 
@@ -25,6 +27,8 @@ pub const SCHEMA: Schema = Schema {
         "drift",
         "certificates",
         "auth",
+        "hook",
+        "maintenance",
     ],
 };
 
@@ -100,6 +104,8 @@ fn read_body(
         check_schemes(&members, &runtime, (&settings, settings_unknown), cx);
     }
     let auth = section.block("auth", cx).map(|block| auth::read(file, block, cx));
+    let hooks = hook::read_all(section, &runtime, cx);
+    let maintenance = maintenance::read(section, &runtime, cx);
     let backup = section.block("backup", cx).map(|block| policies::backup(file, block, tool, cx));
     let points = section.block("rollback_points", cx).map(|block| policies::rollback_points(file, block, cx));
     let (absent, members): (Vec<_>, Vec<_>) = members.into_iter().partition(|read| read.is_absent);
@@ -119,6 +125,8 @@ fn read_body(
         rollout,
         certificates: certificates.flatten(),
         auth,
+        hooks,
+        maintenance,
         rollback_points: points.unwrap_or_else(policies::default_rollback_points),
     })
 }

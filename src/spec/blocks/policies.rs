@@ -19,6 +19,7 @@ pub const ROLLOUT: Schema = Schema {
         "hold_before",
         "on_failure",
         "ready_timeout",
+        "reboot_timeout",
         "stop_timeout",
         "version_timeout",
         "catch_up_timeout",
@@ -67,6 +68,7 @@ pub fn default_rollout() -> Rollout {
         hold_before: None,
         on_failure: OnFailure::RollbackMember,
         ready_timeout: Span::from_secs(600),
+        reboot_timeout: None,
         stop_timeout: Span::from_secs(60),
         version_timeout: Span::from_secs(60),
         catch_up_timeout: Span::from_secs(600),
@@ -100,6 +102,7 @@ pub fn rollout(file: FileId, block: &Block, cx: &mut Cx) -> Rollout {
         ),
         on_failure: section.choice("on_failure", &failures, cx).unwrap_or(defaults.on_failure),
         ready_timeout: timeout(&section, "ready_timeout", cx).unwrap_or(defaults.ready_timeout),
+        reboot_timeout: timeout(&section, "reboot_timeout", cx).filter(|timeout| *timeout != Rollout::REBOOT_TIMEOUT),
         stop_timeout: timeout(&section, "stop_timeout", cx).unwrap_or(defaults.stop_timeout),
         version_timeout: timeout(&section, "version_timeout", cx).unwrap_or(defaults.version_timeout),
         catch_up_timeout: timeout(&section, "catch_up_timeout", cx).unwrap_or(defaults.catch_up_timeout),
@@ -279,7 +282,7 @@ pub fn timeout(section: &Section, name: &str, cx: &mut Cx) -> Option<Span> {
     Some(value)
 }
 
-fn size(section: &Section, name: &str, cx: &mut Cx) -> Option<Bytes> {
+pub fn size(section: &Section, name: &str, cx: &mut Cx) -> Option<Bytes> {
     let Placed { value, site } = section.plain_value(name, cx)?;
     let bytes = match &value {
         Value::String(text) => Bytes::parse(text),

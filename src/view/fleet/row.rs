@@ -65,6 +65,8 @@ pub(crate) enum Outcome {
     Failed,
     /// No shard has reported on the cluster.
     Missing,
+    /// `maintain` leaves something to a person.
+    Blocked,
 }
 
 impl Outcome {
@@ -85,6 +87,7 @@ impl Outcome {
             Self::Refused => "refused",
             Self::Failed => "failed",
             Self::Missing => "missing",
+            Self::Blocked => "blocked",
         }
     }
 
@@ -95,13 +98,18 @@ impl Outcome {
             Self::Changes | Self::Drifted | Self::Unknown | Self::Paused | Self::Interrupted | Self::Skipped => {
                 Tone::Warn
             }
-            Self::Unhealthy | Self::Refused | Self::Failed | Self::Missing => Tone::Bad,
+            Self::Unhealthy | Self::Refused | Self::Failed | Self::Missing | Self::Blocked => Tone::Bad,
         }
     }
 }
 
 impl Row {
-    fn new(cluster: &ClusterName, outcome: Outcome, version: Option<String>, detail: String) -> Self {
+    pub(in crate::view) fn new(
+        cluster: &ClusterName,
+        outcome: Outcome,
+        version: Option<String>,
+        detail: String,
+    ) -> Self {
         Self { cluster: cluster.clone(), wave: None, outcome, version, exposure: None, detail, error: None }
     }
 
@@ -162,7 +170,7 @@ impl Row {
                 (Outcome::Applied, format!("took {}; it still differs from the spec", format_duration(took)))
             }
             Ending::Succeeded => (Outcome::Applied, format!("took {}", format_duration(took))),
-            Ending::Held { .. } => (Outcome::Paused, described()),
+            Ending::Held { .. } | Ending::WindowClosed { .. } => (Outcome::Paused, described()),
             Ending::Interrupted { .. } => (Outcome::Interrupted, described()),
             Ending::Failed { .. } => (Outcome::Failed, described()),
         };

@@ -34,6 +34,7 @@ pub(crate) enum FleetCommand {
     Plan,
     Apply,
     Backup,
+    Maintain,
 }
 
 pub(crate) fn fleet_json(command: FleetCommand, rows: &[Row], shards: Option<&Shards>) -> Value {

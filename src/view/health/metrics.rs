@@ -1,5 +1,6 @@
 //! Drift and backup metrics in the Prometheus text format, for the node exporter's textfile collector or `/metrics`.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use time::OffsetDateTime;
@@ -10,6 +11,7 @@ use crate::drift::sweep::{Checked, LastSweep, Shards};
 use crate::drift::{Drift, Outcome, Severity};
 use crate::health::exposure::Exposure;
 use crate::knowledge::FlawKind;
+use crate::plan::unattended::Chore;
 use crate::units::escape::escape;
 use crate::units::{Bytes, ClusterName, Revision, Timestamp};
 
@@ -148,6 +150,48 @@ fn counters(counts: Counts) -> String {
         out.push_str(&format!("{}{name} {value}\n", head(name, help)));
     }
     out
+}
+
+/// What the maintenance service knows of one cluster.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct MaintenanceMetrics {
+    pub checked_at: Option<Timestamp>,
+    pub needs_person: bool,
+    pub pending: Vec<Chore>,
+    pub successes: BTreeMap<Chore, u64>,
+    pub failures: BTreeMap<Chore, u64>,
+}
+
+pub(crate) fn maintenance_metrics(clusters: &BTreeMap<ClusterName, MaintenanceMetrics>) -> String {
+    let mut page = Metrics::default();
+    page.head("quorate_maintenance_checked_at_seconds", "Unix time at which the last round of maintenance ended.");
+    page.head("quorate_maintenance_blocked", "Whether maintenance has failed or needs a person (1) or not (0).");
+    page.head("quorate_maintenance_pending", "Whether a job is needed and not done yet (1) or not (0).");
+    page.head("quorate_maintenance_successes_total", "Total number of jobs that were finished.");
+    page.head("quorate_maintenance_failures_total", "Total number of jobs that were refused or have failed.");
+    for (cluster, metrics) in clusters {
+        page.cluster = label(cluster.as_str());
+        page.line(
+            "quorate_maintenance_checked_at_seconds",
+            "",
+            &metrics.checked_at.map_or(0, |at| at.0 / 1000).to_string(),
+        );
+        page.line("quorate_maintenance_blocked", "", &u8::from(metrics.needs_person).to_string());
+        for chore in Chore::ALL {
+            // Prometheus reserves the label `job`.
+            let labels = match chore {
+                Chore::Replace => "task=\"replace\"",
+                Chore::Renew => "task=\"renew\"",
+                Chore::Defrag => "task=\"defrag\"",
+                Chore::Reboot => "task=\"reboot\"",
+            };
+            let total = |counts: &BTreeMap<Chore, u64>| counts.get(&chore).unwrap_or(&0).to_string();
+            page.line("quorate_maintenance_pending", labels, &u8::from(metrics.pending.contains(&chore)).to_string());
+            page.line("quorate_maintenance_successes_total", labels, &total(&metrics.successes));
+            page.line("quorate_maintenance_failures_total", labels, &total(&metrics.failures));
+        }
+    }
+    page.finish()
 }
 
 fn head(name: &str, help: &str) -> String {

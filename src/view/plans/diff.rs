@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use crate::facts::inventory::ListedMember;
 use crate::facts::settings::{SettingsChange, SettingsKind, top_level_key};
 use crate::plan::model::{
-    CheckOutcome, DefragAction, Foreseen, GoesOn, MemberAction, Moment, NoReturn, Note, ReplacementPhase, Role, Rung,
-    Step,
+    CheckOutcome, DefragAction, Foreseen, GoesOn, Kind, MemberAction, Moment, NoReturn, Note, ReplacementPhase, Role,
+    Rung, Step,
 };
 use crate::plan::rules::PlanRule;
 use crate::spec::model::Verify;
@@ -205,6 +205,12 @@ fn write_changes(page: &mut Page, plan: &Plan) {
 /// Members with the same changes share one block.
 fn write_options<'a>(page: &mut Page, indent: usize, steps: impl Iterator<Item = &'a Step>) {
     let steps: Vec<&Step> = steps.collect();
+    for text in super::hooks::of_steps(&steps) {
+        write_attribute(page, indent, "!", "hook", &text);
+    }
+    for text in super::hooks::shared_hosts(&steps) {
+        write_attribute(page, indent, "!", "host", &text);
+    }
     for (marker, text) in super::auth::changes(steps.iter().copied()) {
         write_attribute(page, indent, marker, "auth", &text);
     }
@@ -496,6 +502,10 @@ fn describe_member(plan: &Plan, action: &MemberAction) -> String {
     let member = &action.member;
     if action.readds().is_some() {
         format!("remove {member} and add it again, empty, on {}", action.to)
+    } else if action.reboot().is_some() {
+        format!("reboot the host of {member}")
+    } else if action.only_starts() && action.role != Role::Down && plan.kind == Kind::Reboot {
+        format!("run the after_start hooks of {member}")
     } else if action.only_starts() {
         format!("start {member} on {}", action.to)
     } else if action.from < action.to {

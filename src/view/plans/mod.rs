@@ -5,6 +5,7 @@ mod certificates;
 pub(crate) mod choices;
 pub(crate) mod diff;
 pub(crate) mod graph;
+pub(in crate::view) mod hooks;
 mod keys;
 pub(crate) mod markdown;
 mod membership;

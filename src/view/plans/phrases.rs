@@ -157,6 +157,9 @@ pub fn operation(operation: &Operation, action: Option<&MemberAction>) -> String
             format!("change the member list: {}", super::membership::url_change(change))
         }
         Operation::CheckPeerUrls { urls } => format!("connect to {} as each other member", urls.join(" and ")),
+        Operation::Hook(call) => format!("run the hook {}", super::hooks::describe(call)),
+        Operation::Reboot(reboot) => format!("reboot its host, within {}", span(reboot.timeout)),
+        Operation::AwaitNeighbors { .. } => "wait for the other clusters on its host".to_owned(),
         Operation::Start { timeout } => format!("start it, within {}", span(*timeout)),
         Operation::LeaveCluster => match action.and_then(|action| action.readd.as_ref()?.readded()) {
             Some((_, _, before)) => {
@@ -277,6 +280,7 @@ pub fn verb(action: &Action) -> &'static str {
         Action::TakeRaftSnapshots(_) => "clear WAL",
         Action::EnableDowngrade(_) => "downgrade",
         Action::CancelDowngrade(_) => "cancel",
+        Action::Member(member) if member.reboot().is_some() => "reboot",
         Action::Member(member) if member.only_starts() => "start",
         Action::Member(member) if member.from == member.to => "restart",
         Action::Member(member) if member.from < member.to => "upgrade",
@@ -384,6 +388,11 @@ pub fn effect<'a>(effect: &'a Effect, action: Option<&Action>) -> (Option<&'a Me
         }
         Effect::ReplaceBinary { member } => (Some(member), "install the binary that matches the data".to_owned()),
         Effect::EndReplacement => (None, "remove the marker files".to_owned()),
+        Effect::PutBack { member }
+            if member_action.is_some_and(|action| action.keeps_its_binary() && action.settings.is_none()) =>
+        {
+            (Some(member), "start it again".to_owned())
+        }
         Effect::PutBack { member } if member_action.is_some_and(MemberAction::keeps_its_binary) => {
             (Some(member), "revert its configuration and start it".to_owned())
         }
@@ -423,6 +432,9 @@ pub fn effect_name(effect: &Effect) -> &'static str {
             Operation::JoinCluster => "joining the cluster",
             Operation::SetDataAside => "moving data aside",
             Operation::UpdatePeerUrls(_) => "changing the peer URL",
+            Operation::Hook(_) => "hook",
+            Operation::Reboot(_) => "reboot",
+            Operation::AwaitNeighbors { .. } => "waiting for the other clusters",
             Operation::CheckPeerUrls { .. } => "peer URL check",
             Operation::RewriteSettings => "changing the settings",
         },

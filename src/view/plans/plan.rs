@@ -118,7 +118,10 @@ pub(in crate::view) fn change_summary(plan: &Plan) -> String {
             changes(|action| action.from > action.to) - started_down,
             if downgrades { "to downgrade" } else { "to roll back" },
         ),
-        (changes(|action| !action.only_starts() && action.from == action.to), "to restart"),
+        (
+            changes(|action| !action.only_starts() && action.from == action.to),
+            if plan.kind == Kind::Reboot { "to reboot" } else { "to restart" },
+        ),
         (tally(|action| super::tools::members(super::tools::of_action(action)).len()), "to get other tools"),
     ]
     .into_iter()
@@ -164,6 +167,7 @@ pub(in crate::view) fn title(plan: &Plan) -> String {
     let summary = &plan.summary;
     match (&plan.kind, &summary.from) {
         (Kind::Restart, _) => format!("Cluster {}: restart at {}", plan.cluster, summary.to),
+        (Kind::Reboot, _) => format!("Cluster {}: reboot the hosts", plan.cluster),
         (Kind::Defrag, _) => format!("Cluster {}: defragment at {}", plan.cluster, summary.to),
         (Kind::Certificates, _) => format!("Cluster {}: change certificates at {}", plan.cluster, summary.to),
         (Kind::Urls, _) => format!("Cluster {}: change URLs at {}", plan.cluster, summary.to),

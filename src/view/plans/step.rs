@@ -260,6 +260,8 @@ fn member_headline(member: &MemberAction) -> String {
     };
     if member.only_starts() {
         format!("{}: {role}, on {}", member.member, member.to)
+    } else if member.reboot().is_some() {
+        format!("{}: {role}, reboot its host", member.member)
     } else if member.keeps_its_binary() {
         let with = if member.settings.is_some() { " with new options" } else { "" };
         format!("{}: {role}, restart on {}{with}", member.member, member.to)
@@ -347,7 +349,8 @@ fn details(plan: &Plan, action: &Action) -> Vec<(&'static str, String)> {
         Action::Defragment(action) => {
             let transfer = action.hand_over.map(|how| operation(&Operation::HandOver { how }, None));
             let defragment = format!("defragment its database, within {}", span(action.within));
-            vec![("does", joined(transfer.into_iter().chain([defragment])))]
+            let hooks = action.hooks.iter().map(|call| ("hook", super::hooks::describe(call)));
+            [("does", joined(transfer.into_iter().chain([defragment])))].into_iter().chain(hooks).collect()
         }
         Action::Certificates(action) => super::certificates::details(action),
         Action::DisarmNoSpace { quotas } => {

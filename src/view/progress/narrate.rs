@@ -307,6 +307,8 @@ fn done(detail: &Detail, doing: &str) -> String {
     match detail {
         Detail::Compacted { revision } => format!("compacted at revision {}", grouped(revision.0)),
         Detail::Defragmented { before, after } => format!("database {before} -> {after}"),
+        Detail::HookOutput { lines } => format!("hook done, with {} of output", count(lines.len(), "line", "lines")),
+        Detail::Rebooted { boot_id } => format!("host rebooted, boot ID {boot_id}"),
         Detail::Disarmed { .. } => "NOSPACE is disarmed".to_owned(),
         Detail::Nothing => format!("done: {doing}"),
         Detail::Staged { bytes, already_there } => {

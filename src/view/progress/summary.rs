@@ -351,6 +351,7 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
         Some(Ending::Succeeded) => {
             let what = match summary.kind {
                 Kind::Restart => "is restarted".to_owned(),
+                Kind::Reboot => "is healthy after the reboots".to_owned(),
                 Kind::Defrag => "is defragmented".to_owned(),
                 Kind::Certificates => "has its new certificate files".to_owned(),
                 Kind::Destroy => "is destroyed".to_owned(),
@@ -375,6 +376,9 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
         }
         Some(Ending::Held { before }) => {
             (Tone::Warn, format!("Paused after {took}, before {}: the spec sets hold_before.", named(*before)))
+        }
+        Some(Ending::WindowClosed { before }) => {
+            (Tone::Warn, format!("Paused after {took}, before {}: the maintenance window has closed.", named(*before)))
         }
         Some(Ending::Interrupted { signal }) => match &summary.awaited {
             Some(member) => (
@@ -440,6 +444,9 @@ pub(in crate::view) fn rollback_hint(summary: &RunSummary) -> String {
 
 /// Describes a member that was rolled back.
 pub(in crate::view) fn runs_as_before(summary: &RunSummary, member: &MemberName) -> String {
+    if matches!(summary.kind, Kind::Restart | Kind::Reboot | Kind::Certificates) {
+        return format!("{member} runs again");
+    }
     let what = if summary.only_options { "with its old options" } else { "its old binary" };
     format!("{member} runs {what} again")
 }
@@ -462,6 +469,9 @@ fn write_outcome(page: &mut Page, summary: &RunSummary, verbose: bool) {
             let again = summary.again.inline();
             row(page, "continue", &format!("run {again}, which continues past this point"));
             row(page, "roll back", &rollback_hint(summary));
+        }
+        Some(Ending::WindowClosed { .. }) => {
+            row(page, "continue", &format!("in the next window, run {}", summary.again.inline()));
         }
         Some(Ending::Interrupted { .. }) => {
             let again = summary.again.inline();

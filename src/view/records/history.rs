@@ -150,6 +150,7 @@ impl RunRecord {
             (Some(kind @ (Kind::Restart | Kind::Defrag | Kind::Certificates)), _) => {
                 format!("{} at {to}", kind_word(kind))
             }
+            (Some(Kind::Reboot), _) => "reboot of the hosts".to_owned(),
             (Some(Kind::Destroy), _) => "destruction".to_owned(),
             (Some(Kind::Urls), _) => "change of URLs".to_owned(),
             (Some(Kind::Tools), _) => "update of the tools".to_owned(),
@@ -195,6 +196,9 @@ fn between(first: &str, last: &str) -> Option<u64> {
 pub(in crate::view) fn describe_state(state: &RunState) -> (Tone, String) {
     match state {
         RunState::Ended { ending: Ending::Succeeded } => (Tone::Good, "succeeded".to_owned()),
+        RunState::Ended { ending: Ending::WindowClosed { before } } => {
+            (Tone::Plain, format!("window closed before step {}", before.0))
+        }
         RunState::Ended { ending: Ending::Held { before } } => (Tone::Warn, format!("paused before step {}", before.0)),
         RunState::Ended { ending: Ending::Interrupted { signal } } => (Tone::Warn, format!("interrupted by {signal}")),
         RunState::Ended { ending: Ending::Failed { step, reason, rolled_back, .. } } => {

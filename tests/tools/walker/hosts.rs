@@ -128,7 +128,15 @@ impl Hosts {
         let mut keys = std::fs::read_to_string(&known_hosts)?;
         for slot in Slot::all() {
             let (first, second) = (self.place(slot, false).address, self.place(slot, true).address);
-            self.run(slot, &format!("ip address add {second}/24 dev host0"))?;
+            // A unit adds the address, so that it is there again after a reboot.
+            let unit = format!(
+                "[Unit]\nAfter=network-online.target\nBefore=etcd.service\n[Service]\nType=oneshot\n\
+                 ExecStart=ip address add {second}/24 dev host0\n[Install]\nWantedBy=multi-user.target"
+            );
+            self.run(
+                slot,
+                &format!("echo '{unit}' >/etc/systemd/system/second.service && systemctl -q enable --now second"),
+            )?;
             keys = keys.replace(&format!("{first},"), &format!("{first},{second},"));
         }
         std::fs::write(known_hosts, keys)?;
@@ -143,6 +151,14 @@ impl Hosts {
         let mut command = Command::new(self.tests.join("lab").join(script));
         command.env("LAB_DIR", self.dir.join("lab"));
         command
+    }
+
+    /// Waits for a host that an interrupted run has left rebooting.
+    pub fn await_boots(&self) -> Checked {
+        for slot in Slot::all() {
+            shell::retry(120, || self.run(slot, "systemctl is-system-running | grep -qE 'running|degraded'"))?;
+        }
+        Ok(())
     }
 
     pub fn is_adopted(&self) -> bool {

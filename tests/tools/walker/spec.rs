@@ -156,6 +156,21 @@ impl Spec {
     ready_timeout = "45s"
     gate_timeout  = "30s"
   }}
+  hook "while_stopped" {{
+    command = ["true"]
+    during  = ["settings", "restart", "reboot", "rollback"]
+  }}
+  hook "after_start" {{
+    command = ["true"]
+    during  = ["reboot", "defrag"]
+  }}
+  maintenance {{
+    replace_damaged = true
+    defrag {{
+      free     = "0%"
+      min_gain = "1KB"
+    }}
+  }}
   client {{
     user     = "{ADMIN}"
     password = "{ADMIN_PASSWORD}"

@@ -40,6 +40,11 @@ pub enum Step {
     Restore(usize),
     Restart,
     Defrag,
+    Maintain(Option<Cut>),
+    /// Only in the lab. Among plain processes it is a restart.
+    Reboot(Option<Cut>),
+    /// Stops and starts a member by hand, if `prepare-stop` allows that.
+    PrepareStop(usize),
 }
 
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
@@ -131,9 +136,10 @@ fn next_step(random: &mut Random, previous: Option<&Step>) -> Step {
         None => return edit(random),
         Some(Step::Edit(_) | Step::Revert(_)) if random.percent(80) => return apply(random),
         Some(Step::Apply(Some(_))) if random.percent(40) => return Step::Revert(1),
+        Some(Step::Break { is_repaired: false, .. }) if random.percent(40) => return Step::Maintain(maybe_cut(random)),
         _ => {}
     }
-    match random.below(100) {
+    match random.below(115) {
         0..36 => edit(random),
         36..44 => Step::Revert(1 + random.below(3)),
         44..52 => apply(random),
@@ -149,14 +155,21 @@ fn next_step(random: &mut Random, previous: Option<&Step>) -> Step {
         86..90 => Step::Rollback { by_points: random.percent(50) },
         90..94 => Step::Restore(random.below(3)),
         94..97 => Step::Restart,
-        _ => Step::Defrag,
+        97..100 => Step::Defrag,
+        100..105 => Step::Maintain(maybe_cut(random)),
+        105..110 => Step::Reboot(maybe_cut(random)),
+        _ => Step::PrepareStop(random.below(SLOTS)),
     }
 }
 
 fn apply(random: &mut Random) -> Step {
+    Step::Apply(maybe_cut(random))
+}
+
+fn maybe_cut(random: &mut Random) -> Option<Cut> {
     // A rolling pass over three members has about 60 entries.
     let cut = Cut { signal: random.pick(&[Signal::Interrupt, Signal::Kill]), entries: 1 + random.below(90) };
-    Step::Apply(random.percent(45).then_some(cut))
+    random.percent(45).then_some(cut)
 }
 
 fn edit(random: &mut Random) -> Step {

@@ -200,10 +200,52 @@ impl Walk<'_> {
             Step::Rollback { by_points: true } => drop(self.change(&["rollback", "-points"], None)?),
             Step::Rollback { by_points: false } => drop(self.change(&["rollback"], None)?),
             Step::Restore(age) => self.restore(*age)?,
-            Step::Restart => drop(self.change(&["restart"], None)?),
+            Step::Maintain(cut) => self.maintain(*cut)?,
+            Step::PrepareStop(number) => self.stop_if_allowed(*number)?,
+            // Plain processes run on this machine, which must not depend on a refusal to stay up.
+            Step::Reboot(cut) if self.client.hosts.is_adopted() => {
+                self.change(&["reboot"], *cut)?;
+                self.client.hosts.await_boots()?;
+            }
+            Step::Restart | Step::Reboot(_) => drop(self.change(&["restart"], None)?),
             Step::Defrag => drop(self.change(&["defrag"], None)?),
         }
         self.check_claims()
+    }
+
+    /// Whatever the spec has pending, `maintain` must leave each member's version alone.
+    fn maintain(&mut self, cut: Option<Cut>) -> Checked {
+        let client = self.client;
+        let version_of = |slot| {
+            let versions = client.get(&client.healthy_endpoint(slot)?, "/version").ok()?;
+            Some(serde_json::from_str::<serde_json::Value>(&versions).ok()?["etcdserver"].clone())
+        };
+        let before: Vec<_> = Slot::all().map(version_of).collect();
+        self.change(&["maintain"], cut)?;
+        for (slot, before) in Slot::all().zip(before) {
+            if before.zip(version_of(slot)).is_some_and(|(before, after)| before != after) {
+                return Err(FailureKind::FalseClaim.because(format!("maintain changed the version of {slot}")));
+            }
+        }
+        Ok(())
+    }
+
+    /// The stop counts as no fault, so the writing client must not notice it.
+    fn stop_if_allowed(&mut self, number: usize) -> Checked {
+        let serving: Vec<Slot> = Slot::all().filter(|slot| self.client.healthy_endpoint(*slot).is_some()).collect();
+        let Some(&slot) = serving.get(number % serving.len().max(1)) else { return Ok(()) };
+        if !self.quorate.run(&["prepare-stop", &slot.to_string()])?.succeeded() {
+            return Ok(());
+        }
+        self.client.hosts.kill(slot)?;
+        if self.client.any_healthy_endpoint().is_err() {
+            return Err(FailureKind::FalseClaim
+                .because(format!("{slot} could stop, but the others are not healthy without it")));
+        }
+        self.client.hosts.start_member(slot)?;
+        let is_back =
+            || self.client.healthy_endpoint(slot).map(drop).ok_or(format!("{slot} could stop, but does not come back"));
+        shell::retry(SECONDS_TO_CONFIRM, is_back).map_err(|why| FailureKind::FalseClaim.because(why))
     }
 
     fn record_fault(&mut self, at: SystemTime) {

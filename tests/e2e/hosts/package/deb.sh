@@ -52,7 +52,12 @@ backups=$(count_backups)
 on_host h4 'echo QUORATE_BACKUP_OPTIONS=-every=2s >/etc/default/quorate-prod && systemctl enable --now quorate-backup@prod.service'
 wait_for 120 "the service takes a backup" has_more_backups "$backups"
 
+log "the maintenance service"
+on_host h4 "sed -i '\$i maintenance { replace_damaged = true }' $home/prod/cluster.hcl && systemctl enable --now quorate-maintain@prod"
+wait_for 120 "the service checks the cluster" on_host h4 "journalctl -u quorate-maintain@prod | grep 'nothing is due[.]'"
+
 log "removal keeps the state"
 on_host h4 "dpkg -r quorate && test ! -e /usr/bin/quorate && test -d $home/prod/.quorate"
 assert_eq "$(on_host h4 'systemctl is-active quorate-drift@prod.timer || true')" inactive "the timer"
 assert_eq "$(on_host h4 'systemctl is-active quorate-backup@prod.service || true')" inactive "the backup service"
+assert_eq "$(on_host h4 'systemctl is-active quorate-maintain@prod.service || true')" inactive "the maintenance service"

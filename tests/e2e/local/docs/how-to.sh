@@ -143,6 +143,9 @@ for page in shared-state encrypt-backups; do commands "$page" | sed "s/^/$page: 
 # e2e/local/external/basic.sh imports by URL, and e2e/hosts/observe/unknown-runtime.sh over SSH.
 commands external | sed "s/^/external: /" >>"$WORK/typed"
 
+# The scripts in local/maintenance and hosts/maintenance run these.
+for page in hooks reboot prepare-stop maintain self-healing; do commands "$page" | sed "s/^/$page: /" >>"$WORK/typed"; done
+
 # versions/exposure.sh runs these.
 commands exposure | sed "s/^/exposure: /" >>"$WORK/typed"
 

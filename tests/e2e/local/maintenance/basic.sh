@@ -1,11 +1,13 @@
 #!/usr/bin/env bash
-# Restarts a cluster under writing clients, and clears a NOSPACE alarm by compacting and defragmenting.
+# Restarts a cluster under writing clients, prepares stops, and clears a NOSPACE alarm by compacting and defragmenting.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
 . "$TESTS/support/lib.sh"
 # shellcheck source=tests/support/maintenance.sh
 . "$TESTS/support/maintenance.sh"
+# shellcheck source=tests/support/pages.sh
+. "$TESTS/support/pages.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.6.18
 use_process_spec basic 'release = "3.6.18"' 'soak = "0s"' 'verify = "hash"' 'settings = { quota-backend-bytes = "8Mi" }'
@@ -24,6 +26,23 @@ stop_writer restart
 note_done "restart: "
 assert_leader_last stop
 assert_eq "$(comm -12 <(sort <<<"$before") <(running | sort))" "" "processes that were not restarted"
+
+log prepare-stop
+leads() { curl -fsS "$(endpoint "$1")/metrics" | grep -x 'etcd_server_is_leader 1' >/dev/null; }
+for member in m1 m2 m3; do if leads "$member"; then leader=$member; else follower=$member; fi; done
+run_expect 0 quorate prepare-stop "$leader"
+page_shows how-to/prepare-stop "quorate prepare-stop $leader"
+! leads "$leader" || fail "$leader is still the leader"
+stop_manually "$leader"
+run_expect 1 quorate prepare-stop "$follower"
+run_expect 0 quorate prepare-stop -json "$leader"
+quorate prepare-stop -wait=2m "$follower" >"$WORK/waiting" 2>&1 &
+waiting=$!
+on_exit stop_child "$waiting"
+wait_for 30 "prepare-stop says why it waits" grep -q "cannot stop yet" "$WORK/waiting"
+start_manually "$leader"
+wait "$waiting" || fail "$(cat "$WORK/waiting")"
+responds "$leader" || fail "prepare-stop did not wait for $leader"
 
 log defrag
 fill_quota

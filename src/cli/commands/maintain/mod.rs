@@ -1,0 +1,91 @@
+//! `quorate maintain`: does the maintenance that the spec allows, once or as a service.
+
+mod round;
+mod service;
+
+use std::net::SocketAddr;
+
+use self::round::Round;
+use crate::cli::approve::Request;
+use crate::cli::fleet::args::FleetOptions;
+use crate::cli::fleet::driver::Driver;
+use crate::cli::fleet::plan::NO_SHARDS;
+use crate::cli::fleet::report;
+use crate::cli::prelude::*;
+use crate::cli::service::{parse_interval, parse_listen_address};
+use crate::journal::Ending;
+use crate::session::maintain::Cadence;
+use crate::units::Span;
+use crate::view::fleet::{FleetCommand, Outcome, fleet_json, fleet_text};
+use crate::view::upkeep::maintenance_line;
+
+/// Do the maintenance that is due, as far as the spec's maintenance block allows it.
+#[derive(Debug, Args)]
+pub(in crate::cli) struct MaintainArgs {
+    /// Repeat at this interval, such as 5m, until SIGTERM. Also checks for drift, and sends its notifications.
+    #[arg(long, value_name = "DURATION", value_parser = parse_interval, requires = "auto_approve")]
+    every: Option<Span>,
+    /// Serve /metrics, /healthz and a status page on this address, such as 127.0.0.1:9797.
+    #[arg(long, value_name = "ADDRESS:PORT", value_parser = parse_listen_address, requires = "every")]
+    listen: Option<SocketAddr>,
+    #[command(flatten)]
+    run: RunOptions,
+    #[command(flatten)]
+    fleet: FleetOptions,
+}
+
+impl Command for MaintainArgs {
+    const EXAMPLES: &[Example] = &[
+        example("quorate maintain", "Plan what is due, and do it after approval."),
+        example("quorate maintain -all -auto-approve -every=5m", "Look after all clusters, as a service."),
+    ];
+    const DOES_WORK: bool = true;
+
+    fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
+        invocation.on_spec(&self.run.declared, |context| run(self, context))
+    }
+}
+
+fn run(args: &MaintainArgs, context: &Context) -> Result<Exit, Failure> {
+    if args.fleet.shard.is_some() {
+        return Err(Failure::Usage(NO_SHARDS.to_owned()));
+    }
+    let is_fleet = args.fleet.is_fleet(context)?;
+    let mut selecting = context.clone();
+    if !is_fleet {
+        selecting.cluster = Some(session::open(context)?.cluster.name.to_string());
+    }
+    let load = || args.fleet.open(&selecting);
+    let fleet = load()?;
+    let driver = Driver::of_fleet(context, &args.fleet, &fleet)?;
+    let round = Round {
+        signals: driver.listen()?,
+        driver,
+        request: Request::new("maintain", [], &args.run),
+        cadence: if args.every.is_some() { Cadence::Service } else { Cadence::Once },
+        is_fleet,
+    };
+    if let Some(every) = args.every {
+        return service::run(&round, crate::watch::Options { every, listen: args.listen }, &load);
+    }
+
+    let screen = &context.screen;
+    let rows = report::show_details(screen, round.run(&fleet).into_iter().map(round::Visit::into_report).collect());
+    // The table shortens its details, and an error has been shown in full.
+    let has_line = |outcome| {
+        if is_fleet {
+            outcome == Outcome::Blocked
+        } else {
+            !matches!(outcome, Outcome::Failed | Outcome::Refused | Outcome::Interrupted)
+        }
+    };
+    let text = |style| {
+        let lines = rows.iter().filter(|row| has_line(row.outcome)).map(|row| maintenance_line(row, None, style));
+        lines.chain(is_fleet.then(|| fleet_text(&rows, None, style))).collect()
+    };
+    screen.print(|| fleet_json(FleetCommand::Maintain, &rows, None), text);
+    Ok(round
+        .signals
+        .requested()
+        .map_or_else(|| report::exit_of(&rows), |signal| Exit::of(&Ending::Interrupted { signal })))
+}

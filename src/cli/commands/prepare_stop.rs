@@ -1,0 +1,84 @@
+//! `quorate prepare-stop`: answers whether another tool may stop a member now.
+
+use std::time::{Duration, Instant};
+
+use crate::cli::prelude::*;
+use crate::execute::event::Event;
+use crate::units::{MemberName, Span};
+use crate::view::upkeep::{stop_prepared_json, stop_prepared_text};
+
+const RETRY_DELAY: Duration = Duration::from_secs(2);
+const REPORT_INTERVAL: Duration = Duration::from_secs(30);
+
+/// Move leadership away from a member, and succeed only if it can stop now.
+#[derive(Debug, Args)]
+pub(in crate::cli) struct PrepareStopArgs {
+    /// The member's name in the spec, or its address.
+    #[arg(value_name = "MEMBER")]
+    member: String,
+    /// Keep trying for this long, such as 10m.
+    #[arg(long, value_name = "DURATION")]
+    wait: Option<Span>,
+    #[command(flatten)]
+    json: Json,
+    #[command(flatten)]
+    declared: SpecOptions,
+}
+
+impl Command for PrepareStopArgs {
+    const EXAMPLES: &[Example] = &[
+        example("quorate prepare-stop m2", "Exit with 0 only if the cluster can do without m2."),
+        example("quorate prepare-stop -wait=10m m2", "Wait until the previous member is back and has caught up."),
+    ];
+    const DOES_WORK: bool = true;
+
+    fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
+        invocation.on_spec(&self.declared, |context| runtime()?.block_on(prepare(self, context)))
+    }
+}
+
+async fn prepare(args: &PrepareStopArgs, context: &Context) -> Result<Exit, Failure> {
+    let mut session = session::open(context)?;
+    let member = find_member(&session.cluster, &args.member)?;
+    let (started, mut next_report) = (Instant::now(), Duration::ZERO);
+    let leader = loop {
+        let attempt = match session::lock_for_task(context, &mut session, "prepare-stop") {
+            Ok(()) => session.prepare_stop(&member).await.map_err(|error| session_failure(error, &session)),
+            Err(locked) => Err(locked),
+        };
+        // The command that repairs the cluster needs the lock.
+        session.unlock();
+        let failure = match attempt {
+            Ok(leader) => break leader,
+            Err(failure) if started.elapsed() >= args.wait.unwrap_or_default().duration() => return Err(failure),
+            Err(failure) => failure,
+        };
+        if started.elapsed() >= next_report {
+            let reporter = context.screen.reporter(None);
+            reporter.event(&Event::Notice { text: format!("{member} cannot stop yet: {}", failure.summarize().seen) });
+            reporter.close();
+            next_report += REPORT_INTERVAL;
+        }
+        tokio::time::sleep(RETRY_DELAY).await;
+    };
+    context.screen.print(
+        || stop_prepared_json(&session.cluster.name, &member, leader.as_ref()),
+        |style| stop_prepared_text(&member, leader.as_ref(), style),
+    );
+    Ok(Exit::Success)
+}
+
+fn find_member(cluster: &crate::spec::model::Cluster, given: &str) -> Result<MemberName, Failure> {
+    let named = cluster.members.iter().find(|member| member.name.as_str() == given);
+    let at_address: Vec<_> = cluster.members.iter().filter(|member| member.address == given).collect();
+    match (named, at_address.as_slice()) {
+        (Some(member), _) | (None, &[member]) => Ok(member.name.clone()),
+        _ => {
+            let names = crate::spec::listed(cluster.members.iter().map(|member| member.name.as_str()));
+            Err(Failure::Usage(format!(
+                "{given:?} does not name one member of cluster {}, which has {names}",
+                cluster.name
+            )))
+        }
+    }
+}

@@ -1,0 +1,45 @@
+//! `quorate reboot`: reboots the hosts in a rolling pass, after approval.
+
+use crate::cli::approve::Request;
+use crate::cli::frontend::TerminalFrontend;
+use crate::cli::prelude::*;
+use crate::session::RebootScope;
+use crate::session::frontend::Frontend as _;
+use crate::view::upkeep::{no_reboot_json, no_reboot_text};
+
+/// Reboot the members' hosts, one at a time.
+#[derive(Debug, Args)]
+pub(in crate::cli) struct RebootArgs {
+    /// Skip the hosts that do not ask for a reboot.
+    #[arg(long)]
+    if_required: bool,
+    #[command(flatten)]
+    run: RunOptions,
+}
+
+impl Command for RebootArgs {
+    const EXAMPLES: &[Example] = &[
+        example("quorate reboot", "Reboot the followers' hosts, then the leader's."),
+        example("quorate reboot -if-required", "Reboot only the hosts whose updates need it."),
+    ];
+    const DOES_WORK: bool = true;
+
+    fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
+        invocation.on_spec(&self.run.declared, |context| runtime()?.block_on(reboot(self, context)))
+    }
+}
+
+async fn reboot(args: &RebootArgs, context: &Context) -> Result<Exit, Failure> {
+    let request = Request::new("reboot", args.if_required.then(|| "-if-required".to_owned()), &args.run);
+    let scope = if args.if_required { RebootScope::IfRequired } else { RebootScope::AllHosts };
+    let session = session::open_locked(context, request.command)?;
+    let terminal = TerminalFrontend::new(context, &session, Some(&request));
+    match terminal.show_planning(async |events| session.plan_reboot(scope, events).await).await? {
+        Some(planned) => Ok(Exit::of(&session.apply_once(planned, &terminal).await?)),
+        None => {
+            let cluster = &session.cluster.name;
+            context.screen.print(|| no_reboot_json(cluster), |style| no_reboot_text(cluster, style));
+            Ok(Exit::Success)
+        }
+    }
+}

@@ -1,0 +1,52 @@
+//! The engine's decisions about hooks and reboots, which surround a member's change without being part of it.
+
+use super::{Engine, Failure, Phase, effects};
+use crate::journal::{Effect, EffectResult};
+use crate::plan::model::{Action, CertificateChange, Operation, Step, StepId};
+use crate::spec::hooks::HookPoint;
+
+impl Engine<'_> {
+    /// Returns whether the next effect is the first of a running member's turn.
+    pub(in crate::execute) fn begins_a_turn(&self) -> bool {
+        let Phase::Effects { step, next: 0 } = self.phase else { return false };
+        match self.plan.step(step).map(|step| &step.action) {
+            Some(Action::Certificates(action)) => action.change == CertificateChange::Renew,
+            _ => self.is_before_a_stop(),
+        }
+    }
+
+    /// Returns how many of the step's `before_stop` hooks have run.
+    pub(super) fn leading_hooks_done(&self, step: &Step) -> usize {
+        let next = match self.phase {
+            Phase::Effects { step: current, next } if current == step.id => next,
+            _ => 0,
+        };
+        effects(step).iter().take(next).filter(|effect| effect.hook_point() == Some(HookPoint::BeforeStop)).count()
+    }
+
+    /// Returns what follows a failed hook or reboot, or `None` if the effect at `index` is neither.
+    pub(super) fn host_work_failed(
+        &self,
+        id: StepId,
+        index: usize,
+        result: &EffectResult,
+        failure: &Failure,
+    ) -> Option<Phase> {
+        let Effect::Operate { operation, .. } = effects(self.plan.step(id)?).into_iter().nth(index)? else {
+            return None;
+        };
+        let is_member_stopped = match operation {
+            Operation::Hook(call) => call.hook.point == HookPoint::WhileStopped,
+            Operation::Reboot(_) => true,
+            Operation::AwaitNeighbors { .. } => false,
+            _ => return None,
+        };
+        let mut failure = failure.clone();
+        // The member is as it was, so it is started again whatever the failure policy.
+        if is_member_stopped && result.failure_cause() != Some(crate::journal::FailureCause::CannotStart) {
+            return Some(Phase::RollingBack { step: id, failure });
+        }
+        failure.todo.push(self.rerun_hint());
+        Some(self.ended(id, failure, None))
+    }
+}

@@ -1,0 +1,170 @@
+//! Runs a hook, and checks that it has left the member as the plan expects it.
+
+use std::collections::BTreeSet;
+
+use crate::execute::environment::Turn;
+use crate::execute::prelude::*;
+use crate::execute::world::World;
+use crate::facts::inventory::{HostFacts, MemberFacts};
+use crate::host::{Host, HostError};
+use crate::journal::FailureCause;
+use crate::plan::model::HookCall;
+use crate::runtime::hook::{self, HookCommand, HookOutcome};
+use crate::runtime::{RuntimeError, Swap, member_runtime};
+use crate::spec::hooks::{HookPlace, HookPoint};
+use crate::spec::model::{Become, Connection};
+use crate::units::{Advised, one_line};
+
+pub(super) async fn run(world: &World, turn: &Turn<'_>, call: &HookCall) -> Performed {
+    let before = match world.cluster.runtime.is_external() {
+        true => None,
+        false => Some(Before::observe(world, turn.member).await?),
+    };
+    let subject = format!("the {} hook of {}", call.hook.point.word(), turn.member);
+    let timeout = call.hook.timeout;
+    let HookOutcome { exit, output } =
+        turn.wait_for(subject.clone(), timeout.duration(), launch(world, turn, call)).await?;
+    let failure = match exit {
+        Ok(Some(0)) => None,
+        Ok(Some(code)) => Some(format!("exited with status {code}")),
+        Ok(None) => Some("was killed by a signal".to_owned()),
+        Err(HostError::Deadline { .. }) => Some(format!("did not finish within {timeout}, and was killed")),
+        Err(error) => Some(format!("did not finish: {error}")),
+    };
+    let interference = match &before {
+        Some(before) => before.find_interference(world, turn.member, call.hook.point).await,
+        None => None,
+    };
+    let (what, todo, cause) = match (interference, failure) {
+        (None, None) => return Ok(done(Detail::HookOutput { lines: output })),
+        (None, Some(failure)) => (failure, vec!["fix the hook. Its output is in the run's report".to_owned()], None),
+        (Some(Interference::Harmless(problem)), _) => (problem.seen, problem.advice, None),
+        (Some(Interference::PreventsStart(problem)), _) if call.hook.point == HookPoint::WhileStopped => (
+            format!("{}, so the member is left stopped", problem.seen),
+            problem.advice,
+            Some(FailureCause::CannotStart),
+        ),
+        (Some(Interference::PreventsStart(problem)), _) => (problem.seen, problem.advice, None),
+    };
+    Ok(EffectResult::Failed { reason: one_line(&format!("{subject} {what}")), log: output, todo, cause })
+}
+
+async fn launch(world: &World, turn: &Turn<'_>, call: &HookCall) -> Result<HookOutcome, ExecuteError> {
+    let (host, dir) = match call.hook.on {
+        HookPlace::Host => (world.member(turn.member)?.host.clone(), "/"),
+        HookPlace::Controller => {
+            let controller = Host::connect(&Connection::Local { become_: Become::No }, &world.scratch_dir).await;
+            // A saved plan may be applied from another directory, or on another machine.
+            let spec_dir = turn.plan.spec_dir.as_deref().filter(|dir| dir.is_dir()).and_then(|dir| dir.to_str());
+            (controller.map_err(RuntimeError::from)?, spec_dir.unwrap_or("."))
+        }
+    };
+    let declared = world.cluster.members.iter().find(|member| member.name == *turn.member);
+    let variables = [
+        ("QUORATE_CLUSTER", world.cluster.name.as_str()),
+        ("QUORATE_MEMBER", turn.member.as_str()),
+        ("QUORATE_ADDRESS", declared.map_or("", |member| member.address.as_str())),
+        ("QUORATE_OPERATION", call.operation.word()),
+        ("QUORATE_HOOK", call.hook.point.word()),
+        ("QUORATE_RUN", turn.run),
+    ];
+    let command =
+        HookCommand { words: &call.hook.command, dir, variables: &variables, timeout: call.hook.timeout.duration() };
+    Ok(hook::run(&host, &command).await)
+}
+
+/// What a hook has done to the member. The text continues "the hook".
+enum Interference {
+    /// The run stops, but the member can run as it is.
+    Harmless(Advised),
+    /// The member would start in a way that nothing has checked.
+    PreventsStart(Advised),
+}
+
+/// The member just before the hook.
+struct Before {
+    facts: MemberFacts,
+    /// A copy of its binary, because a package upgrade is both the commonest hook and the likeliest to replace it.
+    saved_binary: Option<String>,
+}
+
+impl Before {
+    async fn observe(world: &World, name: &MemberName) -> Result<Self, ExecuteError> {
+        let missing =
+            || ExecuteError::HostUnobserved { member: name.clone(), why: "the member is not there".to_owned() };
+        let facts = world.observe_host(name).await?.member.ok_or_else(missing)?;
+        let (member, binary) = (world.member(name)?, &facts.binary);
+        let saved_binary = match (binary.sha256, &binary.version) {
+            (Some(digest), Some(version)) if !world.cluster.runtime.uses_images() => {
+                let (runtime, store) = (member_runtime(&member.host, &member.site), world.cluster.runtime.store());
+                runtime.installer().keep_binary(&binary.path, digest, &store, version).await.ok().map(|kept| kept.path)
+            }
+            _ => None,
+        };
+        Ok(Self { facts, saved_binary })
+    }
+
+    async fn find_interference(&self, world: &World, name: &MemberName, point: HookPoint) -> Option<Interference> {
+        let unsafe_to_start = |seen: String, hint: &str| Some(Interference::PreventsStart(Advised::new(seen, hint)));
+        let host = match world.observe_host(name).await {
+            Ok(host) => host,
+            Err(error) => return unsafe_to_start(format!("could not be checked: {error}"), "check the host"),
+        };
+        let Some(after) = host.member.as_ref().filter(|after| after.data_dir.has_member) else {
+            return unsafe_to_start(
+                "has removed the member or its data".to_owned(),
+                "run `quorate status`, which names the cure",
+            );
+        };
+        let process = host.processes.iter().find(|process| process.is_declared_member);
+        if point == HookPoint::WhileStopped && process.is_some() {
+            let hint =
+                "keep the hook from starting etcd, as an upgrade of its package does, and check `quorate status`";
+            return Some(Interference::Harmless(Advised::new("has started the member", hint)));
+        }
+        let options = changed_options(&self.facts, after);
+        if !options.is_empty() {
+            let hint = "revert that on the host, unless it is intended. The next run starts the member as it then is";
+            return unsafe_to_start(format!("has changed the member's options ({})", options.join(", ")), hint);
+        }
+        let (old, new) = (&self.facts.binary, &after.binary);
+        if (&old.path, old.sha256) == (&new.path, new.sha256) {
+            return None;
+        }
+        let hint = "keep the hook from changing etcd, as with `apt-mark hold` or `dnf --exclude`";
+        if self.reinstall_binary(world, name, &host).await.is_some() {
+            let seen = format!("has replaced {}, so the previous binary was reinstalled", old.path);
+            return Some(Interference::Harmless(Advised::new(seen, hint)));
+        }
+        unsafe_to_start(format!("has changed {}", old.path), &format!("reinstall the previous etcd, and {hint}"))
+    }
+
+    /// Returns `None` if that fails, or if the new binary already runs and may have changed the data.
+    async fn reinstall_binary(&self, world: &World, name: &MemberName, after: &HostFacts) -> Option<()> {
+        let (old, new) = (&self.facts.binary, &after.member.as_ref()?.binary);
+        let runs_new =
+            after.processes.iter().any(|process| process.is_declared_member && process.exe_sha256 != old.sha256);
+        if runs_new || old.path != new.path {
+            return None;
+        }
+        let swap = Swap::to_staged(&old.path, self.saved_binary.as_deref()?, new.sha256?, old.sha256?);
+        let member = world.member(name).ok()?;
+        member_runtime(&member.host, &member.site).installer().swap_binary(&swap).await.ok().map(drop)
+    }
+}
+
+/// Returns the names of the options that differ at the next start. Their values may be secret.
+fn changed_options(before: &MemberFacts, after: &MemberFacts) -> Vec<String> {
+    let at_next_start = |facts: &MemberFacts| -> BTreeSet<(String, String)> {
+        let options = facts.next_start.as_ref().map_or(&facts.options, |next| &next.options);
+        options
+            .iter()
+            .filter(|option| option.effective)
+            .map(|option| (option.name.clone(), option.value.clone()))
+            .collect()
+    };
+    let (before, after) = (at_next_start(before), at_next_start(after));
+    let mut names: Vec<String> = before.symmetric_difference(&after).map(|(name, _)| name.clone()).collect();
+    names.dedup();
+    names
+}

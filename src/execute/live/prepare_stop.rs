@@ -1,0 +1,55 @@
+//! Prepares a member for a stop that is no step of a run of its own cluster.
+
+use std::time::{Duration, Instant};
+
+use super::environment;
+use crate::execute::gates::judge;
+use crate::execute::member::transfer_leadership;
+use crate::execute::prelude::*;
+use crate::execute::world::World;
+use crate::plan::model::{HandOver, StopConditions};
+
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Waits for the gates, moves leadership away, and checks the gates again. Returns the leader.
+pub(crate) async fn prepare_stop(
+    world: &World,
+    conditions: &StopConditions,
+    timeout: Duration,
+) -> Result<Option<MemberName>, ExecuteError> {
+    let StopConditions { member, gates, hand_over } = conditions;
+    let cannot_stop =
+        |why| ExecuteError::CannotStop { cluster: world.cluster.name.clone(), member: member.clone(), why };
+    world.locks.check().await.map_err(cannot_stop)?;
+    let leader = await_gates(world, gates, timeout).await.map_err(cannot_stop)?;
+    if leader.as_ref() != Some(member) || *hand_over != Some(HandOver::MoveLeader) {
+        return Ok(leader);
+    }
+    let environment = environment(world);
+    transfer_leadership(&environment, member, HandOver::MoveLeader, false, &mut Observer::new(&environment)).await?;
+    match await_gates(world, gates, timeout).await.map_err(cannot_stop)? {
+        Some(leader) if leader == *member => Err(cannot_stop("it has become the leader again".to_owned())),
+        leader => Ok(leader),
+    }
+}
+
+/// Returns the leader once the gates pass, or why they have not passed in time.
+pub(super) async fn await_gates(
+    world: &World,
+    gates: &[Gate],
+    timeout: Duration,
+) -> Result<Option<MemberName>, String> {
+    let (environment, started) = (environment(world), Instant::now());
+    let mut observer = Observer::new(&environment);
+    loop {
+        let observation = observer.observation(gates, true).await;
+        let unmet = judge(gates, &observation, Duration::ZERO).waiting;
+        if unmet.is_empty() {
+            return Ok(observation.leader().cloned());
+        }
+        if started.elapsed() >= timeout {
+            return Err(unmet.join("; "));
+        }
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+}

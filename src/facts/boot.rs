@@ -1,0 +1,51 @@
+//! What a host reports about its next boot.
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct BootFacts {
+    /// The kernel changes it at every boot.
+    pub boot_id: String,
+    /// Whether the host asks for a reboot. `None` if it has no way to say so.
+    pub is_required: Option<bool>,
+    pub obstacles: Vec<BootObstacle>,
+}
+
+/// Why a host must not be rebooted, or its member would not come back.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub(crate) enum BootObstacle {
+    #[error("quorate itself runs on its host")]
+    ControllerHost,
+    #[error("it is a plain process, which nothing starts at boot")]
+    PlainProcess,
+    #[error("its host does not run systemd")]
+    NoSystemd,
+    #[error("quorate is not root on its host")]
+    NotRoot,
+    #[error("{unit} does not start at boot")]
+    UnitDisabled { unit: String },
+    #[error("its container has no restart policy")]
+    NoRestartPolicy,
+    #[error("it needs {mount}, which would not be mounted at boot")]
+    NotMounted { mount: String },
+    #[error("it needs {mount}, which is in memory")]
+    InMemory { mount: String },
+}
+
+impl BootObstacle {
+    pub fn hint(&self) -> String {
+        match self {
+            Self::ControllerHost => "run quorate from a machine outside the cluster".to_owned(),
+            Self::PlainProcess | Self::NoSystemd => {
+                "reboot each host yourself, after `quorate prepare-stop NAME`, and start its member".to_owned()
+            }
+            Self::NotRoot => "log in as root, or set become = \"sudo\" in the `connection` block".to_owned(),
+            Self::UnitDisabled { unit } => {
+                format!("run `systemctl enable {}` on the host", crate::units::shell_word(unit))
+            }
+            Self::NoRestartPolicy => "give the container the restart policy `always`".to_owned(),
+            Self::NotMounted { mount } => {
+                format!("list {mount} in /etc/fstab, with a device that exists and without noauto")
+            }
+            Self::InMemory { .. } => "move the member's files to a disk".to_owned(),
+        }
+    }
+}

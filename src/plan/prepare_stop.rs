@@ -1,0 +1,52 @@
+//! Decides whether something other than Quorate may stop a member now.
+
+use crate::plan::checks::{health, quorum, safe_start};
+use crate::plan::data_swap;
+use crate::plan::model::StopConditions;
+use crate::plan::prelude::*;
+use crate::plan::steps::rolling;
+use crate::plan::steps::upgrade::{CAUGHT_UP_ENTRIES, StepInputs};
+
+/// Returns the gates to check right before the stop. The members may run different versions, because the other tool may be in the
+/// middle of an upgrade.
+pub(crate) fn decide(input: &Input<'_>, name: &MemberName) -> Result<StopConditions, Vec<Refusal>> {
+    let Input { cluster, knowledge, .. } = *input;
+    data_swap::check(input.inventory)?;
+    let survey = Survey::from_inventory(input.inventory);
+    let mut findings = Findings::default();
+    health::check(cluster, &survey, knowledge, &mut findings);
+    health::check_links(&survey, &mut findings);
+    safe_start::check(&survey, &mut findings);
+    let others: Vec<_> = survey.members.iter().filter(|member| member.view.name != *name).collect();
+    for other in others.iter().filter(|other| other.etcd().is_none()) {
+        findings.rule(PlanRule::MembersHealthy).member(other.view).refuse(Finding {
+            observed: format!("{} is not serving", other.view.name),
+            expected: "all other members must be healthy before one is stopped",
+            hint: "run `quorate status`, which names the cure",
+        });
+    }
+    findings.stop_if_refused()?;
+
+    let within = cluster.rollout.gate_timeout;
+    let Some(etcd) = survey.member(name).and_then(SurveyedMember::etcd) else {
+        // A member that is stopped already can be stopped again, so that a playbook can be repeated.
+        let members = others.iter().map(|other| other.view.name.clone()).collect();
+        return Ok(StopConditions {
+            member: name.clone(),
+            gates: vec![Gate::Serving { members, within }],
+            hand_over: None,
+        });
+    };
+    let path = Transition::restart(&etcd.server_version, [name.clone()].into_iter().collect());
+    quorum::check(input, &survey, &path, &mut findings);
+    findings.stop_if_refused()?;
+
+    let releases = &Default::default();
+    let inputs = StepInputs { cluster, survey: &survey, knowledge, path: &path, releases, leaves_points: Toggle::Off };
+    let mut gates = vec![Gate::AllHealthy { within }, Gate::OneLeader { within }];
+    gates.extend(rolling::quorum_gate(&inputs, name));
+    for other in others {
+        gates.push(Gate::CaughtUp { member: other.view.name.clone(), entries: CAUGHT_UP_ENTRIES, within });
+    }
+    Ok(StopConditions { member: name.clone(), gates, hand_over: rolling::hand_over(&inputs, &etcd.server_version) })
+}

@@ -1,0 +1,56 @@
+//! Runs a user's command on a host, and keeps the end of its output.
+
+use std::time::Duration;
+
+use tokio::io::{AsyncRead, AsyncReadExt as _};
+
+use crate::host::{Command, Host, HostError};
+use crate::units::Bytes;
+use crate::units::escape::escape;
+
+/// Arguments: DIRECTORY NAME=VALUE... -- PROGRAM ARGUMENT...
+const LAUNCHER: &str = "exec 2>&1; cd \"$1\" || exit; shift; \
+    until [ \"$1\" = -- ]; do export \"$1\"; shift; done; shift; exec \"$@\"";
+
+/// The output that is kept, counted from its end.
+const MAX_OUTPUT_BYTES: usize = 16 * 1024;
+
+pub(crate) struct HookCommand<'a> {
+    pub words: &'a [String],
+    pub dir: &'a str,
+    pub variables: &'a [(&'a str, &'a str)],
+    pub timeout: Duration,
+}
+
+pub(crate) struct HookOutcome {
+    /// The exit code, which is `None` after a signal.
+    pub exit: Result<Option<i32>, HostError>,
+    /// Standard output and standard error together.
+    pub output: Vec<String>,
+}
+
+pub(crate) async fn run(host: &Host, hook: &HookCommand<'_>) -> HookOutcome {
+    let mut command = Command::new("sh", &["-c", LAUNCHER, "hook", hook.dir]).deadline(hook.timeout);
+    command.args.extend(hook.variables.iter().map(|(name, value)| format!("{name}={value}")));
+    command.args.push("--".to_owned());
+    command.args.extend_from_slice(hook.words);
+    let (mut writer, reader) = tokio::io::duplex(MAX_OUTPUT_BYTES);
+    // Too much output must not kill a package manager halfway.
+    let running = async move { host.receive(&command, &mut writer, Bytes(u64::MAX)).await };
+    let (finished, output) = tokio::join!(running, last_lines(reader));
+    HookOutcome { exit: finished.map(|output| output.status), output }
+}
+
+async fn last_lines(mut stream: impl AsyncRead + Unpin) -> Vec<String> {
+    let (mut kept, mut dropped) = (Vec::with_capacity(2 * MAX_OUTPUT_BYTES), 0);
+    while let Ok(1..) = stream.read_buf(&mut kept).await {
+        let excess = kept.len().saturating_sub(MAX_OUTPUT_BYTES);
+        kept.drain(..excess);
+        dropped += excess as u64;
+    }
+    let text = String::from_utf8_lossy(&kept).replace('\t', " ");
+    // A progress bar redraws its line after a carriage return.
+    let lines = text.lines().filter_map(|line| line.trim_end().rsplit('\r').next()).map(escape);
+    let notice = (dropped > 0).then(|| format!("({} of earlier output are not kept)", Bytes(dropped)));
+    notice.into_iter().chain(lines).collect()
+}

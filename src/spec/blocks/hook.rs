@@ -1,0 +1,49 @@
+//! The `hook` blocks.
+
+use super::super::hooks::{Hook, HookPlace, HookPoint, RollingOperation};
+use super::lists::{command, keywords};
+use super::policies::timeout;
+use crate::spec::prelude::*;
+use crate::units::Span;
+
+const SCHEMA: Schema = Schema { attributes: &["command", "on", "timeout", "during"], blocks: &[] };
+const DEFAULT_TIMEOUT: Span = Span::from_secs(600);
+
+/// Returns the hooks in the order of the spec, which is the order in which those of one point run.
+pub fn read_all(cluster: &Section, runtime: &Runtime, cx: &mut Cx) -> Vec<Hook> {
+    cluster.blocks("hook").into_iter().filter_map(|block| read(cluster.file, block, runtime, cx)).collect()
+}
+
+fn read(file: FileId, block: &Block, runtime: &Runtime, cx: &mut Cx) -> Option<Hook> {
+    let section = Section::from_block(file, block, "hook block", cx).checked_against(&SCHEMA, cx);
+    section.require("command", "command = [\"apt-get\", \"-y\", \"upgrade\"]", cx);
+    let command = command(&section, "command", cx);
+    let places = [("host", HookPlace::Host), ("controller", HookPlace::Controller)];
+    let on = section.choice("on", &places, cx).unwrap_or(HookPlace::Host);
+    let timeout = timeout(&section, "timeout", cx).unwrap_or(DEFAULT_TIMEOUT);
+    let during =
+        keywords(&section, "during", &RollingOperation::ALL.map(|operation| (operation.word(), operation)), cx);
+    let point = point(&section, block, cx)?;
+    if runtime.is_external() && on == HookPlace::Host {
+        let detail = "Runtime \"external\" has no access to the hosts. Set on = \"controller\".";
+        cx.reports.error(SpecRule::NoEffect, section.site, "Hook needs a host", detail);
+    }
+    if point == HookPoint::WhileStopped
+        && during.iter().flatten().any(|operation| *operation == RollingOperation::Defrag)
+    {
+        let detail = "A defragmentation stops no member. Use a before_stop or an after_start hook for it.";
+        cx.reports.error(SpecRule::NoEffect, section.site_of_attribute("during"), "Hook would not run", detail);
+    }
+    Some(Hook { point, command: command?, on, timeout, during })
+}
+
+fn point<'a>(section: &Section<'a>, block: &'a Block, cx: &mut Cx) -> Option<HookPoint> {
+    let label = section.name_label(block, "Hook", "hook \"while_stopped\" { … }", cx)?;
+    let point = HookPoint::ALL.into_iter().find(|point| point.word() == label);
+    if point.is_none() {
+        let label = text::quoted(label);
+        let detail = format!("{label} is not a hook. Use \"before_stop\", \"while_stopped\" or \"after_start\".");
+        cx.reports.error(SpecRule::Label, section.site, "Invalid hook", detail);
+    }
+    point
+}

@@ -1,0 +1,101 @@
+//! The user's commands that run around each member of a rolling pass.
+
+use serde::{Deserialize, Serialize};
+
+use crate::units::Span;
+
+/// One `hook` block.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Hook {
+    pub point: HookPoint,
+    /// The program and its arguments. No shell reads them.
+    pub command: Vec<String>,
+    pub on: HookPlace,
+    pub timeout: Span,
+    /// `None` stands for every operation.
+    pub during: Option<Vec<RollingOperation>>,
+}
+
+impl Hook {
+    pub fn runs_during(&self, operation: RollingOperation) -> bool {
+        self.during.as_ref().is_none_or(|operations| operations.contains(&operation))
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum HookPoint {
+    BeforeStop,
+    WhileStopped,
+    /// The member is healthy again, and has caught up.
+    AfterStart,
+}
+
+impl HookPoint {
+    pub const ALL: [Self; 3] = [Self::BeforeStop, Self::WhileStopped, Self::AfterStart];
+
+    /// The label of the block.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::BeforeStop => "before_stop",
+            Self::WhileStopped => "while_stopped",
+            Self::AfterStart => "after_start",
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum HookPlace {
+    Host,
+    Controller,
+}
+
+/// What a rolling pass does to its members.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum RollingOperation {
+    Upgrade,
+    Downgrade,
+    Rollback,
+    Settings,
+    Certificates,
+    /// A change of addresses, or a stage of the move to TLS.
+    Urls,
+    Restart,
+    Reboot,
+    Defrag,
+}
+
+impl RollingOperation {
+    pub const ALL: [Self; 9] = [
+        Self::Upgrade,
+        Self::Downgrade,
+        Self::Rollback,
+        Self::Settings,
+        Self::Certificates,
+        Self::Urls,
+        Self::Restart,
+        Self::Reboot,
+        Self::Defrag,
+    ];
+
+    /// Its name in `during`, and in `QUORATE_OPERATION`.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Upgrade => "upgrade",
+            Self::Downgrade => "downgrade",
+            Self::Rollback => "rollback",
+            Self::Settings => "settings",
+            Self::Certificates => "certificates",
+            Self::Urls => "urls",
+            Self::Restart => "restart",
+            Self::Reboot => "reboot",
+            Self::Defrag => "defrag",
+        }
+    }
+}
