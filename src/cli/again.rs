@@ -73,7 +73,8 @@ pub fn from_here(context: &Context, earlier: Again) -> Again {
 /// Returns the program name with its `-chdir` option.
 pub fn program(chdir: Option<&Path>) -> Again {
     let chdir = chdir.map(|dir| format!("-chdir={}", dir.display()));
-    Again { words: ["quorate".to_owned()].into_iter().chain(chdir).collect(), untold: Vec::new() }
+    let ask = crate::host::sudo::has_typed_password().then(|| "-ask-become-pass".to_owned());
+    Again { words: ["quorate".to_owned()].into_iter().chain(chdir).chain(ask).collect(), untold: Vec::new() }
 }
 
 /// Returns the variable and cluster options of the saved plan, followed by those of this command.

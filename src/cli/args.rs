@@ -21,6 +21,9 @@ pub struct Global {
     #[arg(long, global = true, value_name = "BOOL", default_value_t = true, action = clap::ArgAction::Set)]
     #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_default_value = true, hide_possible_values = true)]
     pub input: bool,
+    /// Ask for the password that sudo needs on the hosts.
+    #[arg(long, global = true)]
+    pub(super) ask_become_pass: bool,
 }
 
 /// Options of the commands that read the spec.

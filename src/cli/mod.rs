@@ -78,7 +78,10 @@ fn run(argv: Vec<OsString>) -> Exit {
     };
     let invocation = Invocation { screen: Screen::of_process(&parsed), parsed, definition, examples_of };
     let Invocation { parsed, screen, .. } = &invocation;
-    let result = logging::start().and_then(|()| change_directory(parsed)).and_then(|()| command.run(&invocation));
+    let result = logging::start()
+        .and_then(|()| change_directory(parsed))
+        .and_then(|()| values::prompt_for_sudo(parsed, screen))
+        .and_then(|()| command.run(&invocation));
     let program = again::program(parsed.global.chdir.as_deref());
     let exit = result.unwrap_or_else(|failure| failure.with_options(&program).show(screen));
     let Some(why) = screen.out.failure() else { return exit };

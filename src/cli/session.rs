@@ -143,6 +143,13 @@ pub(super) async fn observe<T>(context: &Context, session: &Session, task: impl 
     result
 }
 
+/// Call this before planning what the spec declares.
+pub(super) async fn add_unlisted_members(context: &Context, session: &mut Session) {
+    let reporter = context.screen.reporter(None);
+    Box::pin(session.add_unlisted_members(&|event| reporter.event(&event))).await;
+    reporter.close();
+}
+
 /// Observes the cluster, resolves the releases, and plans.
 pub async fn make_plan(session: &Session, replace: &[MemberName], events: Events<'_>) -> Result<Planned, Failure> {
     session.plan_apply(replace, events).await.map_err(|error| session_failure(error, session))
@@ -181,7 +188,9 @@ pub fn open_for_saved(context: &Context, plan: &Plan) -> Result<Session, Failure
         let mut context = context.clone();
         context.cluster.get_or_insert_with(|| plan.cluster.to_string());
         context.inputs = [context.saved_with.inputs(), context.inputs].concat();
-        return open(&context);
+        let mut session = open(&context)?;
+        session.add_unlisted_members_of(plan);
+        return Ok(session);
     }
     Session::of_saved(plan).map_err(|error| failure(error, context))
 }

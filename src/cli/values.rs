@@ -30,6 +30,21 @@ pub fn prompt_for_unset(mut context: Context) -> Result<Context, Failure> {
     Ok(context)
 }
 
+pub(super) fn prompt_for_sudo(parsed: &super::args::Parsed, screen: &super::screen::Screen) -> Result<(), Failure> {
+    if !parsed.global.ask_become_pass {
+        return Ok(());
+    }
+    let mut password = None;
+    // Unlike an approval, this works with -json, because it uses standard error.
+    if screen.input && console::Term::stderr().is_term() {
+        screen.err.write("Password for sudo: ");
+        password = read_hidden_answer().filter(|password| !password.is_empty() && !password.contains(['\n', '\r']));
+    }
+    let message = "-ask-become-pass got no password from a terminal; without one, set become_password from a variable";
+    crate::host::sudo::use_typed_password(password.ok_or_else(|| Failure::Usage(message.to_owned()))?);
+    Ok(())
+}
+
 fn read_answer() -> Option<String> {
     let mut answer = String::new();
     let read = std::io::stdin().lock().take(MAX_VALUE_BYTES).read_line(&mut answer).ok()?;

@@ -126,8 +126,8 @@ kinds! {
         "the spec names only empty hosts, and not those where the cluster was last seen";
     UnfinishedRun: DataSwap, "a run that replaces data did not finish", "a run that replaces data did not finish";
     UnfinishedUpgrade: Versions, "a change of version is not finished", "a change of version is not finished";
-    ForwardingRefused: NoAccess, "SSH does not forward quorate's requests to NAMES",
-        "SSH does not forward quorate's requests to NAMES";
+    ForwardingRefused: NoAccess, "quorate's requests are not forwarded to NAMES",
+        "quorate's requests are not forwarded to NAMES";
     ClientFilesUnusable: NoAccess, "quorate lacks a usable certificate or URL for NAMES",
         "quorate lacks a usable certificate or URL for NAMES";
     HandshakeFailed: Down, "quorate gets no TLS connection to NAMES", "quorate gets no TLS connection to NAMES";

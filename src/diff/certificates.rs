@@ -224,7 +224,8 @@ pub fn renewal_reason(
         Some(format!("lacks {}", missing.join(", ")))
     } else {
         // A renewal cannot extend a certificate beyond its CA.
-        let is_due = expiry <= observed.now + observed.policy.renew_before.duration() && expiry < ca.not_after;
+        let margin = observed.authority(side).renewal_margin(certificate, observed.policy.renew_before.duration());
+        let is_due = expiry <= observed.now + margin && expiry < ca.not_after;
         is_due.then(|| format!("expires on {}", expiry.date()))
     }
 }

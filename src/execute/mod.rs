@@ -55,4 +55,5 @@ pub use driver::StopSignal;
 pub use effects::NONE_CAME_UP;
 pub use error::ExecuteError;
 pub(crate) use live::prepare_stop::prepare_stop;
+pub(crate) use live::signing::sign;
 pub use live::{Controller, execute};

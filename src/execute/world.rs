@@ -35,6 +35,7 @@ pub struct World {
     pub(crate) key_writes: Option<std::sync::Arc<super::restore_keys::KeyWrites>>,
     /// The other clusters on the hosts that the run reboots.
     pub(crate) neighbors: Vec<World>,
+    pub(crate) signed_ahead: super::live::issuing::SignedAhead,
 }
 
 /// A backup that was opened for a restore.
@@ -109,7 +110,7 @@ pub fn site(cluster: &Cluster, name: &MemberName, facts: Option<&MemberFacts>) -
         container: facts.and_then(|facts| facts.container.as_ref()),
         wal_dir: facts.and_then(|facts| facts.data_dir.wal_dir.as_deref()),
     };
-    Ok(layout(&cluster.runtime_of(name)).site(name, known).map_err(RuntimeError::from)?)
+    Ok(layout(&cluster.runtime_of(name)).site(declared.name_on_host(), known).map_err(RuntimeError::from)?)
 }
 
 /// Returns the observed facts of a member.

@@ -171,7 +171,10 @@ fn explain_sudo(errors: &str, message: &str) -> Option<ConnectFailure> {
     let allow = "allow the user to run everything without a password (`USER ALL=(ALL) NOPASSWD: ALL` in a file in \
          /etc/sudoers.d), or connect as root without `become`";
     if has("password is required") || has("to read the password") || has("authentication is required") {
-        return Some(ConnectFailure::new("sudo requires a password", allow));
+        return Some(ConnectFailure::new(
+            "sudo requires a password",
+            format!("over SSH, set become_password or add -ask-become-pass. Otherwise {allow}"),
+        ));
     }
     if has("may not run sudo") || has("not in the sudoers file") || has("not allowed to") {
         return Some(ConnectFailure::new(format!("sudo does not allow this user ({message})"), allow));
@@ -249,6 +252,8 @@ mod tests {
             known_hosts_file: None,
             connect_timeout: Span::from_secs(5),
             reconnect_for: Span::from_secs(30),
+            become_password: None,
+            dials_directly: false,
             become_: Become::No,
         }
     }

@@ -16,6 +16,7 @@ use super::connect_errors::ConnectFailure;
 use super::error::{reconnect_failed, sanitize};
 use super::ssh::{SshLink, chain, read_log};
 use super::{ByteStream, Host, HostError, Link};
+use crate::spec::model::Ssh;
 use crate::units::Advised;
 
 /// The local sockets that forward to an address and port as the host sees them.
@@ -37,6 +38,9 @@ impl Host {
             port,
             reason,
         };
+        if let Some((ssh, _)) = self.ssh().filter(|_| self.dials_directly()) {
+            return self.dial_from_controller(ssh, address, port, deadline).await;
+        }
         let dial = async {
             match self.link() {
                 Link::Local => match TcpStream::connect((address, port)).await {
@@ -67,6 +71,44 @@ impl Host {
         tokio::time::timeout(deadline, dial)
             .await
             .unwrap_or_else(|_| Err(dial_error(format!("no response within {deadline:?}"))))
+    }
+
+    /// Whether connections to the host's ports come from the controller, because the spec sets `forward = false`.
+    pub(crate) fn dials_directly(&self) -> bool {
+        self.ssh().is_some_and(|(ssh, _)| ssh.dials_directly)
+    }
+
+    async fn dial_from_controller(
+        &self,
+        ssh: &Ssh,
+        address: &str,
+        port: u16,
+        deadline: Duration,
+    ) -> Result<Box<dyn ByteStream>, HostError> {
+        let host = || self.label().to_owned();
+        // That would reach a port of the controller.
+        if is_loopback(address) && !is_loopback(&ssh.destination) {
+            let reason = format!("port {port} listens only on the host's loopback, and the spec sets forward = false");
+            return Err(HostError::Connect {
+                host: host(),
+                reason,
+                fix: "have the member listen on its address too".to_owned(),
+            });
+        }
+        // This must end before the request's own timeout, which would blame the member for what a firewall does.
+        let connected = tokio::time::timeout(deadline / 2, TcpStream::connect((address, port))).await;
+        let connected = connected.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
+        match connected.and_then(|stream| stream.set_nodelay(true).map(|()| stream)) {
+            Ok(stream) => Ok(Box::new(stream)),
+            Err(error) if error.kind() == io::ErrorKind::ConnectionRefused => {
+                Err(HostError::Dial { host: host(), address: address.to_owned(), port, reason: error.to_string() })
+            }
+            Err(error) => Err(HostError::Connect {
+                host: host(),
+                reason: format!("the controller does not reach port {port} of {address}: {error}"),
+                fix: "allow that connection in the firewall, as forward = false requires".to_owned(),
+            }),
+        }
     }
 
     async fn dial_through(&self, link: &SshLink, address: &str, port: u16) -> Result<Box<dyn ByteStream>, HostError> {
@@ -108,6 +150,11 @@ impl Host {
     }
 }
 
+pub(crate) fn is_loopback(address: &str) -> bool {
+    address == "localhost"
+        || address.parse::<std::net::IpAddr>().is_ok_and(|address| address.is_loopback() || address.is_unspecified())
+}
+
 /// A stream through ssh. ssh accepts the connection before it knows whether anything listens at the far end, so a
 /// refusal looks like end of stream before the first byte. This wrapper turns that into an explicit error.
 struct Forwarded {
@@ -125,8 +172,8 @@ impl Forwarded {
         let reason = match log.lines().rev().find_map(|line| line.split_once("open failed: ")) {
             Some((_, why)) if why.contains("prohibited") => {
                 let message = format!("{}: sshd on the host does not allow forwarding", sanitize(why.as_bytes()));
-                let hint = "set `AllowTcpForwarding local` in its sshd_config (in a `Match User` block for just this \
-                     account), and check that no PermitOpen excludes etcd's client port";
+                let hint = "set forward = false in the `connection` block, so that the controller connects to etcd itself. Or set \
+                    `AllowTcpForwarding local` in its sshd_config, without DisableForwarding or a PermitOpen that excludes the port";
                 Advised::new(message, hint)
             }
             Some((_, why)) => sanitize(why.as_bytes()).into(),

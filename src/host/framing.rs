@@ -20,8 +20,11 @@ pub(super) const STOP: &str = "[ -r /proc/$1/stat ] || exit 0; read -r s < /proc
     while [ $i -lt 20 ] && kill -0 \"-$3\" 2> /dev/null; do sleep 0.1; i=$((i+1)); done; \
     kill -KILL \"-$3\" 2> /dev/null; exit 0";
 
+/// The prefix of a command that runs as root. A connection with a password replaces it.
+pub(super) const SUDO: &[&str] = &["env", "LC_ALL=C", "sudo", "-n", "--"];
+
 /// The maximum output of a login shell before the command starts.
-const NOISE_LIMIT: usize = 64 * 1024;
+pub(super) const NOISE_LIMIT: usize = 64 * 1024;
 
 /// The maximum length of the marker's line. `/proc/PID/stat` has a few hundred bytes.
 const MARKER_LINE_LIMIT: usize = 4096;
@@ -61,7 +64,7 @@ pub(super) fn words(
 /// Prefixes `words` so that they run as the account that the privilege requires.
 pub(super) fn prefixed(become_: Become, privilege: Privilege, words: &[&str]) -> Vec<String> {
     let sudo: &[&str] = match (become_, privilege) {
-        (Become::Sudo, Privilege::Elevated) => &["env", "LC_ALL=C", "sudo", "-n", "--"],
+        (Become::Sudo, Privilege::Elevated) => SUDO,
         _ => &[],
     };
     sudo.iter().chain(words).map(|word| (*word).to_owned()).collect()

@@ -58,6 +58,8 @@ pub fn stream(bytes: &[u8]) {
         known_hosts_file: None,
         connect_timeout: Span::from_secs(10),
         reconnect_for: Span::from_secs(30),
+        become_password: None,
+        dials_directly: false,
         become_: Become::No,
     };
     assert_displayable(&explain(&ssh, &String::from_utf8_lossy(bytes)));

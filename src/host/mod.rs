@@ -28,6 +28,7 @@ mod reconnect;
 mod session_script;
 mod spare;
 mod ssh;
+pub(crate) mod sudo;
 #[cfg(test)]
 mod tests;
 mod transfer;
@@ -41,6 +42,7 @@ use tokio::io::{AsyncRead, AsyncWrite};
 
 pub use command::{Command, OUTPUT_LIMIT, Output, Privilege, STDERR_LIMIT, Script};
 pub use error::HostError;
+pub(crate) use forward::is_loopback;
 pub use lock::{HostLock, LockError, LockPlace, LockRequest};
 pub use transfer::{Sent, Stored, TRANSFER_STALL};
 

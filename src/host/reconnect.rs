@@ -26,6 +26,7 @@ pub(super) struct Reconnecting {
 impl Reconnecting {
     pub(super) async fn connect(ssh: &Ssh, socket_dir: &Path) -> Result<Self, ConnectFailure> {
         let link = SshLink::connect(ssh, socket_dir).await?;
+        link.check_password().await?;
         Ok(Self {
             ssh: ssh.clone(),
             socket_dir: socket_dir.to_owned(),

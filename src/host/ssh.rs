@@ -16,9 +16,11 @@ use super::connect_errors::{ConnectFailure, explain, is_host_key_error};
 use super::control_dir;
 use super::error::last_line;
 use super::forward::Forwards;
+use super::framing::SUDO;
 use super::link::{Exit, LinkError, Running};
 use super::plain_path;
 use super::spare::Slot;
+use super::sudo::{Dialog, SudoLogin};
 use crate::spec::model::{Become, Ssh};
 
 /// The maximum number of concurrent sessions on one connection, below sshd's usual `MaxSessions 10`. It is lowered if
@@ -55,6 +57,7 @@ pub(super) struct SshLink {
     anchor: UnixStream,
     dir: TempDir,
     forwards: Forwards,
+    sudo: Option<SudoLogin>,
     pub(super) spare_state: Slot,
 }
 
@@ -84,6 +87,7 @@ impl SshLink {
             anchor,
             dir,
             forwards: Forwards::default(),
+            sudo: SudoLogin::of(ssh),
             spare_state: Slot::default(),
         })
     }
@@ -117,23 +121,63 @@ impl SshLink {
     /// Spawns a command only if a session slot is free right now. Otherwise returns `None`.
     pub(super) async fn try_spawn(&self, words: &[String]) -> Result<Option<Running>, openssh::Error> {
         let Ok(permit) = Arc::clone(&self.sessions).try_acquire_owned() else { return Ok(None) };
-        let child = self.open(words).await?;
-        Ok(self.running(child, Some(permit)).ok())
+        let Ok(dialog) = self.dialog(words) else { return Ok(None) };
+        let child = self.open(dialog.as_ref().map_or(words, |dialog| &dialog.words)).await?;
+        Ok(self.past_sudo(child, Some(permit), dialog).await.ok())
     }
 
     pub(super) async fn spawn(&self, words: &[String]) -> Result<Running, LinkError> {
-        let (child, permit) = self.open_when_free(words).await?;
-        self.running(child, Some(permit))
+        let dialog = self.dialog(words)?;
+        let (child, permit) = self.open_when_free(dialog.as_ref().map_or(words, |dialog| &dialog.words)).await?;
+        self.past_sudo(child, Some(permit), dialog).await
     }
 
     /// Spawns a long-lived session, and permanently removes its slot from the pool that commands share.
     pub(super) async fn spawn_resident(&self, words: &[String]) -> Result<Running, LinkError> {
-        let (child, permit) = self.open_when_free(words).await?;
+        let dialog = self.dialog(words)?;
+        let (child, permit) = self.open_when_free(dialog.as_ref().map_or(words, |dialog| &dialog.words)).await?;
         // The last slot is returned to the pool. The caller must then check whether the host allows another session.
         if !self.lower_limit(permit) {
             tracing::debug!("the host allows only one session per connection");
         }
-        self.running(child, None)
+        self.past_sudo(child, None, dialog).await
+    }
+
+    /// Tries the sudo password, if there is one, before any command depends on it.
+    pub(super) async fn check_password(&self) -> Result<(), ConnectFailure> {
+        let Some(login) = self.sudo.as_ref().filter(|login| !login.is_accepted()) else { return Ok(()) };
+        let _turn = super::sudo::FIRST_ATTEMPT.lock().await;
+        let words: Vec<String> = SUDO.iter().chain(&["true"]).map(|word| (*word).to_owned()).collect();
+        match self.spawn(&words).await {
+            // The first real command reports any other problem with sudo.
+            Ok(running) => {
+                let _ = running.ended.await;
+                Ok(())
+            }
+            Err(LinkError::Start(reason) | LinkError::Lost(reason)) if login.rejected_by().is_some() => {
+                Err(ConnectFailure::new(reason, "correct the password, and start quorate again"))
+            }
+            Err(LinkError::Start(reason) | LinkError::Lost(reason)) => {
+                Err(ConnectFailure::new(reason, "run sudo on the host by hand"))
+            }
+        }
+    }
+
+    fn dialog(&self, words: &[String]) -> Result<Option<Dialog<'_>>, LinkError> {
+        self.sudo.as_ref().map_or(Ok(None), |login| login.dialog(words))
+    }
+
+    async fn past_sudo(
+        &self,
+        child: openssh::Child<Arc<openssh::Session>>,
+        permit: Option<OwnedSemaphorePermit>,
+        dialog: Option<Dialog<'_>>,
+    ) -> Result<Running, LinkError> {
+        let running = self.running(child, permit)?;
+        match dialog {
+            Some(dialog) => dialog.answer(running).await,
+            None => Ok(running),
+        }
     }
 
     /// Whether one more session can be opened next to the existing ones. It is tested by opening the persistent script

@@ -155,7 +155,7 @@ pub fn draft(request: &ImportRequest, state_dir: &str) -> String {
     out.push_str(&password(request));
     out.push_str(&format!("cluster {} {{\n  version = \"0.0.0\"\n", quoted(request.cluster.as_str())));
     out.push_str(&client(request));
-    out.push_str(&connection(&request.reach));
+    out.push_str(&connection(request));
     out.push_str(&request.run_by.spec_block());
     for (index, target) in request.targets.iter().enumerate() {
         // On the local machine, the address only serves to keep members distinct.

@@ -167,7 +167,7 @@ impl Attempt {
         out.push_str(&password(request));
         out.push_str(&format!("cluster {} {{\n  version = \"{version}\"\n\n", quoted(request.cluster.as_str())));
         if request.reach != Reach::Local {
-            out.push_str(&format!("{}\n", connection(&request.reach)));
+            out.push_str(&format!("{}\n", connection(request)));
         }
         let attributes = runtime.endpoint.iter().map(|url| format!("    endpoint = {}\n", quoted(url)));
         let attributes: String =

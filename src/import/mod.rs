@@ -82,6 +82,8 @@ pub struct ImportRequest {
     pub etcd_user: Option<String>,
     /// TLS files on the hosts for connecting to members, keyed by their attribute name in the `client` block.
     pub certificates: Vec<(&'static str, String)>,
+    /// A host has refused to forward, so the spec gets `forward = false`.
+    pub(crate) dials_directly: bool,
 }
 
 /// The reasons why no spec can be generated, one sentence each.

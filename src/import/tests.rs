@@ -17,6 +17,7 @@ fn target(text: &str) -> Target {
 
 fn request(targets: &[&str]) -> ImportRequest {
     ImportRequest {
+        dials_directly: false,
         cluster: "prod".parse().unwrap(),
         reach: Reach::Ssh {
             user: Some("deploy".to_owned()),

@@ -65,7 +65,7 @@ pub(crate) fn write_spec(
     if missing_permissions(inventory).is_some() {
         out.push_str("  # This account is not root. What it could not read is omitted, and an upgrade needs become = \"sudo\".\n");
     }
-    out.push_str(&connection(&request.reach));
+    out.push_str(&connection(request));
     out.push('\n');
     out.push_str(&with_store_dir(&request.run_by, inventory));
     out.push('\n');
@@ -123,8 +123,8 @@ pub(crate) fn write_spec(
     })
 }
 
-pub(super) fn connection(reach: &Reach) -> String {
-    match reach {
+pub(super) fn connection(request: &ImportRequest) -> String {
+    match &request.reach {
         Reach::Local => "  connection \"local\" {}\n".to_owned(),
         Reach::Ssh { user, become_sudo, config_file, identity_file } => {
             let mut out = "  connection \"ssh\" {\n".to_owned();
@@ -135,6 +135,9 @@ pub(super) fn connection(reach: &Reach) -> String {
             }
             if *become_sudo == BecomeSudo::Yes {
                 out.push_str("    become = \"sudo\"\n");
+            }
+            if request.dials_directly {
+                out.push_str("    # sshd does not allow forwarding, so Quorate connects to etcd from this machine.\n    forward = false\n");
             }
             out + "  }\n"
         }

@@ -95,6 +95,8 @@ pub fn target(
     }
     let is_open = |url: &Url| url.host != "localhost" && !url.host.starts_with("127.") && url.host != "::1";
     let is_isolated = facts.container.as_ref().is_some_and(|container| container.ports.is_some());
+    // Only its host reaches the address of a container.
+    let is_isolated = is_isolated && !member.ssh().is_some_and(|ssh| ssh.dials_directly);
     match listen.split(',').filter_map(|url| parse(url.trim())).find(is_open).filter(|_| is_isolated) {
         Some(url) => Ok(Target {
             url: format!("port {} of its container", url.port),
@@ -107,19 +109,47 @@ pub fn target(
 
 /// Puts the HTTPS listeners first if the spec has `tls`, because a run may add or drop the others. Where HTTP stays and
 /// etcd may lose it at a start, it comes first instead, so that the gates notice.
-pub fn as_dialed<'f>(cluster: &Cluster, facts: &'f MemberFacts) -> Cow<'f, MemberFacts> {
+pub fn as_dialed<'f>(cluster: &Cluster, member: &Member, facts: &'f MemberFacts) -> Cow<'f, MemberFacts> {
+    let facts = as_reached(member, facts);
     if cluster.tls().is_none() {
-        return Cow::Borrowed(facts);
+        return facts;
     }
     let watches_plain = cluster.tls() == Some(TlsMode::Optional)
         && facts.binary.version.as_ref().is_some_and(may_lose_plain_listener)
         && facts.option("client-cert-auth").is_none_or(|option| option.value == "false");
     let first = if watches_plain { "http:" } else { "https:" };
-    let mut facts = facts.clone();
+    let mut facts = facts.into_owned();
     for option in facts.options.iter_mut().filter(|option| option.name.starts_with("listen-client-")) {
         let mut urls: Vec<&str> = option.value.split(',').collect();
         urls.sort_by_key(|url| !url.trim().starts_with(first));
         option.value = urls.join(",");
+    }
+    Cow::Owned(facts)
+}
+
+/// With `forward = false`, returns the listeners as the controller reaches them: a wildcard becomes the member's address, and
+/// loopback is left out if there is anything else.
+pub(crate) fn as_reached<'f>(member: &Member, facts: &'f MemberFacts) -> Cow<'f, MemberFacts> {
+    if !member.ssh().is_some_and(|ssh| ssh.dials_directly) {
+        return Cow::Borrowed(facts);
+    }
+    let is_wildcard = |host: &str| matches!(host, "" | "0.0.0.0" | "::");
+    let from_outside = |url: Url| {
+        let host = if is_wildcard(&url.host) { &member.address } else { &url.host };
+        let scheme = if url.tls { "https" } else { "http" };
+        (!crate::host::is_loopback(host)).then(|| format!("{scheme}://{}:{}", bracketed(host), url.port))
+    };
+    let mut facts = facts.clone();
+    for option in facts.options.iter_mut().filter(|option| option.name.starts_with("listen-")) {
+        let urls: Vec<String> = option.value.split(',').filter_map(|url| from_outside(parse(url.trim())?)).collect();
+        if !urls.is_empty() {
+            option.value = urls.join(",");
+        }
+    }
+    for published in facts.container.iter_mut().flat_map(|container| container.ports.iter_mut().flatten()) {
+        if is_wildcard(&published.address) {
+            published.address.clone_from(&member.address);
+        }
     }
     Cow::Owned(facts)
 }
@@ -256,7 +286,7 @@ pub fn materials(
             None => Ok(None),
             Some(Pem::OnHost(path)) => Ok(Some(Material::OnHost(path.clone()))),
             Some(Pem::Inline(text)) => Ok(Some(Material::Inline(text.clone()))),
-            Some(Pem::Sealed(_)) => {
+            Some(Pem::Sealed(_) | Pem::SignCommand(_)) => {
                 Err("a saved plan does not contain client certificates: they come from the spec".to_owned())
             }
         };

@@ -82,11 +82,11 @@ pub(crate) fn following(
     (from, to): (&str, &str),
     knowledge: &Knowledge,
 ) -> Client {
-    let facts = access::as_dialed(cluster, facts);
+    let facts = access::as_dialed(cluster, member, facts);
     let Ok(grpc) = access::target(Some(&facts), "", member, knowledge) else { return client.clone() };
     let http = access::http_targets(Some(&facts), &cluster.settings, &grpc, member);
     // A member at a host name listens on all addresses.
-    let to = if to.parse::<IpAddr>().is_ok() { to } else { "127.0.0.1" };
+    let to = if to.parse::<IpAddr>().is_ok() || host.dials_directly() { to } else { "127.0.0.1" };
     client.with_dialers(|index, old| match index.map_or(Some(&grpc), |index| http.get(index)) {
         Some(target) if target.address == from => either(old, host.clone(), target.clone(), to.to_owned()),
         _ => old,

@@ -53,4 +53,5 @@ pub(crate) use observation::{Purpose, observe_member_for};
 
 pub use crate::facts::{inventory, settings};
 pub use crate::spec::capabilities::DEFAULT_DATA_DIR;
+pub(crate) use access::as_reached;
 pub(crate) use access::declared_login;

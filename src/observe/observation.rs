@@ -81,6 +81,16 @@ pub struct MemberObservation {
     seen_files: FileCache,
 }
 
+/// Gives the entries of unlisted members the names by which the plan knows them. etcd allows two members with one name.
+fn use_aliases(cluster: &Cluster, facts: &mut EtcdFacts) {
+    for member in cluster.members.iter().chain(&cluster.absent) {
+        let Some(unlisted) = &member.unlisted else { continue };
+        for entry in facts.members.iter_mut().filter(|entry| entry.id == unlisted.id && !entry.name.is_empty()) {
+            entry.name = member.name.to_string();
+        }
+    }
+}
+
 /// Combines the observations of the members, given in any order, and runs the queries that need all of them.
 pub async fn combine_observations(
     cluster: &Cluster,
@@ -90,6 +100,9 @@ pub async fn combine_observations(
     observations.sort_by_key(|observed| cluster.members.iter().position(|member| member.name == observed.view.name));
     if matches!(&cluster.runtime, Runtime::External(runtime) if runtime.endpoint.is_some()) {
         external::assign_answers(&mut observations);
+    }
+    for (_, facts) in responding(&mut observations) {
+        use_aliases(cluster, facts);
     }
     etcd_query::fill_learner_member_lists(responding(&mut observations).into_iter().map(|(_, facts)| facts));
     etcd_query::settle_cluster_version(responding(&mut observations), options.knowledge).await;
@@ -165,6 +178,14 @@ pub(crate) async fn observe_member_for(
     peers: &[Peer],
     options: &ObserveOptions<'_>,
 ) -> MemberObservation {
+    if member.name_on_host() != &member.name {
+        let on_host = Member { name: member.name_on_host().clone(), ..member.clone() };
+        let cluster = Cluster { members: vec![on_host.clone()], absent: Vec::new(), ..cluster.clone() };
+        let mut observed = Box::pin(observe_member_for(purpose, &cluster, &on_host, host, &[], options)).await;
+        observed.view.name = member.name.clone();
+        // The cache is by name, which now belongs to another host.
+        return MemberObservation { seen_files: FileCache::default(), ..observed };
+    }
     let unknown = |host_label: String, Unobserved { why, failure }| MemberObservation {
         view: MemberView {
             name: member.name.clone(),
@@ -336,7 +357,7 @@ fn client_certificate(cluster: &Cluster, output: &ProbeOutput, now: OffsetDateTi
             let file = File { content: text.clone().into_bytes(), ..File::default() };
             Some(certificates::facts(OPTION, "the spec", Some(&file), now))
         }
-        Pem::Sealed(_) => None,
+        Pem::Sealed(_) | Pem::SignCommand(_) => None,
     }
 }
 
@@ -351,7 +372,8 @@ fn wanted_materials(
     // A managed member without data is created from scratch, so leftovers of an earlier attempt are ignored.
     let is_new =
         |existing: &&MemberFacts| cluster.runtime.is_managed() && setup.pid.is_none() && !existing.data_dir.has_member;
-    let known = facts.member.as_ref().filter(|member| !is_new(member)).map(|it| access::as_dialed(cluster, it));
+    let known =
+        facts.member.as_ref().filter(|member| !is_new(member)).map(|facts| access::as_dialed(cluster, member, facts));
     let known = known.as_deref();
     let target = access::target(known, &cluster.client_url(member), member, knowledge)?;
     let http = access::http_targets(known, &cluster.settings, &target, member);

@@ -1,19 +1,18 @@
 //! The declared CA: validates it, and issues and renews certificates with it.
 
-use std::net::IpAddr;
 use std::time::Duration;
 
 use rcgen::{
-    BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyIdMethod,
-    KeyPair, KeyUsagePurpose, SanType, SerialNumber, SigningKey as _,
+    BasicConstraints, CertificateParams, IsCa, Issuer, KeyIdMethod, KeyPair, KeyUsagePurpose, SerialNumber,
+    SigningKey as _,
 };
 use rustls_pki_types::PrivateKeyDer;
 use rustls_pki_types::pem::PemObject as _;
 use time::OffsetDateTime;
-use x509_parser::extensions::{GeneralName, ParsedExtension};
-use x509_parser::public_key::PublicKey;
+use x509_parser::extensions::ParsedExtension;
 
-use super::certificate::{ip_address, pem_block};
+use super::certificate::pem_block;
+use super::request::{KeyType, SigningRequest, named, renewal_params};
 use super::{Certificate, PkiError, der, to_pem};
 use crate::units::Sha256;
 
@@ -25,17 +24,24 @@ const ISSUER: usize = 3;
 const SUBJECT: usize = 5;
 const PUBLIC_KEY: usize = 6;
 
-/// A valid CA with its key, and the other CAs that members accept.
+/// A valid CA with its key or its signing command, and the other CAs that members accept.
 pub(crate) struct Authority {
     pub certificate: Certificate,
-    key: KeyPair,
+    signer: Signer,
+    pub key_type: KeyType,
     /// What follows an issued certificate in its file: the CA and its issuers, without the root.
-    intermediates: Vec<Certificate>,
+    pub(super) intermediates: Vec<Certificate>,
     /// The CA, then the other accepted CAs, each with its issuers.
     pub declared: Vec<Certificate>,
     /// Those that are declared for their own sake, and not just as the issuer of another.
     anchors: Vec<Certificate>,
-    validity: Duration,
+    pub validity: Duration,
+}
+
+enum Signer {
+    Key(Box<KeyPair>),
+    /// The CA keeps its key, and signs through this command.
+    Command(Vec<String>),
 }
 
 /// The CAs of a cluster.
@@ -46,6 +52,10 @@ pub(crate) struct Authorities {
 }
 
 impl Authorities {
+    pub fn has_sign_command(&self) -> bool {
+        [&self.client].into_iter().chain(&self.peer).any(|authority| authority.sign_command().is_some())
+    }
+
     /// Identifies the CAs and everything that is trusted.
     pub fn digest(&self) -> Sha256 {
         let all = [&self.client].into_iter().chain(&self.peer);
@@ -54,6 +64,7 @@ impl Authorities {
 }
 
 /// A new key and its certificate, as PEM.
+#[derive(Clone)]
 pub(crate) struct KeyAndCertificate {
     pub key: String,
     pub certificate: String,
@@ -74,9 +85,24 @@ impl Authority {
         validity: Duration,
         now: OffsetDateTime,
     ) -> Result<Self, PkiError> {
+        let authority = Self::with_command(ca_cert, Vec::new(), trust, validity, now)?;
+        let key = parse_key(ca_key).ok_or(PkiError::BadKey)?;
+        if !is_key_of(&key, &authority.certificate) {
+            return Err(PkiError::KeyMismatch(authority.certificate.subject));
+        }
+        Ok(Self { signer: Signer::Key(Box::new(key)), ..authority })
+    }
+
+    pub fn with_command(
+        ca_cert: &str,
+        command: Vec<String>,
+        trust: &[String],
+        validity: Duration,
+        now: OffsetDateTime,
+    ) -> Result<Self, PkiError> {
         let given = Certificate::all_in(ca_cert);
         let certificate = given.first().cloned().ok_or(PkiError::NoCertificate("ca_cert"))?;
-        let key = checked_key(&certificate, ca_key, now)?;
+        check_ca(&certificate, now)?;
         let mut declared = chain(&given);
         let intermediates = declared.iter().filter(|it| !it.is_signed_by(it)).cloned().collect();
         let mut anchors = vec![certificate.clone()];
@@ -88,7 +114,30 @@ impl Authority {
             others.retain(|other| !declared.contains(other));
             declared.extend(others);
         }
-        Ok(Self { certificate, key, intermediates, declared, anchors, validity })
+        let (signer, key_type) = (Signer::Command(command), KeyType::default());
+        Ok(Self { certificate, signer, key_type, intermediates, declared, anchors, validity })
+    }
+
+    pub fn sign_command(&self) -> Option<&[String]> {
+        match &self.signer {
+            Signer::Key(_) => None,
+            Signer::Command(words) => Some(words),
+        }
+    }
+
+    fn key(&self) -> Result<&KeyPair, PkiError> {
+        match &self.signer {
+            Signer::Key(key) => Ok(key),
+            Signer::Command(_) => Err(PkiError::NoKey),
+        }
+    }
+
+    /// Returns how long before its expiry a certificate is renewed. A CA that keeps its key may grant less than `validity`, and
+    /// then even a new certificate could be within `renew_before`.
+    pub fn renewal_margin(&self, certificate: &Certificate, renew_before: Duration) -> Duration {
+        let lifetime = (certificate.not_after - certificate.not_before).unsigned_abs();
+        let is_shortened = self.sign_command().is_some() && lifetime + BACKDATE < self.validity;
+        if is_shortened { renew_before.min(lifetime / 3) } else { renew_before }
     }
 
     /// Returns the content for a CA file that now has `present`. The CA comes first. An issuer is kept but never added,
@@ -104,12 +153,12 @@ impl Authority {
 
     /// Returns whether a PEM text has this CA's key, in any format.
     pub fn has_key(&self, pem: &str) -> bool {
-        parse_key(pem).is_some_and(|key| key.public_key_raw() == self.key.public_key_raw())
+        parse_key(pem).is_some_and(|key| is_key_of(&key, &self.certificate))
     }
 
     /// Returns the CA's key. rcgen keeps the encoding that it was given, but would label each as PKCS#8.
     pub fn key_pem(&self) -> Result<String, PkiError> {
-        let der = self.key.serialized_der();
+        let der = self.key()?.serialized_der();
         let label = match PrivateKeyDer::try_from(der).map_err(|_| PkiError::BadKey)? {
             PrivateKeyDer::Pkcs1(_) => "RSA PRIVATE KEY",
             PrivateKeyDer::Sec1(_) => "EC PRIVATE KEY",
@@ -118,7 +167,7 @@ impl Authority {
         Ok(pem_block(label, der))
     }
 
-    /// Issues a certificate for a new ECDSA P-256 key. It has the subject of `like`, or else only the common name.
+    /// Issues a certificate for a new key, with the CA's own key.
     pub fn issue(
         &self,
         (common_name, like): (&str, Option<&Certificate>),
@@ -126,61 +175,25 @@ impl Authority {
         hosts: &[String],
         now: OffsetDateTime,
     ) -> Result<KeyAndCertificate, PkiError> {
-        let key = KeyPair::generate()?;
-        let mut params = params(common_name, now, self.expiry(now))?;
-        params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
-        params.extended_key_usages.extend((usage == Usage::Member).then_some(ExtendedKeyUsagePurpose::ServerAuth));
-        params.extended_key_usages.push(ExtendedKeyUsagePurpose::ClientAuth);
-        add_hosts(&mut params, hosts.iter())?;
-        let subject = like.map(|like| (SUBJECT, like.subject_der.as_slice()));
-        Ok(KeyAndCertificate { certificate: self.sign(params, &key, subject.as_slice())?, key: key.serialize_pem() })
+        self.sign_request(&SigningRequest::new(common_name, like, usage, hosts, self.key_type)?, now)
     }
 
-    /// Issues a client certificate that has `name` as its organization. etcd's gateway rejects one with a common name while
-    /// authentication is enabled.
-    pub(crate) fn issue_without_common_name(
-        &self,
-        name: &str,
-        now: OffsetDateTime,
-    ) -> Result<KeyAndCertificate, PkiError> {
-        let key = KeyPair::generate()?;
-        let mut params = params(name, now, self.expiry(now))?;
-        params.distinguished_name = DistinguishedName::new();
-        params.distinguished_name.push(DnType::OrganizationName, name);
-        params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
-        params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
-        Ok(KeyAndCertificate { certificate: self.sign(params, &key, &[])?, key: key.serialize_pem() })
+    pub fn sign_request(&self, request: &SigningRequest, now: OffsetDateTime) -> Result<KeyAndCertificate, PkiError> {
+        let subject = request.subject_der.as_deref().map(|subject| (SUBJECT, subject));
+        let certificate =
+            self.sign(dated(request.params.clone(), now, self.expiry(now))?, &request.key, subject.as_slice())?;
+        Ok(KeyAndCertificate { certificate, key: request.key_pem.clone() })
     }
 
     /// Issues a certificate with the public key, subject, names and usages of `old`, and any missing `hosts`. Keeping
     /// the key means that only one file changes, so etcd can never read a pair that does not match.
     pub fn renew(&self, old: &Certificate, hosts: &[String], now: OffsetDateTime) -> Result<String, PkiError> {
-        let parsed = old.parsed();
-        let mut params = params("replaced", now, self.expiry(now))?;
-        if parsed.subject().iter().next().is_none() {
-            params.distinguished_name = DistinguishedName::new();
-        }
-        params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
-        if matches!(parsed.public_key().parsed(), Ok(PublicKey::RSA(_))) {
-            params.key_usages.push(KeyUsagePurpose::KeyEncipherment);
-        }
-        // A certificate without this extension may be used for anything.
-        let usage = parsed.extended_key_usage().ok().flatten().map(|usage| usage.value).filter(|usage| !usage.any);
-        let (is_server, is_client) = usage.map_or((true, true), |usage| (usage.server_auth, usage.client_auth));
-        params.extended_key_usages.extend(is_server.then_some(ExtendedKeyUsagePurpose::ServerAuth));
-        params.extended_key_usages.extend(is_client.then_some(ExtendedKeyUsagePurpose::ClientAuth));
-        let names = parsed.subject_alternative_name().map_err(|_| PkiError::UnsupportedName)?;
-        for name in names.iter().flat_map(|names| &names.value.general_names) {
-            params.subject_alt_names.push(match name {
-                GeneralName::DNSName(name) => SanType::DnsName((*name).try_into()?),
-                GeneralName::RFC822Name(name) => SanType::Rfc822Name((*name).try_into()?),
-                GeneralName::URI(name) => SanType::URI((*name).try_into()?),
-                GeneralName::IPAddress(ip) => SanType::IpAddress(ip_address(ip).ok_or(PkiError::UnsupportedName)?),
-                _ => return Err(PkiError::UnsupportedName),
-            });
-        }
-        add_hosts(&mut params, hosts.iter().filter(|host| !old.covers(host)))?;
-        self.sign(params, &self.key, &[(SUBJECT, old.subject_der.as_slice()), (PUBLIC_KEY, parsed.public_key().raw)])
+        let params = dated(renewal_params(old, hosts)?, now, self.expiry(now))?;
+        self.sign(
+            params,
+            self.key()?,
+            &[(SUBJECT, old.subject_der.as_slice()), (PUBLIC_KEY, old.parsed().public_key().raw)],
+        )
     }
 
     /// No certificate outlives its CA.
@@ -204,7 +217,7 @@ impl Authority {
                 params.use_authority_key_identifier_extension = true;
             }
         }
-        let draft = params.signed_by(key, &Issuer::new(issuer, &self.key))?;
+        let draft = params.signed_by(key, &Issuer::new(issuer, self.key()?))?;
         let malformed = || PkiError::Signing(rcgen::Error::CouldNotParseCertificate);
         let parts = der::elements(draft.der()).ok_or_else(malformed)?;
         let &[content, algorithm, _] = parts.as_slice() else { return Err(malformed()) };
@@ -214,7 +227,7 @@ impl Authority {
             fields[position] = field;
         }
         let content = der::encode(der::SEQUENCE, &fields);
-        let signature = der::encode(der::BIT_STRING, &[[0].as_slice(), self.key.sign(&content)?.as_slice()]);
+        let signature = der::encode(der::BIT_STRING, &[[0].as_slice(), self.key()?.sign(&content)?.as_slice()]);
         let signed = der::encode(der::SEQUENCE, &[content.as_slice(), algorithm, signature.as_slice()]);
         Ok(to_pem(&[Certificate::from_der(&signed).ok_or_else(malformed)?]) + &to_pem(&self.intermediates))
     }
@@ -231,11 +244,15 @@ fn chain(given: &[Certificate]) -> Vec<Certificate> {
     chain
 }
 
-fn parse_key(pem: &str) -> Option<KeyPair> {
+pub(super) fn parse_key(pem: &str) -> Option<KeyPair> {
     KeyPair::try_from(&PrivateKeyDer::from_pem_slice(pem.as_bytes()).ok()?).ok()
 }
 
-fn checked_key(ca: &Certificate, pem: &str, now: OffsetDateTime) -> Result<KeyPair, PkiError> {
+pub(super) fn is_key_of(key: &KeyPair, certificate: &Certificate) -> bool {
+    key.public_key_raw() == &*certificate.parsed().public_key().subject_public_key.data
+}
+
+fn check_ca(ca: &Certificate, now: OffsetDateTime) -> Result<(), PkiError> {
     let (parsed, subject) = (ca.parsed(), ca.subject.clone());
     let may_sign = parsed.key_usage().ok().flatten().is_none_or(|usage| usage.value.key_cert_sign());
     if !parsed.is_ca() || !may_sign {
@@ -244,40 +261,26 @@ fn checked_key(ca: &Certificate, pem: &str, now: OffsetDateTime) -> Result<KeyPa
     if !ca.is_valid_at(now) {
         return Err(PkiError::NotValid { subject, from: ca.not_before.date(), until: ca.not_after.date() });
     }
-    let key = parse_key(pem).ok_or(PkiError::BadKey)?;
-    if key.public_key_raw() != &*parsed.public_key().subject_public_key.data {
-        return Err(PkiError::KeyMismatch(subject));
-    }
-    Ok(key)
+    Ok(())
 }
 
-fn params(common_name: &str, now: OffsetDateTime, not_after: OffsetDateTime) -> Result<CertificateParams, PkiError> {
+/// Adds a serial number and the period of validity.
+fn dated(
+    mut params: CertificateParams,
+    now: OffsetDateTime,
+    not_after: OffsetDateTime,
+) -> Result<CertificateParams, PkiError> {
     let mut serial = [0; 16];
     getrandom::fill(&mut serial).map_err(PkiError::Random)?;
-    let mut params = CertificateParams::default();
     params.serial_number = Some(SerialNumber::from_slice(&serial));
     (params.not_before, params.not_after) = (now - BACKDATE, not_after);
-    params.distinguished_name.push(DnType::CommonName, common_name);
     Ok(params)
-}
-
-fn add_hosts<'a>(params: &mut CertificateParams, hosts: impl Iterator<Item = &'a String>) -> Result<(), PkiError> {
-    for host in hosts {
-        let name = match host.parse::<IpAddr>() {
-            Ok(address) => SanType::IpAddress(address),
-            Err(_) => SanType::DnsName(host.as_str().try_into()?),
-        };
-        if !params.subject_alt_names.contains(&name) {
-            params.subject_alt_names.push(name);
-        }
-    }
-    Ok(())
 }
 
 /// Creates a self-signed CA with an ECDSA P-256 key.
 pub(crate) fn new_ca(name: &str, validity: Duration, now: OffsetDateTime) -> Result<KeyAndCertificate, PkiError> {
     let key = KeyPair::generate()?;
-    let mut params = params(name, now, now + validity)?;
+    let mut params = dated(named(name), now, now + validity)?;
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
     Ok(KeyAndCertificate { certificate: params.self_signed(&key)?.pem(), key: key.serialize_pem() })

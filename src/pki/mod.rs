@@ -3,11 +3,13 @@
 mod authority;
 mod certificate;
 mod der;
+mod request;
 #[cfg(test)]
 mod tests;
 
 pub(crate) use authority::{Authorities, Authority, KeyAndCertificate, Usage, new_ca};
 pub(crate) use certificate::{Certificate, to_pem};
+pub(crate) use request::{KeyType, SigningRequest};
 
 /// Why a CA cannot be used, or a certificate cannot be issued. No message quotes a key.
 #[derive(Debug, thiserror::Error)]
@@ -24,6 +26,14 @@ pub(crate) enum PkiError {
     KeyMismatch(String),
     #[error("the certificate has an alternative name that is not a DNS name, IP address, URI or email address")]
     UnsupportedName,
+    #[error("only sign_command can sign for this CA")]
+    NoKey,
+    #[error("its key cannot be read, or is not that of the certificate")]
+    UnusableMemberKey,
+    #[error("sign_command {0}")]
+    CommandFailed(String),
+    #[error("the certificate from sign_command {0}")]
+    Unfit(#[from] request::Unfit),
     #[error("cannot generate random numbers: {0}")]
     Random(getrandom::Error),
     #[error("cannot create the certificate: {0}")]

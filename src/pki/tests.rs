@@ -82,3 +82,34 @@ fn intermediate(name: &str, root: &KeyAndCertificate) -> KeyAndCertificate {
     let issuer = rcgen::Issuer::new(params("root"), rcgen::KeyPair::from_pem(&root.key).unwrap());
     KeyAndCertificate { certificate: params(name).signed_by(&key, &issuer).unwrap().pem(), key: key.serialize_pem() }
 }
+
+#[test]
+fn only_the_certificate_that_was_asked_for_is_accepted() {
+    use super::request::Unfit;
+
+    let (own, hosts) = (authority(), ["10.0.0.1".to_owned()]);
+    let new_request = || SigningRequest::new("m1", None, Usage::Member, &hosts, KeyType::Ecdsa).unwrap();
+    let judge = |signer: &Authority, signed_at, alter: fn(&mut rcgen::CertificateParams)| {
+        let mut request = new_request();
+        let asked = request.params.clone();
+        alter(&mut request.params);
+        let answer = signer.sign_request(&request, signed_at).unwrap().certificate;
+        request.params = asked;
+        match request.accept(&answer, &own, NOW) {
+            Ok(_) => None,
+            Err(PkiError::Unfit(unfit)) => Some(unfit),
+            Err(other) => panic!("{other}"),
+        }
+    };
+    assert_eq!(judge(&own, NOW, |_| ()), None);
+    assert_eq!(judge(&own, NOW, |params| params.subject_alt_names.clear()), Some(Unfit::LacksName(hosts[0].clone())));
+    assert_eq!(judge(&own, NOW, |params| params.extended_key_usages.truncate(1)), Some(Unfit::NotForClients));
+    assert_eq!(judge(&own, NOW, |params| drop(params.extended_key_usages.remove(0))), Some(Unfit::NotForServers));
+    let renamed = judge(&own, NOW, |params| params.distinguished_name.push(rcgen::DnType::CommonName, "root"));
+    assert_eq!(renamed, Some(Unfit::OtherCommonName("m1".to_owned())));
+    assert!(matches!(judge(&authority(), NOW, |_| ()), Some(Unfit::OtherIssuer(_))));
+    assert!(matches!(judge(&own, NOW + DAY, |_| ()), Some(Unfit::Lifetime { .. })));
+    assert!(matches!(judge(&own, NOW - 10 * DAY, |_| ()), Some(Unfit::Lifetime { .. })));
+    let for_another = own.sign_request(&new_request(), NOW).unwrap().certificate;
+    assert!(matches!(new_request().accept(&for_another, &own, NOW), Err(PkiError::Unfit(Unfit::OtherKey))));
+}

@@ -71,6 +71,8 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
                 known_hosts_file: None,
                 connect_timeout: Span::from_secs(10),
                 reconnect_for: Span::from_secs(30),
+                become_password: None,
+                dials_directly: false,
                 become_: Become::Sudo,
             }),
             address,
@@ -79,6 +81,7 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
             data_dir: None,
             unit: None,
             container: None,
+            unlisted: None,
         }
     };
     Cluster {
@@ -108,6 +111,7 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
             on_failure: OnFailure::RollbackMember,
             ready_timeout: Span::from_secs(600),
             reboot_timeout: None,
+            removes_unlisted: false,
             stop_timeout: Span::from_secs(60),
             version_timeout: Span::from_secs(60),
             catch_up_timeout: Span::from_secs(600),

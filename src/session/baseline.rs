@@ -28,7 +28,9 @@ impl Session {
     /// A member that is observed for the first time has no baseline, so its current options become one.
     pub(super) fn remember_new_members(&self, inventory: &Inventory) -> Baseline {
         let before = self.baseline().unwrap_or_default();
-        let next = before.with_new_members(inventory, &self.modules.knowledge).with_addresses(&self.cluster, inventory);
+        let declared = inventory
+            .only(|name| self.cluster.absent.iter().all(|absent| absent.name != *name || absent.unlisted.is_none()));
+        let next = before.with_new_members(&declared, &self.modules.knowledge).with_addresses(&self.cluster, inventory);
         let mut next = self.identified(next, inventory);
         if next.cluster_id.is_some() && next.claimed_id.is_some() {
             // The baseline is that of another cluster.

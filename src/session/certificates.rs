@@ -7,18 +7,18 @@ use time::OffsetDateTime;
 
 use crate::diff::certificates::{KubeadmFiles, Observed};
 use crate::etcd::{TlsAccess, handshake};
-use crate::execute::ExecuteError;
 use crate::execute::world::{World, facts_of};
+use crate::execute::{ExecuteError, sign};
 use crate::facts::kubeadm::KubeadmPaths;
 use crate::facts::tls_files::{Side, TlsFile};
-use crate::observe::tls_files;
-use crate::pki::{Authorities, Authority, Certificate, KeyAndCertificate, Usage, to_pem};
+use crate::observe::{as_reached, tls_files};
+use crate::pki::{Authorities, Authority, Certificate, KeyAndCertificate, SigningRequest, Usage, to_pem};
 use crate::plan::certificates;
 use crate::plan::certificates::in_block;
 use crate::runtime::{read_certificate_files, read_certificates, read_key};
 use crate::session::connect::Hosts;
 use crate::session::prelude::*;
-use crate::spec::model::{Certificates, DeclaredCa, Pem};
+use crate::spec::model::{Certificates, DeclaredCa, Member, Pem};
 use crate::units::Age;
 
 impl Session {
@@ -33,12 +33,13 @@ impl Session {
         let kept = self.cluster.members.iter().filter(|member| !replace.contains(&member.name));
         let mut files = BTreeMap::new();
         for (name, observed) in
-            join_all(kept.map(async |it| (&it.name, observe_files(live, &it.name, &authorities).await))).await
+            join_all(kept.map(async |member| (&member.name, observe_files(live, member, &authorities).await))).await
         {
             files.extend(observed?.map(|observed| (name.clone(), observed)));
         }
         let mut kubeadm = BTreeMap::new();
-        let declared_key = Some(&authorities.client).filter(|_| policy.update_kubeadm);
+        let declared_key =
+            Some(&authorities.client).filter(|authority| policy.update_kubeadm && authority.sign_command().is_none());
         let observe = async |name| (name, observe_kubeadm(live, name, declared_key).await);
         for (name, observed) in join_all(files.keys().map(observe)).await {
             kubeadm.extend(observed?.map(|observed| (name.clone(), observed)));
@@ -72,23 +73,30 @@ impl Session {
         hosts: &Hosts,
     ) -> Result<Authority, SessionError> {
         let ca_cert = self.read_pem(&declared.ca_cert, PemKind::Certificate, hosts).await?;
-        let ca_key = self.read_pem(&declared.ca_key, PemKind::Key, hosts).await?;
         let mut trust = Vec::new();
         for pem in &declared.trust {
             trust.push(self.read_pem(pem, PemKind::Certificate, hosts).await?);
         }
-        Authority::new((&ca_cert, &ca_key), &trust, validity.duration(), OffsetDateTime::now_utc())
-            .map_err(|error| unusable_ca(in_block(side, &error.to_string())))
+        let (validity, now) = (validity.duration(), OffsetDateTime::now_utc());
+        let authority = match &declared.ca_key {
+            Pem::SignCommand(words) => Authority::with_command(&ca_cert, words.clone(), &trust, validity, now),
+            key => Authority::new((&ca_cert, &self.read_pem(key, PemKind::Key, hosts).await?), &trust, validity, now),
+        };
+        let mut authority = authority.map_err(|error| unusable_ca(in_block(side, &error.to_string())))?;
+        authority.key_type = self.cluster.certificates.as_ref().map(|policy| policy.key_type).unwrap_or_default();
+        Ok(authority)
     }
 
     /// Returns the text from the spec, or from the first host that has the file.
     async fn read_pem(&self, pem: &Pem, kind: PemKind, hosts: &Hosts) -> Result<String, SessionError> {
         let path = match pem {
             Pem::Inline(text) => return Ok(text.clone()),
-            Pem::Sealed(_) => return Err(unusable_ca("a saved plan does not contain the CA: it comes from the spec")),
+            Pem::Sealed(_) | Pem::SignCommand(_) => {
+                return Err(unusable_ca("a saved plan does not contain the CA: it comes from the spec"));
+            }
             Pem::OnHost(path) => path,
         };
-        for member in &self.cluster.members {
+        for member in self.cluster.members.iter().chain(&self.cluster.absent) {
             let Some(Ok(host)) = hosts.get(&member.name) else { continue };
             let text = match kind {
                 PemKind::Key => read_key(host, path).await,
@@ -120,18 +128,34 @@ impl Session {
         }
         let (authority, now) = (&authorities.client, OffsetDateTime::now_utc());
         // A new member is reached under an existing member's name, which may be an etcd user.
-        let fallback = match accesses().find_map(|access| access.cert_pem.clone().zip(access.key_pem.clone())) {
-            Some(existing) => existing,
-            None => {
-                let new = authority.issue(("quorate", None), Usage::Client, &[], now).map_err(unusable_ca)?;
-                (new.certificate, new.key)
-            }
+        let existing = accesses().find_map(|access| {
+            Some(KeyAndCertificate { certificate: access.cert_pem.clone()?, key: access.key_pem.clone()? })
+        });
+        if authorities.has_sign_command() {
+            world.signed_ahead = world.sign_ahead(&authorities, plan).await?;
+        }
+        let signed = world.signed_ahead.client_identities();
+        let fallback = match existing {
+            // A company's CA is not asked for a certificate that no member needs.
+            None if authority.sign_command().is_some() => signed.first().cloned(),
+            None => Some(authority.issue(("quorate", None), Usage::Client, &[], now).map_err(unusable_ca)?),
+            existing => existing,
+        };
+        let renew = |own: &Certificate| {
+            let is_same = |new: &&KeyAndCertificate| {
+                Certificate::all_in(&new.certificate).iter().any(|new| new.has_same_key(own))
+            };
+            signed
+                .iter()
+                .find(is_same)
+                .map(|new| new.certificate.clone())
+                .or_else(|| authority.renew(own, &[], now).ok())
         };
         let may_renew = plan.kind.changes_certificates() && self.cluster.client.cert.is_none();
         let adapt = |access: &mut TlsAccess| {
             access.also_trust(&to_pem(&authority.declared));
-            if access.cert_pem.is_none() {
-                (access.cert_pem, access.key_pem) = (Some(fallback.0.clone()), Some(fallback.1.clone()));
+            if let Some(fallback) = fallback.as_ref().filter(|_| access.cert_pem.is_none()) {
+                (access.cert_pem, access.key_pem) = (Some(fallback.certificate.clone()), Some(fallback.key.clone()));
             }
             let chain = Certificate::all_in(access.cert_pem.as_deref().unwrap_or_default());
             let Some(own) = chain.first().filter(|_| may_renew) else { return };
@@ -139,7 +163,7 @@ impl Session {
             let stays_valid =
                 own.is_valid_at(now) && authority.declared.iter().any(|ca| ca.is_valid_at(now) && ca.anchors(&chain));
             if (!stays_valid || own.is_signed_by(&authority.certificate))
-                && let Ok(renewed) = authority.renew(own, &[], now)
+                && let Some(renewed) = renew(own)
             {
                 access.cert_pem = Some(renewed);
             }
@@ -170,12 +194,13 @@ impl Session {
         } else {
             self.authority((Side::Client, &ca), validity, &Hosts::default()).await?
         };
-        let now = OffsetDateTime::now_utc();
-        let issued = match subject {
-            ClientSubject::CommonName(name) => authority.issue((name, None), Usage::Client, &[], now),
-            ClientSubject::Organization(name) => authority.issue_without_common_name(name, now),
+        let request =
+            |name| SigningRequest::new(name, None, Usage::Client, &[], authority.key_type).map_err(unusable_ca);
+        let request = match subject {
+            ClientSubject::CommonName(name) => request(name)?,
+            ClientSubject::Organization(name) => request(name)?.without_common_name(),
         };
-        issued.map_err(unusable_ca)
+        sign(&authority, &request).await.map_err(unusable_ca)
     }
 }
 
@@ -196,12 +221,12 @@ enum PemKind {
 /// Returns `None` if the member is not on its host, or the host cannot be observed.
 async fn observe_files(
     live: &Live,
-    name: &MemberName,
+    member: &Member,
     authorities: &Authorities,
 ) -> Result<Option<Vec<TlsFile>>, SessionError> {
-    let inventory = &live.observation.inventory;
+    let (name, inventory) = (&member.name, &live.observation.inventory);
     let (Some(facts), Some(Ok(host))) = (facts_of(inventory, name), live.hosts.get(name)) else { return Ok(None) };
-    let mut files = tls_files(facts);
+    let mut files = tls_files(&as_reached(member, facts));
     let paths: Vec<&str> = files.iter().map(|file| file.path.as_str()).collect();
     let read = read_certificate_files(host, &paths).await.map_err(ExecuteError::from)?;
     let on_host = inventory.member(name).and_then(|view| view.host.known());
@@ -216,6 +241,10 @@ async fn observe_files(
             handshakes.insert(listener.clone(), handshake(host, listener, identity.as_ref()).await);
         }
         file.handshake = handshakes.get(listener).cloned().flatten();
+        // A firewall usually keeps the controller from the peer port. What the member has loaded is then unknown.
+        if host.dials_directly() && file.side == Side::Peer && file.handshake.is_none() {
+            file.listener = None;
+        }
     }
     Ok(Some(files))
 }

@@ -181,7 +181,9 @@ fn execute_hint(error: &ExecuteError) -> &'static str {
         ExecuteError::State(error) => state_hint(error),
         ExecuteError::Backup(error) => backup_hint(error),
         ExecuteError::CaChanged => "create a new plan",
-        ExecuteError::Certificate { .. } => "check the file and the member's log, then run `quorate apply` again",
+        ExecuteError::Certificate { .. } => {
+            "check the file, the CA and the member's log, then run `quorate apply` again"
+        }
         ExecuteError::NoPassword { .. } => "set the user's `password` in the spec, then run `quorate apply` again",
         ExecuteError::PeerUnreachable { .. } => {
             "check the address, the firewall and the peer certificates on both hosts, then run `quorate apply` again"
@@ -198,11 +200,12 @@ fn execute_hint(error: &ExecuteError) -> &'static str {
             "run `quorate restore BACKUP`, which plans and executes a restore in one command"
         }
         ExecuteError::NoRelease { .. } => "check the `release` blocks, then create a new plan",
-        ExecuteError::NotSeen { .. } => "check that the host is reachable, then plan again",
-        ExecuteError::OldBinaryGone { .. } => "restore the member's running binary to its path, then plan again",
-        ExecuteError::NoHeir { .. } | ExecuteError::CannotStop { .. } | ExecuteError::HostUnobserved { .. } => {
-            "make the other members healthy, then run `quorate apply` again"
+        ExecuteError::NotSeen { .. } | ExecuteError::HostUnobserved { .. } => {
+            "check that the host is reachable, then plan again"
         }
+        ExecuteError::OldBinaryGone { .. } => "restore the member's running binary to its path, then plan again",
+        ExecuteError::CannotStop { .. } => "do not stop the member; run `quorate doctor` to see what is unhealthy",
+        ExecuteError::NoHeir { .. } => "make the other members healthy, then run `quorate apply` again",
         ExecuteError::NoWayBack { .. } => {
             "check the member's log for why the new binary failed; run `quorate plan` to see the remaining work"
         }

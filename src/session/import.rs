@@ -154,6 +154,13 @@ async fn adopt(
     for _ in 0..MAX_OBSERVATIONS {
         let session = open(scratch.path(), &draft(&request, &state), inputs)?;
         let inventory = &*observed.insert(session.observe_once(Purpose::Plan, Toggle::Off).await?);
+        // If the controller cannot reach the members either, the next observation says so.
+        if !request.dials_directly
+            && inventory.members.iter().any(|view| view.failure.kind == crate::facts::inventory::FailureKind::Tunnel)
+        {
+            request.dials_directly = true;
+            continue;
+        }
         if let Some(next) = next_request(&request, inventory, given)? {
             request = next;
             continue;

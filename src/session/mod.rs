@@ -54,6 +54,7 @@ mod sources;
 pub(crate) mod state_clusters;
 mod stored_ids;
 mod tools;
+mod unlisted;
 pub(crate) mod upgrade_path;
 
 use std::path::{Path, PathBuf};
@@ -123,6 +124,8 @@ pub struct Session {
     pub(crate) identity_files: Vec<PathBuf>,
     /// Its backups are for a follower, which makes them bases of the change log itself.
     pub(crate) is_for_follower: bool,
+    /// The user has said that the cluster exists, so it must not be created.
+    pub(crate) must_exist: bool,
 }
 
 /// The etcd knowledge and the templates for new members: built in, optionally overlaid with the user's directory.
@@ -210,6 +213,7 @@ impl Session {
             newest_backups: None,
             identity_files: Vec::new(),
             is_for_follower: false,
+            must_exist: false,
         }
     }
 }

@@ -1,12 +1,10 @@
 //! Finds, locks and observes the other clusters of the spec that have a member on a host that is to be rebooted.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use futures_util::{StreamExt as _, stream};
 
 use crate::plan::reboot::{Boots, ObservedNeighbor, other_processes};
-use crate::session::connect::connect_each;
 use crate::session::drift::reason;
 use crate::session::fleet::hosts::boot_id;
 use crate::session::prelude::*;
@@ -107,8 +105,7 @@ impl Session {
     }
 
     async fn find_by_boot_id<'a>(&self, cluster: &'a Cluster, rebooted: &'a Boots) -> Vec<SharedHost<'a>> {
-        let Ok((hosts, _)) =
-            connect_each(cluster, &self.state.socket_dir(), async |_, _| Ok::<_, Infallible>(())).await;
+        let hosts = self.connect_without_locks(cluster).await;
         let mut shared = Vec::new();
         for member in &cluster.members {
             let Some(Ok(host)) = hosts.get(&member.name) else { continue };

@@ -56,7 +56,7 @@ impl Session {
         let certificates = self.observe_certificates(&live, &leaving).await?;
         let is_partly_destroyed = self.begun_destruction().is_some();
         let former_name = self.former_name(&live.observation.inventory);
-        let past = &Past { former_name, destroyed: self.last_destruction() };
+        let past = &Past { former_name, destroyed: self.last_destruction(), must_exist: self.must_exist };
         let request =
             Request { replace, history: &history, is_partly_destroyed, certificates: certificates.as_ref(), past };
         let plan = self.decide(&mut live, events, |input, gathered| apply::plan(input, &request, gathered)).await;

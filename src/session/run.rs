@@ -15,6 +15,7 @@ use crate::facts::survey::Survey;
 use crate::journal::Line;
 use crate::observe::Purpose;
 use crate::observe::addresses::following;
+use crate::plan::membership::unlisted::with_sources;
 use crate::plan::model::{Action, StageSubject, StepId};
 use crate::session::prelude::*;
 use crate::session::records;
@@ -116,7 +117,9 @@ impl Session {
         hosts
             .retain(|name, _| !plan.kind.only_changes_members() || plan.adds(name) || plan.edits_initial_cluster(name));
         let mut inventory = self.observe_again(Purpose::Check, &self.cluster, &hosts).await.inventory;
-        let is_unchanged = |name: &MemberName| !hosts.contains_key(name) && !plan.removes(name) && !plan.is_unattended;
+        let is_unchanged = |name: &MemberName| {
+            !hosts.contains_key(name) && !plan.removes(name) && !self.is_absent(name) && !plan.is_unattended
+        };
         let unchanged = live.observation.inventory.members.iter().filter(|view| is_unchanged(&view.name));
         inventory.members.extend(unchanged.cloned());
         inventory
@@ -124,7 +127,8 @@ impl Session {
 
     fn world(&self, plan: &Plan, live: &Live) -> Result<World, SessionError> {
         let mut members = BTreeMap::new();
-        for declared in &self.cluster.members {
+        let cluster = with_sources(&self.cluster, &live.observation.inventory).into_owned();
+        for declared in &cluster.members {
             let host = live.observation.inventory.member(&declared.name).and_then(|view| view.host.known());
             let etcd = live.observation.inventory.member(&declared.name).and_then(|view| view.etcd.known());
             if ((plan.kind.recovers() || plan.subject() == StageSubject::Start) && host.is_none())
@@ -164,6 +168,7 @@ impl Session {
                     .collect(),
                 None => BTreeMap::new(),
             },
+            cluster,
             neighbors: neighbors.collect::<Result<_, _>>()?,
             ..self.world_of(members, live)?
         })
@@ -193,6 +198,7 @@ impl Session {
             needed_backups: BTreeMap::new(),
             locks: live.locks.held.clone(),
             neighbors: Vec::new(),
+            signed_ahead: Default::default(),
         })
     }
 

@@ -46,6 +46,7 @@ mod takes;
 mod text;
 mod types;
 mod unify;
+mod unread_variables;
 mod value;
 mod variables;
 

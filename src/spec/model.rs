@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 pub use super::auth::Auth;
 pub use super::location::{S3Location, SharedState};
 pub use super::runtimes::{Container, External, Ownership, Process, Runtime, StaticPod, Systemd, store_dir};
+use crate::pki::KeyType;
 use crate::units::{Age, Bytes, ClusterName, MemberName, Minor, Sha256, Span, Version};
 
 /// The spec of one directory, with all variables, locals and functions evaluated.
@@ -125,9 +126,44 @@ pub struct Member {
     /// The member's Compose service or container name, if it differs from the runtime's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub container: Option<String>,
+    /// Set if the member has no block, and was found in the cluster under `unlisted_members = "remove"`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) unlisted: Option<Unlisted>,
+}
+
+/// How etcd knows a member that the spec no longer lists. If a new member has taken its name, Quorate calls it `NAME-at-ADDRESS`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Unlisted {
+    pub name: MemberName,
+    pub id: crate::units::MemberId,
 }
 
 impl Member {
+    /// The name in the member's own options and paths.
+    pub(crate) fn name_on_host(&self) -> &MemberName {
+        self.unlisted.as_ref().map_or(&self.name, |unlisted| &unlisted.name)
+    }
+
+    pub(crate) fn ssh(&self) -> Option<&Ssh> {
+        match &self.connection {
+            Connection::Ssh(ssh) => Some(ssh),
+            Connection::Local { .. } => None,
+        }
+    }
+
+    fn has_sealed(&self) -> bool {
+        self.ssh().is_some_and(|ssh| ssh.become_password == Some(Password::Sealed))
+    }
+
+    fn sealed(&self) -> Self {
+        let mut sealed = self.clone();
+        if let Connection::Ssh(Ssh { become_password: Some(password), .. }) = &mut sealed.connection {
+            *password = Password::Sealed;
+        }
+        sealed
+    }
+
     /// Returns the cluster's runtime with this member's overrides.
     pub(crate) fn runtime_under(&self, runtime: &Runtime) -> Runtime {
         let mut runtime = runtime.clone();
@@ -174,6 +210,12 @@ pub struct Ssh {
     /// How long to keep trying to reconnect after the connection is lost.
     pub reconnect_for: Span,
     pub become_: Become,
+    /// The answer to sudo's prompt.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) become_password: Option<Password>,
+    /// `forward = false`: the controller connects to etcd itself.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) dials_directly: bool,
 }
 
 /// Whether commands run as the login user or through `sudo -n`.
@@ -312,6 +354,7 @@ impl Cluster {
     pub fn has_sealed(&self) -> bool {
         let is_sealed = |source: &ReleaseSource| matches!(source, ReleaseSource::Url(source) if source.has_sealed());
         self.client.has_sealed()
+            || self.members.iter().chain(&self.absent).any(Member::has_sealed)
             || self.certificates.as_ref().is_some_and(Certificates::has_sealed)
             || self.auth.as_ref().is_some_and(Auth::has_sealed)
             || self.releases.iter().any(is_sealed)
@@ -325,6 +368,8 @@ impl Cluster {
         };
         Self {
             client: self.client.sealed(),
+            members: self.members.iter().map(Member::sealed).collect(),
+            absent: self.absent.iter().map(Member::sealed).collect(),
             certificates: self.certificates.as_ref().map(Certificates::sealed),
             auth: self.auth.as_ref().map(Auth::sealed),
             releases: self.releases.iter().map(seal).collect(),
@@ -360,7 +405,7 @@ pub struct UserLogin {
     pub password: Password,
 }
 
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
 pub enum Password {
@@ -424,6 +469,8 @@ pub struct Certificates {
     /// If unset, the members' URLs are left alone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub tls: Option<TlsMode>,
+    #[serde(default, skip_serializing_if = "KeyType::is_default")]
+    pub(crate) key_type: KeyType,
 }
 
 /// Whether clients must use TLS. Peers use it in both modes.
@@ -483,6 +530,8 @@ pub enum Pem {
     Inline(String),
     /// The digest that replaces inline PEM text in a saved plan.
     Sealed(Sha256),
+    /// In place of a CA's key: the command that signs with it.
+    SignCommand(Vec<String>),
 }
 
 impl Pem {
@@ -501,6 +550,7 @@ impl std::fmt::Debug for Pem {
             Self::OnHost(path) => write!(f, "OnHost({path:?})"),
             Self::Inline(_) => f.write_str("Inline(…)"),
             Self::Sealed(digest) => write!(f, "Sealed({digest})"),
+            Self::SignCommand(words) => write!(f, "SignCommand({words:?})"),
         }
     }
 }
@@ -512,6 +562,9 @@ pub struct Rollout {
     /// Whether a cluster of one or two members may lose quorum while a member is restarted or defragmented.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub allow_downtime: bool,
+    /// Whether `apply` removes the members that have no block.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) removes_unlisted: bool,
     /// How long all members must stay healthy after each member is changed. Defaults to 10 s.
     pub soak: Span,
     /// How long to wait between the rungs of a multi-version upgrade. Defaults to no wait.

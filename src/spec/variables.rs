@@ -207,13 +207,15 @@ pub fn resolve(declared: &[Declaration], files: &Files, environment: &[(String, 
             }
         }
     }
-    if !declared.is_empty()
-        && let Some(name) = ignored_variable_file(files, cx)
-    {
-        let stem = name.trim_end_matches(".tfvars").trim_end_matches(".hclvars").trim_end_matches(".auto");
-        let detail = format!("{} is not loaded automatically. Rename it to {stem}.auto.hclvars.", text::quoted(&name));
-        cx.reports.warning(SpecRule::VariableFile, None, "Variable file is ignored", detail);
-    }
+    let read: Vec<FileId> = files
+        .read
+        .iter()
+        .filter_map(|source| match source {
+            Source::File(file, _) => Some(*file),
+            Source::Argument { .. } => None,
+        })
+        .collect();
+    super::unread_variables::warn(&read, |name| names.contains(name), cx);
     let for_terraform = environment.iter().filter_map(|(name, _)| name.strip_prefix("TF_VAR_"));
     for name in for_terraform.filter(|name| names.contains(*name) && !values.contains_key(*name)) {
         let detail = format!("TF_VAR_{name} is not read. Set {PREFIX}{name} instead.");
@@ -378,23 +380,6 @@ fn default_of(
         let site_of = |error: &TypeError| error.site_in(expression, site);
         report_parts(name, "Invalid default value for variable", site, &mismatch.located(site_of), cx)
     })
-}
-
-/// Finds a variable file that is not loaded although its name follows Terraform's conventions for automatic loading. If
-/// the directory contains `.tf` files, the file is assumed to belong to Terraform.
-fn ignored_variable_file(files: &Files, cx: &Cx) -> Option<String> {
-    let entries = std::fs::read_dir(cx.dir).into_iter().flatten().flatten();
-    let names: Vec<String> = entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
-    let has_terraform_files = names.iter().any(|name| name.ends_with(".tf"));
-    let is_read = |name: &str| {
-        files.read.iter().any(|source| match source {
-            Source::File(file, _) => cx.sources.place(cx.sources.whole(*file)).file.ends_with(name),
-            Source::Argument { .. } => false,
-        })
-    };
-    const CONVENTIONAL_NAMES: [&str; 3] = ["terraform.tfvars", "quorate.tfvars", "quorate.hclvars"];
-    let is_conventional = |name: &String| CONVENTIONAL_NAMES.contains(&name.as_str()) || name.ends_with(".auto.tfvars");
-    names.into_iter().filter(|name| !has_terraform_files && is_conventional(name) && !is_read(name)).min()
 }
 
 /// Evaluates a raw value. Command-line text is a literal string for string variables, and an expression for complex

@@ -389,7 +389,21 @@ pub(crate) fn make_private_dir(dir: &Path) -> Result<(), StateError> {
 }
 
 fn private_dir(dir: &Path) -> io::Result<()> {
-    fs::DirBuilder::new().recursive(true).mode(0o700).create(dir)
+    fs::DirBuilder::new().recursive(true).mode(0o700).create(dir)?;
+    hide_from_git(dir);
+    Ok(())
+}
+
+/// Gives the default state directory a `.gitignore`, because it lies beside the spec and holds unencrypted backups. A directory
+/// that the user has named may hold other files too.
+fn hide_from_git(dir: &Path) {
+    let is_default = |dir: &&Path| dir.parent().is_some_and(|spec| crate::spec::default_state_dir(spec) == *dir);
+    let Some(file) = dir.ancestors().find(is_default).map(|state| state.join(".gitignore")) else { return };
+    if !file.exists()
+        && let Err(error) = write_private(&file, b"# This directory holds unencrypted backups.\n*\n")
+    {
+        tracing::debug!(%error, "cannot write .gitignore");
+    }
 }
 
 /// Writes a file atomically, with mode 0600.

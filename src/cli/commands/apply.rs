@@ -36,6 +36,9 @@ pub(in crate::cli) struct ApplyArgs {
     /// Rebuild this member from the others, in place or at its new address. Can be repeated.
     #[arg(long, value_name = "NAME", conflicts_with = "plan_file")]
     replace: Vec<MemberName>,
+    /// Refuse to create the cluster, as would happen on all new hosts if the state were lost.
+    #[arg(long, conflicts_with = "plan_file")]
+    no_create: bool,
     /// Show the plan in full, and report every operation of the run.
     #[arg(long)]
     verbose: bool,
@@ -82,6 +85,8 @@ fn run(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
     runtime()?.block_on(async {
         let mut session = session::open_locked(context, "apply")?;
         session.stop_at_minor(args.until);
+        session.must_exist = args.no_create;
+        session::add_unlisted_members(context, &mut session).await;
         Ok(Exit::of(&session.apply(&args.replace, &TerminalFrontend::new(context, &session, Some(&request))).await?))
     })
 }
@@ -131,6 +136,9 @@ fn run_fleet(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
     if !args.replace.is_empty() {
         return Err(Failure::Usage("-replace works on one cluster: use -cluster=NAME".to_owned()));
     }
+    if args.no_create {
+        return Err(Failure::Usage("-no-create works on one cluster: use -cluster=NAME".to_owned()));
+    }
     let (fleet, screen) = (args.fleet.open(context)?, &context.screen);
     if !args.auto_approve {
         let request = request(args, fleet::plan::options(&args.fleet, args.until));
@@ -154,6 +162,7 @@ fn run_fleet(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
         // Every plan was made from one of these clusters.
         let mut session = fleet.session(&fleet.clusters[place.expect("a planned cluster is selected")]);
         session.stop_at_minor(args.until);
+        session.add_unlisted_members_of(plan);
         Ok(session)
     };
     fleet::waves::apply(&driver, &plan, rows, open)

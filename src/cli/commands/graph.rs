@@ -47,8 +47,9 @@ fn run(args: &GraphArgs, context: &Context) -> Result<Exit, Failure> {
 
 /// Creates a plan without reporting downloads, so that the output is only the graph.
 fn planned(context: &Context) -> Result<Plan, Failure> {
-    let session = session::open(context)?;
+    let mut session = session::open(context)?;
     runtime()?.block_on(async {
+        session.add_unlisted_members(&|_| {}).await;
         let Planned { plan, live } = session::make_plan(&session, &[], &|_| {}).await?;
         live.close().await;
         Ok(plan)

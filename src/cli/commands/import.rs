@@ -249,6 +249,7 @@ fn request(args: &ImportArgs, etcdctl: &Etcdctl, screen: &Screen) -> Result<Impo
         (Reach::Ssh { .. }, _, hosts) => hosts.to_vec(),
     };
     Ok(ImportRequest {
+        dials_directly: false,
         cluster: args.name.clone(),
         reach,
         run_by,

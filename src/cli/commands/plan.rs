@@ -9,7 +9,6 @@ use crate::cli::fleet::driver::Driver;
 use crate::cli::fleet::plan::NO_SHARDS;
 use crate::cli::fleet::{self, report};
 use crate::cli::prelude::*;
-use crate::plan::model::Plan;
 use crate::session::upgrade_path::stop_at;
 use crate::session::{CommandRule, Planned, run_under_way};
 use crate::state::plan_file as file;
@@ -81,10 +80,6 @@ fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
     let mut session = session::open(context)?;
     session.stop_at_minor(args.until);
     session::await_active_run(context, &session)?;
-    let again = |plan: &Plan| match &args.out {
-        Some(path) => again::apply_saved(context, path, plan.declared.has_sealed(), &session.sensitive),
-        None => again::perform(context, plan, &session.sensitive),
-    };
     let screen = &context.screen;
     // Print this first, because the active run may cause a refusal.
     if let (Format::Human, Ok(Some(run))) = (screen.format, run_under_way(session.state())) {
@@ -97,6 +92,7 @@ fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
                 RollbackPlanning::Reported(exit) => return Ok(Err(exit)),
             }
         } else {
+            session::add_unlisted_members(context, &mut session).await;
             let mut planned = session::plan_with_progress(context, &session, &args.replace).await?;
             stop_at(&mut planned.plan, args.until)?;
             planned
@@ -118,7 +114,11 @@ fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
         file::save(&plan, path)?;
     }
     screen.out.write(&screen.render_plan(&plan, rehearsal.as_ref()));
-    screen.print_text(|style| saved_text(&plan, args.out.as_deref(), &again(&plan), style));
+    let next_command = match &args.out {
+        Some(path) => again::apply_saved(context, path, plan.declared.has_sealed(), &session.sensitive),
+        None => again::perform(context, &plan, &session.sensitive),
+    };
+    screen.print_text(|style| saved_text(&plan, args.out.as_deref(), &next_command, style));
     Ok(if args.detailed_exitcode && plan.finds_differences() { Exit::Changes } else { Exit::Success })
 }
 

@@ -41,7 +41,7 @@ pub(in crate::cli) fn make(
         progress.start(name);
         let (mut session, context) = (fleet.session(selected), driver.context_of(name, &progress));
         session.stop_at_minor(until);
-        let (change, mut report) = match driver.run(make_one(&context, &session, wave, until)) {
+        let (change, mut report) = match driver.run(make_one(&context, &mut session, wave, until)) {
             Ok((one, rehearsal)) => {
                 let report = report_on(&one.plan, rehearsal.as_ref(), &context.screen);
                 ((!one.plan.is_empty()).then_some(one), report)
@@ -70,11 +70,12 @@ pub(in crate::cli) fn make(
 
 async fn make_one(
     context: &Context,
-    session: &Session,
+    session: &mut Session,
     wave: Wave,
     until: Option<Minor>,
 ) -> Result<(ClusterPlan, Option<Rehearsal>), Failure> {
     session::await_active_run(context, session)?;
+    session::add_unlisted_members(context, session).await;
     let reporter = context.screen.reporter(None);
     let Planned { mut plan, live } = session::make_plan(session, &[], &|event| reporter.event(&event)).await?;
     // A cluster that needs no change may be beyond -until.

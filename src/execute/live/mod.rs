@@ -3,9 +3,11 @@
 mod backups;
 mod certificates;
 mod hooks;
+pub(super) mod issuing;
 mod peers;
 pub(crate) mod prepare_stop;
 mod reboot;
+pub(crate) mod signing;
 
 use std::convert::Infallible;
 use std::time::Duration;

@@ -10,9 +10,13 @@ use crate::facts::urls::scheme_and_port;
 use crate::runtime::{layout, read_certificates, read_key};
 use crate::units::absolute;
 
-/// Succeeds without a request if the URL has no TCP port, or the member has no CA to verify it with.
+/// Succeeds without a request if the URL has no TCP port, or the member has no CA to verify it with. Without forwarding, no
+/// request can come from the host, and etcd would reject the certificate from any other address.
 pub(super) async fn connect(world: &World, from: &MemberName, url: &str) -> Result<(), ExecuteError> {
     let MemberWorld { host, facts, client, .. } = world.member(from)?;
+    if host.dials_directly() {
+        return Ok(());
+    }
     let port = scheme_and_port(url).and_then(|(_, port)| port.parse::<u16>().ok());
     let (Some(address), Some(port), Some(facts)) = (host_of(url), port, facts) else { return Ok(()) };
     let path = |options: [&str; 2]| {

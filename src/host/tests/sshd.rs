@@ -81,6 +81,8 @@ impl Sshd {
             known_hosts_file: Some(self.path("known_hosts")),
             connect_timeout: Span::from_secs(10),
             reconnect_for: Span::from_secs(30),
+            become_password: None,
+            dials_directly: false,
             become_: Become::No,
         }
     }

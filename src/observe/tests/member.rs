@@ -108,6 +108,7 @@ fn m1() -> Member {
         data_dir: None,
         unit: None,
         container: None,
+        unlisted: None,
     }
 }
 

@@ -191,6 +191,7 @@ fn member(name: &str) -> Member {
         data_dir: None,
         unit: None,
         container: None,
+        unlisted: None,
     }
 }
 
@@ -216,6 +217,7 @@ fn cluster(version: &str, members: Vec<Member>, root: &Path) -> Cluster {
             on_failure: OnFailure::Halt,
             ready_timeout: Span::from_secs(60),
             reboot_timeout: None,
+            removes_unlisted: false,
             stop_timeout: Span::from_secs(60),
             version_timeout: Span::from_secs(60),
             catch_up_timeout: Span::from_secs(60),

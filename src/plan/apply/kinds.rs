@@ -223,11 +223,19 @@ impl<'a> Planner<'_, 'a> {
 
     fn members(&self, present: &Input<'_>) -> Outcome<Option<Planned<'a>>> {
         let replace = &self.facts.replace;
-        let input =
-            Input { inventory: &self.facts.inventory, cut_off: self.request.history.is_interrupted, ..*self.input };
+        let cluster = &membership::unlisted::with_sources(self.input.cluster, &self.facts.inventory);
+        let input = Input {
+            cluster,
+            inventory: &self.facts.inventory,
+            cut_off: self.request.history.is_interrupted,
+            ..*self.input
+        };
         let decide = |input: &Input<'_>| membership::decide(input, replace, self.gathered);
         let Some(changed) = urls::repair::for_membership(&input, replace, decide)? else { return Ok(None) };
-        let membership::Changed { plan, after, goes_ahead } = changed;
+        let membership::Changed { mut plan, after, goes_ahead } = changed;
+        if cluster.absent.len() < self.input.cluster.absent.len() {
+            plan.declared = self.input.cluster.sealed();
+        }
         if let Some(observed) = self.facts.certificates.filter(|_| plan.creates_members()) {
             certificates::check_new_member(present, observed)?;
         }

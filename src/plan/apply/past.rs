@@ -12,6 +12,8 @@ pub(crate) struct Past {
     pub former_name: Option<FormerName>,
     /// Set if a cluster of this name was destroyed, with the ID of its final backup if that exists.
     pub destroyed: Option<Begun>,
+    /// The user knows that the cluster has served, whatever the state says.
+    pub must_exist: bool,
 }
 
 /// Another name under which the state has the cluster.
@@ -24,6 +26,15 @@ pub(crate) struct FormerName {
 impl Past {
     pub(super) fn applied_to(&self, mut plan: Plan) -> Outcome {
         let name = &plan.cluster;
+        if self.must_exist && plan.kind.creates_cluster() {
+            let mut findings = Findings::default();
+            findings.rule(PlanRule::CreatedOnce).refuse(Finding {
+                observed: "no declared member has data, and the state does not say where the cluster runs",
+                expected: "with -no-create, a new, empty cluster is never created",
+                hint: "use the cluster's state, or keep one of its running members in the spec for now",
+            });
+            findings.stop_if_refused()?;
+        }
         if let Some(FormerName { name: old, has_served }) = &self.former_name {
             let mut findings = Findings::default();
             if *has_served && plan.kind.creates_cluster() {

@@ -71,6 +71,7 @@ fn running(files: &str) -> Vec<Vec<TlsFile>> {
 fn refused(members: Vec<Vec<TlsFile>>, declared: &str, allow_ca_merge: bool) -> Vec<String> {
     let (client, peer) = declared.split_once('/').map_or((declared, None), |(client, peer)| (client, Some(peer)));
     let mut policy = Certificates {
+        key_type: Default::default(),
         ca_cert: Pem::OnHost("/ca.crt".to_owned()),
         ca_key: Pem::OnHost("/ca.key".to_owned()),
         validity: Age::from_days(365),

@@ -68,7 +68,7 @@ impl<'a> Model<'a> {
     /// Replaces this member's address and name with those of `new`.
     pub fn substitute(&self, text: &str, new: &Member) -> String {
         let text = replace_word(text, &self.declared.address, &new.address);
-        replace_word(&text, self.declared.name.as_str(), new.name.as_str())
+        replace_word(&text, self.declared.name_on_host().as_str(), new.name.as_str())
     }
 }
 
@@ -82,6 +82,7 @@ pub(crate) fn derived_cluster(
 ) -> Option<Cluster> {
     let survey = Survey::from_inventory(inventory);
     // A member joins with as much TLS as the others have, and then gets the rest with them.
+    let cluster = &super::unlisted::with_sources(cluster, inventory);
     let reached = tls::as_far_as_reached(cluster, &survey);
     let (lacks_tls, cluster) = (matches!(reached, Cow::Owned(_)), reached.as_ref());
     let new = cluster.members.iter().find(|member| member.name == new.name)?;

@@ -17,6 +17,7 @@ pub(super) mod joining;
 mod projection;
 mod steps;
 pub(super) mod trial;
+pub(crate) mod unlisted;
 
 use crate::facts::inventory::ListedMember;
 use crate::plan::checks::{disk_space, quota, safe_start};
@@ -103,7 +104,11 @@ pub(super) fn plan_changes(
     findings.stop_if_refused()?;
 
     clients::warn(&input.cluster.rollout, changes, &joiners, purpose, &mut findings);
-    let edits = bootstrap::edits(input, changes, &joiners, &mut findings);
+    let mut edits = bootstrap::edits(input, changes, &joiners, &mut findings);
+    // An unlisted member is about to leave.
+    edits.retain(|(name, _)| {
+        input.cluster.members.iter().any(|member| member.name == *name && member.unlisted.is_none())
+    });
     // A stopped survivor may have an alarm that nobody can report.
     let no_space = purpose != Purpose::Apply || quota::is_exhausted(&kept, input.knowledge);
     let steps = steps::build(input, changes, &kept, (backup, &pins), joiners, edits, no_space);

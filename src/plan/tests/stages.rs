@@ -75,6 +75,7 @@ impl Situation {
 
     fn declaring_tls(self, mode: TlsMode) -> Self {
         let certificates = Certificates {
+            key_type: Default::default(),
             ca_cert: Pem::OnHost("/ca.crt".to_owned()),
             ca_key: Pem::OnHost("/ca.key".to_owned()),
             validity: Age::from_days(365),

@@ -36,6 +36,8 @@ impl Lab {
             known_hosts_file: None,
             connect_timeout: Span::from_secs(10),
             reconnect_for: Span::from_secs(30),
+            become_password: None,
+            dials_directly: false,
             become_: Become::Sudo,
         };
         let host = Host::connect(&Connection::Ssh(ssh), sockets.path()).await.unwrap();

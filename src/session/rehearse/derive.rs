@@ -141,6 +141,7 @@ pub(super) fn blueprint(
         data_dir: None,
         unit: None,
         container: None,
+        unlisted: None,
     };
     let all: Vec<Member> = all.iter().enumerate().map(place).collect();
     let (present, absent) = all.split_at(declared.members.len());

@@ -3,55 +3,95 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::super::auth::{Auth, User};
+use super::super::eval::Each;
 use super::super::section::check_characters;
+use super::for_each::{self, Repeated};
 use super::{client, lists, member};
 use crate::spec::model::Password;
 use crate::spec::prelude::*;
 use crate::units::{Access, KeyRange, Permission};
 
 const AUTH: Schema = Schema { attributes: &["enabled"], blocks: &["role", "user"] };
-const ROLE: Schema = Schema { attributes: &["state"], blocks: &["permission"] };
-const USER: Schema = Schema { attributes: &["password", "roles", "state"], blocks: &[] };
+const ROLE: Schema = Schema { attributes: &["state", "name", "for_each"], blocks: &["permission"] };
+const USER: Schema = Schema { attributes: &["password", "roles", "state", "name", "for_each"], blocks: &[] };
 const PERMISSION: Schema = Schema { attributes: &["prefix", "key", "range_end", "from_key"], blocks: &[] };
+
+struct NamedBlock {
+    kind: &'static str,
+    title: &'static str,
+    schema: &'static Schema,
+    repeated: Repeated,
+}
+
+const MAX_ELEMENTS: usize = 10_000;
+const ROLES: NamedBlock = NamedBlock {
+    kind: "role",
+    title: "role block",
+    schema: &ROLE,
+    repeated: Repeated { plural: "roles", example: "{ app = \"/app/\" }", max: MAX_ELEMENTS },
+};
+const USERS: NamedBlock = NamedBlock {
+    kind: "user",
+    title: "user block",
+    schema: &USER,
+    repeated: Repeated { plural: "users", example: "{ app = [\"reader\"] }", max: MAX_ELEMENTS },
+};
 
 pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> Auth {
     let section = Section::from_block(file, block, "auth block", cx).checked_against(&AUTH, cx);
     let mut auth = Auth { enabled: section.flag("enabled", cx).is_none_or(|flag| flag.value), ..Auth::default() };
-    for (name, role) in named(&section, ("role", "role block", &ROLE), cx) {
-        let permissions = permissions(&role, cx);
-        match member::is_absent(&role, cx) {
-            true => auth.absent_roles.extend([name]),
-            false => auth.roles.extend([(name, permissions)]),
+    for (name, permissions) in read_named(&section, &ROLES, permissions, cx) {
+        match permissions {
+            Some(permissions) => auth.roles.extend([(name, permissions)]),
+            None => auth.absent_roles.extend([name]),
         }
     }
-    for (name, user) in named(&section, ("user", "user block", &USER), cx) {
-        let password = client::password(&user, cx).map(Password::Inline);
-        let roles = lists::strings(&user, "roles", cx).into_iter().map(|role| role.value).collect();
-        match member::is_absent(&user, cx) {
-            true => auth.absent_users.extend([name]),
-            false => auth.users.extend([(name, User { password, roles })]),
+    for (name, user) in read_named(&section, &USERS, user, cx) {
+        match user {
+            Some(user) => auth.users.extend([(name, user)]),
+            None => auth.absent_users.extend([name]),
         }
     }
     auth
 }
 
-/// Returns the blocks of one kind by their names.
-fn named<'a>(
-    auth: &Section<'a>,
-    (kind, what, schema): (&str, &'static str, &'static Schema),
+fn user(section: &Section, cx: &mut Cx) -> User {
+    let password = client::password(section, cx).map(Password::Inline);
+    User { password, roles: lists::strings(section, "roles", cx).into_iter().map(|role| role.value).collect() }
+}
+
+/// Returns what the blocks of one kind declare, by name. `None` stands for `state = "absent"`.
+fn read_named<T>(
+    auth: &Section,
+    named: &NamedBlock,
+    read_body: fn(&Section, &mut Cx) -> T,
     cx: &mut Cx,
-) -> BTreeMap<String, Section<'a>> {
-    let mut all = BTreeMap::new();
+) -> BTreeMap<String, Option<T>> {
+    let (kind, mut all) = (named.kind, BTreeMap::new());
     for block in auth.blocks(kind) {
-        let section = Section::from_block(auth.file, block, what, cx).with_schema(schema);
-        section.expect(cx);
-        let Some(name) = section.name_label(block, kind, &format!("{kind} \"app\" {{ … }}"), cx) else { continue };
-        let site = section.site;
-        if name.is_empty() {
-            cx.reports.error(SpecRule::Name, site, "Empty name", format!("The name of a {kind} must not be empty."));
-        } else if check_characters(site, kind, name, cx).is_ok() && all.insert(name.to_owned(), section).is_some() {
-            let detail = format!("A {kind} named {} was already declared.", text::quoted(name));
-            cx.reports.error(SpecRule::Duplicate, site, format!("Duplicate {kind}"), detail);
+        let section = Section::from_block(auth.file, block, named.title, cx).with_schema(named.schema);
+        for_each::with(Each::Unknown, cx, |cx| section.expect(cx));
+        let Some(label) = section.name_label(block, kind, &format!("{kind} \"app\" {{ … }}"), cx) else { continue };
+        let mut declare = |default_name: &str, cx: &mut Cx| {
+            let (site, body) = (section.site, read_body(&section, cx));
+            let body = (!member::is_absent(&section, cx)).then_some(body);
+            let name = section.text("name", cx).map_or_else(|| default_name.to_owned(), |name| name.value);
+            if name.is_empty() {
+                cx.reports.error(
+                    SpecRule::Name,
+                    site,
+                    "Empty name",
+                    format!("The name of a {kind} must not be empty."),
+                );
+            } else if check_characters(site, kind, &name, cx).is_ok() && all.insert(name.clone(), body).is_some() {
+                let detail = format!("A {kind} named {} was already declared.", text::quoted(&name));
+                cx.reports.error(SpecRule::Duplicate, site, format!("Duplicate {kind}"), detail);
+            }
+        };
+        if !section.has("for_each") {
+            declare(label, cx);
+        } else if let Some(elements) = for_each::elements(&section, &named.repeated, cx) {
+            for_each::repeat(&elements, cx, declare);
         }
     }
     all

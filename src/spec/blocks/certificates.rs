@@ -5,7 +5,8 @@ use std::net::IpAddr;
 
 use super::super::model::{Certificates, DeclaredCa, Pem, TlsMode};
 use super::client;
-use super::lists::strings;
+use super::lists::{command, strings};
+use crate::pki::KeyType;
 use crate::spec::prelude::*;
 use crate::units::Age;
 
@@ -13,6 +14,8 @@ pub const SCHEMA: Schema = Schema {
     attributes: &[
         "ca_cert",
         "ca_key",
+        "sign_command",
+        "key_type",
         "validity",
         "renew_before",
         "trust",
@@ -25,7 +28,7 @@ pub const SCHEMA: Schema = Schema {
     blocks: &["peer"],
 };
 
-const PEER: Schema = Schema { attributes: &["ca_cert", "ca_key", "trust"], blocks: &[] };
+const PEER: Schema = Schema { attributes: &["ca_cert", "ca_key", "sign_command", "trust"], blocks: &[] };
 
 const VALIDITY: Age = Age::from_days(365);
 const RENEW_BEFORE: Age = Age::from_days(30);
@@ -56,6 +59,8 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> Option<Certificates> {
         cx.reports.error(SpecRule::Value, flag.site, "Conflicting settings", detail.to_owned());
     }
     let tls = section.choice("tls", &[("optional", TlsMode::Optional), ("required", TlsMode::Required)], cx);
+    let key_type =
+        section.choice("key_type", &[("ecdsa", KeyType::Ecdsa), ("rsa", KeyType::Rsa)], cx).unwrap_or_default();
     let DeclaredCa { ca_cert, ca_key, trust } = ca?;
     Some(Certificates {
         ca_cert,
@@ -69,14 +74,14 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> Option<Certificates> {
         allow_ca_merge,
         update_kubeadm: update_kubeadm.is_some(),
         tls,
+        key_type,
     })
 }
 
 /// `example` is the file name for the hint about a missing attribute.
 fn declared_ca(section: &Section, example: &str, cx: &mut Cx) -> Option<DeclaredCa> {
     section.require("ca_cert", &format!("ca_cert = file(\"{example}.pem\")"), cx);
-    section.require("ca_key", &format!("ca_key = file(\"{example}-key.pem\")"), cx);
-    let ca_key = client::pem(section, "ca_key", "PRIVATE KEY", cx);
+    let ca_key = key_or_command(section, example, cx);
     if let Some(Pem::Inline(key)) = &ca_key {
         cx.secrets.push(key.clone());
     }
@@ -84,6 +89,29 @@ fn declared_ca(section: &Section, example: &str, cx: &mut Cx) -> Option<Declared
     let trust = strings(section, "trust", cx);
     let trust = trust.into_iter().filter_map(|item| client::pem_from(item, "trust", "CERTIFICATE", cx)).collect();
     Some(DeclaredCa { ca_cert: ca_cert?, ca_key: ca_key?, trust })
+}
+
+fn key_or_command(section: &Section, example: &str, cx: &mut Cx) -> Option<Pem> {
+    if !section.has("sign_command") {
+        section.require("ca_key", &format!("ca_key = file(\"{example}-key.pem\")"), cx);
+    }
+    match (client::pem(section, "ca_key", "PRIVATE KEY", cx), command(section, "sign_command", cx)) {
+        (Some(key), Some(_)) => {
+            let detail = "sign_command replaces ca_key. Remove one of the two.";
+            cx.reports.error(
+                SpecRule::Value,
+                section.site_of_attribute("sign_command"),
+                "Conflicting settings",
+                detail,
+            );
+            Some(key)
+        }
+        (None, None) if section.has("sign_command") => {
+            section.require("sign_command", "sign_command = [\"./sign\"]", cx);
+            None
+        }
+        (key, command) => key.or(command.map(Pem::SignCommand)),
+    }
 }
 
 fn host_name(Placed { value, site }: Placed<String>, cx: &mut Cx) -> Option<String> {

@@ -3,7 +3,7 @@
 
 use std::path::PathBuf;
 
-use super::super::model::{Become, Connection, Ssh};
+use super::super::model::{Become, Connection, Password, Ssh};
 use super::{address, paths};
 use crate::spec::prelude::*;
 use crate::units::Span;
@@ -19,6 +19,8 @@ pub const SSH: Schema = Schema {
         "connect_timeout",
         "reconnect_for",
         "become",
+        "become_password",
+        "forward",
     ],
     blocks: &[],
 };
@@ -41,6 +43,8 @@ pub struct ConnectionConfig {
     connect_timeout: Option<Span>,
     reconnect_for: Option<Span>,
     become_: Option<Become>,
+    become_password: Option<Password>,
+    forward: Option<bool>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -62,6 +66,8 @@ impl Default for ConnectionConfig {
             connect_timeout: None,
             reconnect_for: None,
             become_: None,
+            become_password: None,
+            forward: None,
         }
     }
 }
@@ -96,11 +102,13 @@ impl ConnectionConfig {
             connect_timeout: self.connect_timeout.or(base.connect_timeout),
             reconnect_for: self.reconnect_for.or(base.reconnect_for),
             become_: self.become_.or(base.become_),
+            become_password: self.become_password.or_else(|| base.become_password.clone()),
+            forward: self.forward.or(base.forward),
         }
     }
 
     pub fn into_connection(self, address: &str) -> Connection {
-        let become_ = self.become_.unwrap_or(Become::No);
+        let become_ = self.become_.unwrap_or(if self.become_password.is_some() { Become::Sudo } else { Become::No });
         match self.kind {
             Kind::Local => Connection::Local { become_ },
             Kind::Ssh => Connection::Ssh(Ssh {
@@ -113,6 +121,8 @@ impl ConnectionConfig {
                 connect_timeout: self.connect_timeout.unwrap_or(CONNECT_TIMEOUT),
                 reconnect_for: self.reconnect_for.unwrap_or(RECONNECT_FOR),
                 become_,
+                become_password: self.become_password,
+                dials_directly: self.forward == Some(false),
             }),
         }
     }
@@ -154,7 +164,21 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> ConnectionConfig {
         connect_timeout: super::policies::timeout(&section, "connect_timeout", cx),
         reconnect_for: super::policies::timeout(&section, "reconnect_for", cx),
         become_,
+        become_password: become_password(&section, cx),
+        forward: section.flag("forward", cx).map(|flag| flag.value),
     }
+}
+
+fn become_password(section: &Section, cx: &mut Cx) -> Option<Password> {
+    let Placed { value, site } = section.secret_text("become_password", cx)?;
+    cx.secrets.push(value.clone());
+    // sudo reads one line, and would pass the rest on to the command.
+    if value.is_empty() || value.contains(['\n', '\r', '\0']) {
+        let detail = "The password must be one line, and not empty. If it comes from a file, use chomp(file(…)).";
+        cx.reports.error(SpecRule::Value, site, "Invalid password", detail);
+        return None;
+    }
+    Some(Password::Inline(value))
 }
 
 /// Accepts an address or a `~/.ssh/config` alias, but nothing that `ssh` could mistake for an option.

@@ -1,4 +1,4 @@
-//! `for_each`, which repeats a `member`, `cluster` or `module` block for each element of a map or set.
+//! `for_each`, which repeats a block for each element of a map or set.
 
 use super::super::eval::Each;
 use super::super::section::wrong_type;

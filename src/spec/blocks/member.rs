@@ -133,6 +133,7 @@ fn member(
             data_dir,
             unit: unit.map(|unit| unit.value),
             container: container.map(|container| container.value),
+            unlisted: None,
         },
         address_site: address.site,
         client_site,

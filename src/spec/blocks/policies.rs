@@ -14,6 +14,7 @@ use crate::units::{Bytes, ClusterName, Span};
 pub const ROLLOUT: Schema = Schema {
     attributes: &[
         "allow_downtime",
+        "unlisted_members",
         "soak",
         "rung_soak",
         "hold_before",
@@ -69,6 +70,7 @@ pub fn default_rollout() -> Rollout {
         on_failure: OnFailure::RollbackMember,
         ready_timeout: Span::from_secs(600),
         reboot_timeout: None,
+        removes_unlisted: false,
         stop_timeout: Span::from_secs(60),
         version_timeout: Span::from_secs(60),
         catch_up_timeout: Span::from_secs(600),
@@ -93,6 +95,9 @@ pub fn rollout(file: FileId, block: &Block, cx: &mut Cx) -> Rollout {
     let failures = [("rollback-member", OnFailure::RollbackMember), ("halt", OnFailure::Halt)];
     Rollout {
         allow_downtime: section.flag("allow_downtime", cx).map_or(defaults.allow_downtime, |flag| flag.value),
+        removes_unlisted: section
+            .choice("unlisted_members", &[("refuse", false), ("remove", true)], cx)
+            .unwrap_or(false),
         soak: duration(&section, "soak", cx).unwrap_or(defaults.soak),
         rung_soak: duration(&section, "rung_soak", cx).unwrap_or(defaults.rung_soak),
         hold_before: section.choice(

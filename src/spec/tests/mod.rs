@@ -5,6 +5,7 @@ mod arbitrary;
 mod expressions;
 mod fleets;
 mod formatting;
+mod habits;
 mod limits;
 mod mistakes;
 mod opentofu;

@@ -146,6 +146,9 @@ commands external | sed "s/^/external: /" >>"$WORK/typed"
 # The scripts in local/maintenance and hosts/maintenance run these.
 for page in hooks reboot prepare-stop maintain self-healing; do commands "$page" | sed "s/^/$page: /" >>"$WORK/typed"; done
 
+# hosts/members/terraform.sh runs these.
+commands terraform | sed "s/^/terraform: /" >>"$WORK/typed"
+
 # versions/exposure.sh runs these.
 commands exposure | sed "s/^/exposure: /" >>"$WORK/typed"
 

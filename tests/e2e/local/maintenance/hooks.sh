@@ -66,7 +66,7 @@ failing before_stop 'exit 1'
 before=$(running)
 run_expect 1 quorate restart -auto-approve
 assert_eq "$(running)" "$before" processes
-stop_manually m2 KILL
+stop_manually m2 TERM
 run_expect 0 quorate apply -auto-approve -replace=m2
 
 log "a hook that replaces the binary"

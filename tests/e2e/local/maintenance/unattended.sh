@@ -41,7 +41,7 @@ fragment
 revision=$(m1_etcdctl put kept old -w json | jq .header.revision)
 m1_etcdctl put kept new >/dev/null
 run_expect 0 briefly maintain -auto-approve
-assert_eq "$OUT" "Cluster test: the defragmentation of m1, m2, m3 must wait for the window."
+assert_eq "$OUT" "Cluster test: the defragmentation of m1, m2 and m3 must wait for the window."
 assert_eq "$(large_members)" "m1 m2 m3"
 
 policy "-1 hour" "+1 hour" | declare_blocks

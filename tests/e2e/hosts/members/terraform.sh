@@ -1,0 +1,72 @@
+#!/usr/bin/env bash
+# OpenTofu replaces all three machines of a cluster through examples/terraform-module, under a writing client.
+# runs: first
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/pages.sh
+. "$TESTS/support/pages.sh"
+
+need_root
+"$TESTS/tools/from-conda" tofu version >/dev/null || skip "needs OpenTofu, or micromamba to install it"
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.6.18
+start_lab 6
+root=$WORK/infra SPEC=$WORK/infra/etcd
+mkdir -p "$SPEC" "$root/module" "$WORK/bin"
+cp "$TESTS/specs/machines/main.tf" "$root/"
+cp "$REPO/examples/terraform-module/main.tf" "$root/module/"
+sed -e "/become/a config_file = \"$LAB_DIR/ssh_config\"" -e '/unlisted_members/a soak = "0s"' \
+  -e "\$i release { url = \"file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz\" }" \
+  "$REPO/examples/terraform-module/cluster.hcl" >"$SPEC/cluster.hcl"
+printf '#!/bin/sh\nexec %s "%s" "$@"\n' "${IN_NET[*]}" "$QUORATE" | install /dev/stdin "$WORK/bin/quorate"
+# Only h6 is off, and it comes up well after Terraform has created it.
+"$TESTS/lab/power" h6 off
+install /dev/stdin "$WORK/bin/power" <<SCRIPT
+#!/bin/sh
+[ "\$1" != h6 ] || (sleep 15 && "$TESTS/lab/power" h6 on) >/dev/null 2>&1 &
+SCRIPT
+tofu() { PATH=$WORK/bin:$PATH TF_VAR_power=$WORK/bin/power "$TESTS/tools/from-conda" tofu -chdir="$root" "$@" -no-color; }
+tofu_apply() { tofu apply -auto-approve -var "generation=$1"; }
+machines() { jq -r '.resources[] | select(.name == "machine") | .instances[].attributes.input.value[-2:]' "$root/terraform.tfstate" | sort | xargs; }
+# voters HOST: prints the name and the last part of the address of each voter, as etcd lists them.
+voters() {
+  "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.6.18)/etcdctl" --endpoints "10.77.0.$1:2379" member list -w json |
+    jq -r '.members[] | select(.isLearner | not) | "\(.name)@\(.peerURLs[0][-7:-5])"' | sort | xargs
+}
+
+run_expect 0 tofu init
+run_expect 0 tofu_apply 0
+assert_eq "$(voters 11)" "m1@11 m2@12 m3@13"
+git -C "$root" init -q
+assert_eq "$(git -C "$root" status --porcelain -uall etcd/.quorate)" "" "files of the state that git sees"
+start_writer moving "$(printf 'http://10.77.0.%s:2379\n' 11 12 13 14 15 16 | paste -sd,)" --api v3
+
+log "without Quorate's state, no empty cluster is created, and the old machines stay"
+mv "$SPEC/.quorate" "$WORK/state"
+run_expect 1 tofu_apply 1
+assert_contains "$OUT" "for new hosts"
+assert_contains "$OUT" created-once
+assert_eq "$(machines)" "11 12 13 14 15 16"
+on_host h4 test ! -e /var/lib/etcd
+rm -r "$SPEC/.quorate"
+mv "$WORK/state" "$SPEC/.quorate"
+run_expect 0 "$WORK/bin/quorate" -chdir="$SPEC" plan
+page_shows how-to/terraform "quorate plan" '/^ *[0-9]/' '/^Warning/,$'
+
+if [[ -n ${QUORATE_TEST_FULL:-} ]]; then
+  log "a pause keeps them too"
+  sed -i '/unlisted_members/a hold_before = "remove"' "$SPEC/cluster.hcl"
+  run_expect 1 tofu_apply 1
+  assert_eq "$(voters 11)" "m1@11 m1@14 m2@12 m2@15 m3@13 m3@16" "the voters after $OUT"
+  assert_eq "$(machines)" "11 12 13 14 15 16"
+fi
+
+log "the replacement"
+run_expect 0 tofu_apply 1
+assert_eq "$(grep -E 'applied: Creation complete|machine.*Destroying' <<<"$OUT" | head -n 1 | grep -c applied)" 1 "Quorate ran first"
+assert_eq "$(machines)" "14 15 16"
+assert_eq "$(voters 14)" "m1@14 m2@15 m3@16"
+for host in h1 h2 h3; do on_host "$host" "! pidof etcd"; done
+stop_writer moving
+run_expect 0 quorate drift
