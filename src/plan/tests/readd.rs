@@ -27,6 +27,9 @@ fn operation_names(operations: &[Operation]) -> Vec<&'static str> {
         Operation::CheckPeerUrls { .. } => "check",
         Operation::SetDataAside => "aside",
         Operation::StartJoining { .. } => "start-joining",
+        Operation::Hook(_) => "hook",
+        Operation::Reboot(_) => "reboot",
+        Operation::AwaitNeighbors { .. } => "await-neighbors",
     };
     operations.iter().map(operation_name).collect()
 }

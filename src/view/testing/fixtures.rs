@@ -202,6 +202,8 @@ fn plan(kind: Kind, basis: Basis, from: Option<&str>, to: &str) -> Plan {
         format: PLAN_FORMAT,
         made_by: "0.1.0".to_owned(),
         kind,
+        is_unattended: false,
+        reboots_if_required: false,
         state_dir: "/work/.quorate".into(),
         modules_dir: None,
         cluster: "prod".parse().unwrap(),

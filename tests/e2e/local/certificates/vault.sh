@@ -25,7 +25,7 @@ vault server -dev -dev-no-store-token -dev-root-token-id="$VAULT_TOKEN" -dev-lis
 on_exit stop_child $!
 wait_for 60 "Vault is ready" grep -q 'Root Token' "$WORK/vault.log"
 vault secrets enable -path=etcd -max-lease-ttl=87600h pki >/dev/null
-vault write etcd/root/generate/internal common_name=company ttl=87600h key_type=ec >/dev/null
+vault write etcd/root/generate/internal common_name=company ttl=87600h not_before_duration=2000h key_type=ec >/dev/null
 
 documented() { awk -v fence="\`\`\`$1" '/^```/ { ours = $0 == fence; next } ours' "$REPO/docs/how-to/company-ca.md"; }
 (cd "$SPEC" && documented sh | bash -e >/dev/null)
