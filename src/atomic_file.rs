@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 /// The file's mode, and whether it must survive a power loss.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum WriteMode {
     /// Mode 0600.
     Private,
     /// Mode 0600, and not flushed to disk: losing it only costs time.
@@ -19,23 +19,23 @@ pub(crate) enum Kind {
 }
 
 /// Writes through a symbolic link, and never replaces a device, pipe or directory.
-pub(crate) fn write(path: &Path, content: &[u8], kind: Kind) -> io::Result<()> {
+pub(crate) fn write(path: &Path, content: &[u8], kind: WriteMode) -> io::Result<()> {
     let target = resolve(path)?;
     let dir = target.parent().filter(|dir| !dir.as_os_str().is_empty()).unwrap_or(Path::new("."));
     // Hidden, so that a collector that reads the whole directory skips it. It starts with mode 0600, and is removed on error.
     let mut file = tempfile::Builder::new().prefix(".quorate-part-").tempfile_in(dir)?;
     file.write_all(content)?;
     match kind {
-        Kind::Private | Kind::Cache => {}
-        Kind::Public => file.as_file().set_permissions(Permissions::from_mode(0o644))?,
-        Kind::Existing => file.as_file().set_permissions(target.metadata()?.permissions())?,
+        WriteMode::Private | WriteMode::Cache => {}
+        WriteMode::Public => file.as_file().set_permissions(Permissions::from_mode(0o644))?,
+        WriteMode::Existing => file.as_file().set_permissions(target.metadata()?.permissions())?,
     }
-    if kind != Kind::Cache {
+    if kind != WriteMode::Cache {
         file.as_file().sync_all()?;
     }
     file.persist(&target).map_err(|error| error.error)?;
     // Only private files: a directory that the user chose may be writable but not readable.
-    if kind == Kind::Private {
+    if kind == WriteMode::Private {
         File::open(dir)?.sync_all()?;
     }
     Ok(())
@@ -58,11 +58,14 @@ mod tests {
     fn replaces_the_target_of_a_link_with_the_right_mode() {
         let dir = tempfile::tempdir().unwrap();
         let (file, link) = (dir.path().join("file"), dir.path().join("link"));
-        write(&file, b"first", Kind::Private).unwrap();
+        write(&file, b"first", WriteMode::Private).unwrap();
         std::os::unix::fs::symlink("file", &link).unwrap();
-        for (kind, mode) in
-            [(Kind::Public, 0o644), (Kind::Existing, 0o644), (Kind::Cache, 0o600), (Kind::Private, 0o600)]
-        {
+        for (kind, mode) in [
+            (WriteMode::Public, 0o644),
+            (WriteMode::Existing, 0o644),
+            (WriteMode::Cache, 0o600),
+            (WriteMode::Private, 0o600),
+        ] {
             let content = format!("{kind:?}");
             write(&link, content.as_bytes(), kind).unwrap();
             assert_eq!(std::fs::read_to_string(&file).unwrap(), content);
@@ -79,7 +82,7 @@ mod tests {
         let _listener = std::os::unix::net::UnixListener::bind(&socket).unwrap();
         std::os::unix::fs::symlink("nowhere", &dangling).unwrap();
         for path in [dir.path(), &socket, &dangling] {
-            assert!(write(path, b"x", Kind::Public).is_err(), "{path:?}");
+            assert!(write(path, b"x", WriteMode::Public).is_err(), "{path:?}");
         }
     }
 }

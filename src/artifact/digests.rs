@@ -11,7 +11,7 @@ use std::time::{Duration, SystemTime};
 
 use serde::{Deserialize, Serialize};
 
-use crate::atomic_file::{self, Kind};
+use crate::atomic_file::{self, WriteMode};
 use crate::units::{Hasher, Sha256};
 
 /// Device, inode, size, mtime and ctime. Each time is given as seconds and nanoseconds.
@@ -90,7 +90,7 @@ impl Digests {
             atomic_file::write(
                 &cache.join(DIGEST_FILE),
                 &serde_json::to_vec(&Record { form: FORMAT, files })?,
-                Kind::Cache,
+                WriteMode::Cache,
             )
         };
         if let Err(error) = write() {

@@ -156,13 +156,13 @@ impl<W: Write> Write for Digesting<W> {
 }
 
 /// One file of a backup.
-pub(super) struct Source<'a> {
+pub(super) struct StoredPart<'a> {
     pub folder: &'a Folder,
     pub part: &'a Part,
     pub job: &'a Job,
 }
 
-impl Source<'_> {
+impl StoredPart<'_> {
     /// Writes the file to `to`, which is at `to_path`, and verifies it against the manifest. An encrypted file is decrypted
     /// if there are identities. Returns the digest of what was written.
     pub fn copy(&self, identities: &Identities, to: &mut dyn Write, to_path: PathBuf) -> Result<Sha256, BackupError> {
@@ -238,7 +238,7 @@ pub(super) fn copy_parts(
 ) -> Result<Manifest, BackupError> {
     let mut copied = manifest.clone();
     for part in &manifest.parts() {
-        let source = Source { folder: from, part, job };
+        let source = StoredPart { folder: from, part, job };
         if recipients.is_empty() || part.encrypted.is_some() {
             let mut sink = to.create(&part.stored_name())?;
             let path = sink.path();

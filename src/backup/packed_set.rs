@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use super::assemble::Assembled;
 use super::{BackupError, directory};
-use crate::atomic_file::{self, Kind};
+use crate::atomic_file::{self, WriteMode};
 
 const FILE: &str = "set.json";
 /// The maximum size of the set's index file.
@@ -28,7 +28,7 @@ pub async fn save(dir: &Path, run: &str, set: &[Assembled]) -> Result<(), Backup
     let path = set_dir.join(FILE);
     let file_error = |error: std::io::Error| BackupError::file(&path, &error);
     let text = serde_json::to_vec_pretty(set).map_err(|error| file_error(error.into()))?;
-    atomic_file::write(&path, &text, Kind::Private).map_err(file_error)
+    atomic_file::write(&path, &text, WriteMode::Private).map_err(file_error)
 }
 
 /// Returns the complete set of a run, if it exists.

@@ -12,7 +12,7 @@ use crate::etcd::{BoltError, History};
 use crate::units::{Bytes, Hasher, Revision, Sha256};
 
 /// `database` is the file at `path`.
-pub(super) fn open(database: File, (path, scratch): (&Path, &Path)) -> Result<History, BackupError> {
+pub(super) fn open(database: File, path: &Path, scratch: &Path) -> Result<History, BackupError> {
     let scratch = tempfile::tempfile_in(scratch).map_err(|error| BackupError::file(scratch, &error))?;
     History::open(database, scratch).map_err(|error| BackupError::not_a_snapshot(path, &error))
 }

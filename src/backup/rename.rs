@@ -4,7 +4,7 @@ use super::copy::{self, Folder, Job};
 use super::log::ChangeLog;
 use super::manifest::{CHECKSUM_FILE, Manifest, StoredBackup};
 use super::{BackupError, Repository, bucket, directory};
-use crate::atomic_file::{self, Kind};
+use crate::atomic_file::{self, WriteMode};
 use crate::s3::Bucket;
 use crate::spec::model::BackupPolicy;
 use crate::units::ClusterName;
@@ -55,7 +55,7 @@ fn rewrite_manifest(StoredBackup { path, manifest }: &StoredBackup) -> Result<()
     }
     for (name, text) in manifest.files().into_iter().rev() {
         let file = path.join(name);
-        atomic_file::write(&file, &text, Kind::Private).map_err(|error| BackupError::file(&file, &error))?;
+        atomic_file::write(&file, &text, WriteMode::Private).map_err(|error| BackupError::file(&file, &error))?;
     }
     Ok(())
 }

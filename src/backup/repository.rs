@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::copy::{self, Folder, Job, Source, in_background};
+use super::copy::{self, Folder, Job, StoredPart, in_background};
 use super::damage::{self, Stamp};
 use super::directory::{self, PartDir};
 use super::identities::Identities;
@@ -15,7 +15,7 @@ use super::manifest::{self, Listing, Manifest, Part, StoredBackup, decide_prunin
 use super::open::{self, BackupFile, Opened, Origin};
 use super::v3_compare::LiveMember;
 use super::{BackupError, Progress, Request, Taken, bucket, take, unfinished};
-use crate::atomic_file::{self, Kind};
+use crate::atomic_file::{self, WriteMode};
 use crate::s3::Bucket;
 use crate::spec::model::{BackupPolicy, S3Location};
 use crate::units::{Bytes, ClusterName};
@@ -169,7 +169,7 @@ impl Repository {
     ) -> Result<(), BackupError> {
         let folder = self.folder(backup);
         for part in &backup.manifest.parts() {
-            Source { folder: &folder, part, job }.copy(identities, &mut std::io::sink(), PathBuf::new())?;
+            StoredPart { folder: &folder, part, job }.copy(identities, &mut std::io::sink(), PathBuf::new())?;
         }
         Ok(())
     }
@@ -192,7 +192,7 @@ impl Repository {
         match self.folder(backup) {
             Folder::Dir(dir) => {
                 let path = dir.join(damage::MARKER);
-                atomic_file::write(&path, b"\n", Kind::Private).map_err(|error| BackupError::file(path, &error))
+                atomic_file::write(&path, b"\n", WriteMode::Private).map_err(|error| BackupError::file(path, &error))
             }
             Folder::Bucket(folder) => Ok(folder.put(damage::MARKER, b"\n".to_vec())?),
         }
@@ -226,7 +226,7 @@ impl Repository {
             for part in &opened.kept.manifest.parts() {
                 let mut sink = Folder::Dir(dir.clone()).create(part.name)?;
                 let path = sink.path();
-                let sha256 = Source { folder: &folder, part, job }.copy(&identities, &mut sink, path.clone())?;
+                let sha256 = StoredPart { folder: &folder, part, job }.copy(&identities, &mut sink, path.clone())?;
                 let file = if part.has_trailer { &mut opened.snapshot } else { &mut opened.v2_archive };
                 *file = Some(BackupFile { path, size: part.size, sha256 });
             }

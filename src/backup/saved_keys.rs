@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use prost::Message as _;
 
 use super::BackupError;
-use crate::atomic_file::{self, Kind};
+use crate::atomic_file::{self, WriteMode};
 use crate::etcd::Record;
 use crate::plan::model::KeyFilter;
 use crate::units::{ClusterId, Revision, Sha256};
@@ -37,7 +37,8 @@ impl SavedKeys {
     pub fn save(&self, records: Vec<Record>) -> Result<(), BackupError> {
         let mut bytes = Content { records }.encode_to_vec();
         bytes.extend(Sha256::of(&bytes).0);
-        atomic_file::write(&self.path, &bytes, Kind::Private).map_err(|error| BackupError::file(&self.path, &error))
+        atomic_file::write(&self.path, &bytes, WriteMode::Private)
+            .map_err(|error| BackupError::file(&self.path, &error))
     }
 
     pub fn load(&self) -> Result<Option<Vec<Record>>, BackupError> {

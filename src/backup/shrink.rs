@@ -41,7 +41,7 @@ pub(crate) async fn fit_quota(
     in_background(&|_| (), move |_| {
         let paths = (source.path.as_path(), scratch.path());
         let file = File::open(&source.path).map_err(|error| BackupError::file(&source.path, &error))?;
-        let mut history = rebuilt::open(file, paths)?;
+        let mut history = rebuilt::open(file, &source.path, scratch.path())?;
         history.disarm_no_space();
         let (mut snapshot, mut sha256) = rebuilt::write(&history, Revision(0), paths)?;
         let shrunk = Shrunk { history: !fits(snapshot.size), no_space_alarm };

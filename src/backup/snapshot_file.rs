@@ -70,7 +70,7 @@ async fn from_database(path: PathBuf, scratch: &Path) -> Result<(BackupFile, Sha
     let scratch = Arc::new(PartDir::temporary(scratch)?);
     in_background(&|_| (), move |_| {
         let file = std::fs::File::open(&path).map_err(|error| BackupError::not_a_snapshot(&path, &error))?;
-        let history = rebuilt::open(file, (&path, scratch.path()))?;
+        let history = rebuilt::open(file, &path, scratch.path())?;
         let (snapshot, sha256) = rebuilt::write(&history, Revision(0), (&path, scratch.path()))?;
         Ok((snapshot, sha256, Some(PlainCopy::in_scratch(scratch))))
     })

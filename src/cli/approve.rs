@@ -28,7 +28,7 @@ const MAX_ANSWER_BYTES: u64 = 1024;
 const QUESTION: &str = "Do you want to perform these actions?";
 
 /// The command that needs approval. Hints must repeat all of it, or they would suggest a different operation.
-pub struct Request {
+pub struct ApprovalRequest {
     /// The command's name.
     pub command: &'static str,
     /// The command that saves its plan, if there is one.
@@ -38,7 +38,7 @@ pub struct Request {
     pub auto_approve: bool,
 }
 
-impl Request {
+impl ApprovalRequest {
     /// For a command whose plan cannot be saved.
     pub(super) fn new(command: &'static str, options: impl IntoIterator<Item = String>, run: &RunOptions) -> Self {
         Self { command, planned_by: None, options: options.into_iter().collect(), auto_approve: run.auto_approve }
@@ -61,7 +61,7 @@ impl Request {
 }
 
 /// Fails if approval is needed and the user cannot be prompted. `apply` calls this before it contacts any host.
-pub fn can_ask(context: &Context, request: &Request) -> Result<(), Failure> {
+pub fn can_ask(context: &Context, request: &ApprovalRequest) -> Result<(), Failure> {
     if request.auto_approve || why_cannot_prompt(&context.screen).is_none() {
         return Ok(());
     }
@@ -108,7 +108,7 @@ pub fn prompt_output(screen: &Screen) -> Option<&Output> {
 pub(super) fn ask(
     context: &Context,
     plan: &Plan,
-    request: &Request,
+    request: &ApprovalRequest,
     sensitive: &[String],
 ) -> Result<Option<InterruptGuard>, Failure> {
     can_ask(context, request)?;

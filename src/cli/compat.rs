@@ -67,7 +67,7 @@ pub async fn make_restore(
     events: Events<'_>,
 ) -> Result<Planned, Failure> {
     session
-        .plan_restore_with_bump(&crate::session::Source::Backup(backup.to_owned()), begin, bump_revision, events)
+        .plan_restore_with_bump(&crate::session::RestoreOrigin::Backup(backup.to_owned()), begin, bump_revision, events)
         .await
         .map_err(|error| session_failure(error, session))
 }

@@ -2,7 +2,7 @@
 
 use std::cell::{Cell, OnceCell};
 
-use super::approve::{self, InterruptGuard, Request};
+use super::approve::{self, ApprovalRequest, InterruptGuard};
 use super::context::Context;
 use super::exit::Exit;
 use super::failure::{Failure, session_failure};
@@ -22,7 +22,7 @@ use crate::view::{CompletedRungs, stage_text};
 /// a terminal is required, so that it can be previewed without one.
 pub(super) fn plan_and_run(
     context: &Context,
-    request: &Request,
+    request: &ApprovalRequest,
     plan: impl AsyncFnOnce(&Session, Events<'_>) -> Result<Planned, SessionError>,
 ) -> Result<Exit, Failure> {
     session::runtime()?.block_on(async {
@@ -37,7 +37,7 @@ pub(super) struct TerminalFrontend<'a> {
     context: &'a Context,
     session: &'a Session,
     /// `None` if the plan has been approved already.
-    request: Option<&'a Request>,
+    request: Option<&'a ApprovalRequest>,
     /// Options to insert before the last argument of the command that finishes an interrupted run.
     resume_options: &'a [String],
     /// Handles Ctrl-C from the prompt until `signals` does.
@@ -47,7 +47,7 @@ pub(super) struct TerminalFrontend<'a> {
 }
 
 impl<'a> TerminalFrontend<'a> {
-    pub(super) fn new(context: &'a Context, session: &'a Session, request: Option<&'a Request>) -> Self {
+    pub(super) fn new(context: &'a Context, session: &'a Session, request: Option<&'a ApprovalRequest>) -> Self {
         Self {
             context,
             session,

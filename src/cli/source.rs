@@ -3,7 +3,7 @@
 use clap::Args;
 
 use crate::backup::log::Target;
-use crate::session::Source;
+use crate::session::RestoreOrigin;
 use crate::units::{Age, Revision, Timestamp};
 
 #[derive(Debug, Args)]
@@ -21,10 +21,10 @@ pub(super) struct SourceOptions {
 }
 
 impl SourceOptions {
-    pub(super) fn source(&self) -> Source {
+    pub(super) fn source(&self) -> RestoreOrigin {
         match self.to_revision.map(Target::Revision).or(self.to_time) {
-            Some(target) => Source::Log(target),
-            None => Source::Backup(self.backup.clone().unwrap_or_default()),
+            Some(target) => RestoreOrigin::Log(target),
+            None => RestoreOrigin::Backup(self.backup.clone().unwrap_or_default()),
         }
     }
 }

@@ -5,7 +5,7 @@ use crate::diff::Locator;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::units::MemberName;
 
-/// Finds the members that the spec has followed to their new addresses.
+/// Finds members whose declared address differs from the member list.
 pub(super) fn moved(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let locator = Locator { cluster: input.cluster, inventory: input.inventory };
     let has_quorum = survey.infer_quorum() == Some(true);

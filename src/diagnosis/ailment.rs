@@ -34,16 +34,24 @@ pub(super) enum Outlook {
     New,
 }
 
-/// Returns `None` if the member serves, or if the spec may be why it cannot be found or queried. `entry` is its entry in
-/// the member list, which is the inner `None` if a list is known and lacks it.
+/// What the member list says of a member.
+#[derive(Clone, Copy)]
+pub(super) enum Listing<'a> {
+    /// No member has returned a list.
+    Unknown,
+    Absent,
+    Listed(&'a ListedMember),
+}
+
+/// Returns `None` if the member serves, or if the spec may be why it cannot be found or queried.
 pub(super) fn of<'a>(
     input: &Input<'_>,
     survey: &Survey<'a>,
     member: &SurveyedMember<'a>,
-    entry: Option<Option<&ListedMember>>,
+    listing: Listing<'_>,
 ) -> Option<Ailment<'a>> {
     let name = &member.view.name;
-    let is_unlisted = entry == Some(None);
+    let is_unlisted = matches!(listing, Listing::Absent);
     let (kind, evidence) = match member.status {
         MemberState::HostUnknown { why } => match access::sign_of_life(input, survey, member) {
             Some(sign) => (CauseKind::HostInaccessible, Some(format!("{sign}; {why}"))),
@@ -62,7 +70,7 @@ pub(super) fn of<'a>(
             let evidence = format!("it uses {}, which has no data, and the spec has {wanted}", facts.data_dir.path);
             (CauseKind::WrongDataDir, Some(evidence))
         }
-        MemberState::Absent { .. } | MemberState::NeverStarted { .. } => without_data(member, entry),
+        MemberState::Absent { .. } | MemberState::NeverStarted { .. } => without_data(member, listing),
         MemberState::Silent { facts, .. } | MemberState::Stopped { facts } => {
             let foreign = facts.data_dir.cluster_id.filter(|own| survey.cluster_id().is_some_and(|id| id != *own));
             match (foreign, member.status) {
@@ -82,14 +90,14 @@ pub(super) fn of<'a>(
     })
 }
 
-fn without_data(member: &SurveyedMember<'_>, entry: Option<Option<&ListedMember>>) -> (CauseKind, Option<String>) {
+fn without_data(member: &SurveyedMember<'_>, listing: Listing<'_>) -> (CauseKind, Option<String>) {
     let data = repair::data_dir(member);
     let evidence = data.map(|data| format!("there is no member data in {}", data.path));
-    let kind = match entry {
+    let kind = match listing {
         _ if data.is_some_and(|data| data.unmounted.is_some()) => CauseKind::DiskUnmounted,
-        Some(None) => CauseKind::NotAdded,
-        Some(Some(entry)) if entry.name.is_empty() && entry.is_learner => CauseKind::LearnerNeverStarted,
-        Some(Some(entry)) if entry.name.is_empty() => CauseKind::VoterNeverStarted,
+        Listing::Absent => CauseKind::NotAdded,
+        Listing::Listed(entry) if entry.name.is_empty() && entry.is_learner => CauseKind::LearnerNeverStarted,
+        Listing::Listed(entry) if entry.name.is_empty() => CauseKind::VoterNeverStarted,
         _ if member.facts().is_none() => CauseKind::MemberMissing,
         _ => CauseKind::DataMissing,
     };

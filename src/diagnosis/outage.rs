@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::ailment::{self, Ailment, Outlook};
+use super::ailment::{self, Ailment, Listing, Outlook};
 use super::member_list::{self, Stray};
 use super::repair::Repair;
 use super::{Cause, CauseKind, Cure, HostAction, Input, SpecEdit, Step, names};
@@ -57,7 +57,8 @@ impl<'a> Outage<'a> {
         let (mut ailments, mut survivors) = (Vec::new(), Vec::new());
         for member in &survey.members {
             let entry = list.map(|list| member_list::entry_of(input.cluster, member, list));
-            let ailment = ailment::of(input, survey, member, entry);
+            let listing = entry.map_or(Listing::Unknown, |entry| entry.map_or(Listing::Absent, Listing::Listed));
+            let ailment = ailment::of(input, survey, member, listing);
             let has_data = ailment
                 .as_ref()
                 .is_none_or(|it| matches!(it.outlook, Outlook::Running | Outlook::Startable | Outlook::Hidden));

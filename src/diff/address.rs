@@ -85,7 +85,7 @@ impl<'a> Locator<'a> {
     /// Whether a URL on loopback is useless, because the members are on several hosts.
     pub fn is_unreachable(&self, url: &str) -> bool {
         host_of(url).is_some_and(url_list::is_loopback)
-            && self.cluster.members.iter().filter(|it| !url_list::is_loopback(peer_host(it))).count() > 1
+            && self.cluster.members.iter().filter(|member| !url_list::is_loopback(peer_host(member))).count() > 1
     }
 
     /// Returns `None` if the member's peer URL has the host that the spec has.

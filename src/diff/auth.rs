@@ -151,16 +151,20 @@ fn permissions(
     grants: &mut Vec<AuthChange>,
     revocations: &mut Vec<AuthChange>,
 ) {
-    let grant = |it: &Permission| AuthChange::GrantPermission { role: role.to_owned(), permission: it.clone() };
-    let revoke = |it: &Permission| AuthChange::RevokePermission { role: role.to_owned(), permission: it.clone() };
+    let grant =
+        |permission: &Permission| AuthChange::GrantPermission { role: role.to_owned(), permission: permission.clone() };
+    let revoke = |permission: &Permission| AuthChange::RevokePermission {
+        role: role.to_owned(),
+        permission: permission.clone(),
+    };
     for permission in wanted {
-        let same_start = || has.iter().chain(wanted).filter(|it| it.keys.key == permission.keys.key);
-        let same_range: Vec<_> = has.iter().filter(|it| it.keys == permission.keys).collect();
+        let same_start = || has.iter().chain(wanted).filter(|other| other.keys.key == permission.keys.key);
+        let same_range: Vec<_> = has.iter().filter(|granted| granted.keys == permission.keys).collect();
         match same_range[..] {
             [] => grants.push(grant(permission)),
             [old] if old == permission => {}
             // A grant replaces the access to its range, unless another range starts at the same key.
-            [_] if same_start().all(|it| it.keys == permission.keys) => match permission.access {
+            [_] if same_start().all(|other| other.keys == permission.keys) => match permission.access {
                 crate::units::Access::ReadWrite => grants.push(grant(permission)),
                 _ => revocations.push(grant(permission)),
             },
@@ -179,8 +183,9 @@ pub(crate) fn undeclared<'f>(
     live: &'f AuthFacts,
 ) -> (Vec<&'f String>, Vec<&'f String>) {
     let wanted = wanted_users(cluster, auth, live);
-    let users = live.accounts.users.keys().filter(|it| !wanted.contains_key(*it) && !auth.absent_users.contains(*it));
+    let users =
+        live.accounts.users.keys().filter(|user| !wanted.contains_key(*user) && !auth.absent_users.contains(*user));
     let roles =
-        live.accounts.roles.keys().filter(|it| !auth.roles.contains_key(*it) && !auth.absent_roles.contains(*it));
-    (users.filter(|it| *it != ROOT).collect(), roles.filter(|it| *it != ROOT).collect())
+        live.accounts.roles.keys().filter(|role| !auth.roles.contains_key(*role) && !auth.absent_roles.contains(*role));
+    (users.filter(|user| *user != ROOT).collect(), roles.filter(|role| *role != ROOT).collect())
 }

@@ -108,7 +108,8 @@ impl<'a> Needs<'a> {
         let files = observed.files.get(name)?.as_slice();
         let is_running = matches!(member.status, MemberState::Serving { .. } | MemberState::Silent { .. });
         let version = member.etcd().map(|etcd| &etcd.server_version).or(facts.binary.version.as_ref());
-        let reloads = version.is_some_and(|it| input.knowledge.features(it).has(Feature::ReloadsCertificates));
+        let reloads =
+            version.is_some_and(|version| input.knowledge.features(version).has(Feature::ReloadsCertificates));
         let mut needs = Self {
             member,
             files,
@@ -127,12 +128,12 @@ impl<'a> Needs<'a> {
             if file.purpose == Purpose::Trust {
                 let bundle = observed.bundle(file);
                 let changes = trust_changes(&file.content, &bundle);
-                let loaded = file.handshake.as_ref().and_then(|it| it.has_loaded(&bundle));
+                let loaded = file.handshake.as_ref().and_then(|handshake| handshake.has_loaded(&bundle));
                 needs.has_stale_trust |= is_running && (!changes.is_empty() || loaded == Some(false));
                 needs.has_unknown_trust |= is_running && loaded.is_none();
                 if !changes.is_empty() {
                     add(&mut needs.trust, name, file, changes.join("; "), Vec::new());
-                } else if managed(observed, name).is_some_and(|it| it.paths.ca_cert == file.path)
+                } else if managed(observed, name).is_some_and(|files| files.paths.ca_cert == file.path)
                     && let Some(ca) = bundle.first().filter(|ca| file.content.first() != Some(ca))
                 {
                     add(&mut needs.trust, name, file, format!("put {} first, for kubeadm", ca.label()), Vec::new());
@@ -140,18 +141,19 @@ impl<'a> Needs<'a> {
                 continue;
             }
             let Some(certificate) = file.content.first() else { continue };
-            let presented = file.handshake.as_ref().and_then(|it| it.presented.first());
+            let presented = file.handshake.as_ref().and_then(|handshake| handshake.presented.first());
             let mut missing = required_names(input, observed, (name, facts), file);
             missing.retain(|host| !certificate.covers(host));
             let why = renewal_reason(observed, (file.side, certificate), &missing);
             // A container keeps seeing the old file if the file itself is mounted.
-            let is_pinned = facts.container.iter().flat_map(|it| &it.mounts).any(|mount| mount.host == file.path);
+            let is_pinned =
+                facts.container.iter().flat_map(|container| &container.mounts).any(|mount| mount.host == file.path);
             let is_stale = presented.is_some_and(|presented| presented != certificate);
             needs.needs_restart_to_serve |= is_running && (is_stale || why.is_some() && (!reloads || is_pinned));
             let is_foreign = !certificate.is_signed_by(&observed.authority(file.side).certificate);
             needs.changes_ca |= is_foreign;
             needs.changes_client_ca |= is_foreign && file.side == Side::Client;
-            needs.is_expired |= [certificate].into_iter().chain(presented).any(|it| it.not_after < observed.now)
+            needs.is_expired |= [certificate].into_iter().chain(presented).any(|leaf| leaf.not_after < observed.now)
                 || needs.has_only_expired_anchors(file, observed);
             if let Some(why) = why {
                 add(&mut needs.renewals, name, file, why, missing);
@@ -180,7 +182,7 @@ impl<'a> Needs<'a> {
     }
 
     pub fn has_only_expired_anchors(&self, file: &TlsFile, observed: &Observed) -> bool {
-        let trusted = self.ca_files().flat_map(|it| &it.content);
+        let trusted = self.ca_files().flat_map(|file| &file.content);
         let expiry = trusted.filter(|ca| ca.anchors(&file.content)).map(|ca| ca.not_after).max();
         expiry.is_some_and(|expiry| expiry < observed.now)
     }
@@ -242,8 +244,8 @@ fn required_names(
     }
     let declared = input.cluster.members.iter().find(|member| member.name == *name);
     let (url, extra) = match file.side {
-        Side::Client => (declared.and_then(|it| it.client_url.as_deref()), observed.policy.names.as_slice()),
-        Side::Peer => (declared.and_then(|it| it.peer_url.as_deref()), [].as_slice()),
+        Side::Client => (declared.and_then(|member| member.client_url.as_deref()), observed.policy.names.as_slice()),
+        Side::Peer => (declared.and_then(|member| member.peer_url.as_deref()), [].as_slice()),
     };
     let advertised = facts.option(file.side.advertise_option()).map(|option| option.value.as_str());
     let mut names: Vec<String> = advertised.into_iter().chain(url).flat_map(tls_hosts).collect();

@@ -39,7 +39,9 @@ pub(crate) fn has_foreign_data(member: &SurveyedMember<'_>, cluster: &EtcdFacts)
 /// cluster since, whose member is left alone.
 pub(crate) fn has_remains(spec: &Cluster, member: &SurveyedMember<'_>, cluster: &EtcdFacts) -> bool {
     let Some(facts) = member.facts() else { return false };
-    let has_other_name = facts.option("name").is_some_and(|name| name.value != member.view.name.as_str());
+    let declared = spec.absent.iter().find(|declared| declared.name == member.view.name);
+    let own_name = declared.map_or(&member.view.name, |declared| declared.name_on_host());
+    let has_other_name = facts.option("name").is_some_and(|name| name.value != own_name.as_str());
     // An adopted member keeps its unit, so it is retired once it has neither data nor a process, and a reboot would not
     // start it.
     let is_enabled = member.host().and_then(HostFacts::service).is_some_and(|service| service.is_enabled());

@@ -40,27 +40,21 @@ pub fn without_obsolete_settings<'c>(
     let version = &cluster.version;
     for (option, value) in &cluster.settings {
         let is_obsolete = is_obsolete(option, value, version, knowledge);
-        let is_unread = |facts| is_no_longer_read(facts, (option, value), version, knowledge);
-        let is_settled =
-            |facts| is_unread(facts) || (is_obsolete && agrees(facts, (option, value), version, knowledge));
+        let is_unread = |facts| is_no_longer_read(facts, option, value, version, knowledge);
+        let is_settled = |facts| is_unread(facts) || (is_obsolete && agrees(facts, option, value, version, knowledge));
         if !members().all(is_settled) {
             continue;
         }
         current.to_mut().settings.remove(option);
         let successors =
-            if is_unread(first) { Vec::new() } else { successors(first, (option, value), version, knowledge) };
+            if is_unread(first) { Vec::new() } else { successors(first, option, value, version, knowledge) };
         obsolete.push(ObsoleteSetting { option: option.clone(), value: value.clone(), successors });
     }
     (current, obsolete)
 }
 
 /// Returns whether the setting is in the member's config file, where earlier versions read it but `version` does not.
-fn is_no_longer_read(
-    facts: &MemberFacts,
-    (option, value): (&str, &str),
-    version: &Version,
-    knowledge: &Knowledge,
-) -> bool {
+fn is_no_longer_read(facts: &MemberFacts, option: &str, value: &str, version: &Version, knowledge: &Knowledge) -> bool {
     let Some(flag) = knowledge.flag(option).filter(|flag| flag.not_in_config.is_some()) else { return false };
     let is_entry = |entry: &OptionFact| {
         entry.name == option && entry.value == value && matches!(entry.source, OptionSource::ConfigFile { .. })
@@ -73,14 +67,14 @@ fn is_no_longer_read(
 }
 
 /// Returns whether the member runs with the setting, or with its replacement in `version`.
-fn agrees(facts: &MemberFacts, (option, value): (&str, &str), version: &Version, knowledge: &Knowledge) -> bool {
+fn agrees(facts: &MemberFacts, option: &str, value: &str, version: &Version, knowledge: &Knowledge) -> bool {
     let has = |name: &str, value: &str| is_as_declared(name, live(facts, name, knowledge), value);
     // The v2 API is disabled in a separate restart, while the old version still recognizes the option.
     let enables_v2 = v2_api_option(knowledge) == Some(option) && value != "false";
     if has(option, value) || enables_v2 {
         return true;
     }
-    match successors(facts, (option, value), version, knowledge).as_slice() {
+    match successors(facts, option, value, version, knowledge).as_slice() {
         [] => facts.binary.version.as_ref().is_some_and(|installed| !knowledge.has_flag(option, installed)),
         successors => successors.iter().all(|(name, value)| has(name, value)),
     }
@@ -89,7 +83,8 @@ fn agrees(facts: &MemberFacts, (option, value): (&str, &str), version: &Version,
 /// Returns the options that replace the setting in `version`, or none if it was simply removed.
 fn successors(
     facts: &MemberFacts,
-    (option, value): (&str, &str),
+    option: &str,
+    value: &str,
     version: &Version,
     knowledge: &Knowledge,
 ) -> Vec<(String, String)> {

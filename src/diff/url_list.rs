@@ -69,7 +69,8 @@ pub fn has_host(urls: &[String], host: &str) -> bool {
 }
 
 pub fn are_same(one: &[String], other: &[String]) -> bool {
-    let contains =
-        |all: &[String], url: &String| all.iter().any(|it| it.trim_end_matches('/') == url.trim_end_matches('/'));
+    let contains = |all: &[String], url: &String| {
+        all.iter().any(|listed| listed.trim_end_matches('/') == url.trim_end_matches('/'))
+    };
     one.iter().all(|url| contains(other, url)) && other.iter().all(|url| contains(one, url))
 }

@@ -54,7 +54,7 @@ impl UrlChange {
             return if self == Self::Addresses { locator.options(member) } else { options };
         };
         let defaults =
-            tls_settings(&cluster.runtime, cluster.certificates.as_ref().is_some_and(|it| it.peer.is_some()));
+            tls_settings(&cluster.runtime, cluster.certificates.as_ref().is_some_and(|policy| policy.peer.is_some()));
         // What `settings` declares counts before the default, even if it turns an option off.
         let add = |options: &mut Options, names: &[&str]| {
             for name in names {

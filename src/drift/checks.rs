@@ -251,7 +251,7 @@ pub const RULES: &[Rule] = described! {
     "log-current",
         "The store of the backups can be read, and a change log in it can restore all but the last 30 seconds, or three \
          times `log_interval`.",
-        "Writes after its end cannot be restored, and etcd may compact them before the follower is back.",
+        "Writes after its end cannot be restored, and etcd may compact them before the recorder is back.",
         "Check the service that runs `quorate backup -follow`, and read its log.";
     "log-intact",
         "No backup of a cluster with a change log is damaged, and nothing that the log recorded within `keep_log` is lost.",

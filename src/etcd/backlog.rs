@@ -16,7 +16,7 @@ use super::error::EtcdError;
 use super::grpc::pb;
 use super::snapshot::{CALL, SnapshotProgress};
 use super::snapshot_db::{SnapshotDb, is_deletion, revision_of};
-use super::watch::{BATCH_SIZE, Change, MAX_REVISION_SIZE, Transaction, WatchEnd, Watched};
+use super::watch::{BATCH_SIZE, KeyChange, MAX_REVISION_SIZE, Transaction, WatchEnd, Watched};
 use crate::units::Revision;
 
 /// etcd sends 32 KiB at a time, and each write to a file is a trip to another thread.
@@ -129,7 +129,7 @@ impl SnapshotDb {
             }
             let record = pb::KeyValue::decode(record).map_err(|_| BoltError::Corrupt)?;
             let transaction = open.get_or_insert_with(|| Transaction { revision: revision.0, ..Default::default() });
-            transaction.changes.push(Change::new(is_deletion(position), record));
+            transaction.changes.push(KeyChange::new(is_deletion(position), record));
             Ok(ControlFlow::Continue(()))
         };
         let stopped = self.bolt.scan(&self.keys, direction, |position, record| match add(position, record) {
@@ -154,9 +154,9 @@ mod tests {
         let key = |revision: u64, number: u64| format!("{revision}/{number}").into_bytes();
         let put = |number| {
             let record = pb::KeyValue { key: key(revision, number), value: vec![7; 4096], ..Default::default() };
-            Change::new(false, record)
+            KeyChange::new(false, record)
         };
-        let deletion = Change::new(true, pb::KeyValue { key: key(revision - 1, 0), ..Default::default() });
+        let deletion = KeyChange::new(true, pb::KeyValue { key: key(revision - 1, 0), ..Default::default() });
         Transaction { revision, changes: (0..1 << revision).map(put).chain([deletion]).collect(), ..Default::default() }
     }
 

@@ -173,7 +173,7 @@ mod tests {
             let (bolt, mut read) = (Bolt::open(writer.finish().unwrap()).unwrap(), BTreeMap::new());
             for (name, bucket) in bolt.buckets().unwrap() {
                 let keys: &mut BTreeMap<_, _> = read.entry(name).or_default();
-                bolt.for_each(&bucket, |key, value| Ok(_ = keys.insert(key.to_vec(), value.to_vec()))).unwrap();
+                bolt.for_each(&bucket, |key, value| { keys.insert(key.to_vec(), value.to_vec()); Ok(()) }).unwrap();
             }
             prop_assert!(read == buckets);
         }

@@ -183,7 +183,10 @@ impl History {
                 })?;
             } else {
                 let mut entries = BTreeMap::new();
-                self.base.bolt.for_each(&bucket, |key, value| Ok(_ = entries.insert(key.to_vec(), value.to_vec())))?;
+                self.base.bolt.for_each(&bucket, |key, value| {
+                    entries.insert(key.to_vec(), value.to_vec());
+                    Ok(())
+                })?;
                 if name == b"lease" {
                     self.update_leases(&mut entries);
                 } else if name == b"alarm" && !self.keeps_no_space {

@@ -75,7 +75,7 @@ pub(crate) use metrics::Metrics;
 pub(crate) use snapshot_db::SnapshotDb;
 pub use types::{Alarm, HashKv, ListedMember};
 pub use v2tree::{V2Key, V2Node, V2Tree};
-pub(crate) use watch::{Change, MAX_REVISION_SIZE, MAX_WATCHED_BACKLOG, Transaction, Watch, WatchEnd, Watched};
+pub(crate) use watch::{KeyChange, MAX_REVISION_SIZE, MAX_WATCHED_BACKLOG, Transaction, Watch, WatchEnd, Watched};
 
 use crate::units::{Bytes, ClusterId, MemberId, RaftIndex, RaftTerm, Revision, Sha256};
 

@@ -40,14 +40,14 @@ pub(crate) struct Transaction {
     #[prost(uint64, tag = "2")]
     pub at: u64,
     #[prost(message, repeated, tag = "3")]
-    pub changes: Vec<Change>,
+    pub changes: Vec<KeyChange>,
     /// A time at which it had not been written yet, or 0.
     #[prost(uint64, tag = "4")]
     pub not_before: u64,
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
-pub(crate) struct Change {
+pub(crate) struct KeyChange {
     #[prost(bool, tag = "1")]
     pub is_deletion: bool,
     /// As etcd stores it. A deletion has only the key.
@@ -55,7 +55,7 @@ pub(crate) struct Change {
     pub record: pb::KeyValue,
 }
 
-impl Change {
+impl KeyChange {
     /// A watch adds the revision to the record of a deletion, which is dropped here.
     pub(super) fn new(is_deletion: bool, record: pb::KeyValue) -> Self {
         let record = if is_deletion { pb::KeyValue { key: record.key, ..Default::default() } } else { record };
@@ -188,7 +188,7 @@ impl Watch {
             let is_deletion = event.r#type() == pb::event::EventType::Delete;
             let record = event.kv.unwrap_or_default();
             let revision = self.client.revision(CALL, record.mod_revision)?.0;
-            let change = Change::new(is_deletion, record);
+            let change = KeyChange::new(is_deletion, record);
             match transactions.last_mut().filter(|last| last.revision == revision) {
                 Some(last) => last.changes.push(change),
                 None => transactions.push(Transaction { revision, at, changes: vec![change], not_before: 0 }),

@@ -36,8 +36,12 @@ pub(super) async fn prepare(performer: &mut Performer<'_>, step: &Step) -> Resul
     let Action::Prepare { members } = &step.action else {
         return Err(step.mismatch());
     };
-    let changes: Vec<Change<'_>> =
-        performer.plan.steps().filter_map(Change::from_step).filter(|change| members.contains(change.member)).collect();
+    let changes: Vec<BinarySwap<'_>> = performer
+        .plan
+        .steps()
+        .filter_map(BinarySwap::from_step)
+        .filter(|change| members.contains(change.member))
+        .collect();
     let shared: &Performer<'_> = performer;
     let pending = ("binaries to be saved and staged", COPY_DEADLINE);
     let pending = PendingResponses::new((shared.events, step.id), pending, changes.iter().map(|change| change.member));
@@ -66,7 +70,7 @@ pub(super) async fn prepare(performer: &mut Performer<'_>, step: &Step) -> Resul
 
 /// A binary that a plan step changes.
 #[derive(Clone, Copy)]
-struct Change<'p> {
+struct BinarySwap<'p> {
     member: &'p MemberName,
     from: &'p Version,
     to: &'p Version,
@@ -74,7 +78,7 @@ struct Change<'p> {
     settings: Option<&'p SettingsChange>,
 }
 
-impl<'p> Change<'p> {
+impl<'p> BinarySwap<'p> {
     fn from_step(step: &'p Step) -> Option<Self> {
         match &step.action {
             Action::Member(action) if action.from != action.to => Some(Self {
@@ -96,7 +100,7 @@ impl<'p> Change<'p> {
 
 async fn prepare_one(
     performer: &Performer<'_>,
-    change: Change<'_>,
+    change: BinarySwap<'_>,
 ) -> Result<(String, Option<PreparedSwap>), ExecuteError> {
     let member = performer.world.member(change.member)?;
     if let Some(settings_change) = change.settings {

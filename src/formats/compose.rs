@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use crate::facts::settings::FileEdit;
-use crate::yaml::{Kind, Node};
+use crate::yaml::{Node, NodeKind};
 
 pub(super) fn indent(line: &str) -> usize {
     line.len() - line.trim_start_matches(' ').len()
@@ -26,7 +26,7 @@ pub(super) struct Block {
 impl Block {
     pub fn find(text: &str, service: &str) -> Option<Self> {
         let root = Node::parse(text).ok()?;
-        let Kind::Map(services) = &root.get("services").kind else { return None };
+        let NodeKind::Map(services) = &root.get("services").kind else { return None };
         let first = services.iter().find(|(name, _)| name.text() == Some(service))?.0.line.checked_sub(1)?;
         let lines: Vec<&str> = text.split('\n').collect();
         let own = indent(lines.get(first)?);

@@ -30,7 +30,7 @@ pub(crate) struct Project {
 }
 
 /// How a service gets its image.
-struct Source {
+struct ImageOrigin {
     scalar: Scalar,
     image: String,
     /// The variable that has the version.
@@ -58,14 +58,14 @@ pub(crate) struct Sharing {
     pub variable: Option<String>,
 }
 
-impl Source {
+impl ImageOrigin {
     fn env_variable(&self) -> Option<&str> {
         self.variable.as_ref().filter(|it| matches!(it.place, Place::Env(_))).map(|it| it.name.as_str())
     }
 }
 
 impl Project {
-    fn sources(&self) -> Vec<(String, Source)> {
+    fn sources(&self) -> Vec<(String, ImageOrigin)> {
         let Ok(root) = Node::parse_expanded(&self.compose) else { return Vec::new() };
         let source = |(name, service): (&str, &Node)| {
             Some((name.to_owned(), self.resolve(service.inherited("image").scalar()?)))
@@ -73,11 +73,11 @@ impl Project {
         root.get("services").entries().filter_map(source).collect()
     }
 
-    fn source(&self, service: &str) -> Option<Source> {
+    fn source(&self, service: &str) -> Option<ImageOrigin> {
         self.sources().into_iter().find(|(name, _)| name == service).map(|(_, source)| source)
     }
 
-    fn resolve(&self, scalar: &Scalar) -> Source {
+    fn resolve(&self, scalar: &Scalar) -> ImageOrigin {
         let (mut image, mut from, mut variables) = (String::new(), 0, Vec::new());
         for found in VARIABLE.captures_iter(&scalar.text) {
             let Some((whole, name)) = found.get(0).zip(found.get(1).or(found.get(2))) else { continue };
@@ -101,7 +101,7 @@ impl Project {
         let has_version = |it: &Variable| {
             image.get(tag.max(it.in_image.start)..it.in_image.end).is_some_and(|part| part.contains('.'))
         };
-        Source { scalar: scalar.clone(), variable: variables.into_iter().find(has_version), image }
+        ImageOrigin { scalar: scalar.clone(), variable: variables.into_iter().find(has_version), image }
     }
 
     pub fn image(&self, service: &str) -> Option<String> {
@@ -125,7 +125,7 @@ impl Project {
     }
 
     /// The services with the same definition as `service`, itself included, in the order of the file.
-    fn group(&self, service: &str) -> Vec<(String, Source)> {
+    fn group(&self, service: &str) -> Vec<(String, ImageOrigin)> {
         let Some(own) = self.source(service) else { return Vec::new() };
         let mut all = self.sources();
         all.retain(|(_, other)| {
@@ -157,7 +157,7 @@ impl Project {
     pub fn with_image(&self, service: &str, image: &str) -> Option<Vec<Self>> {
         let base = self.unpinned();
         let group = base.group(service);
-        let wanted = |(name, _): &(String, Source)| {
+        let wanted = |(name, _): &(String, ImageOrigin)| {
             Some((name.clone(), if name == service { image.to_owned() } else { self.image(name)? }))
         };
         let wanted: Vec<(String, String)> = group.iter().map(wanted).collect::<Option<_>>()?;
@@ -181,7 +181,7 @@ impl Project {
     }
 
     /// Leaves the definition as it is if its variable cannot express the image.
-    fn redefined(&self, source: &Source, image: &str) -> Self {
+    fn redefined(&self, source: &ImageOrigin, image: &str) -> Self {
         let (mut changed, mut text) = (self.clone(), source.scalar.text.clone());
         match &source.variable {
             None if text.contains('$') => match source.image.rsplit_once(':').zip(image.rsplit_once(':')) {

@@ -6,7 +6,7 @@ use std::ops::Range;
 use crate::facts::inventory::{OptionFact, OptionSource};
 use crate::knowledge::{Flag, FlagKind, Knowledge};
 use crate::units::{GoDuration, Version};
-use crate::yaml::{Kind, Node, Tag};
+use crate::yaml::{Node, NodeKind, Tag};
 
 /// The maximum number of entries that are read from a config file.
 const MAX_ENTRIES: usize = 2000;
@@ -90,7 +90,7 @@ pub fn parse_with_locations(text: &str) -> Result<Vec<(Entry, Location)>, Config
         Node::parse(text).map_err(|error| ConfigFileError::Syntax { line: error.line, problem: error.reason })?;
     let mut entries = Vec::new();
     match &root.kind {
-        Kind::Map(_) => collect("", &root, &mut entries)?,
+        NodeKind::Map(_) => collect("", &root, &mut entries)?,
         // An empty file has no document, or one with a single null.
         _ if root.is_null() || !root.is_known() => {}
         _ => return Err(ConfigFileError::NotAMap),
@@ -100,7 +100,7 @@ pub fn parse_with_locations(text: &str) -> Result<Vec<(Entry, Location)>, Config
 
 /// Adds the values of a map, and of the maps in it. `prefix` is the path of the map, with a final dot.
 fn collect(prefix: &str, map: &Node, entries: &mut Vec<(Entry, Location)>) -> Result<(), ConfigFileError> {
-    let Kind::Map(pairs) = &map.kind else { return Ok(()) };
+    let NodeKind::Map(pairs) = &map.kind else { return Ok(()) };
     let unread = |node: &Node, what| Err(ConfigFileError::Unread { line: node.line, what });
     for (key, node) in pairs {
         if let Some(alias) = [&**key, node].into_iter().chain(node.items()).find(|it| !it.is_known()) {
@@ -108,14 +108,14 @@ fn collect(prefix: &str, map: &Node, entries: &mut Vec<(Entry, Location)>) -> Re
         }
         let Some(name) = key.text() else { return unread(key, "a list or map as a key") };
         let (value, yaml_type) = match &node.kind {
-            Kind::Scalar(scalar) => {
+            NodeKind::Scalar(scalar) => {
                 let is_string = matches!(&node.tag, Some(Tag::Core(tag) | Tag::Custom(tag)) if tag == "str");
                 let yaml_type = if scalar.is_plain && !is_string { plain_type(&scalar.text) } else { "string" };
                 (if yaml_type == "null" { String::new() } else { scalar.text.clone() }, yaml_type)
             }
             // etcd reads no lists or maps inside lists, so their contents are not options.
-            Kind::List(_) => (node.items().filter_map(Node::text).collect::<Vec<_>>().join(","), "list"),
-            Kind::Map(_) | Kind::Unknown => {
+            NodeKind::List(_) => (node.items().filter_map(Node::text).collect::<Vec<_>>().join(","), "list"),
+            NodeKind::Map(_) | NodeKind::Unknown => {
                 collect(&format!("{prefix}{name}."), node, entries)?;
                 continue;
             }

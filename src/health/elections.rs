@@ -49,7 +49,8 @@ pub(crate) fn leader_stable(survey: &Survey<'_>, now: OffsetDateTime) -> Judged 
 /// members that time out and start elections are its victims.
 pub(crate) fn slow_member<'a>(members: &[(&'a MemberName, &Metrics)]) -> Option<(&'a MemberName, String)> {
     let outlier = |count: &dyn Fn(&Metrics) -> u64| {
-        let mut counts: Vec<(u64, &MemberName)> = members.iter().map(|(name, it)| (count(it), *name)).collect();
+        let mut counts: Vec<(u64, &MemberName)> =
+            members.iter().map(|(name, metrics)| (count(metrics), *name)).collect();
         counts.sort();
         let (most, name) = counts.pop()?;
         (most > counts.last().map_or(0, |(next, _)| next.saturating_mul(3))).then_some((name, most))

@@ -2,7 +2,7 @@
 
 use crate::facts::inventory::ContainerFacts;
 use crate::formats::options::Sources;
-use crate::observe::member::{Kind, ProbePath, Setup, apply_process, version_of};
+use crate::observe::member::{PathKind, ProbePath, Setup, apply_process, version_of};
 use crate::observe::probe_output::{Binary, ProbeOutput, Process};
 use crate::units::image;
 
@@ -54,10 +54,10 @@ impl ContainerSetup {
     /// What the probe must still report to identify the binary. Reading an image is slow, so the running binary goes first.
     pub(super) fn missing(&self, output: &ProbeOutput, store: &str) -> Option<ProbePath> {
         if let Some(program) = self.program.as_ref().filter(|program| !output.binaries.contains_key(*program)) {
-            return Some((Kind::Binary, program.clone()));
+            return Some((PathKind::Binary, program.clone()));
         }
         let is_known = self.unchanged_program(output).is_some() || output.binaries.contains_key(&self.image_key());
-        (!is_known).then(|| (Kind::Image, format!("{} {} {store}", self.facts.engine.word(), self.facts.image)))
+        (!is_known).then(|| (PathKind::Image, format!("{} {} {store}", self.facts.engine.word(), self.facts.image)))
     }
 }
 

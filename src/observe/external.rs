@@ -5,7 +5,7 @@ use crate::facts::inventory::{EtcdFacts, Failure, FailureKind, MemberView, NO_HO
 use crate::observe::access::{self, Materials, Target};
 use crate::observe::endpoint::{endpoint, not_asked};
 use crate::observe::etcd_query::{self, Depth};
-use crate::observe::member::Kind;
+use crate::observe::member::PathKind;
 use crate::observe::prelude::*;
 use crate::observe::probe::{self, ProbeRequest};
 use crate::observe::{MemberObservation, ObserveOptions};
@@ -58,7 +58,7 @@ async fn connect(
         Some(_) => access::materials(None, (&cluster.client, &Default::default()), "/").map_err(not_asked)?,
         None => Materials::default(),
     };
-    let paths: Vec<_> = materials.paths().map(|path| (Kind::Secret, path.to_owned())).collect();
+    let paths: Vec<_> = materials.paths().map(|path| (PathKind::Secret, path.to_owned())).collect();
     let mut files = ProbeOutput::default();
     if !paths.is_empty() {
         let request = ProbeRequest::paths_only(None);

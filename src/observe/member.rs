@@ -16,7 +16,7 @@ use crate::units::{Version, absolute};
 
 /// The kind of path that the probe is asked to inspect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Kind {
+pub enum PathKind {
     Data,
     Binary,
     Config,
@@ -29,7 +29,7 @@ pub enum Kind {
     Image,
 }
 
-impl Kind {
+impl PathKind {
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Data => "data",
@@ -44,7 +44,7 @@ impl Kind {
     }
 }
 
-pub type ProbePath = (Kind, String);
+pub type ProbePath = (PathKind, String);
 
 /// What is declared and known about a member before its host is observed.
 #[derive(Clone, Copy)]
@@ -204,10 +204,10 @@ pub fn resolve(
 pub fn missing_paths(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>) -> Vec<ProbePath> {
     let image = setup.container.as_ref().and_then(|container| container.missing(output, &declared.runtime.store()));
     let mut paths: Vec<ProbePath> = image.into_iter().collect();
-    let mut need = |kind: Kind, path: String| {
+    let mut need = |kind: PathKind, path: String| {
         let is_covered = match kind {
-            Kind::Data => output.data.contains_key(&path),
-            Kind::Binary => output.binaries.contains_key(&path),
+            PathKind::Data => output.data.contains_key(&path),
+            PathKind::Binary => output.binaries.contains_key(&path),
             _ => output.file(kind.as_str(), &path).is_some(),
         };
         // A path with a line break cannot be passed to the probe.
@@ -216,31 +216,31 @@ pub fn missing_paths(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_
         }
     };
     for path in &setup.environment_files {
-        need(Kind::Env, path.clone());
+        need(PathKind::Env, path.clone());
     }
     if let Some(path) = setup.binary.as_ref().filter(|_| setup.container.is_none()) {
-        need(Kind::Binary, path.clone());
+        need(PathKind::Binary, path.clone());
     }
     let Some(sources) = &setup.sources else {
-        need(Kind::Data, declared_data_dir(declared.member, declared.runtime));
+        need(PathKind::Data, declared_data_dir(declared.member, declared.runtime));
         if let Some(path) = declared.runtime.shared_install_path() {
-            need(Kind::Binary, path);
+            need(PathKind::Binary, path);
         }
         let keys = CERTIFICATES.map(|(_, key)| key);
         let files = CERTIFICATES.map(|(option, _)| option).into_iter().chain(AUTHORITIES).chain(keys);
         for (option, path) in files.filter_map(|option| Some((option, declared.settings.get(option)?))) {
-            need(if keys.contains(&option) { Kind::Key } else { Kind::Cert }, path.clone());
+            need(if keys.contains(&option) { PathKind::Key } else { PathKind::Cert }, path.clone());
         }
         return paths;
     };
     match resolve(output, setup, sources, declared.knowledge) {
         Ok(resolved) => {
-            need(Kind::Data, setup.host_path(&resolved.data_dir(&setup.base)));
+            need(PathKind::Data, setup.host_path(&resolved.data_dir(&setup.base)));
             if let Some(wal) = resolved.value("wal-dir") {
-                need(Kind::Data, setup.host_path(wal));
+                need(PathKind::Data, setup.host_path(wal));
             }
             for (option, key) in CERTIFICATES {
-                for (kind, name) in [(Kind::Cert, option), (Kind::Key, key)] {
+                for (kind, name) in [(PathKind::Cert, option), (PathKind::Key, key)] {
                     if let Some(path) = resolved.value(name) {
                         need(kind, setup.host_path(path));
                     }
@@ -248,17 +248,17 @@ pub fn missing_paths(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_
             }
             for option in AUTHORITIES {
                 if let Some(path) = resolved.value(option) {
-                    need(Kind::Cert, setup.host_path(path));
+                    need(PathKind::Cert, setup.host_path(path));
                 }
             }
             let ca_file = resolved.value("trusted-ca-file").filter(|_| output.pod.is_by_kubeadm());
             if let Some(kubeadm) = ca_file.and_then(|path| KubeadmPaths::around(&setup.host_path(path))) {
-                need(Kind::Key, kubeadm.ca_key);
+                need(PathKind::Key, kubeadm.ca_key);
             }
         }
         Err(_) => {
             if let Some(path) = sources.config_file(None, declared.knowledge) {
-                need(Kind::Config, setup.host_path(&path));
+                need(PathKind::Config, setup.host_path(&path));
             }
         }
     }

@@ -17,7 +17,7 @@ use crate::observe::external;
 use crate::observe::facts;
 use crate::observe::file_cache::FileCache;
 use crate::observe::links::{self, Peer};
-use crate::observe::member::{self, Declared, Kind};
+use crate::observe::member::{self, Declared, PathKind};
 use crate::observe::prelude::*;
 use crate::observe::probe::{self, ProbeRequest};
 use crate::observe::probe_output::File;
@@ -270,7 +270,7 @@ async fn observe_host(
     let runtime = cluster.runtime_of(&member.name);
     let declared = Declared { member, runtime: &runtime, knowledge: options.knowledge, settings: &cluster.settings };
     let request = ProbeRequest::for_member(member, declared.runtime, purpose);
-    let first = [(Kind::Data, member::declared_data_dir(member, declared.runtime))];
+    let first = [(PathKind::Data, member::declared_data_dir(member, declared.runtime))];
     let known = options.seen_files.arguments(&member.name, options.now);
     let run = async |request: &ProbeRequest, paths: &[member::ProbePath]| {
         let dials = links::arguments(if request.is_for_member() { peers } else { &[] });
@@ -305,7 +305,7 @@ async fn observe_host(
     let mut needed = member::missing_paths(&output, &setup, &declared);
     let wanted = wanted_materials(cluster, member, &facts, &setup, options.knowledge);
     if let Ok((_, _, materials)) = &wanted {
-        needed.extend(materials.paths().map(|path| (Kind::Secret, path.to_owned())));
+        needed.extend(materials.paths().map(|path| (PathKind::Secret, path.to_owned())));
     }
     if !needed.is_empty() {
         output.merge(run(&ProbeRequest::paths_only(setup.account.as_ref()), &needed).await?);
@@ -314,12 +314,12 @@ async fn observe_host(
     }
     let wanted = wanted_materials(cluster, member, &facts, &setup, options.knowledge);
     // Certificates that a config file names are only known at this point.
-    let unread = |path: &&str| output.file(Kind::Secret.as_str(), path).is_none();
+    let unread = |path: &&str| output.file(PathKind::Secret.as_str(), path).is_none();
     let unread: Vec<member::ProbePath> = wanted
         .iter()
         .flat_map(|(_, _, materials)| materials.paths())
         .filter(unread)
-        .map(|path| (Kind::Secret, path.to_owned()))
+        .map(|path| (PathKind::Secret, path.to_owned()))
         .collect();
     if !unread.is_empty() {
         output.merge(run(&ProbeRequest::paths_only(setup.account.as_ref()), &unread).await?);

@@ -16,7 +16,7 @@ use crate::units::ClusterName;
 
 /// What the user asked for, and what earlier runs have done.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Request {
+pub(crate) struct DestroyRequest {
     pub skips_backup: bool,
     /// Set if the latest runs have already begun to stop or retire the members.
     pub begun: Option<Begun>,
@@ -30,12 +30,12 @@ pub(crate) struct Begun {
     pub backup: Option<String>,
 }
 
-pub(crate) fn decide(input: &Input<'_>, request: &Request, gathered: &Gathered) -> Outcome {
+pub(crate) fn decide(input: &Input<'_>, request: &DestroyRequest, gathered: &Gathered) -> Outcome {
     gathered.plan(input, (&wanted_releases(input.inventory), FOR_BACKUP), |input| plan(input, request))
 }
 
 /// Returns the plan, which is empty if no member is left, or every reason to refuse.
-fn plan(input: &Input<'_>, request: &Request) -> Result<Plan, Vec<Refusal>> {
+fn plan(input: &Input<'_>, request: &DestroyRequest) -> Result<Plan, Vec<Refusal>> {
     let (cluster, survey) = (input.cluster, Survey::from_inventory(input.inventory));
     let mut findings = Findings::default();
     if !cluster.runtime.is_managed() {
@@ -79,7 +79,7 @@ fn exists(member: &SurveyedMember<'_>) -> bool {
 }
 
 /// Checks that what is at the member's place was created by quorate, for this cluster.
-fn check_member(cluster: &Cluster, request: &Request, member: &SurveyedMember<'_>, findings: &mut Findings) {
+fn check_member(cluster: &Cluster, request: &DestroyRequest, member: &SurveyedMember<'_>, findings: &mut Findings) {
     let name = &member.view.name;
     if let Some(facts) = member.facts() {
         let token = facts.option("initial-cluster-token").map_or("", |option| option.value.as_str());
@@ -121,7 +121,7 @@ fn refuse_foreign(member: Option<&SurveyedMember<'_>>, seen: String, findings: &
 }
 
 /// Checks that the member list has no member that this plan would miss.
-fn check_nothing_is_left_running(survey: &Survey<'_>, request: &Request, findings: &mut Findings) {
+fn check_nothing_is_left_running(survey: &Survey<'_>, request: &DestroyRequest, findings: &mut Findings) {
     let Some((_, etcd)) = survey.serving_in_cluster().max_by_key(|(_, etcd)| etcd.raft_index) else { return };
     let covered = survey.members.iter().filter(|member| exists(member) || request.begun.is_some());
     let covered: BTreeSet<_> = covered.filter_map(|member| Some(member.entry_in(&etcd.members)?.id)).collect();
@@ -148,7 +148,7 @@ fn check_nothing_is_left_running(survey: &Survey<'_>, request: &Request, finding
 fn final_backup(
     input: &Input<'_>,
     survey: &Survey<'_>,
-    request: &Request,
+    request: &DestroyRequest,
     findings: &mut Findings,
 ) -> Option<BackupAction> {
     let Input { cluster, knowledge, .. } = *input;
@@ -185,7 +185,7 @@ fn final_backup(
     Some(action)
 }
 
-fn backup_note(backup: Option<&BackupAction>, request: &Request) -> Option<Note> {
+fn backup_note(backup: Option<&BackupAction>, request: &DestroyRequest) -> Option<Note> {
     let text = match backup {
         Some(_) => {
             "stop the clients first: a write that follows the backup is only in the data that is moved aside".to_owned()

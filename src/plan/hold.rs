@@ -34,7 +34,9 @@ impl Held {
             Action::Member(action) => {
                 Before::LastMember { member: action.member.clone(), from: action.from.clone(), to: action.to.clone() }
             }
-            Action::Membership(_) => Before::Removals(plan.declared.absent.iter().map(|it| it.name.clone()).collect()),
+            Action::Membership(_) => {
+                Before::Removals(plan.declared.absent.iter().map(|member| member.name.clone()).collect())
+            }
             _ => return None,
         };
         Some(Self { run: run.to_owned(), cluster_id: plan.basis.cluster_id, before })

@@ -151,7 +151,7 @@ impl Gathered {
         let (mut pins, mut missing) = (Vec::new(), Vec::new());
         for (version, arch) in wanted {
             pins.extend(self.releases.iter().find(|pin| pin.version == *version && pin.arch == *arch).cloned());
-            missing.extend(self.missing.iter().find(|it| it.version == *version && it.arch == *arch));
+            missing.extend(self.missing.iter().find(|release| release.version == *version && release.arch == *arch));
         }
         let missing: Vec<String> = missing.into_iter().map(MissingRelease::to_exported).collect();
         Ok(plan(&Input { releases: &pins, missing_releases: &missing, ..*input }))

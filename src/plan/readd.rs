@@ -44,7 +44,7 @@ pub fn finish(input: &Input<'_>, note: &Replacement) -> Result<Plan, Vec<Refusal
     let mut steps = Vec::new();
     finish_step(&from, member, (note, binary, old_entry), &mut steps);
     let why = "all members must be serving, with the declared member list, which completes the interrupted re-add";
-    finish_at(&from, &note.to, (why, health_gates_by_name(&from)), &mut steps);
+    finish_at(&from, &note.to, why, health_gates_by_name(&from), &mut steps);
     let mut clients = rung::client_notes(input, &note.from, &steps);
     clients.push(FOR_CLIENTS.to_owned());
     Ok(Draft::new(Kind::Rollback, Some(&note.from), &note.to).steps(steps, clients).finish(input, &survey, findings))

@@ -21,7 +21,7 @@ const STORE_SETTINGS: [(&str, &str); 2] =
     [("ca_bundle", "AWS_CA_BUNDLE"), ("request_checksum_calculation", "AWS_REQUEST_CHECKSUM_CALCULATION")];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Source {
+enum CredentialSource {
     /// Keys, web identity, or the role of a container or an instance, all of which `object_store` implements.
     Environment,
     Profile,
@@ -34,14 +34,14 @@ pub(super) fn from_environment(location: &S3Location) -> Result<(AmazonS3Builder
     let profile = Profile::selected(&variables, &std::env::home_dir().unwrap_or_else(|| "/".into()));
     let source = credential_source(&variables, &profile)?;
     add_defaults(&mut variables, &profile, source)?;
-    let has_keys = source == Source::Profile && profile.has_only_keys();
+    let has_keys = source == CredentialSource::Profile && profile.has_only_keys();
     for setting in ["aws_access_key_id", "aws_secret_access_key", "aws_session_token"].into_iter().filter(|_| has_keys)
     {
         variables.remove(&setting.to_ascii_uppercase());
         variables.extend(profile.get(setting).map(|value| (setting.to_ascii_uppercase(), value.to_owned())));
     }
     let builder = configure(location, &variables)?;
-    if source == Source::Environment || has_keys {
+    if source == CredentialSource::Environment || has_keys {
         return Ok((builder, None));
     }
     let credentials = FROM_CLI.get_or_init(|| Arc::new(CliCredentials::new(&profile.name)));
@@ -57,13 +57,13 @@ fn aws_variables() -> Variables {
     trimmed.filter(|(name, value)| name.starts_with("AWS_") && !value.is_empty()).collect()
 }
 
-fn add_defaults(variables: &mut Variables, profile: &Profile, source: Source) -> Result<(), Cause> {
-    if source == Source::Profile
+fn add_defaults(variables: &mut Variables, profile: &Profile, source: CredentialSource) -> Result<(), Cause> {
+    if source == CredentialSource::Profile
         && let Some(endpoint) = profile.s3_endpoint()?
     {
         variables.entry("AWS_ENDPOINT".to_owned()).or_insert_with(|| endpoint.to_owned());
     }
-    let for_store = STORE_SETTINGS.into_iter().filter(|_| source == Source::Profile);
+    let for_store = STORE_SETTINGS.into_iter().filter(|_| source == CredentialSource::Profile);
     for (setting, variable) in for_store.chain([("region", "AWS_DEFAULT_REGION")]) {
         if let Some(value) = profile.get(setting) {
             variables.entry(variable.to_owned()).or_insert_with(|| value.to_owned());
@@ -123,12 +123,12 @@ fn check_header_values(variables: &Variables) -> Result<(), Cause> {
 
 /// Follows the AWS CLI's order. Refuses to fall back to the instance role when the user has ruled it out, or expects
 /// other credentials.
-fn credential_source(variables: &Variables, profile: &Profile) -> Result<Source, Cause> {
+fn credential_source(variables: &Variables, profile: &Profile) -> Result<CredentialSource, Cause> {
     let is_set = |name: &str| variables.contains_key(name);
     let no_credentials = |reason: &str| Err(Cause::NoCredentials { reason: reason.to_owned() });
     let needs = |set: &str, other: &str| {
         if is_set(other) {
-            Ok(Source::Environment)
+            Ok(CredentialSource::Environment)
         } else {
             no_credentials(&format!("{set} is set, but {other} is not"))
         }
@@ -146,10 +146,10 @@ fn credential_source(variables: &Variables, profile: &Profile) -> Result<Source,
         return needs("AWS_WEB_IDENTITY_TOKEN_FILE", "AWS_ROLE_ARN");
     }
     if profile.has_credentials() {
-        return Ok(Source::Profile);
+        return Ok(CredentialSource::Profile);
     }
     if is_set("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") {
-        return Ok(Source::Environment);
+        return Ok(CredentialSource::Environment);
     }
     if is_set("AWS_CONTAINER_CREDENTIALS_FULL_URI") {
         return needs("AWS_CONTAINER_CREDENTIALS_FULL_URI", "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE");
@@ -160,7 +160,7 @@ fn credential_source(variables: &Variables, profile: &Profile) -> Result<Source,
              instance role",
         );
     }
-    Ok(Source::Environment)
+    Ok(CredentialSource::Environment)
 }
 
 #[cfg(test)]
@@ -172,7 +172,7 @@ mod tests {
         endpoint: Option<&str>,
         variables: &[(&str, &str)],
         default_profile: &str,
-    ) -> Result<(AmazonS3Builder, Source), Cause> {
+    ) -> Result<(AmazonS3Builder, CredentialSource), Cause> {
         let location = S3Location {
             bucket: "b".to_owned(),
             prefix: String::new(),
@@ -228,11 +228,11 @@ mod tests {
         let keys = [("AWS_ACCESS_KEY_ID", "a"), ("AWS_SECRET_ACCESS_KEY", "b")];
         let web_identity = [("AWS_WEB_IDENTITY_TOKEN_FILE", "/t"), ("AWS_ROLE_ARN", "r")];
         let container = [("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI", "/c")];
-        assert_eq!(source(&keys, "role_arn = r"), Source::Environment);
-        assert_eq!(source(&web_identity, "role_arn = r"), Source::Profile);
-        assert_eq!(source(&web_identity, "aws_access_key_id = a"), Source::Environment);
-        assert_eq!(source(&container, "aws_access_key_id = a"), Source::Profile);
-        assert_eq!(source(&container, "region = r"), Source::Environment);
+        assert_eq!(source(&keys, "role_arn = r"), CredentialSource::Environment);
+        assert_eq!(source(&web_identity, "role_arn = r"), CredentialSource::Profile);
+        assert_eq!(source(&web_identity, "aws_access_key_id = a"), CredentialSource::Environment);
+        assert_eq!(source(&container, "aws_access_key_id = a"), CredentialSource::Profile);
+        assert_eq!(source(&container, "region = r"), CredentialSource::Environment);
     }
 
     #[test]

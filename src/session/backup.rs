@@ -47,7 +47,7 @@ impl Session {
         };
         let ran = self.execute(&plan, &live, stop, &watch).await;
         let taken = taken.into_inner().ok().flatten();
-        if let Some(backup) = taken.as_ref().filter(|_| !self.is_for_follower)
+        if let Some(backup) = taken.as_ref().filter(|_| !self.is_for_recorder)
             && let Some(client) = live.observation.clients.get(&backup.member)
             && let Err(problem) = change_log::add_base(&self.cluster, client, backup).await
         {

@@ -86,7 +86,7 @@ pub(crate) async fn verify(
     checked.inspect_err(|error| _ = log.note_damage(error)).map(Some)
 }
 
-/// Makes a backup a base of the log, if a follower is recording the history that the backup is of. `client` is of the member
+/// Makes a backup a base of the log, if a recorder is recording the history that the backup is of. `client` is of the member
 /// that it was taken from, and the cluster's lock must still be held.
 pub(super) async fn add_base(cluster: &Cluster, client: &Client, backup: &BackupSummary) -> Result<(), Advised> {
     let (log, now) = (ChangeLog::of(cluster), Timestamp::now());
@@ -114,7 +114,7 @@ pub(super) async fn add_base(cluster: &Cluster, client: &Client, backup: &Backup
     if !continues.await.map_err(|error| error.advised())? {
         return Ok(());
     }
-    // If the users or the version have changed since the last base, the follower takes one of its own anyway.
+    // If the users or the version have changed since the last base, the recorder takes one of its own anyway.
     let setup = catalog.bases().last().map(|(_, base)| base.setup).unwrap_or_default();
     let base = Base { revision, at: now, setup, backup: backup.id.clone() };
     log.add_base(end.timeline, &base).map_err(|error| error.advised())

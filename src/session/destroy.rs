@@ -1,6 +1,6 @@
 //! Plans the destruction of a cluster, and records that it is gone.
 
-use crate::plan::destroy::{self, Request};
+use crate::plan::destroy::{self, DestroyRequest};
 use crate::session::plan::Planned;
 use crate::session::prelude::*;
 
@@ -10,7 +10,7 @@ impl Session {
         self.check_hosts_are_ours(super::HostCommand::Destroy)?;
         let mut live = self.observe(Toggle::Off).await?;
         let former_names = self.baseline().unwrap_or_default().former_names;
-        let request = Request { skips_backup, begun: self.begun_destruction(), former_names };
+        let request = DestroyRequest { skips_backup, begun: self.begun_destruction(), former_names };
         let plan = self.decide(&mut live, events, |input, gathered| destroy::decide(input, &request, gathered)).await?;
         Ok(Planned { plan, live })
     }

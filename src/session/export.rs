@@ -8,7 +8,7 @@ use crate::backup::{self, BackupError};
 use crate::health::capacity::has_room;
 use crate::plan::restore::quota;
 use crate::plan::restore::revisions::recommended_bump;
-use crate::session::Source;
+use crate::session::RestoreOrigin;
 use crate::session::prelude::*;
 use crate::session::restore::has_kubernetes_keys;
 use crate::units::{Bytes, Revision, Sha256};
@@ -41,7 +41,7 @@ pub(crate) struct Exported {
 impl Session {
     pub(crate) async fn export(
         &self,
-        source: &Source,
+        source: &RestoreOrigin,
         to: &Path,
         events: Events<'_>,
     ) -> Result<Exported, SessionError> {

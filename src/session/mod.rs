@@ -93,7 +93,7 @@ pub use rollback::RollbackPlanned;
 pub(crate) use rollback::changes;
 pub use rules::{CommandRule, RULES};
 pub use run::Ran;
-pub(crate) use sources::Source;
+pub(crate) use sources::RestoreOrigin;
 pub use stored_ids::StoredIds;
 
 /// The callback that receives a run's events.
@@ -122,8 +122,8 @@ pub struct Session {
     newest_backups: Option<Arc<newest_backups::NewestBackups>>,
     /// The files with the age identities that decrypt a backup.
     pub(crate) identity_files: Vec<PathBuf>,
-    /// Its backups are for a follower, which makes them bases of the change log itself.
-    pub(crate) is_for_follower: bool,
+    /// Its backups are for a recorder, which makes them bases of the change log itself.
+    pub(crate) is_for_recorder: bool,
     /// The user has said that the cluster exists, so it must not be created.
     pub(crate) must_exist: bool,
 }
@@ -212,7 +212,7 @@ impl Session {
             until: None,
             newest_backups: None,
             identity_files: Vec::new(),
-            is_for_follower: false,
+            is_for_recorder: false,
             must_exist: false,
         }
     }

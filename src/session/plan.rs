@@ -2,7 +2,7 @@
 
 use crate::artifact::{Platform, warm_up};
 use crate::observe::Purpose;
-use crate::plan::apply::{self, Past, Request};
+use crate::plan::apply::{self, ApplyRequest, Past};
 use crate::plan::maintenance::{self, Job};
 use crate::plan::needs::{Gathered, refused_anyway};
 use crate::plan::summary::pace::{self, StepTook};
@@ -58,7 +58,7 @@ impl Session {
         let former_name = self.former_name(&live.observation.inventory);
         let past = &Past { former_name, destroyed: self.last_destruction(), must_exist: self.must_exist };
         let request =
-            Request { replace, history: &history, is_partly_destroyed, certificates: certificates.as_ref(), past };
+            ApplyRequest { replace, history: &history, is_partly_destroyed, certificates: certificates.as_ref(), past };
         let plan = self.decide(&mut live, events, |input, gathered| apply::plan(input, &request, gathered)).await;
         let plan = plan.map_err(|error| self.with_diagnosis(error, &live))?;
         if !plan.kind.changes_members() {

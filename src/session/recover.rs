@@ -16,7 +16,7 @@ use crate::observe::{Purpose, wal};
 use crate::plan::model::{MembershipOperation, StepId};
 use crate::plan::needs::{Proof, Verdict};
 use crate::plan::recover;
-use crate::plan::recover::Request;
+use crate::plan::recover::RecoveryRequest;
 use crate::runtime::{Refusal, RuntimeError, Site, TrialOutcome, find_retired, member_runtime};
 use crate::session::observe::Scope;
 use crate::session::plan::Planned;
@@ -56,7 +56,7 @@ impl Session {
         // A recovery must work while the store of the backups is down.
         let newest = ChangeLog::of(&self.cluster).restorable().ok().and_then(|mut log| log.ranges.pop());
         let log_end = newest.map(|range| (range.timeline.cluster_id, range.last, range.until));
-        let request = Request { from, lost, logs, forced, verdicts, retired, has_moved_back, log_end };
+        let request = RecoveryRequest { from, lost, logs, forced, verdicts, retired, has_moved_back, log_end };
         let plan = self.decide(&mut live, events, |input, gathered| recover::decide(input, &request, gathered)).await?;
         Ok(Planned { plan, live })
     }

@@ -11,7 +11,7 @@ use crate::knowledge::Feature;
 use crate::observe::declared_login;
 use crate::plan::model::{Proof, RestoreSource, SavedV2, SavedV3, SnapshotFile};
 use crate::plan::restore::{self, Begin, RestoreInput};
-use crate::session::Source;
+use crate::session::RestoreOrigin;
 use crate::session::plan::Planned;
 use crate::session::prelude::*;
 use crate::session::run::Ran;
@@ -26,14 +26,14 @@ impl Session {
         start_mode: Begin,
         events: Events<'_>,
     ) -> Result<Planned, SessionError> {
-        self.plan_restore_with_bump(&Source::Backup(backup_ref.to_owned()), start_mode, None, events).await
+        self.plan_restore_with_bump(&RestoreOrigin::Backup(backup_ref.to_owned()), start_mode, None, events).await
     }
 
     /// As [`Self::plan_restore`], for a restore that raises the revision by `bump_revision`. Without a number, it does
     /// so for Kubernetes data.
     pub(crate) async fn plan_restore_with_bump(
         &self,
-        source: &Source,
+        source: &RestoreOrigin,
         start_mode: Begin,
         bump_revision: Option<u64>,
         events: Events<'_>,

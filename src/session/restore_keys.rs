@@ -17,13 +17,13 @@ use crate::plan::restore::key_choice::{self, KeyEffects, Keys, Namespaces};
 use crate::plan::restore::{DATABASE_WARNING, keys};
 use crate::plan::rules::PlanRule;
 use crate::session::prelude::*;
-use crate::session::{Planned, Ran, Source, run};
+use crate::session::{Planned, Ran, RestoreOrigin, run};
 use crate::units::Revision;
 
 const PARALLEL_LEASE_READS: usize = 32;
 
 pub(crate) struct KeyRequest {
-    pub source: Source,
+    pub source: RestoreOrigin,
     pub filter: KeyFilter,
     pub overwrites: bool,
 }
@@ -68,7 +68,7 @@ impl Session {
         let KeyRequest { source, filter, overwrites } = request;
         // A replay takes time, so it comes before the observation, unless the cluster's history may do.
         let reading = match source {
-            Source::Log(Target::Revision(revision)) => Reading::NeedsCluster(*revision),
+            RestoreOrigin::Log(Target::Revision(revision)) => Reading::NeedsCluster(*revision),
             _ => Reading::Done(self.read_source(source, filter, events).await?),
         };
         let mut live = self.observe(Toggle::Off).await?;
@@ -149,7 +149,7 @@ impl Session {
             let source = KeySource { backup: None, revision, taken_at: None };
             return Ok(Wanted { keys, source, backup: None, keep_in: Some(file) });
         }
-        match self.read_source(&Source::Log(Target::Revision(revision)), filter, events).await {
+        match self.read_source(&RestoreOrigin::Log(Target::Revision(revision)), filter, events).await {
             Err(SessionError::NotRestorable(BackupError::Log(LogError::NoLog | LogError::NoRevision(_)))) => {
                 Err(SessionError::NotRestorable(LogError::NotInHistory { revision, now }.into()))
             }
@@ -159,7 +159,7 @@ impl Session {
 
     async fn read_source(
         &self,
-        source: &Source,
+        source: &RestoreOrigin,
         filter: &KeyFilter,
         events: Events<'_>,
     ) -> Result<Wanted, SessionError> {

@@ -10,13 +10,13 @@ use crate::units::Timestamp;
 
 /// What to restore from.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Source {
+pub(crate) enum RestoreOrigin {
     /// An ID, a path or a URL.
     Backup(String),
     Log(Target),
 }
 
-impl Source {
+impl RestoreOrigin {
     /// Returns the command-line argument that selects it.
     pub(crate) fn argument(&self) -> String {
         match self {
@@ -27,13 +27,13 @@ impl Source {
 }
 
 impl Session {
-    pub(super) async fn open_source(&self, source: &Source, events: Events<'_>) -> Result<Opened, SessionError> {
+    pub(super) async fn open_source(&self, source: &RestoreOrigin, events: Events<'_>) -> Result<Opened, SessionError> {
         let target = match source {
-            Source::Backup(backup_ref) => return self.open_backup(backup_ref, events).await,
-            Source::Log(target) => *target,
+            RestoreOrigin::Backup(backup_ref) => return self.open_backup(backup_ref, events).await,
+            RestoreOrigin::Log(target) => *target,
         };
         let now = Timestamp::now();
-        // The follower's clock may be ahead of this one, so the log is asked first.
+        // The recorder's clock may be ahead of this one, so the log is asked first.
         let route = |log: &Restorable| match (log.route(target), target) {
             (Err(_), Target::Time(wanted)) if wanted > now => Err(LogError::Future { wanted, now }),
             (route, _) => route,

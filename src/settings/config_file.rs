@@ -100,7 +100,7 @@ fn insert_line(text: &str, section: &str, line: &str) -> Option<String> {
 }
 
 /// A replacement for a range of characters.
-struct Change {
+struct TextEdit {
     from: usize,
     to: usize,
     text: String,
@@ -150,7 +150,7 @@ impl Writer<'_> {
         (entry, setting): (&Entry, &Setting),
         location: &Location,
         new: &[(String, String)],
-        changes: &mut Vec<Change>,
+        changes: &mut Vec<TextEdit>,
     ) -> Result<(), String> {
         let (key, mut value) = (self.file_range(&location.key), self.file_range(&location.value));
         // The parser includes the rest of the line in the range of a quoted value.
@@ -170,20 +170,20 @@ impl Writer<'_> {
                 return Err(UNSUPPORTED_SYNTAX.to_owned());
             }
             // Remove the line break too, so that no empty line is left.
-            changes.push(Change { from: start, to: (end + 1).min(self.characters.len()), text: String::new() });
+            changes.push(TextEdit { from: start, to: (end + 1).min(self.characters.len()), text: String::new() });
             return Ok(());
         };
         let (parent, _) = section_and_leaf(&entry.key);
         let leaf = self.leaf(name, parent)?;
         // Keep the quotes around the key, which JSON requires.
         let is_quoted = self.characters.get(key.0) == Some(&'"') && self.characters.get(key.1 - 1) == Some(&'"');
-        changes.push(Change { from: key.0, to: key.1, text: if is_quoted { format!("\"{leaf}\"") } else { leaf } });
+        changes.push(TextEdit { from: key.0, to: key.1, text: if is_quoted { format!("\"{leaf}\"") } else { leaf } });
         if entry.is_null() || *new_value != setting.value || is_of_wrong_type(entry, self.to, self.knowledge) {
             if !on_one_line {
                 return Err(UNSUPPORTED_SYNTAX.to_owned());
             }
             let gap = if value.0 == value.1 { " " } else { "" };
-            changes.push(Change {
+            changes.push(TextEdit {
                 from: value.0,
                 to: value.1,
                 text: format!("{gap}{}", self.format_value(name, new_value)?),
@@ -201,7 +201,7 @@ impl Writer<'_> {
             let line =
                 format!("{line_end}{indent}{}: {}", self.leaf(name, parent)?, self.format_value(name, new_value)?);
             let at = if line_end == "\r\n" { end - 1 } else { end };
-            changes.push(Change { from: at, to: at, text: line });
+            changes.push(TextEdit { from: at, to: at, text: line });
         }
         Ok(())
     }

@@ -84,7 +84,7 @@ impl Sim {
         match command {
             Command::Apply => {
                 let history = &self.past.membership_history(&self.scenario.cluster);
-                let request = apply::Request {
+                let request = apply::ApplyRequest {
                     replace,
                     history,
                     is_partly_destroyed: false,

@@ -5,7 +5,7 @@ use crate::facts::inventory::{Inventory, Observed};
 use crate::journal::{Effect, Ending, Entry, FailureCause};
 use crate::plan::model::{Kind, MembershipOperation, Plan};
 use crate::plan::needs::{Proof, Verdict};
-use crate::plan::recover::Request;
+use crate::plan::recover::RecoveryRequest;
 use crate::runtime::TrialOutcome;
 use crate::sim::controller::{Applied, Command, Halt, Sim};
 use crate::sim::member::Declared;
@@ -181,9 +181,10 @@ impl Sim {
     }
 
     /// Returns the planner's request. A mutation forges it, together with the inventory.
-    pub(super) fn recovery_request(&self, inventory: &mut Inventory) -> Request {
+    pub(super) fn recovery_request(&self, inventory: &mut Inventory) -> RecoveryRequest {
         let Recovery { from, lost, forced, .. } = self.recovery.clone();
-        let mut request = Request { from, lost, logs: log_ends(&self.world), forced, ..Request::default() };
+        let mut request =
+            RecoveryRequest { from, lost, logs: log_ends(&self.world), forced, ..RecoveryRequest::default() };
         if self.mutated(Mutation::RecoversFromOldest) {
             let reversed = |index: RaftIndex| RaftIndex(u64::from(u32::MAX) - index.0);
             request.logs.values_mut().for_each(|log| log.commit = reversed(log.commit));

@@ -5,7 +5,7 @@
 use super::diagnostic::{Diagnostic, Reports, Severity};
 use super::parse;
 use super::rule::SpecRule;
-use super::scan::{self, Kind, Token};
+use super::scan::{self, Token, TokenKind};
 use super::source::{self, Shown, Sources};
 use super::text::graphemes;
 
@@ -54,8 +54,8 @@ fn parse_body(text: &str) -> Result<hcl::Body, Vec<Diagnostic>> {
 }
 
 /// Returns all tokens except newlines. Formatting must not change them.
-fn significant_tokens(text: &str) -> Vec<(Kind, &str)> {
-    let tokens = scan::scan(text).tokens.into_iter().filter(|token| token.kind != Kind::Newline);
+fn significant_tokens(text: &str) -> Vec<(TokenKind, &str)> {
+    let tokens = scan::scan(text).tokens.into_iter().filter(|token| token.kind != TokenKind::Newline);
     tokens.map(|token| (token.kind, text[token.range].trim_end())).collect()
 }
 
@@ -90,7 +90,7 @@ fn format_tokens(text: &str) -> String {
     let tokens = scan::scan(text).tokens;
     let mut levels = Vec::new();
     let mut lines: Vec<Line> = tokens
-        .split(|token| token.kind == Kind::Newline)
+        .split(|token| token.kind == TokenKind::Newline)
         .map(|tokens| {
             let indent = indent(tokens, &mut levels);
             line(text, tokens, indent)
@@ -121,8 +121,8 @@ fn format_tokens(text: &str) -> String {
 /// Returns the number of opening brackets minus the number of closing brackets.
 fn net_brackets(tokens: &[Token]) -> isize {
     let change = |token: &Token| match token.kind {
-        Kind::Open(_) => 1,
-        Kind::Close(_) => -1,
+        TokenKind::Open(_) => 1,
+        TokenKind::Close(_) => -1,
         _ => 0,
     };
     tokens.iter().map(change).sum()
@@ -147,7 +147,7 @@ fn indent(tokens: &[Token], levels: &mut Vec<isize>) -> usize {
 }
 
 fn line(text: &str, tokens: &[Token], indent: usize) -> Line {
-    let is_line_comment = |token: &Token| token.kind == Kind::Comment && !token.word(text).starts_with("/*");
+    let is_line_comment = |token: &Token| token.kind == TokenKind::Comment && !token.word(text).starts_with("/*");
     let (tokens, comment) = match tokens.split_last() {
         Some((last, rest)) if is_line_comment(last) && !rest.is_empty() => {
             (rest, Some(last.word(text).trim_end().to_owned()))
@@ -179,23 +179,24 @@ fn needs_space(text: &str, tokens: &[Token], index: usize) -> bool {
     let word = |index: usize| &text[tokens[index].range.clone()];
     let (before, current) = (&tokens[index - 1], &tokens[index]);
     let (before_word, current_word) = (word(index - 1), word(index));
-    let is_number = |index: usize| tokens.get(index).is_some_and(|token| token.kind == Kind::Number);
+    let is_number = |index: usize| tokens.get(index).is_some_and(|token| token.kind == TokenKind::Number);
     let earlier = index.checked_sub(2).map(|index| &tokens[index]);
     match (before.kind, current.kind) {
         // Keep the space around the dot of a numeric index. Without it, the tokens would merge into a different number.
-        (Kind::Number, Kind::Operator) if current_word == "." && is_number(index + 1) => true,
-        (Kind::Operator, Kind::Number) if before_word == "." && index >= 2 && is_number(index - 2) => true,
-        (Kind::Ident, Kind::Open(b'(')) => false,
+        (TokenKind::Number, TokenKind::Operator) if current_word == "." && is_number(index + 1) => true,
+        (TokenKind::Operator, TokenKind::Number) if before_word == "." && index >= 2 && is_number(index - 2) => true,
+        (TokenKind::Ident, TokenKind::Open(b'(')) => false,
         _ if matches!(current_word, "," | "." | "..." | "::") || matches!(before_word, "." | "::" | "!") => false,
         _ if before_word == "," => true,
-        _ if before_word == "in" && earlier.is_some_and(|token| token.kind == Kind::Ident) => true,
-        (Kind::Ident | Kind::Number | Kind::Close(_), Kind::Open(b'[')) => false,
+        _ if before_word == "in" && earlier.is_some_and(|token| token.kind == TokenKind::Ident) => true,
+        (TokenKind::Ident | TokenKind::Number | TokenKind::Close(_), TokenKind::Open(b'[')) => false,
         // A minus is a sign unless an operand precedes it.
-        _ if before_word == "-" => earlier
-            .is_some_and(|token| !matches!(token.kind, Kind::Open(_) | Kind::Operator) || token.word(text) == "=>"),
-        (Kind::Open(b'{'), Kind::Close(b'}')) => false,
-        (Kind::Open(b'{'), _) | (_, Kind::Close(b'}')) => true,
-        (Kind::Open(_), _) | (_, Kind::Close(_)) => false,
+        _ if before_word == "-" => earlier.is_some_and(|token| {
+            !matches!(token.kind, TokenKind::Open(_) | TokenKind::Operator) || token.word(text) == "=>"
+        }),
+        (TokenKind::Open(b'{'), TokenKind::Close(b'}')) => false,
+        (TokenKind::Open(b'{'), _) | (_, TokenKind::Close(b'}')) => true,
+        (TokenKind::Open(_), _) | (_, TokenKind::Close(_)) => false,
         _ => true,
     }
 }

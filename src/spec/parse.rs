@@ -5,7 +5,7 @@ use std::ops::Range;
 use hcl_edit::structure::Body;
 
 use super::diagnostic::{Diagnostic, Severity};
-use super::scan::{self, Kind, Token};
+use super::scan::{self, Token, TokenKind};
 use super::source;
 use crate::spec::prelude::*;
 
@@ -57,7 +57,7 @@ fn conflict_marker(text: &str, tokens: &[Token]) -> Option<Range<usize>> {
     const MARKER: &str = "<<<<<<<";
     let is_quoted = |at: usize| {
         let contains = |token: &Token| token.range.start < at && at < token.range.end;
-        tokens.iter().any(|token| matches!(token.kind, Kind::Heredoc | Kind::Comment) && contains(token))
+        tokens.iter().any(|token| matches!(token.kind, TokenKind::Heredoc | TokenKind::Comment) && contains(token))
     };
     let (at, _) = text.match_indices(MARKER).find(|(at, _)| *at == 0 || text[..*at].ends_with('\n'))?;
     (!is_quoted(at)).then_some(at..at + MARKER.len())
@@ -125,24 +125,24 @@ fn items_of(tokens: &[Token]) -> Vec<Item> {
     for (index, token) in tokens.iter().enumerate() {
         let in_expression = matches!(frames.last(), Some(Frame::Bracket));
         match token.kind {
-            Kind::Comment => continue,
-            Kind::Newline => {
+            TokenKind::Comment => continue,
+            TokenKind::Newline => {
                 if !in_expression && let Some((start, name)) = current.take() {
                     items.push(Item { range: start..last_end, until: token.range.start, name, body });
                 }
                 continue;
             }
-            Kind::Open(b'{') if !in_expression && current.as_ref().is_some_and(|(_, name)| name.is_empty()) => {
+            TokenKind::Open(b'{') if !in_expression && current.as_ref().is_some_and(|(_, name)| name.is_empty()) => {
                 let start = current.take().map_or(token.range.start, |(start, _)| start);
                 frames.push(Frame::Body { start, outer: body });
                 bodies += 1;
                 body = bodies;
             }
-            Kind::Open(_) => {
+            TokenKind::Open(_) => {
                 current.get_or_insert((token.range.start, 0..0));
                 frames.push(Frame::Bracket);
             }
-            Kind::Close(_) => match frames.pop() {
+            TokenKind::Close(_) => match frames.pop() {
                 Some(Frame::Body { start, outer }) => {
                     if let Some((start, name)) = current.take() {
                         items.push(Item { range: start..last_end, until: token.range.start, name, body });
@@ -154,8 +154,8 @@ fn items_of(tokens: &[Token]) -> Vec<Item> {
             },
             _ if current.is_none() => {
                 let assigned =
-                    tokens.get(index + 1).is_some_and(|next| next.kind == Kind::Operator && next.range.len() == 1);
-                let name = if token.kind == Kind::Ident && assigned { token.range.clone() } else { 0..0 };
+                    tokens.get(index + 1).is_some_and(|next| next.kind == TokenKind::Operator && next.range.len() == 1);
+                let name = if token.kind == TokenKind::Ident && assigned { token.range.clone() } else { 0..0 };
                 current = Some((token.range.start, name));
             }
             _ => {}

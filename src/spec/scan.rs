@@ -14,7 +14,7 @@ pub const MAX_NESTING: usize = 48;
 const MAX_ERRORS: usize = 20;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Kind {
+pub enum TokenKind {
     Ident,
     Number,
     /// A quoted string, including its `${…}` interpolations.
@@ -31,7 +31,7 @@ pub enum Kind {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Token {
-    pub kind: Kind,
+    pub kind: TokenKind,
     pub range: Range<usize>,
 }
 
@@ -82,7 +82,7 @@ struct Scanner<'a> {
     at: usize,
     modes: Vec<Mode>,
     /// The start offset and kind of the outermost open string or heredoc.
-    template: Option<(usize, Kind)>,
+    template: Option<(usize, TokenKind)>,
     out: Scan,
 }
 
@@ -113,7 +113,7 @@ impl Scanner<'_> {
         self.fault(SpecRule::Syntax, self.at..self.at + 1, "Mismatched brackets", detail);
     }
 
-    fn token(&mut self, kind: Kind, length: usize) {
+    fn token(&mut self, kind: TokenKind, length: usize) {
         let range = self.at..self.at + length;
         if self.template.is_none() {
             self.out.tokens.push(Token { kind, range });
@@ -146,24 +146,24 @@ impl Scanner<'_> {
         let Some(c) = self.rest().chars().next() else { return };
         match c {
             ' ' | '\t' => self.at += 1,
-            '\n' => self.token(Kind::Newline, 1),
+            '\n' => self.token(TokenKind::Newline, 1),
             '#' => self.line_comment(),
             '/' if self.rest().starts_with("//") => self.line_comment(),
             '/' if self.rest().starts_with("/*") => self.block_comment(),
-            '"' => self.open_template(Mode::Quoted { at: self.at }, Kind::Quoted, 1),
+            '"' => self.open_template(Mode::Quoted { at: self.at }, TokenKind::Quoted, 1),
             '<' if self.heredoc_start().is_some() => self.open_heredoc(),
             '{' | '[' | '(' => {
                 let at = self.at;
-                self.token(Kind::Open(c as u8), 1);
+                self.token(TokenKind::Open(c as u8), 1);
                 self.at = at;
                 self.enter(Mode::Bracket { byte: c as u8, at });
                 self.at = (self.at + 1).min(self.text.len());
             }
             '}' | ']' | ')' => self.close(c as u8),
-            '0'..='9' => self.token(Kind::Number, number_length(self.rest())),
+            '0'..='9' => self.token(TokenKind::Number, number_length(self.rest())),
             c if hcl_ident_start(c) => {
                 let length = self.rest().find(|c| !hcl_ident_continue(c)).unwrap_or(self.rest().len());
-                self.token(Kind::Ident, length);
+                self.token(TokenKind::Ident, length);
             }
             _ => self.operator(c),
         }
@@ -172,11 +172,11 @@ impl Scanner<'_> {
     fn operator(&mut self, c: char) {
         const LONG: [&str; 9] = ["...", "==", "!=", "<=", ">=", "&&", "||", "=>", "::"];
         if let Some(operator) = LONG.iter().find(|operator| self.rest().starts_with(**operator)) {
-            return self.token(Kind::Operator, operator.len());
+            return self.token(TokenKind::Operator, operator.len());
         }
         // "~" strips the whitespace next to a template's braces.
         if "=<>+-*/%!?:,.&|".contains(c) || (c == '~' && self.template.is_some()) {
-            return self.token(Kind::Operator, 1);
+            return self.token(TokenKind::Operator, 1);
         }
         let range = self.at..self.at + c.len_utf8();
         self.at = range.end;
@@ -187,14 +187,14 @@ impl Scanner<'_> {
     fn line_comment(&mut self) {
         let length = self.rest().find('\n').unwrap_or(self.rest().len());
         self.check_comment(length);
-        self.token(Kind::Comment, length);
+        self.token(TokenKind::Comment, length);
     }
 
     fn block_comment(&mut self) {
         match self.rest().find("*/") {
             Some(length) => {
                 self.check_comment(length);
-                self.token(Kind::Comment, length + 2);
+                self.token(TokenKind::Comment, length + 2);
             }
             None => {
                 self.fault(
@@ -220,7 +220,7 @@ impl Scanner<'_> {
         }
     }
 
-    fn open_template(&mut self, mode: Mode, kind: Kind, length: usize) {
+    fn open_template(&mut self, mode: Mode, kind: TokenKind, length: usize) {
         self.template.get_or_insert((self.at, kind));
         self.enter(mode);
         self.at = (self.at + length).min(self.text.len());
@@ -239,7 +239,7 @@ impl Scanner<'_> {
 
     fn open_heredoc(&mut self) {
         if let Some((word, length)) = self.heredoc_start() {
-            self.open_template(Mode::Heredoc { at: self.at, word }, Kind::Heredoc, length);
+            self.open_template(Mode::Heredoc { at: self.at, word }, TokenKind::Heredoc, length);
         }
     }
 
@@ -314,11 +314,11 @@ impl Scanner<'_> {
             }
             Some(Mode::Bracket { byte: open, .. }) if closing(*open) == byte => {
                 self.modes.pop();
-                self.token(Kind::Close(byte), 1);
+                self.token(TokenKind::Close(byte), 1);
             }
             Some(Mode::Bracket { at, .. }) if byte != b'}' && self.opens_block(*at) && !self.is_open(byte) => {
                 self.mismatched_bracket(format!("This {:?} has no matching opening bracket.", byte as char));
-                self.token(Kind::Close(byte), 1);
+                self.token(TokenKind::Close(byte), 1);
             }
             Some(Mode::Bracket { byte: open, at }) => {
                 let (open, at) = (*open, *at);
@@ -331,12 +331,12 @@ impl Scanner<'_> {
                 );
                 self.mismatched_bracket(detail);
                 self.close_outer(byte);
-                self.token(Kind::Close(byte), 1);
+                self.token(TokenKind::Close(byte), 1);
             }
             _ => {
                 let detail = format!("This {:?} has no matching opening bracket.", byte as char);
                 self.mismatched_bracket(detail);
-                self.token(Kind::Close(byte), 1);
+                self.token(TokenKind::Close(byte), 1);
             }
         }
     }

@@ -4,7 +4,7 @@
 
 use std::ops::Range;
 
-use super::scan::{self, Kind, Token};
+use super::scan::{self, Token, TokenKind};
 
 /// Shorter fragments reveal nothing of a value.
 const MIN_FRAGMENT: usize = 3;
@@ -26,21 +26,21 @@ fn attributes(text: &str, wanted_depth: usize) -> Vec<Attribute<'_>> {
     for (index, token) in tokens.iter().enumerate() {
         let next = tokens.get(index + 1);
         match token.kind {
-            Kind::Open(_) => depth += 1,
-            Kind::Close(_) => depth = depth.saturating_sub(1),
-            Kind::Ident if depth == wanted_depth && !is_in_value => {
+            TokenKind::Open(_) => depth += 1,
+            TokenKind::Close(_) => depth = depth.saturating_sub(1),
+            TokenKind::Ident if depth == wanted_depth && !is_in_value => {
                 if let Some(equals) = next.filter(|next| matches!(next.word(text), "=" | ":")) {
                     let (name, start, value) = (token.word(text), token.range.start, equals.range.end..text.len());
                     found.push(Attribute { name, start, value, variable });
                     is_in_value = true;
                 }
             }
-            Kind::Ident if depth == 0 && next.is_some_and(is_label) => {
+            TokenKind::Ident if depth == 0 && next.is_some_and(is_label) => {
                 variable = (token.word(text) == "variable").then_some(token.range.start);
             }
             _ => {}
         }
-        let ends_value = depth < wanted_depth || (depth == wanted_depth && token.kind == Kind::Newline);
+        let ends_value = depth < wanted_depth || (depth == wanted_depth && token.kind == TokenKind::Newline);
         if is_in_value && ends_value {
             is_in_value = false;
             if let Some(last) = found.last_mut() {
@@ -52,7 +52,7 @@ fn attributes(text: &str, wanted_depth: usize) -> Vec<Attribute<'_>> {
 }
 
 fn is_label(token: &Token) -> bool {
-    matches!(token.kind, Kind::Quoted | Kind::Ident)
+    matches!(token.kind, TokenKind::Quoted | TokenKind::Ident)
 }
 
 /// Returns the ranges of the defaults of sensitive variables in a spec.

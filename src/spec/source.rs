@@ -44,7 +44,7 @@ pub enum Shown {
 }
 
 #[derive(Debug)]
-struct Source {
+struct SourceFile {
     name: String,
     text: String,
     shown: Shown,
@@ -53,12 +53,12 @@ struct Source {
 /// All sources that were read, kept for rendering diagnostics at the end.
 #[derive(Debug, Default)]
 pub struct Sources {
-    files: Vec<Source>,
+    files: Vec<SourceFile>,
 }
 
 impl Sources {
     pub fn add(&mut self, name: impl Into<String>, text: impl Into<String>, shown: Shown) -> FileId {
-        self.files.push(Source { name: name.into(), text: text.into(), shown });
+        self.files.push(SourceFile { name: name.into(), text: text.into(), shown });
         FileId(self.files.len() - 1)
     }
 

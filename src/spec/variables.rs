@@ -67,11 +67,11 @@ type Values = BTreeMap<String, Assignment>;
 /// set of source files.
 #[derive(Default)]
 pub struct Files {
-    read: Vec<Source>,
+    read: Vec<ValueSource>,
 }
 
 /// One source of values. Sources are applied in order.
-enum Source {
+enum ValueSource {
     File(FileId, FileKind),
     Argument { name: String, value: String },
 }
@@ -111,13 +111,13 @@ pub fn read_files(
             // The unreadable file could have set any variable.
             reports.mark_incomplete();
         }
-        file.map(|file| Source::File(file, kind))
+        file.map(|file| ValueSource::File(file, kind))
     };
     files.read.extend(auto.iter().filter_map(|path| read(path, None)));
     files.read.extend(given.iter().filter_map(|given| match given {
         VarArgument::File(path) => read(path, None),
         VarArgument::Piped(path, text) => read(path, Some(text)),
-        VarArgument::Value { name, value } => Some(Source::Argument { name: name.clone(), value: value.clone() }),
+        VarArgument::Value { name, value } => Some(ValueSource::Argument { name: name.clone(), value: value.clone() }),
     }));
     files
 }
@@ -161,8 +161,8 @@ pub fn unset(declared: &[Declaration], files: &Files, environment: &[(String, St
     let mut given: BTreeSet<&str> = environment.iter().filter_map(|(name, _)| name.strip_prefix(PREFIX)).collect();
     for source in &files.read {
         match source {
-            Source::File(file, kind) => from_file(*file, *kind, &names, &mut values, cx),
-            Source::Argument { name, .. } => drop(given.insert(name)),
+            ValueSource::File(file, kind) => from_file(*file, *kind, &names, &mut values, cx),
+            ValueSource::Argument { name, .. } => drop(given.insert(name)),
         }
     }
     let mut unset = Vec::new();
@@ -191,13 +191,13 @@ pub fn resolve(declared: &[Declaration], files: &Files, environment: &[(String, 
     }
     for source in &files.read {
         match source {
-            Source::File(file, kind) => from_file(*file, *kind, &names, &mut values, cx),
-            Source::Argument { name, value } if names.contains(name) => {
+            ValueSource::File(file, kind) => from_file(*file, *kind, &names, &mut values, cx),
+            ValueSource::Argument { name, value } if names.contains(name) => {
                 values.insert(name.clone(), Assignment { raw: Raw::Text(value.clone()), origin: Origin::CommandLine });
             }
             // It may be declared in source that could not be parsed.
-            Source::Argument { name, .. } if cx.reports.may_be_unread(&[name]) => {}
-            Source::Argument { name, .. } => {
+            ValueSource::Argument { name, .. } if cx.reports.may_be_unread(&[name]) => {}
+            ValueSource::Argument { name, .. } => {
                 let summary = format!("-var sets undeclared variable {}", text::quoted(name));
                 cx.reports.error_outside(
                     SpecRule::VariableUndeclared,
@@ -211,8 +211,8 @@ pub fn resolve(declared: &[Declaration], files: &Files, environment: &[(String, 
         .read
         .iter()
         .filter_map(|source| match source {
-            Source::File(file, _) => Some(*file),
-            Source::Argument { .. } => None,
+            ValueSource::File(file, _) => Some(*file),
+            ValueSource::Argument { .. } => None,
         })
         .collect();
     super::unread_variables::warn(&read, |name| names.contains(name), cx);

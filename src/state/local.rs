@@ -7,7 +7,7 @@ use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use crate::atomic_file::{self, Kind};
+use crate::atomic_file::{self, WriteMode};
 use crate::state::journal_file::{ReadBack, cut_torn_tail, read_journal};
 use crate::state::runs::{JOURNAL, PLAN, RUNS, is_id, read_plan, run_key};
 use crate::state::store::StateStore;
@@ -53,7 +53,7 @@ impl LocalStore {
     pub fn write_cached(&self, name: &str, text: &[u8]) {
         let write = || -> io::Result<()> {
             private_dir(&self.dir)?;
-            atomic_file::write(&self.dir.join(name), text, Kind::Cache)
+            atomic_file::write(&self.dir.join(name), text, WriteMode::Cache)
         };
         if let Err(error) = write() {
             tracing::debug!(%error, name, "cannot write a cache file");

@@ -34,7 +34,7 @@ pub use runs::{RunHead, StoredRun, ids_in};
 use self::local::LocalStore;
 use self::s3::{S3Store, SharedJournal};
 use self::store::StateStore;
-use crate::atomic_file::{self, Kind};
+use crate::atomic_file::{self, WriteMode};
 use crate::plan::model::Plan;
 use crate::s3::S3Error;
 use crate::spec::model::{SharedState, ToolSettings};
@@ -408,7 +408,7 @@ fn hide_from_git(dir: &Path) {
 
 /// Writes a file atomically, with mode 0600.
 pub fn write_private(path: &Path, content: &[u8]) -> Result<(), StateError> {
-    atomic_file::write(path, content, Kind::Private).map_err(StateError::io(path, "cannot be written"))
+    atomic_file::write(path, content, WriteMode::Private).map_err(StateError::io(path, "cannot be written"))
 }
 
 /// Fsyncs a directory. Otherwise a power loss could drop the entry of a file that was already synced.

@@ -11,7 +11,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::atomic_file::{self, Kind};
+use crate::atomic_file::{self, WriteMode};
 use crate::plan::fleet::FleetPlan;
 use crate::plan::model::{PLAN_FORMAT, Plan};
 use crate::units::{Bytes, Sha256};
@@ -170,7 +170,7 @@ pub fn check_place(path: &Path) -> Result<(), PlanFileError> {
 /// replacing a device.
 pub fn write(bytes: &[u8], path: &Path) -> Result<(), PlanFileError> {
     let target = target(path)?;
-    atomic_file::write(&target, bytes, Kind::Private)
+    atomic_file::write(&target, bytes, WriteMode::Private)
         .map_err(|source| PlanFileError::Write { path: path.to_owned(), source })
 }
 

@@ -21,7 +21,7 @@ const NODE_SIZE: usize = 8;
 
 #[derive(Debug, Clone)]
 pub(crate) struct Node {
-    pub kind: Kind,
+    pub kind: NodeKind,
     pub tag: Option<Tag>,
     pub line: usize,
     /// As the parser reports it, in characters.
@@ -31,7 +31,7 @@ pub(crate) struct Node {
 }
 
 #[derive(Debug, Clone)]
-pub(crate) enum Kind {
+pub(crate) enum NodeKind {
     Scalar(Scalar),
     List(Vec<Arc<Node>>),
     /// Keys and values in the order of the text.
@@ -48,7 +48,7 @@ pub(crate) struct Scalar {
     pub span: Range<usize>,
 }
 
-static MISSING: Node = Node { kind: Kind::Unknown, tag: None, line: 0, chars: 0..0, size: 0, depth: 0 };
+static MISSING: Node = Node { kind: NodeKind::Unknown, tag: None, line: 0, chars: 0..0, size: 0, depth: 0 };
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Tag {
@@ -97,11 +97,11 @@ impl Node {
     }
 
     pub fn is_known(&self) -> bool {
-        !matches!(self.kind, Kind::Unknown)
+        !matches!(self.kind, NodeKind::Unknown)
     }
 
     pub fn entries(&self) -> impl DoubleEndedIterator<Item = (&str, &Self)> {
-        let pairs = if let Kind::Map(pairs) = &self.kind { pairs.as_slice() } else { &[] };
+        let pairs = if let NodeKind::Map(pairs) = &self.kind { pairs.as_slice() } else { &[] };
         pairs.iter().map(|(key, value)| (key.text().unwrap_or_default(), &**value))
     }
 
@@ -110,12 +110,12 @@ impl Node {
     }
 
     pub fn items(&self) -> impl Iterator<Item = &Self> {
-        let items = if let Kind::List(items) = &self.kind { items.as_slice() } else { &[] };
+        let items = if let NodeKind::List(items) = &self.kind { items.as_slice() } else { &[] };
         items.iter().map(|item| &**item)
     }
 
     pub fn scalar(&self) -> Option<&Scalar> {
-        if let Kind::Scalar(scalar) = &self.kind { Some(scalar) } else { None }
+        if let NodeKind::Scalar(scalar) = &self.kind { Some(scalar) } else { None }
     }
 
     pub fn text(&self) -> Option<&str> {
@@ -151,9 +151,9 @@ impl Open {
         let size = NODE_SIZE + self.children.iter().map(|child| child.size).sum::<usize>();
         let depth = 1 + self.children.iter().map(|child| child.depth).max().unwrap_or(0);
         let kind = if self.is_map {
-            Kind::Map(self.children.as_chunks().0.iter().map(|[key, value]| (key.clone(), value.clone())).collect())
+            NodeKind::Map(self.children.as_chunks().0.iter().map(|[key, value]| (key.clone(), value.clone())).collect())
         } else {
-            Kind::List(self.children)
+            NodeKind::List(self.children)
         };
         Node { kind, tag: self.tag, line: self.line, chars: self.start..end, size, depth }
     }
@@ -200,7 +200,7 @@ fn read(content: &str, offsets: Option<&[usize]>, follows_aliases: bool) -> Resu
             Event::Scalar { value: text, style, anchor_id: anchor, tag, .. } => {
                 let size = NODE_SIZE + text.len();
                 let span = offsets.map(|offsets| byte_span(content, offsets, &text, &chars)).unwrap_or_default();
-                let kind = Kind::Scalar(Scalar {
+                let kind = NodeKind::Scalar(Scalar {
                     text: text.into_owned(),
                     is_plain: matches!(style, ScalarStyle::Plain { .. }),
                     span,

@@ -44,7 +44,7 @@ pub(super) struct Payload {
     pub ttls: BTreeMap<i64, i64>,
     #[prost(message, repeated, tag = "3")]
     pub checkpoints: Vec<Checkpoint>,
-    /// For each revision at which the follower noticed a compaction, the revision of that compaction.
+    /// For each revision at which the recorder noticed a compaction, the revision of that compaction.
     #[prost(btree_map = "uint64, uint64", tag = "4")]
     pub compactions: BTreeMap<u64, u64>,
 }
@@ -135,9 +135,9 @@ impl<'a> Block<'a> {
             DeflateDecoder::new(compressed).read_to_end(&mut plain).map_err(|_| Flaw::Payload)?;
         }
         let payload = Payload::decode(plain.as_slice()).map_err(|_| Flaw::Payload)?;
-        let revisions = payload.transactions.iter().map(|it| it.revision.wrapping_sub(1));
+        let revisions = payload.transactions.iter().map(|transaction| transaction.revision.wrapping_sub(1));
         let is_whole = revisions.eq(self.header.after..self.header.last)
-            && payload.transactions.iter().all(|it| !it.changes.is_empty());
+            && payload.transactions.iter().all(|transaction| !transaction.changes.is_empty());
         if is_whole { Ok(payload) } else { Err(Flaw::Payload) }
     }
 }

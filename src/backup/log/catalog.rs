@@ -12,7 +12,7 @@ use crate::units::{ClusterId, Revision, Timestamp};
 pub(crate) struct TimelineId {
     pub number: u32,
     pub cluster_id: ClusterId,
-    /// Keeps apart the timelines that two followers begin at once.
+    /// Keeps apart the timelines that two recorders begin at once.
     pub nonce: u32,
 }
 
@@ -165,7 +165,7 @@ impl Catalog {
         self.timelines.values().filter_map(Timeline::recorded_end).map(|extent| extent.last).max()
     }
 
-    /// The time up to which a follower has stored every write.
+    /// The time up to which a recorder has stored every write.
     pub fn until(&self) -> Option<Timestamp> {
         self.timelines.values().filter_map(Timeline::end).map(|extent| extent.until).max()
     }

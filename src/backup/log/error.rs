@@ -25,7 +25,7 @@ pub enum LogError {
     NoBase(String),
     #[error("this part of the change log cannot be restored, because its base, backup {0}, is missing or damaged")]
     BaseMissing(String),
-    #[error("the change log has no times between {from} and {to}, because its follower was not running or was behind")]
+    #[error("the change log has no times between {from} and {to}, because its recorder was not running or was behind")]
     NoTimes { from: Timestamp, to: Timestamp, revision: Revision },
     #[error("a segment of the change log is missing or damaged after revision {after}")]
     Hole { after: Revision },

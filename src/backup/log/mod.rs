@@ -3,13 +3,13 @@
 //! A timeline is one unbroken history. It has segments, which are sequences of checksummed blocks of whole revisions, and a
 //! marker for each backup that those can be replayed on. Names say what an object covers, so one listing describes the
 //! whole log. Objects never change, and readers skip what they have seen, so overlapping segments do no harm: they result
-//! from a retry, from an interrupted merge, or from a second follower. `docs/reference/state.md` has the format.
+//! from a retry, from an interrupted merge, or from a second recorder. `docs/reference/state.md` has the format.
 
 mod block;
+mod block_queue;
 mod catalog;
 mod error;
 mod read;
-mod recorder;
 mod replay;
 mod restorable;
 mod scrub;
@@ -25,9 +25,9 @@ use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
+pub(crate) use block_queue::{BlockQueue, Position, Sealed, tail_digest};
 pub(crate) use catalog::{Base, Catalog, Extent, TimelineId};
 pub use error::LogError;
-pub(crate) use recorder::{Position, Recorder, Sealed, tail_digest};
 pub(crate) use replay::{LogCheck, parse_replayed_id};
 pub(crate) use restorable::{Restorable, Route, Target};
 pub(crate) use scrub::Upkeep;
@@ -37,15 +37,15 @@ pub(crate) use undo::{Accident, Undo, UndoObstacle};
 use super::damage::{self, Stamp};
 use super::rename::Owner;
 use super::{BackupError, Repository, directory};
-use crate::atomic_file::{self, Kind};
+use crate::atomic_file::{self, WriteMode};
 use crate::s3::Bucket;
 use crate::spec::model::{Cluster, Retention};
 use crate::units::ClusterName;
 
 /// The folder of all logs. It cannot be the name of a backup.
 pub(super) const FOLDER: &str = "_log";
-/// Names the follower that started last.
-const FOLLOWER: &str = "follower";
+/// Names the recorder that started last. The stored format fixes this key.
+const RECORDER: &str = "follower";
 /// One revision is never split, and may delete millions of keys.
 const MAX_OBJECT_SIZE: u64 = 1 << 30;
 
@@ -106,12 +106,12 @@ impl ChangeLog {
         flaw.is_damage() && key.is_some_and(|key| self.mark_damaged(key).is_ok())
     }
 
-    pub fn set_follower(&self, name: &str) -> Result<(), BackupError> {
-        self.put(FOLLOWER, name.into())
+    pub fn set_recorder(&self, name: &str) -> Result<(), BackupError> {
+        self.put(RECORDER, name.into())
     }
 
-    pub fn has_other_follower(&self, name: &str) -> Result<bool, BackupError> {
-        Ok(self.get(FOLLOWER)?.is_some_and(|found| found != name.as_bytes()))
+    pub fn has_other_recorder(&self, name: &str) -> Result<bool, BackupError> {
+        Ok(self.get(RECORDER)?.is_some_and(|found| found != name.as_bytes()))
     }
 
     /// Copies what is missing of the log of `cluster` among the backups in `dir`.
@@ -134,7 +134,7 @@ impl ChangeLog {
         let outdated = Catalog::from_objects(&objects).outdated_markers;
         for (key, stamp) in &objects {
             let is_there = there.get(key).is_some_and(|copy| copy.size == stamp.size);
-            if key != FOLLOWER
+            if key != RECORDER
                 && !is_there
                 && !outdated.contains(key)
                 && let Some(bytes) = from.get(key)?
@@ -190,7 +190,7 @@ impl ChangeLog {
             directory::create_private(dir)?;
             dir.ancestors().skip(1).take(3).try_for_each(directory::sync_dir)?;
         }
-        atomic_file::write(&path, &bytes, Kind::Private).map_err(|error| BackupError::file(path, &error))
+        atomic_file::write(&path, &bytes, WriteMode::Private).map_err(|error| BackupError::file(path, &error))
     }
 
     fn delete(&self, key: &str) -> Result<(), BackupError> {

@@ -1,4 +1,4 @@
-//! Reads the blocks of a timeline in order, while a follower may be merging its segments.
+//! Reads the blocks of a timeline in order, while a recorder may be merging its segments.
 
 use std::ops::ControlFlow;
 
@@ -39,7 +39,7 @@ impl ChangeLog {
                         let (block, flawed) = match block {
                             Ok(block) if block.extent().last < position => continue,
                             Err(_) if extent.last <= position => break,
-                            block => (block, |flaw| self.flawed((timeline, *extent), flaw, position)),
+                            block => (block, |flaw| self.flawed(timeline, *extent, flaw, position)),
                         };
                         let block = block.map_err(flawed)?;
                         match visit(&block) {
@@ -59,13 +59,14 @@ impl ChangeLog {
         Err(LogError::Hole { after: position }.into())
     }
 
-    pub(super) fn flawed(&self, (timeline, extent): (TimelineId, Extent), flaw: Flaw, after: Revision) -> BackupError {
+    pub(super) fn flawed(&self, timeline: TimelineId, extent: Extent, flaw: Flaw, after: Revision) -> BackupError {
         LogError::Segment { path: self.path.join(extent.key(timeline)), flaw, after }.into()
     }
 
-    /// Returns where a follower can continue the newest timeline, unless its end is damaged.
+    /// Returns where a recorder can continue the newest timeline, unless its end is damaged.
     pub fn end(&self, catalog: &super::Catalog) -> Result<Option<Position>, BackupError> {
-        let Some((&timeline, Some(extent))) = catalog.timelines.iter().next_back().map(|(id, it)| (id, it.end()))
+        let Some((&timeline, Some(extent))) =
+            catalog.timelines.iter().next_back().map(|(id, timeline)| (id, timeline.end()))
         else {
             return Ok(None);
         };

@@ -19,7 +19,7 @@ use crate::units::{Bytes, Revision, Timestamp};
 
 /// Each one costs a pass over the data.
 const MAX_CHECKPOINTS: usize = 16;
-/// A restore to a time may lack writes of this long before it, which reached the follower after it.
+/// A restore to a time may lack writes of this long before it, which reached the recorder after it.
 const TIME_TOLERANCE: std::time::Duration = std::time::Duration::from_secs(2);
 
 /// Returns the base and the revision in the ID of a replayed backup, `BASE-rREVISION`.
@@ -50,7 +50,8 @@ struct Replay {
 impl Replay {
     /// Compares evenly spaced checkpoints, among them the last, and returns their number.
     fn compare(&self, most: usize, base: &Path) -> Result<usize, BackupError> {
-        let reached: Vec<HashKv> = self.checkpoints.range(..=self.history.revision()).map(|(_, it)| *it).collect();
+        let reached: Vec<HashKv> =
+            self.checkpoints.range(..=self.history.revision()).map(|(_, checkpoint)| *checkpoint).collect();
         let mut chosen: Vec<HashKv> =
             reached.iter().rev().step_by(reached.len().div_ceil(most).max(1)).copied().collect();
         chosen.reverse();
@@ -68,10 +69,10 @@ impl Replay {
     }
 }
 
-/// A follower does not ask for the hashes of a large database. The next base then shows whether a replay is exact.
+/// A recorder does not ask for the hashes of a large database. The next base then shows whether a replay is exact.
 fn checkpoint_of(snapshot: &Path, scratch: &Path) -> Result<Option<HashKv>, BackupError> {
     let file = File::open(snapshot).map_err(|error| BackupError::file(snapshot, &error))?;
-    let history = rebuilt::open(file, (snapshot, scratch))?;
+    let history = rebuilt::open(file, snapshot, scratch)?;
     history.hash_of_keys(history.revision()).map_err(|error| rebuilt::error(snapshot, error))
 }
 
@@ -159,8 +160,7 @@ impl ChangeLog {
         let is_of_timeline = base.kept.manifest.cluster_id == route.timeline.cluster_id;
         let snapshot = base.snapshot.as_ref().filter(|_| is_of_timeline);
         let path = &snapshot.ok_or_else(|| LogError::NoBase(route.base.backup.clone()))?.path;
-        let history =
-            rebuilt::open(File::open(path).map_err(|error| BackupError::file(path, &error))?, (path, scratch))?;
+        let history = rebuilt::open(File::open(path).map_err(|error| BackupError::file(path, &error))?, path, scratch)?;
         let start = history.revision();
         let mut replay = Replay { history, at: route.base.at, checkpoints: BTreeMap::new(), compacted: Revision(0) };
         match route.target {
@@ -173,7 +173,7 @@ impl ChangeLog {
             job.advance(block.size()).map_err(|error| Failed::Other(BackupError::file(scratch, &error)))?;
             let payload = block.payload(identities).map_err(Failed::Block)?;
             let (before, mut is_done) = (replay.history.revision(), false);
-            for transaction in payload.transactions.iter().filter(|it| it.revision > before.0) {
+            for transaction in payload.transactions.iter().filter(|transaction| transaction.revision > before.0) {
                 let (revision, at) = (replay.history.revision(), Timestamp(transaction.at));
                 let from = Timestamp(transaction.not_before);
                 is_done = match route.target {
@@ -191,7 +191,8 @@ impl ChangeLog {
                 replay.at = at;
             }
             let revision = replay.history.revision();
-            let checkpoints = payload.checkpoints.into_iter().map(HashKv::from).filter(|it| it.revision >= start);
+            let checkpoints =
+                payload.checkpoints.into_iter().map(HashKv::from).filter(|checkpoint| checkpoint.revision >= start);
             for checkpoint in checkpoints {
                 replay.checkpoints.insert(checkpoint.revision, checkpoint);
                 compactions.insert(checkpoint.revision.0, checkpoint.compact_revision.0);

@@ -1,7 +1,7 @@
 //! Decides what a change log can restore. Every command and metric that says so asks [`ChangeLog::restorable`].
 //!
 //! The decision rests on listings alone, so it is cheap enough for every `drift`. What only reading a file can show is in
-//! the listings as a damage marker, which the follower's upkeep, `backup verify` and `restore` write.
+//! the listings as a damage marker, which the recorder's upkeep, `backup verify` and `restore` write.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -117,7 +117,7 @@ impl Restorable {
         }
     }
 
-    /// Returns the time up to which the log is both recorded and restorable. A base alone does not show that a follower
+    /// Returns the time up to which the log is both recorded and restorable. A base alone does not show that a recorder
     /// runs.
     pub fn until(&self) -> Option<Timestamp> {
         self.ranges.iter().map(|range| range.until).max().min(self.catalog.until())

@@ -1,4 +1,4 @@
-//! The follower's periodic upkeep of its log: it looks for damage, and then merges and prunes.
+//! The recorder's periodic upkeep of its log: it looks for damage, and then merges and prunes.
 //!
 //! Reading everything each time would cost gigabytes. So a file is read when it is new or its stamp has changed, and the
 //! others take turns within a budget, which finds damage that leaves no trace in a listing.
@@ -19,7 +19,7 @@ const BUDGET_PER_ROUND: Bytes = Bytes::mebi(16);
 #[derive(Clone)]
 pub(crate) struct Upkeep {
     log: ChangeLog,
-    /// The keys that the follower has stored since the last round began.
+    /// The keys that the recorder has stored since the last round began.
     stored: Arc<Mutex<Vec<String>>>,
     memory: Arc<Mutex<Memory>>,
 }
@@ -65,7 +65,7 @@ impl Upkeep {
         Self { log, stored: Arc::default(), memory: Arc::default() }
     }
 
-    /// Notes an object that the follower has stored, so that its removal is noticed.
+    /// Notes an object that the recorder has stored, so that its removal is noticed.
     pub fn remember(&self, key: String) {
         self.stored.lock().unwrap_or_else(PoisonError::into_inner).push(key);
     }
@@ -102,7 +102,7 @@ impl Memory {
         let checked = noted.and(read);
         // A base must not be pruned for a newer one that may be damaged.
         let problem = checked.and_then(|()| log.merge(&log.catalog()?, now)).and_then(|()| log.prune(now)).err();
-        // The follower must act on damage even if the store has not taken its marker.
+        // The recorder must act on damage even if the store has not taken its marker.
         let mut restorable = log.restorable()?;
         damaged_backups.iter().for_each(|id| restorable.exclude_backup(id));
         damaged_segments.into_iter().for_each(|(timeline, extent)| restorable.exclude_segment(timeline, extent));

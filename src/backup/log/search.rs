@@ -7,7 +7,7 @@ use serde::Serialize;
 use super::undo::Deletions;
 use super::{Catalog, ChangeLog, Extent, TimelineId, Undo, block};
 use crate::backup::{BackupError, Identities};
-use crate::etcd::{Change, Transaction};
+use crate::etcd::{KeyChange, Transaction};
 use crate::plan::model::{KeyFilter, key_name};
 use crate::units::{Revision, Timestamp};
 
@@ -33,7 +33,7 @@ pub(crate) enum Recorded {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct Moment {
     pub revision: Revision,
-    /// When the follower received it. Null if it is from the cluster's own history, which has no times.
+    /// When the recorder received it. Null if it is from the cluster's own history, which has no times.
     pub at: Option<Timestamp>,
     /// Rises whenever the log could not be continued, as after a restore. Revisions may then repeat.
     pub timeline: Option<u32>,
@@ -83,8 +83,8 @@ impl Matches {
 
     fn list(&mut self, transaction: &Transaction, moment: Moment) {
         let Search { filter, only_deletions, .. } = &self.search;
-        let matches = |change: &&Change| filter.is_empty() || filter.matches(&change.record.key);
-        let changes: Vec<&Change> = transaction.changes.iter().filter(matches).collect();
+        let matches = |change: &&KeyChange| filter.is_empty() || filter.matches(&change.record.key);
+        let changes: Vec<&KeyChange> = transaction.changes.iter().filter(matches).collect();
         let Some(first) = changes.iter().find(|change| change.is_deletion || !only_deletions) else { return };
         let deleted: Vec<&[u8]> =
             changes.iter().filter(|change| change.is_deletion).map(|change| change.record.key.as_slice()).collect();
@@ -134,7 +134,7 @@ impl ChangeLog {
                     extents.retain(|other| *other != extent);
                     continue;
                 };
-                let flawed = |flaw| self.flawed((id, extent), flaw, extent.after);
+                let flawed = |flaw| self.flawed(id, extent, flaw, extent.after);
                 let mut blocks = block::split(&bytes, id, extent).collect::<Result<Vec<_>, _>>().map_err(flawed)?;
                 blocks.sort_by_key(|block| block.extent().last);
                 for block in blocks.iter().rev() {

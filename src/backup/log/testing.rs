@@ -7,7 +7,7 @@ use prost::Message as _;
 use super::block::{self, Header, Payload};
 use super::{Extent, TimelineId};
 use crate::backup::Identities;
-use crate::etcd::{Change, Record, Transaction};
+use crate::etcd::{KeyChange, Record, Transaction};
 use crate::units::{ClusterId, Revision, Timestamp};
 
 pub(super) const TIMELINE: TimelineId = TimelineId { number: 1, cluster_id: ClusterId(7), nonce: 0 };
@@ -18,7 +18,7 @@ pub(super) fn transaction(revision: u64, at: u64) -> Transaction {
     let mod_revision = revision.cast_signed();
     let record =
         Record { key: b"key".to_vec(), value: revision.to_string().into_bytes(), mod_revision, ..Record::default() };
-    Transaction { revision, at, changes: vec![Change { is_deletion: false, record }], not_before: 0 }
+    Transaction { revision, at, changes: vec![KeyChange { is_deletion: false, record }], not_before: 0 }
 }
 
 fn sealed(payload: &[u8]) -> Vec<u8> {
@@ -32,7 +32,13 @@ pub(crate) fn read_segment(bytes: &[u8], is_payload: bool) {
     let payloads = block::split(&segment, TIMELINE, EXTENT).map(|block| block?.payload(&Identities::default()));
     if let Ok(payloads) = payloads.collect::<Result<Vec<_>, _>>() {
         let transactions = payloads.into_iter().flat_map(|payload| payload.transactions);
-        assert!(transactions.map(|it| it.revision).collect::<std::collections::BTreeSet<_>>().into_iter().eq([2, 3]));
+        assert!(
+            transactions
+                .map(|transaction| transaction.revision)
+                .collect::<std::collections::BTreeSet<_>>()
+                .into_iter()
+                .eq([2, 3])
+        );
     }
 }
 

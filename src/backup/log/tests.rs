@@ -20,7 +20,7 @@ const DAY: u64 = 86_400 * SECOND;
 struct Fixture {
     dir: tempfile::TempDir,
     log: ChangeLog,
-    recorder: Recorder,
+    queue: BlockQueue,
 }
 
 fn base(revision: u64, at: u64) -> Base {
@@ -44,8 +44,8 @@ fn with_all_bases(catalog: Catalog) -> Restorable {
     Restorable::new(catalog, ids)
 }
 
-fn recorder(revision: u64) -> Recorder {
-    Recorder::new(
+fn queue(revision: u64) -> BlockQueue {
+    BlockQueue::new(
         Position { timeline: TIMELINE, revision: Revision(revision), until: Timestamp(0), tail: None },
         Vec::new(),
     )
@@ -57,17 +57,17 @@ impl Fixture {
         let dir = tempfile::tempdir().unwrap();
         let log = log_in(dir.path());
         log.add_base(TIMELINE, &base(1, SECOND)).unwrap();
-        let mut fixture = Self { dir, log, recorder: recorder(1) };
+        let mut fixture = Self { dir, log, queue: queue(1) };
         (2..=last).for_each(|revision| fixture.write(revision, revision * SECOND));
         fixture
     }
 
     fn write(&mut self, revision: u64, at: u64) {
-        self.recorder.add(vec![transaction(revision, at)], BTreeMap::new()).unwrap();
-        self.recorder.confirm(Revision(revision), Timestamp(at + 100));
-        self.recorder.seal_now().unwrap();
-        let segment = self.recorder.next_segment().unwrap();
-        self.recorder.mark_stored(segment.blocks);
+        self.queue.add(vec![transaction(revision, at)], BTreeMap::new()).unwrap();
+        self.queue.confirm(Revision(revision), Timestamp(at + 100));
+        self.queue.seal_now().unwrap();
+        let segment = self.queue.next_segment().unwrap();
+        self.queue.mark_stored(segment.blocks);
         self.log.add_segment(segment).unwrap();
     }
 
@@ -115,7 +115,7 @@ async fn a_time_gives_the_same_snapshot_as_its_revision() {
     assert!(matches!(log.error(Target::Revision(Revision(10))).await, LogError::NoRevision(_)));
     let without_base = Restorable::new(log.log.catalog().unwrap(), Default::default());
     assert!(matches!(without_base.route(Target::Latest), Err(LogError::BaseMissing(_))));
-    // The follower was down, so revision 10 may have been written at any time in between.
+    // The recorder was down, so revision 10 may have been written at any time in between.
     log.write(10, 19 * SECOND);
     assert!(matches!(
         log.error(Target::Time(Timestamp(14 * SECOND))).await,
@@ -150,7 +150,7 @@ async fn any_damage_is_an_error_that_names_the_last_good_revision() {
 #[tokio::test]
 async fn a_checkpoint_that_differs_stops_a_restore() {
     let mut log = Fixture::up_to(3);
-    log.recorder.add_checkpoint(HashKv { revision: Revision(3), hash: 1, compact_revision: Revision(0) });
+    log.queue.add_checkpoint(HashKv { revision: Revision(3), hash: 1, compact_revision: Revision(0) });
     log.write(4, 4000);
     assert!(matches!(log.error(Target::Latest).await, LogError::Differs { revision: Revision(3), .. }));
 }
@@ -158,7 +158,7 @@ async fn a_checkpoint_that_differs_stops_a_restore() {
 #[tokio::test]
 async fn a_replay_is_compacted_where_the_cluster_was() {
     let mut log = Fixture::up_to(5);
-    log.recorder.add_compaction(Revision(4));
+    log.queue.add_compaction(Revision(4));
     (6..=7).for_each(|revision| log.write(revision, revision * SECOND));
     for (revision, history) in [(4, vec![2, 3, 4]), (7, vec![5, 6, 7])] {
         let snapshot = log.restore(Target::Revision(Revision(revision))).await.unwrap();
@@ -177,10 +177,8 @@ async fn a_replay_is_compacted_where_the_cluster_was() {
 #[tokio::test]
 async fn overlaps_are_read_once_and_merged() {
     let mut log = Fixture::up_to(320);
-    log.recorder = recorder(5);
-    log.recorder
-        .add((6..9).map(|revision| transaction(revision, revision * SECOND)).collect(), BTreeMap::new())
-        .unwrap();
+    log.queue = queue(5);
+    log.queue.add((6..9).map(|revision| transaction(revision, revision * SECOND)).collect(), BTreeMap::new()).unwrap();
     log.write(9, 9 * SECOND);
     let search = Search { filter: KeyFilter::default(), only_deletions: false, limit: 1000 };
     for segments in [320, 22, 22] {
@@ -242,6 +240,7 @@ async fn format_1_is_replayed() {
         .await;
     assert!(checked.unwrap().checkpoints > Some(0));
     let restored = keys(&log.restore((&route, base), &identities, dir.path(), &|_| ()).await.unwrap()).await;
-    let restored: Vec<_> = restored.iter().map(|it| (it.key.as_slice(), it.mod_revision, it.lease != 0)).collect();
+    let restored: Vec<_> =
+        restored.iter().map(|entry| (entry.key.as_slice(), entry.mod_revision, entry.lease != 0)).collect();
     assert_eq!(restored, [(&b"/last"[..], 5, false), (b"/leased", 3, true)]);
 }

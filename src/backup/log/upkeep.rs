@@ -20,7 +20,7 @@ impl ChangeLog {
         let period = |time: Timestamp| time.period(self.retention.merge_period());
         for (id, timeline) in &catalog.timelines {
             let mut groups: Vec<(Extent, u64, Vec<Extent>)> = Vec::new();
-            for (&next, &size) in timeline.segments.iter().filter(|(it, _)| period(it.until) < period(now)) {
+            for (&next, &size) in timeline.segments.iter().filter(|(extent, _)| period(extent.until) < period(now)) {
                 match groups.last_mut() {
                     Some((all, total, parts))
                         if next.after <= all.last
@@ -44,7 +44,7 @@ impl ChangeLog {
     fn join(&self, timeline: TimelineId, all: Extent, parts: &[Extent]) -> Result<(), BackupError> {
         let (keys, mut merged): (Vec<String>, _) = (parts.iter().map(|part| part.key(timeline)).collect(), Vec::new());
         for (part, bytes) in parts.iter().zip(self.get_all(&keys)) {
-            // A damaged part would spoil those after it. A missing one was merged by another follower.
+            // A damaged part would spoil those after it. A missing one was merged by another recorder.
             let is_intact = |bytes: &Vec<u8>| block::split(bytes, timeline, *part).all(|block| block.is_ok());
             let Some(bytes) = bytes?.filter(is_intact) else { return Ok(()) };
             merged.extend(bytes);

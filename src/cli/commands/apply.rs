@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::cli::approve::{self, Request};
+use crate::cli::approve::{self, ApprovalRequest};
 use crate::cli::args::parse_minor;
 use crate::cli::context::Given;
 use crate::cli::fleet::args::FleetOptions;
@@ -80,7 +80,9 @@ fn run(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
         return run_fleet(args, context);
     }
     let until = args.until.iter().map(|minor| format!("-until={minor}"));
-    let request = request(args, until.chain(args.replace.iter().map(|name| format!("-replace={name}"))).collect());
+    let replace = args.replace.iter().map(|name| format!("-replace={name}"));
+    let no_create = args.no_create.then(|| "-no-create".to_owned());
+    let request = request(args, until.chain(replace).chain(no_create).collect());
     approve::can_ask(context, &request)?;
     runtime()?.block_on(async {
         let mut session = session::open_locked(context, "apply")?;
@@ -91,8 +93,8 @@ fn run(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
     })
 }
 
-fn request(args: &ApplyArgs, options: Vec<String>) -> Request {
-    Request { command: "apply", planned_by: Some(&["plan"]), options, auto_approve: args.auto_approve }
+fn request(args: &ApplyArgs, options: Vec<String>) -> ApprovalRequest {
+    ApprovalRequest { command: "apply", planned_by: Some(&["plan"]), options, auto_approve: args.auto_approve }
 }
 
 /// Applies a saved plan, which needs no further approval.

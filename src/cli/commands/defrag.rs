@@ -1,6 +1,6 @@
 //! `quorate defrag`: defragments all members in a rolling pass, after approval.
 
-use crate::cli::approve::Request;
+use crate::cli::approve::ApprovalRequest;
 use crate::cli::frontend::plan_and_run;
 use crate::cli::prelude::*;
 use crate::plan::maintenance::Job;
@@ -24,7 +24,7 @@ impl Command for DefragArgs {
 
     fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
         let job = Job::Defrag { compact: self.compact };
-        let request = Request::new("defrag", self.compact.then(|| "-compact".to_owned()), &self.run);
+        let request = ApprovalRequest::new("defrag", self.compact.then(|| "-compact".to_owned()), &self.run);
         invocation.on_spec(&self.run.declared, |context| {
             plan_and_run(context, &request, async |session, events| session.plan_maintenance(job, events).await)
         })

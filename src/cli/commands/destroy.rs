@@ -1,6 +1,6 @@
 //! `quorate destroy`: removes a cluster that quorate created, after the user has typed its name.
 
-use crate::cli::approve::Request;
+use crate::cli::approve::ApprovalRequest;
 use crate::cli::frontend::TerminalFrontend;
 use crate::cli::prelude::*;
 use crate::session::frontend::Frontend as _;
@@ -28,7 +28,7 @@ impl Command for DestroyArgs {
 }
 
 async fn run(args: &DestroyArgs, context: &Context) -> Result<Exit, Failure> {
-    let request = Request::new("destroy", args.skip_backup.then(|| "-skip-backup".to_owned()), &args.run);
+    let request = ApprovalRequest::new("destroy", args.skip_backup.then(|| "-skip-backup".to_owned()), &args.run);
     let session = session::open_locked(context, request.command)?;
     let terminal = TerminalFrontend::new(context, &session, Some(&request));
     let planned = terminal.show_planning(async |events| session.plan_destroy(args.skip_backup, events).await).await?;

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use time::OffsetDateTime;
 
-use crate::atomic_file::{self, Kind};
+use crate::atomic_file::{self, WriteMode};
 use crate::cli::fleet::args::FleetOptions;
 use crate::cli::fleet::driver::Driver;
 use crate::cli::fleet::report::{self, Report};
@@ -188,7 +188,7 @@ fn publish(args: &DriftArgs, problems: &[Trouble], screen: &Screen, metrics: imp
 }
 
 fn write(path: &Path, text: &str) -> Result<(), Failure> {
-    atomic_file::write(path, text.as_bytes(), Kind::Public).map_err(|why| {
+    atomic_file::write(path, text.as_bytes(), WriteMode::Public).map_err(|why| {
         Failure::hinted(
             CommandRule::FileUsable,
             format!("cannot write {}: {why}", path.display()),

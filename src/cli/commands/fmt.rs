@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
 
-use crate::atomic_file::{self, Kind};
+use crate::atomic_file::{self, WriteMode};
 use crate::cli::prelude::*;
 use crate::session::CommandRule;
 use crate::units::{Bytes, has_extension};
@@ -118,7 +118,7 @@ fn format_file(path: &Path, args: &FmtArgs, screen: &Screen) -> Result<Formatted
         return Ok(Formatted::Already);
     }
     if !args.check && args.write {
-        atomic_file::write(path, formatted.as_bytes(), Kind::Existing)
+        atomic_file::write(path, formatted.as_bytes(), WriteMode::Existing)
             .map_err(|error| Failure::ruled(CommandRule::FileUsable, format!("cannot write {name}: {error}")))?;
     }
     if args.list {

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use clap_mangen::Man;
 
-use crate::atomic_file::{self, Kind};
+use crate::atomic_file::{self, WriteMode};
 use crate::cli::exit::MEANINGS;
 use crate::cli::prelude::*;
 use crate::session::CommandRule;
@@ -73,7 +73,7 @@ fn write_all(pages: &[Page], dir: &Path) -> Result<(), String> {
     std::fs::create_dir_all(dir).map_err(|error| error.to_string())?;
     for page in pages {
         let name = page.file_name();
-        atomic_file::write(&dir.join(&name), page.text.as_bytes(), Kind::Public)
+        atomic_file::write(&dir.join(&name), page.text.as_bytes(), WriteMode::Public)
             .map_err(|error| format!("{name}: {error}"))?;
     }
     Ok(())

@@ -1,6 +1,6 @@
 //! `quorate reboot`: reboots the hosts in a rolling pass, after approval.
 
-use crate::cli::approve::Request;
+use crate::cli::approve::ApprovalRequest;
 use crate::cli::frontend::TerminalFrontend;
 use crate::cli::prelude::*;
 use crate::session::RebootScope;
@@ -30,7 +30,7 @@ impl Command for RebootArgs {
 }
 
 async fn reboot(args: &RebootArgs, context: &Context) -> Result<Exit, Failure> {
-    let request = Request::new("reboot", args.if_required.then(|| "-if-required".to_owned()), &args.run);
+    let request = ApprovalRequest::new("reboot", args.if_required.then(|| "-if-required".to_owned()), &args.run);
     let scope = if args.if_required { RebootScope::IfRequired } else { RebootScope::AllHosts };
     let session = session::open_locked(context, request.command)?;
     let terminal = TerminalFrontend::new(context, &session, Some(&request));

@@ -1,6 +1,6 @@
 //! `quorate recover`: rebuilds a cluster that has lost its quorum from one survivor, after approval.
 
-use crate::cli::approve::Request;
+use crate::cli::approve::ApprovalRequest;
 use crate::cli::frontend::plan_and_run;
 use crate::cli::prelude::*;
 use crate::units::MemberName;
@@ -28,7 +28,7 @@ impl Command for RecoverArgs {
     fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
         let from = self.from.iter().map(|name| format!("-from={name}"));
         let lost = self.lost.iter().map(|name| format!("-lost={name}"));
-        let request = Request::new("recover", from.chain(lost), &self.run);
+        let request = ApprovalRequest::new("recover", from.chain(lost), &self.run);
         invocation.on_spec(&self.run.declared, |context| {
             let mut moves_back = false;
             loop {

@@ -6,7 +6,7 @@ use std::sync::{Mutex, PoisonError};
 use crate::cli::prelude::*;
 use crate::cli::signals::Signals;
 use crate::journal::Ending;
-use crate::session::rehearse::{Check, Message, RehearseError, Request};
+use crate::session::rehearse::{Check, Message, RehearsalRequest, RehearseError};
 use crate::session::{CommandRule, Planned};
 use crate::units::{Span, SpanError};
 use crate::view::{Again, rehearsal as view};
@@ -64,7 +64,7 @@ fn parse_command(text: &str) -> Result<String, &'static str> {
 
 fn run(args: &RehearseArgs, context: &Context) -> Result<Exit, Failure> {
     let check = args.check.clone().map(|command| Check { command, timeout: args.check_timeout });
-    let request = Request { backup: args.backup.clone(), check, rollback: args.rollback, keep: args.keep };
+    let request = RehearsalRequest { backup: args.backup.clone(), check, rollback: args.rollback, keep: args.keep };
     let mut session = session::open(context)?;
     session.identity_files = args.identity.iter().map(|path| specs::expand_home(path)).collect();
     let screen = &context.screen;

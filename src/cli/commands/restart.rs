@@ -1,6 +1,6 @@
 //! `quorate restart`: restarts all members in a rolling pass, after approval.
 
-use crate::cli::approve::Request;
+use crate::cli::approve::ApprovalRequest;
 use crate::cli::frontend::plan_and_run;
 use crate::cli::prelude::*;
 use crate::plan::maintenance::Job;
@@ -20,7 +20,7 @@ impl Command for RestartArgs {
     const DOES_WORK: bool = true;
 
     fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
-        let request = Request::new("restart", [], &self.run);
+        let request = ApprovalRequest::new("restart", [], &self.run);
         invocation.on_spec(&self.run.declared, |context| {
             plan_and_run(context, &request, async |session, events| {
                 session.plan_maintenance(Job::Restart, events).await

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::cli::approve::{self, Request};
+use crate::cli::approve::{self, ApprovalRequest};
 use crate::cli::frontend::TerminalFrontend;
 use crate::cli::keys::KeyOptions;
 use crate::cli::prelude::*;
@@ -74,7 +74,7 @@ fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
     let switches = switches.into_iter().filter(|(is_set, _)| *is_set).map(|(_, name)| name.to_owned());
     let options = switches.chain(bump).chain(filter.options()).chain(identities.clone()).chain([source.argument()]);
     // A restore plan depends on a test restore of the backup, so it cannot be saved.
-    let request = Request::new("restore", options, &args.run);
+    let request = ApprovalRequest::new("restore", options, &args.run);
     // The plan for some keys is worth seeing without a terminal, too.
     if filter.is_empty() {
         approve::can_ask(context, &request)?;

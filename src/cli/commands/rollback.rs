@@ -1,6 +1,6 @@
 //! `quorate rollback`: rolls back to the previous version after approval, or lists the options and their costs.
 
-use crate::cli::approve::Request;
+use crate::cli::approve::ApprovalRequest;
 use crate::cli::frontend::TerminalFrontend;
 use crate::cli::prelude::*;
 use crate::plan::rollback::{RollbackMethod, RollbackRequest};
@@ -47,7 +47,10 @@ fn run(args: &RollbackArgs, context: &Context) -> Result<Exit, Failure> {
     let RollbackOptions { to, points, cancel } = &args.options;
     let options = [points.then(|| "-points".to_owned()), cancel.then(|| "-cancel".to_owned())].into_iter().flatten();
     let options = options.chain(to.as_ref().map(|to| format!("-to={to}")));
-    let request = Request { planned_by: Some(&["plan", "-rollback"]), ..Request::new("rollback", options, &args.run) };
+    let request = ApprovalRequest {
+        planned_by: Some(&["plan", "-rollback"]),
+        ..ApprovalRequest::new("rollback", options, &args.run)
+    };
     runtime()?.block_on(async {
         let session = session::open_locked(context, "rollback")?;
         let planned = match make(&args.options, context, &session).await? {

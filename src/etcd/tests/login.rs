@@ -21,7 +21,7 @@ const PASSWORD: &str = "correct horse battery";
 
 /// The behavior of a mock member, whose only user is `root`.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Kind {
+enum AuthBehavior {
     On,
     /// It rejects the tokens that it issues.
     Forgetful,
@@ -32,7 +32,7 @@ enum Kind {
 }
 
 struct MockState {
-    kind: Kind,
+    kind: AuthBehavior,
     logins: u32,
     calls: u32,
     /// The only valid token.
@@ -45,7 +45,7 @@ struct MockMember {
 }
 
 impl MockMember {
-    async fn start(kind: Kind, password: Option<&str>) -> Self {
+    async fn start(kind: AuthBehavior, password: Option<&str>) -> Self {
         let state = Arc::new(Mutex::new(MockState { kind, logins: 0, calls: 0, token: None }));
         let server_state = state.clone();
         let port = serve(move |stream: TcpStream| {
@@ -77,7 +77,7 @@ impl MockMember {
 
     fn turn_off(&self) {
         self.forget_tokens();
-        self.state.lock().unwrap().kind = Kind::Off;
+        self.state.lock().unwrap().kind = AuthBehavior::Off;
     }
 }
 
@@ -104,29 +104,29 @@ async fn respond(state: Arc<Mutex<MockState>>, request: Request<Incoming>) -> Re
     if path == "/etcdserverpb.Auth/Authenticate" {
         state.logins += 1;
         let received = pb::AuthenticateRequest::decode(&body[5..]).unwrap();
-        if kind == Kind::Off {
+        if kind == AuthBehavior::Off {
             return Ok(refusal(9, "etcdserver: authentication is not enabled"));
         }
         if (received.name.as_str(), received.password.as_str()) != ("root", PASSWORD) {
             return Ok(refusal(3, "etcdserver: authentication failed, invalid user ID or password"));
         }
         let given = format!("token.{}", state.logins);
-        if kind != Kind::Forgetful {
+        if kind != AuthBehavior::Forgetful {
             state.token = Some(given.clone());
         }
         return Ok(message(&pb::AuthenticateResponse { header: None, token: given }));
     }
     state.calls += 1;
     match (token, kind) {
-        (None, Kind::Off) => {}
-        (None, Kind::On | Kind::Forgetful | Kind::Strict) => {
+        (None, AuthBehavior::Off) => {}
+        (None, AuthBehavior::On | AuthBehavior::Forgetful | AuthBehavior::Strict) => {
             return Ok(refusal(3, "etcdserver: user name is empty"));
         }
         (Some(token), _) if state.token.as_ref() != Some(&token) => {
             return Ok(refusal(16, "etcdserver: invalid auth token"));
         }
-        (Some(_), Kind::Strict) => return Ok(refusal(7, "etcdserver: permission denied")),
-        (Some(_), Kind::On | Kind::Forgetful | Kind::Off) => {}
+        (Some(_), AuthBehavior::Strict) => return Ok(refusal(7, "etcdserver: permission denied")),
+        (Some(_), AuthBehavior::On | AuthBehavior::Forgetful | AuthBehavior::Off) => {}
     }
     let header = Some(pb::ResponseHeader { revision: 7, ..pb::ResponseHeader::default() });
     Ok(message(&pb::RangeResponse { header, count: 3, ..pb::RangeResponse::default() }))
@@ -164,7 +164,7 @@ async fn denied(mock: &MockMember) -> (Denial, String) {
 
 #[tokio::test]
 async fn one_login_serves_concurrent_requests() {
-    let mock = MockMember::start(Kind::On, Some(PASSWORD)).await;
+    let mock = MockMember::start(AuthBehavior::On, Some(PASSWORD)).await;
     let client = &mock.client;
     let (one, two, three) = tokio::join!(
         client.linearizable_read(),
@@ -184,7 +184,7 @@ async fn one_login_serves_concurrent_requests() {
 
 #[tokio::test]
 async fn expired_token_triggers_one_more_login() {
-    let mock = MockMember::start(Kind::On, Some(PASSWORD)).await;
+    let mock = MockMember::start(AuthBehavior::On, Some(PASSWORD)).await;
     mock.client.linearizable_read().await.unwrap();
     mock.forget_tokens();
     mock.client.linearizable_read().await.unwrap();
@@ -193,7 +193,7 @@ async fn expired_token_triggers_one_more_login() {
 
 #[tokio::test]
 async fn rejected_token_is_retried_only_once() {
-    let mock = MockMember::start(Kind::Forgetful, Some(PASSWORD)).await;
+    let mock = MockMember::start(AuthBehavior::Forgetful, Some(PASSWORD)).await;
     let (denial, text) = denied(&mock).await;
     assert_eq!(denial, Denial::StaleToken);
     assert!(text.contains("invalid auth token"), "{text}");
@@ -202,7 +202,7 @@ async fn rejected_token_is_retried_only_once() {
 
 #[tokio::test]
 async fn wrong_password_is_reported_but_not_shown() {
-    let mock = MockMember::start(Kind::On, Some("something else")).await;
+    let mock = MockMember::start(AuthBehavior::On, Some("something else")).await;
     let (denial, text) = denied(&mock).await;
     assert_eq!(denial, Denial::WrongLogin);
     assert!(text.contains("m1 (test): Authenticate: denied to user \"root\""), "{text}");
@@ -212,7 +212,7 @@ async fn wrong_password_is_reported_but_not_shown() {
 
 #[tokio::test]
 async fn missing_permission_is_named() {
-    let mock = MockMember::start(Kind::Strict, Some(PASSWORD)).await;
+    let mock = MockMember::start(AuthBehavior::Strict, Some(PASSWORD)).await;
     let (denial, text) = denied(&mock).await;
     assert_eq!(denial, Denial::NotPermitted);
     assert!(text.contains("denied to user \"root\": \"etcdserver: permission denied\""), "{text}");
@@ -222,7 +222,7 @@ async fn missing_permission_is_named() {
 
 #[tokio::test]
 async fn missing_user_gets_a_hint() {
-    let mock = MockMember::start(Kind::On, None).await;
+    let mock = MockMember::start(AuthBehavior::On, None).await;
     let (denial, text) = denied(&mock).await;
     assert_eq!(denial, Denial::NoUser);
     assert!(text.contains("denied to a client without a user") && text.contains("set `user` and `password`"), "{text}");
@@ -232,7 +232,7 @@ async fn missing_user_gets_a_hint() {
 
 #[tokio::test]
 async fn no_login_if_authentication_is_disabled() {
-    let mock = MockMember::start(Kind::Off, Some(PASSWORD)).await;
+    let mock = MockMember::start(AuthBehavior::Off, Some(PASSWORD)).await;
     assert_eq!(mock.client.linearizable_read().await.unwrap().0, 7);
     assert_eq!(mock.client.auth_state().await.unwrap(), AuthState::Off);
     assert_eq!(mock.counts(), (0, 2));
@@ -240,7 +240,7 @@ async fn no_login_if_authentication_is_disabled() {
 
 #[tokio::test]
 async fn disabling_authentication_drops_the_token() {
-    let mock = MockMember::start(Kind::On, Some(PASSWORD)).await;
+    let mock = MockMember::start(AuthBehavior::On, Some(PASSWORD)).await;
     mock.client.linearizable_read().await.unwrap();
     mock.turn_off();
     // The old token is rejected, and so is the login. The request then succeeds without either.

@@ -1,7 +1,7 @@
 //! Inventories and variable files in YAML, and the JSON that `ansible-inventory --list` prints.
 
 use super::{AnsibleInventory, EXPORT_HINT, InventoryError, Variable, Variables};
-use crate::yaml::{self, Kind, Node, Scalar, Tag};
+use crate::yaml::{self, Node, NodeKind, Scalar, Tag};
 
 impl From<yaml::Error> for InventoryError {
     fn from(error: yaml::Error) -> Self {
@@ -70,7 +70,7 @@ fn add_group(inventory: &mut AnsibleInventory, name: &str, group: &Node) -> Resu
 
 fn text_of(node: &Node) -> Option<&str> {
     match &node.kind {
-        Kind::Scalar(Scalar { text, .. }) if !node.is_null() => Some(text),
+        NodeKind::Scalar(Scalar { text, .. }) if !node.is_null() => Some(text),
         _ => None,
     }
 }
@@ -79,7 +79,7 @@ fn text_of(node: &Node) -> Option<&str> {
 fn names(node: &Node) -> Result<Vec<(&str, Option<&Node>)>, InventoryError> {
     match (&node.kind, text_of(node)) {
         (_, Some(name)) => Ok(vec![(name, None)]),
-        (Kind::List(items), _) => {
+        (NodeKind::List(items), _) => {
             items.iter().map(|item| Ok((text_of(item).ok_or_else(|| item.error("expected a name"))?, None))).collect()
         }
         _ => Ok(entries(node)?.into_iter().map(|(name, value)| (name, Some(value))).collect()),
@@ -89,14 +89,14 @@ fn names(node: &Node) -> Result<Vec<(&str, Option<&Node>)>, InventoryError> {
 /// Returns the entries of a map, after those that `<<` merges into it. Null is an empty map.
 fn entries(node: &Node) -> Result<Vec<(&str, &Node)>, InventoryError> {
     let pairs = match &node.kind {
-        Kind::Map(pairs) => pairs,
+        NodeKind::Map(pairs) => pairs,
         _ if node.is_null() => return Ok(Vec::new()),
         _ => return Err(node.error("expected a map of NAME: VALUE").into()),
     };
     let (mut merged, mut own) = (Vec::new(), Vec::new());
     for (key, value) in pairs {
         match (key.plain(), &value.kind) {
-            (Some("<<"), Kind::List(maps)) => {
+            (Some("<<"), NodeKind::List(maps)) => {
                 for map in maps.iter().rev() {
                     merged.extend(entries(map)?);
                 }

@@ -11,7 +11,7 @@ use time::macros::datetime;
 use crate::facts::inventory::HostFacts;
 use crate::knowledge::Knowledge;
 use crate::observe::facts;
-use crate::observe::member::{self, Declared, Kind};
+use crate::observe::member::{self, Declared, PathKind};
 use crate::observe::probe_output::ProbeOutput;
 use crate::observe::records;
 use crate::spec::model::{Become, Connection, Member, Ownership, Process, Runtime, Systemd};
@@ -82,11 +82,15 @@ impl ProbeBuilder {
             .line(&format!("size 64000 {path}"))
     }
 
-    fn facts(self, runtime: &Runtime) -> (HostFacts, Vec<(Kind, String)>) {
+    fn facts(self, runtime: &Runtime) -> (HostFacts, Vec<(PathKind, String)>) {
         self.facts_with(runtime, &BTreeMap::new())
     }
 
-    fn facts_with(self, runtime: &Runtime, settings: &BTreeMap<String, String>) -> (HostFacts, Vec<(Kind, String)>) {
+    fn facts_with(
+        self,
+        runtime: &Runtime,
+        settings: &BTreeMap<String, String>,
+    ) -> (HostFacts, Vec<(PathKind, String)>) {
         let output = self.line("end n").0;
         let parsed = ProbeOutput::read(&records::parse(output.as_bytes(), "n").unwrap());
         let member = m1();
@@ -168,12 +172,12 @@ fn config_file_takes_precedence_and_is_requested_if_unread() {
         probe.etcd("/usr/bin/etcd", "1:7", "3.4.23")
     };
     let (facts, missing) = probe().facts(&systemd());
-    assert_eq!(missing, [(Kind::Config, "/etc/etcd.yml".to_owned())]);
+    assert_eq!(missing, [(PathKind::Config, "/etc/etcd.yml".to_owned())]);
     assert!(facts.member.is_none());
     assert!(facts.notes.iter().any(|note| note.contains("/etc/etcd.yml")), "{:?}", facts.notes);
     let config = "name: m1\ndata-dir: /data\nclient-transport-security:\n  cert-file: /c.crt\n  key-file: /c.key\n";
     let (_, missing) = probe().line("config /etc/etcd.yml").blob("content", config).facts(&systemd());
-    let needed = [(Kind::Data, "/data"), (Kind::Cert, "/c.crt"), (Kind::Key, "/c.key")];
+    let needed = [(PathKind::Data, "/data"), (PathKind::Cert, "/c.crt"), (PathKind::Key, "/c.key")];
     assert_eq!(missing, needed.map(|(kind, path)| (kind, path.to_owned())));
     let probe =
         probe().line("config /etc/etcd.yml").blob("content", config).data("/data").line("cert /c.crt").line("missing");
@@ -287,7 +291,7 @@ fn certificates_of_a_new_member_are_inspected() {
     let settings = [("cert-file", "/pki/m.crt"), ("key-file", "/pki/m.key"), ("peer-trusted-ca-file", "/pki/ca.crt")];
     let settings = settings.map(|(name, path)| (name.to_owned(), path.to_owned())).into();
     let (facts, missing) = ProbeBuilder::host().facts_with(&process(), &settings);
-    for file in [(Kind::Cert, "/pki/m.crt"), (Kind::Key, "/pki/m.key"), (Kind::Cert, "/pki/ca.crt")] {
+    for file in [(PathKind::Cert, "/pki/m.crt"), (PathKind::Key, "/pki/m.key"), (PathKind::Cert, "/pki/ca.crt")] {
         assert!(missing.contains(&(file.0, file.1.to_owned())), "{missing:?}");
     }
     let options: Vec<&str> = facts.certificates_without_member.iter().map(|one| one.option.as_str()).collect();

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use super::{Request, Stage};
+use super::{ApplyRequest, Stage};
 use crate::diff::address::can_change_urls;
 use crate::diff::certificates::Observed;
 use crate::diff::{Aspect, Diff, tls};
@@ -126,7 +126,7 @@ impl<'a> Planned<'a> {
 /// Plans one stage.
 pub(super) struct Planner<'p, 'a> {
     pub input: &'p Input<'p>,
-    pub request: &'p Request<'p>,
+    pub request: &'p ApplyRequest<'p>,
     pub gathered: &'p Gathered,
     pub facts: &'p Facts<'a>,
     /// No stage has checked the cluster yet, or a repair has left a member down. An unhealthy cluster is refused even if

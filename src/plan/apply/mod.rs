@@ -23,7 +23,7 @@ const MAX_STAGES: usize = 20;
 
 /// What the user asks for, and what is known besides the inventory.
 #[derive(Clone, Copy)]
-pub(crate) struct Request<'a> {
+pub(crate) struct ApplyRequest<'a> {
     pub replace: &'a [MemberName],
     pub history: &'a History,
     /// An interrupted `destroy` has moved members aside.
@@ -34,12 +34,16 @@ pub(crate) struct Request<'a> {
 }
 
 /// Returns the plan, what it needs first, or every reason to refuse. `input.inventory` includes the absent members.
-pub(crate) fn plan(input: &Input<'_>, request: &Request<'_>, gathered: &Gathered) -> Outcome {
+pub(crate) fn plan(input: &Input<'_>, request: &ApplyRequest<'_>, gathered: &Gathered) -> Outcome {
     request.past.applied_to(plan_and_project(input, request, gathered)?.0)
 }
 
 /// Like [`plan`]. Also returns the differences that remain after the last stage, as far as they can be foreseen.
-pub(super) fn plan_and_project(input: &Input<'_>, request: &Request<'_>, gathered: &Gathered) -> Outcome<(Plan, Diff)> {
+pub(super) fn plan_and_project(
+    input: &Input<'_>,
+    request: &ApplyRequest<'_>,
+    gathered: &Gathered,
+) -> Outcome<(Plan, Diff)> {
     gathered.require(input.cluster.auth.iter().map(|_| Need::Lookup(Lookup::Auth)))?;
     if let Some(observed) = request.certificates {
         certificates::check_block(input.cluster, observed)?;
@@ -101,7 +105,12 @@ enum End {
     Refused(Vec<Refusal>),
 }
 
-fn plan_stages(input: &Input<'_>, request: &Request<'_>, gathered: &Gathered, observed: Facts<'_>) -> Outcome<Course> {
+fn plan_stages(
+    input: &Input<'_>,
+    request: &ApplyRequest<'_>,
+    gathered: &Gathered,
+    observed: Facts<'_>,
+) -> Outcome<Course> {
     let (mut facts, mut plans, mut earlier) = (observed, Vec::<Stage>::new(), Vec::new());
     for _ in 0..MAX_STAGES {
         let diff = facts.diff(input);

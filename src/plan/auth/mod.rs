@@ -205,7 +205,8 @@ fn check(cluster: &Cluster, auth: &Auth, live: &AuthFacts, findings: &mut Findin
         }
         None => {
             let loses_root = |name: &&String| {
-                auth.absent_users.contains(*name) || auth.users.get(*name).is_some_and(|it| !it.roles.contains(ROOT))
+                auth.absent_users.contains(*name)
+                    || auth.users.get(*name).is_some_and(|user| !user.roles.contains(ROOT))
             };
             for name in live
                 .certificate_users

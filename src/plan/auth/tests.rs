@@ -75,6 +75,10 @@ fn a_lockout_is_refused() {
     for (body, live) in cases {
         let (cluster, mut findings) = (cluster(&body), Findings::default());
         check(&cluster, cluster.auth.as_ref().unwrap(), &live, &mut findings);
-        assert_eq!(findings.refusals.iter().map(|it| it.rule.as_str()).collect::<Vec<_>>(), ["auth-lockout"], "{body}");
+        assert_eq!(
+            findings.refusals.iter().map(|refusal| refusal.rule.as_str()).collect::<Vec<_>>(),
+            ["auth-lockout"],
+            "{body}"
+        );
     }
 }

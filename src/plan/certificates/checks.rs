@@ -21,7 +21,10 @@ pub fn files(needs: &Needs<'_>, observed: &Observed, findings: &mut Findings) {
         );
     }
     for file in needs.files {
-        let facts = needs.member.facts().and_then(|it| it.certificates.iter().find(|it| it.option == file.option));
+        let facts = needs
+            .member
+            .facts()
+            .and_then(|facts| facts.certificates.iter().find(|certificate| certificate.option == file.option));
         let problem = facts.and_then(|facts| facts.problem.as_deref());
         if let Some(problem) = problem.or(file.content.is_empty().then_some("it cannot be read")) {
             refuse(
@@ -68,11 +71,9 @@ pub fn removals(all: &[Needs<'_>], observed: &Observed, findings: &mut Findings)
     for (ca, from) in removed {
         let bundle = observed.bundle(from);
         let depends = |chain: &[Certificate]| ca.anchors(chain) && !bundle.iter().any(|kept| kept.anchors(chain));
-        let is_used = all
-            .iter()
-            .flat_map(Needs::own_files)
-            .filter(|file| file.side == from.side)
-            .any(|file| depends(&file.content) || file.handshake.as_ref().is_some_and(|it| depends(&it.presented)));
+        let is_used = all.iter().flat_map(Needs::own_files).filter(|file| file.side == from.side).any(|file| {
+            depends(&file.content) || file.handshake.as_ref().is_some_and(|handshake| depends(&handshake.presented))
+        });
         let (user, fix) = if is_used {
             let is_in_peer_block = from.side == Side::Peer && observed.policy.peer.is_some();
             let block = if is_in_peer_block { "peer" } else { "certificates" };
@@ -104,7 +105,7 @@ pub fn removals(all: &[Needs<'_>], observed: &Observed, findings: &mut Findings)
 pub fn distinguishable(needs: &Needs<'_>, observed: &Observed, findings: &mut Findings) {
     for file in needs.ca_files() {
         let bundle = &observed.bundle(file);
-        let looks_loaded = file.handshake.as_ref().and_then(|it| it.has_loaded(bundle)) == Some(true);
+        let looks_loaded = file.handshake.as_ref().and_then(|handshake| handshake.has_loaded(bundle)) == Some(true);
         if let Some(new) = bundle.iter().find(|ca| looks_loaded && !file.content.contains(ca)) {
             findings.rule(PlanRule::CaRotation).refuse(Finding {
                 observed: format!("{} would replace a CA with the same subject", new.label()),

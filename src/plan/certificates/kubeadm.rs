@@ -39,7 +39,8 @@ pub fn warn(all: &[Needs<'_>], observed: &Observed, findings: &mut Findings) {
     let breaks_key = |(needs, files): &(&Needs<'_>, &KubeadmFiles)| {
         let state = needs.member.host().and_then(|host| host.pod.as_ref()).map(|pod| pod.ca_key).unwrap_or_default();
         let is_rewritten = needs.trust.iter().any(|file| file.path == files.paths.ca_cert);
-        let first = needs.ca_files().find(|file| file.path == files.paths.ca_cert).and_then(|it| it.content.first());
+        let first =
+            needs.ca_files().find(|file| file.path == files.paths.ca_cert).and_then(|file| file.content.first());
         let gets_other_key = is_rewritten && first.is_some_and(|first| !first.has_same_key(ca));
         if gets_other_key { state != CaKeyState::Absent } else { state == CaKeyState::Differs }
     };

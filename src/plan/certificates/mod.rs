@@ -54,11 +54,13 @@ pub(crate) fn check_new_member(input: &Input<'_>, observed: &Observed) -> Result
 fn distrusts_ca(needs: &Needs<'_>, observed: &Observed) -> bool {
     needs.ca_files().any(|file| {
         let ca = &observed.authority(file.side).certificate;
-        let mut valid = file.content.iter().filter(|it| it.is_valid_at(observed.now));
-        let anchor = valid.find(|it| it.anchors(std::slice::from_ref(ca)));
+        let mut valid = file.content.iter().filter(|certificate| certificate.is_valid_at(observed.now));
+        let anchor = valid.find(|certificate| certificate.anchors(std::slice::from_ref(ca)));
         // Another CA with the same subject may be the one that is listed.
         let is_unsure = needs.changes_ca && needs.has_stale_trust;
-        anchor.is_none_or(|anchor| is_unsure || file.handshake.as_ref().and_then(|it| it.lists(anchor)) == Some(false))
+        anchor.is_none_or(|anchor| {
+            is_unsure || file.handshake.as_ref().and_then(|handshake| handshake.lists(anchor)) == Some(false)
+        })
     })
 }
 
@@ -66,8 +68,9 @@ fn distrusts_ca(needs: &Needs<'_>, observed: &Observed) -> bool {
 pub(crate) fn expiring_authorities(observed: &Observed) -> Vec<Note> {
     let Authorities { client, peer } = &observed.authorities;
     let all = [(Side::Client, client)].into_iter().chain(peer.as_ref().map(|peer| (Side::Peer, peer)));
-    let expiring =
-        all.filter(|(_, it)| it.certificate.not_after <= observed.now + observed.policy.renew_before.duration());
+    let expiring = all.filter(|(_, authority)| {
+        authority.certificate.not_after <= observed.now + observed.policy.renew_before.duration()
+    });
     let warning = |(side, authority): (Side, &Authority)| {
         let expiry = authority.certificate.not_after.date();
         let text = format!("ca_cert expires on {expiry}, and its certificates with it: rotate the CA");
@@ -121,7 +124,7 @@ fn passes(
     let changes_ca = all.iter().any(|needs| needs.changes_ca);
     let for_trust = |needs: &Needs<'_>| needs.has_stale_trust || (changes_ca && needs.has_unknown_trust);
     let to_serve = |needs: &Needs<'_>| needs.needs_restart_to_serve;
-    let is_unprepared = all.iter().any(|it| it.has_stale_trust || !it.trust.is_empty() || !it.is_running);
+    let is_unprepared = all.iter().any(|needs| needs.has_stale_trust || !needs.trust.is_empty() || !needs.is_running);
     let trusts_first = changes_ca && (is_unprepared || all.iter().any(for_trust));
     let restarts = trusts_first || all.iter().any(|needs| for_trust(needs) || to_serve(needs));
     let mut restart = Vec::new();

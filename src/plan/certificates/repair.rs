@@ -22,7 +22,8 @@ pub fn steps(
         checks::removals(all, observed, findings);
     }
     let is_repaired = |needs: &Needs<'_>| changes_trust || needs.is_expired;
-    let must_stop = |it: &Needs<'_>| it.is_running && (changes_trust || (it.is_expired && it.needs_restart_to_serve));
+    let must_stop =
+        |needs: &Needs<'_>| needs.is_running && (changes_trust || (needs.is_expired && needs.needs_restart_to_serve));
     let has_data = |needs: &Needs<'_>| needs.member.facts().is_some_and(|facts| facts.data_dir.has_member);
     let names = |is_wanted: &dyn Fn(&Needs<'_>) -> bool| -> Vec<MemberName> {
         all.iter().filter(|needs| is_wanted(needs)).map(|needs| needs.name().clone()).collect()

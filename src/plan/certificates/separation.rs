@@ -113,7 +113,7 @@ impl<'a> Ports<'a> {
         let signer = &observed.authority(side.other()).certificate;
         others.extend(self.own_chains(side.other()).any(|own| signer.anchors(own)).then(|| signer.clone()));
         // An expired CA that was left in one file does not make the ports separate.
-        let is_valid = |chain: &[Certificate]| chain.iter().all(|it| it.is_valid_at(observed.now));
+        let is_valid = |chain: &[Certificate]| chain.iter().all(|certificate| certificate.is_valid_at(observed.now));
         let mut chains = self.chains(side);
         chains.retain(|chain| !accepts(&others, chain) && (is_valid(chain) || self.are_disjoint()));
         chains
@@ -121,12 +121,13 @@ impl<'a> Ports<'a> {
 
     fn has_loaded_files(self) -> bool {
         let mut files = self.ca_files(Side::Client).chain(self.ca_files(Side::Peer));
-        files.all(|file| file.handshake.as_ref().and_then(|it| it.has_loaded(&file.content)) == Some(true))
+        files
+            .all(|file| file.handshake.as_ref().and_then(|handshake| handshake.has_loaded(&file.content)) == Some(true))
     }
 
     fn is_unloaded(self, side: Side, chain: &[Certificate]) -> bool {
         let mut handshakes = self.ca_files(side).filter_map(|file| file.handshake.as_ref());
-        handshakes.any(|it| chain.iter().all(|ca| it.lists(ca) == Some(false)))
+        handshakes.any(|handshake| chain.iter().all(|ca| handshake.lists(ca) == Some(false)))
     }
 
     /// Looks for a CA that the other port would gain, and that is one of `exclusive` or would be new to both ports.

@@ -28,22 +28,24 @@ pub fn check_rung(
     } else {
         ""
     };
-    refuse(member, (&path.to, arch), or_rewrite, findings);
+    refuse(member, &path.to, arch, or_rewrite, findings);
 }
 
 /// Refuses to restore onto a member that would not start.
 pub fn check_restore(member: &SurveyedMember<'_>, version: &Version, knowledge: &Knowledge, findings: &mut Findings) {
     let Some(facts) = member.facts().filter(|facts| facts.binary.version.as_ref() != Some(version)) else { return };
     if let Some(arch) = missing_arch(member, &at_start(facts), version, knowledge) {
-        refuse(member, (version, arch), "", findings);
+        refuse(member, version, arch, "", findings);
     }
 }
 
-fn refuse(member: &SurveyedMember<'_>, (version, arch): (&Version, &str), alternative: &str, findings: &mut Findings) {
+fn refuse(member: &SurveyedMember<'_>, version: &Version, arch: &str, alternative: &str, findings: &mut Findings) {
     let Some(host) = member.host() else { return };
     let by_wrapper = member.facts().is_some_and(|facts| facts.started_by_other);
     let fix = match host.service() {
-        Some(service) if service.unit_name().is_none() || member.facts().is_none_or(|it| it.container.is_none()) => {
+        Some(service)
+            if service.unit_name().is_none() || member.facts().is_none_or(|facts| facts.container.is_none()) =>
+        {
             service.set_variable_hint(&format!("{ARCH_VARIABLE}={arch}"), by_wrapper)
         }
         _ => format!("set {ARCH_VARIABLE}={arch} in the member's environment"),

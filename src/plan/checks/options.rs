@@ -194,24 +194,29 @@ fn flag(
         format!("restart the member on {present}, then plan again")
     };
     match option.source {
-        OptionSource::Argument => findings.rule(PlanRule::OptionRemoved).member(member.view).refuse(Finding { observed: format!("--{} \
-             is set {location}", option.name),
-expected: format!("{} does not recognize this option{since} and would exit with code 2", path.to),
-hint: format!("{instead}{advice}{not_rewritable}; {next_step}") }),
+        OptionSource::Argument => findings.rule(PlanRule::OptionRemoved).member(member.view).refuse(Finding {
+            observed: format!("--{} is set {location}", option.name),
+            expected: format!("{} does not recognize this option{since} and would exit with code 2", path.to),
+            hint: format!("{instead}{advice}{not_rewritable}; {next_step}"),
+        }),
         OptionSource::Environment | OptionSource::ConfigFile { .. } if known_to_running && unguarded.is_some() => {
-            findings.rule(PlanRule::OptionThatGuards).member(member.view).refuse(Finding { observed: format!("{} is \
-                 set {location}", option.name),
-expected: format!(
-                        "{} does not recognize this option{since} and silently ignores it. {}",
-                        path.to,
-                        unguarded.unwrap_or_default()
-                    ),
-hint: format!("{instead}{advice}{not_rewritable}; {next_step}") });
+            findings.rule(PlanRule::OptionThatGuards).member(member.view).refuse(Finding {
+                observed: format!("{} is set {location}", option.name),
+                expected: format!(
+                    "{} does not recognize this option{since} and silently ignores it. {}",
+                    path.to,
+                    unguarded.unwrap_or_default()
+                ),
+                hint: format!("{instead}{advice}{not_rewritable}; {next_step}"),
+            });
         }
-        OptionSource::Environment | OptionSource::ConfigFile { .. } if known_to_running => findings.rule(PlanRule::OptionWithoutEffect).member(member.view).warn(format!(
-                "{} is set {location}; {} does not recognize it{since} and silently ignores it: {instead}{advice}{not_rewritable}",
+        OptionSource::Environment | OptionSource::ConfigFile { .. } if known_to_running => {
+            findings.rule(PlanRule::OptionWithoutEffect).member(member.view).warn(format!(
+                "{} is set {location}; {} does not recognize it{since} and silently ignores it: \
+                 {instead}{advice}{not_rewritable}",
                 option.name, path.to
-            )),
+            ))
+        }
         OptionSource::Environment | OptionSource::ConfigFile { .. } => {}
     }
 }

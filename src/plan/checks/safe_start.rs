@@ -99,19 +99,23 @@ pub fn check_force_new_cluster(member: &SurveyedMember<'_>, findings: &mut Findi
     if !sets_force_new_cluster(&at_start(facts)) {
         return;
     }
-    findings.rule(PlanRule::NoForcedCluster).member(member.view).refuse(Finding { observed: format!("{} is configured \
-         to start with {FORCE_NEW_CLUSTER}, which is only for recovery", member.view.name),
-expected: "a member must stay in its cluster when it starts; with this option it forms a new cluster \
-                           by itself, and the other members' data is lost",
-hint: if facts.started_by_other {
-                // Only the options of the running process are known, so the refusal stays until a restart.
-                format!(
-                    "remove {FORCE_NEW_CLUSTER} from its configuration, then restart it by hand, because its unit does not start \
-                     etcd directly"
-                )
-            } else {
-                format!("remove {FORCE_NEW_CLUSTER} from its configuration; no restart is needed")
-            } });
+    findings.rule(PlanRule::NoForcedCluster).member(member.view).refuse(Finding {
+        observed: format!(
+            "{} is configured to start with {FORCE_NEW_CLUSTER}, which is only for recovery",
+            member.view.name
+        ),
+        expected: "a member must stay in its cluster when it starts; with this option it forms a new cluster \
+                   by itself, and the other members' data is lost",
+        hint: if facts.started_by_other {
+            // Only the options of the running process are known, so the refusal stays until a restart.
+            format!(
+                "remove {FORCE_NEW_CLUSTER} from its configuration, then restart it by hand, because its unit \
+                 does not start etcd directly"
+            )
+        } else {
+            format!("remove {FORCE_NEW_CLUSTER} from its configuration; no restart is needed")
+        },
+    });
 }
 
 fn check_wal_present(member: &SurveyedMember<'_>, findings: &mut Findings) {

@@ -154,7 +154,8 @@ pub fn refuse_recreation(input: &Input<'_>, survey: &Survey<'_>, findings: &mut 
         observed: format!("no member has any data, but {why}"),
         expected: "a new, empty cluster must not replace one that has served clients",
         hint: "check that the data disks are mounted. If the data is lost, run `quorate restore BACKUP`. For a new, \
-               empty cluster, choose another name, and move away everything that was created for the members",
+               empty cluster, choose another name, forget this one with `quorate state rm`, and move away everything \
+               that was created for the members",
     });
 }
 

@@ -19,15 +19,18 @@ pub fn edits(
     joiners: &Joiners,
     findings: &mut Findings,
 ) -> Vec<(MemberName, SettingsChange)> {
-    let kept = changes.kept.iter().filter_map(|it| Some((&it.view.name, &it.entry_in(changes.list)?.peer_urls)));
+    let kept =
+        changes.kept.iter().filter_map(|member| Some((&member.view.name, &member.entry_in(changes.list)?.peer_urls)));
     let all = kept.chain(joiners.iter().map(|(name, joiner)| (name, &joiner.peer_urls)));
     let entries: BTreeSet<String> =
         all.flat_map(|(name, urls)| urls.iter().map(move |url| format!("{name}={url}"))).collect();
     let list = entries.iter().map(String::as_str).collect::<Vec<_>>().join(",");
 
-    let keeps_unit = changes.joining().filter(|it| joiners.get(it.name()).is_some_and(|it| it.create.is_none()));
+    let keeps_unit =
+        changes.joining().filter(|change| joiners.get(change.name()).is_some_and(|joiner| joiner.create.is_none()));
     let keeps_unit = keeps_unit.filter(|_| !input.cluster.runtime.has_fixed_command());
-    let mut edits: Vec<_> = joiners.iter().filter_map(|(name, it)| Some((name.clone(), it.edit.clone()?))).collect();
+    let mut edits: Vec<_> =
+        joiners.iter().filter_map(|(name, joiner)| Some((name.clone(), joiner.edit.clone()?))).collect();
     for member in changes.kept.iter().chain(keeps_unit.map(|change| &change.member)) {
         let Some(facts) = member.facts().map(at_start).filter(|facts| is_outdated(facts, &entries)) else { continue };
         let name = &member.view.name;
@@ -49,7 +52,8 @@ pub fn edits(
 /// A member that uses discovery has no list, and etcd rejects one next to it.
 fn is_outdated(facts: &MemberFacts, entries: &BTreeSet<String>) -> bool {
     let value = |option: &str| facts.option(option).map_or("", |set| set.value.as_str());
-    let uses_discovery = ["discovery", "discovery-srv", "discovery-token"].iter().any(|it| !value(it).is_empty());
+    let uses_discovery =
+        ["discovery", "discovery-srv", "discovery-token"].iter().any(|option| !value(option).is_empty());
     let own: BTreeSet<String> = value("initial-cluster").split(',').map(|entry| entry.trim().to_owned()).collect();
     !uses_discovery && own != *entries
 }

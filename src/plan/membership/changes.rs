@@ -9,7 +9,7 @@ use crate::spec::model::{Cluster, Member};
 use crate::units::{ClusterId, MemberId, MemberName, Version};
 
 /// What happens to one member.
-pub struct Change<'a> {
+pub struct MemberChange<'a> {
     pub declared: &'a Member,
     pub member: SurveyedMember<'a>,
     /// Its entry in the member list, which is removed.
@@ -19,7 +19,7 @@ pub struct Change<'a> {
     pub joins: bool,
 }
 
-impl Change<'_> {
+impl MemberChange<'_> {
     pub fn name(&self) -> &MemberName {
         &self.declared.name
     }
@@ -43,7 +43,7 @@ impl Change<'_> {
 /// All changes, and the cluster that they start from.
 pub struct Changes<'a> {
     /// In the order of execution: members that are down or new, unhealthy ones, then replacements, then removals.
-    pub all: Vec<Change<'a>>,
+    pub all: Vec<MemberChange<'a>>,
     /// The declared members that do not change.
     pub kept: Vec<SurveyedMember<'a>>,
     pub list: &'a [ListedMember],
@@ -78,7 +78,7 @@ impl<'a> Changes<'a> {
             let is_empty = matches!(member.status, MemberState::Absent { .. } | MemberState::NeverStarted { .. });
             if is_rebuilt || (entry.is_none() && is_empty) {
                 let retires = member.facts().is_some() || (is_rebuilt && is_partly_created(&member));
-                all.push(Change { declared, member, entry, retires, joins: true });
+                all.push(MemberChange { declared, member, entry, retires, joins: true });
             } else {
                 kept.push(member);
             }
@@ -88,12 +88,12 @@ impl<'a> Changes<'a> {
             let (entry, retires) =
                 (entry(input.cluster, declared, &member, &newest.members), has_remains(input.cluster, &member, newest));
             if entry.is_some() || retires {
-                all.push(Change { declared, member, entry, retires, joins: false });
+                all.push(MemberChange { declared, member, entry, retires, joins: false });
             }
         }
         // An unhealthy member still votes, as all do under a CORRUPT alarm, so quorum may need it until the dead ones have
         // left. The leader goes last within its group, so that leadership moves at most once.
-        let is_leader = |change: &Change<'_>| change.entry.map(|entry| entry.id) == newest.leader;
+        let is_leader = |change: &MemberChange<'_>| change.entry.map(|entry| entry.id) == newest.leader;
         all.sort_by_key(|change| (change.is_up(), change.is_voting(), !change.joins, is_leader(change)));
         let version = survey.serving_in_cluster().map(|(_, etcd)| &etcd.server_version).min()?.clone();
         let stays = |id: MemberId| {
@@ -114,7 +114,7 @@ impl<'a> Changes<'a> {
         })
     }
 
-    pub fn joining(&self) -> impl Iterator<Item = &Change<'a>> {
+    pub fn joining(&self) -> impl Iterator<Item = &MemberChange<'a>> {
         self.all.iter().filter(|change| change.joins)
     }
 

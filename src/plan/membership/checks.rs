@@ -1,7 +1,7 @@
 //! Checks that the member list may be changed.
 
 use super::Purpose;
-use super::changes::{Change, Changes};
+use super::changes::{Changes, MemberChange};
 use crate::plan::checks::{health, quota};
 use crate::plan::prelude::*;
 
@@ -130,7 +130,7 @@ fn has_quorum(changes: &Changes<'_>, findings: &mut Findings) -> bool {
 }
 
 /// Checks that the block refers to the member that the user means.
-fn check_identity(change: &Change<'_>, changes: &Changes<'_>, findings: &mut Findings) {
+fn check_identity(change: &MemberChange<'_>, changes: &Changes<'_>, findings: &mut Findings) {
     let (name, view) = (change.name(), Some(change.member.view));
     if let Some(entry) = change.entry.filter(|entry| !entry.name.is_empty() && entry.name != name.as_str()) {
         findings.rule(PlanRule::MemberNamed).member(view).refuse(Finding {
@@ -158,7 +158,7 @@ fn check_identity(change: &Change<'_>, changes: &Changes<'_>, findings: &mut Fin
 
 /// Refuses to remove a leader that cannot be asked to transfer leadership.
 fn check_leader(changes: &Changes<'_>, findings: &mut Findings) {
-    let is_leader = |change: &&Change<'_>| change.entry.is_some_and(|entry| Some(entry.id) == changes.leader_id);
+    let is_leader = |change: &&MemberChange<'_>| change.entry.is_some_and(|entry| Some(entry.id) == changes.leader_id);
     if let Some(change) = changes.all.iter().find(is_leader).filter(|change| !change.is_voting()) {
         findings.rule(PlanRule::OneLeader).member(change.member.view).refuse(Finding {
             observed: format!("{} is the leader, but quorate cannot query it", change.name()),
@@ -192,7 +192,7 @@ fn check_version(
         return;
     }
     let up = changes.kept.len() + changes.all.iter().filter(|change| change.is_up()).count();
-    let replaces_live = changes.joining().any(Change::is_up);
+    let replaces_live = changes.joining().any(MemberChange::is_up);
     let is_grown_first = changes.joining().any(|change| !change.is_up());
     // A recovery has no alternative, and can be repeated if the second member fails to start.
     if purpose == Purpose::Apply && (up < 2 || (replaces_live && !is_grown_first && up < 3)) {

@@ -19,7 +19,7 @@ pub fn warn(
 ) {
     let kept = changes.list.iter().filter(|listed| !changes.removes(listed.id)).flat_map(|listed| &listed.client_urls);
     let after: BTreeSet<&str> =
-        kept.chain(joiners.values().flat_map(|it| &it.client_urls)).map(String::as_str).collect();
+        kept.chain(joiners.values().flat_map(|joiner| &joiner.client_urls)).map(String::as_str).collect();
     let before = match purpose {
         Purpose::Apply => changes.list,
         Purpose::Recovery { former } => former,

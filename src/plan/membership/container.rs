@@ -1,6 +1,6 @@
 //! Copies the unit, script or Compose file of a member in a container, for a new member on another host.
 
-use super::changes::Change;
+use super::changes::MemberChange;
 use super::copy::{MAX_BYTES, Obstacle, adapt_other_lines, changed_options};
 use super::derive::{Model, replace_word};
 use crate::facts::inventory::ContainerFacts;
@@ -25,7 +25,7 @@ const OWN_OPTIONS: [&str; 7] = [
     "initial-cluster-state",
 ];
 
-fn refuse(change: &Change<'_>, why: &str, findings: &mut Findings) {
+fn refuse(change: &MemberChange<'_>, why: &str, findings: &mut Findings) {
     findings.rule(PlanRule::ContainerMembership).member(change.member.view).refuse(Finding {
         observed: format!("{} has no container yet, and {why}", change.name()),
         expected: "a new member's container must exist, or be a copy of one on another host",
@@ -35,9 +35,10 @@ fn refuse(change: &Change<'_>, why: &str, findings: &mut Findings) {
 }
 
 /// Refuses a new member whose container cannot be a copy.
-pub(super) fn can_create(input: &Input<'_>, change: &Change<'_>, findings: &mut Findings) -> bool {
+pub(super) fn can_create(input: &Input<'_>, change: &MemberChange<'_>, findings: &mut Findings) -> bool {
     let Runtime::Container(runtime) = &input.cluster.runtime else { return true };
-    let shares_host = |it: &Member| it.name != change.declared.name && it.connection == change.declared.connection;
+    let shares_host =
+        |other: &Member| other.name != change.declared.name && other.connection == change.declared.connection;
     let why = match &runtime.name {
         Some(_) => "a container without a unit or Compose file has no files to copy",
         None if input.cluster.members.iter().any(shares_host) => "quorate does not add a service next to other members",
@@ -50,7 +51,12 @@ pub(super) fn can_create(input: &Input<'_>, change: &Change<'_>, findings: &mut 
     false
 }
 
-pub(super) fn copy_files(input: &Input<'_>, change: &Change<'_>, action: &mut CreateAction, findings: &mut Findings) {
+pub(super) fn copy_files(
+    input: &Input<'_>,
+    change: &MemberChange<'_>,
+    action: &mut CreateAction,
+    findings: &mut Findings,
+) {
     let survey = Survey::from_inventory(input.inventory);
     let Some(model) = Model::find(input.cluster, &survey) else { return };
     let (name, from) = (change.name(), &model.declared.name);

@@ -101,7 +101,8 @@ pub(crate) fn derived_cluster(
     };
     // The new host is checked before it has a container, so paths must be the host's.
     let container = facts.container.as_ref().filter(|container| container.file_kind.starts_container());
-    let on_host = |value: &str| container.map_or(value.to_owned(), |it| super::trial::with_host_paths(value, it));
+    let on_host =
+        |value: &str| container.map_or(value.to_owned(), |container| super::trial::with_host_paths(value, container));
     let mut settings = BTreeMap::new();
     for (name, value) in flags(facts, version, knowledge) {
         if !NOT_COPIED.contains(&name) && !name.starts_with("discovery") {
@@ -125,11 +126,11 @@ pub(crate) fn derived_cluster(
         client_url: new
             .client_url
             .clone()
-            .or_else(|| url(listed.and_then(|it| it.client_urls.first()), "advertise-client-urls")),
+            .or_else(|| url(listed.and_then(|entry| entry.client_urls.first()), "advertise-client-urls")),
         peer_url: new
             .peer_url
             .clone()
-            .or_else(|| url(listed.and_then(|it| it.peer_urls.first()), "initial-advertise-peer-urls")),
+            .or_else(|| url(listed.and_then(|entry| entry.peer_urls.first()), "initial-advertise-peer-urls")),
         data_dir: new.data_dir.clone().or(Some(data_dir)),
         ..new.clone()
     };

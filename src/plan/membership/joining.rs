@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::changes::{Change, Changes};
+use super::changes::{Changes, MemberChange};
 use super::copy::{copy_service, dependencies};
 use super::derive::{Model, derived_cluster, flags, manifest_template};
 use super::{Purpose, bootstrap, container, trial};
@@ -93,7 +93,7 @@ pub fn prepare(
 fn created(
     input: &Input<'_>,
     changes: &Changes<'_>,
-    (change, host): (&Change<'_>, &HostFacts),
+    (change, host): (&MemberChange<'_>, &HostFacts),
     (peers, pins): (&Peers, &BTreeMap<String, &ReleasePin>),
     findings: &mut Findings,
 ) -> Option<Joiner> {
@@ -146,7 +146,7 @@ fn created(
     }
     let wal_dir = action.spec.locate().ok().and_then(|site| site.wal_dir);
     let urls = |option: &str, default: &Vec<String>| {
-        cluster.settings.get(option).map_or_else(|| default.clone(), |it| split(it))
+        cluster.settings.get(option).map_or_else(|| default.clone(), |value| split(value))
     };
     Some(Joiner {
         peer_urls: urls("initial-advertise-peer-urls", &action.spec.advertise_peer_urls),
@@ -195,12 +195,12 @@ fn copy_files(input: &Input<'_>, new: &Member, action: &mut CreateAction, findin
 }
 
 /// Refuses the unit of another member, if each member is an instance of a template under its own name.
-fn check_instance(input: &Input<'_>, change: &Change<'_>, host: &HostFacts, findings: &mut Findings) {
+fn check_instance(input: &Input<'_>, change: &MemberChange<'_>, host: &HostFacts, findings: &mut Findings) {
     let Some(unit) = host.service().and_then(|service| service.unit_name()) else { return };
     let Some((template, instance)) = unit.trim_end_matches(".service").split_once('@') else { return };
     let units = input.inventory.members.iter().filter_map(|view| view.host.known()?.service()?.unit_name());
     let is_of_other =
-        input.inventory.members.iter().any(|it| it.name != *change.name() && it.name.as_str() == instance);
+        input.inventory.members.iter().any(|view| view.name != *change.name() && view.name.as_str() == instance);
     if is_of_other && units.into_iter().any(|other| other != unit) {
         let fix = format!("set unit = \"{template}@{}.service\" in its block", change.name());
         refuse(change, format!("its unit would be {unit}, which is named after another member"), &fix, findings);
@@ -208,7 +208,7 @@ fn check_instance(input: &Input<'_>, change: &Change<'_>, host: &HostFacts, find
 }
 
 /// Checks that the host has no other etcd, and that the old member's client URL also reaches the new one.
-fn check_host(cluster: &Cluster, change: &Change<'_>, host: &HostFacts, findings: &mut Findings) {
+fn check_host(cluster: &Cluster, change: &MemberChange<'_>, host: &HostFacts, findings: &mut Findings) {
     if let Some(facts) = change.member.facts() {
         let advertised = facts.option("advertise-client-urls").filter(|_| facts.data_dir.has_member);
         let declared = cluster.client_url(change.declared);
@@ -241,7 +241,7 @@ fn check_host(cluster: &Cluster, change: &Change<'_>, host: &HostFacts, findings
 fn with_own_unit(
     input: &Input<'_>,
     changes: &Changes<'_>,
-    (change, facts): (&Change<'_>, &MemberFacts),
+    (change, facts): (&MemberChange<'_>, &MemberFacts),
     peers: &Peers,
     findings: &mut Findings,
 ) -> Joiner {
@@ -341,14 +341,14 @@ pub fn all_as_flags(facts: &MemberFacts, version: &Version, knowledge: &Knowledg
 }
 
 /// Refuses arguments with a value that was redacted when it was observed.
-fn check_no_secret(change: &Change<'_>, args: &[String], findings: &mut Findings) {
+fn check_no_secret(change: &MemberChange<'_>, args: &[String], findings: &mut Findings) {
     if let Some(arg) = args.iter().find(|arg| arg.contains(HIDDEN)) {
         let seen = format!("it needs {arg}, and quorate does not copy secrets");
         refuse(change, seen, "remove that option, or add the member with etcdctl", findings);
     }
 }
 
-fn refuse(change: &Change<'_>, seen: String, fix: &str, findings: &mut Findings) {
+fn refuse(change: &MemberChange<'_>, seen: String, fix: &str, findings: &mut Findings) {
     findings.rule(PlanRule::MemberCanJoin).member(change.member.view).refuse(Finding {
         observed: format!("{} cannot join: {seen}", change.name()),
         expected: "a member must be able to start before the member list changes",

@@ -90,7 +90,8 @@ pub(super) fn plan_changes(
 
     // The release is needed on the hosts of new members, and for the backup.
     let needs_release = |name: &MemberName| {
-        changes.joining().any(|change| change.name() == name) || backup.as_ref().is_some_and(|it| it.member == *name)
+        changes.joining().any(|change| change.name() == name)
+            || backup.as_ref().is_some_and(|backup| backup.member == *name)
     };
     let hosts = input.inventory.only(needs_release);
     let running = Input { cluster: &kept_cluster, inventory: &hosts, ..*input };

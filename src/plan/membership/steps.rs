@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::changes::{Change, Changes};
+use super::changes::{Changes, MemberChange};
 use super::joining::Joiner;
 use crate::plan::model::{BackupAction, Joining, MembershipChange, Moment, Retirement};
 use crate::plan::prelude::*;
@@ -87,7 +87,8 @@ pub fn build(
 impl<'a> Builder<'a> {
     /// Returns the member before whose removal the run pauses, unless the last run has paused there.
     fn first_held_removal(&self) -> Option<&'a MemberName> {
-        let removed = || self.changes.all.iter().filter(|change| change.is_up() && !change.joins).map(Change::name);
+        let removed =
+            || self.changes.all.iter().filter(|change| change.is_up() && !change.joins).map(MemberChange::name);
         let was_held =
             |name| self.input.held.is_some_and(|held| held.is_before_removal_of(self.changes.cluster_id, name));
         let holds = self.input.cluster.rollout.hold_before == Some(HoldPoint::Remove) && !removed().all(was_held);
@@ -134,7 +135,7 @@ impl<'a> Builder<'a> {
     ) {
         let version = self.changes.version.clone();
         let created: Vec<MemberName> =
-            joiners.values().filter_map(|it| Some(it.create.as_ref()?.member.clone())).collect();
+            joiners.values().filter_map(|joiner| Some(joiner.create.as_ref()?.member.clone())).collect();
         let for_v2_backup = backup.filter(|backup| backup.v2.is_some()).map(|backup| backup.member.clone());
         let members: Vec<MemberName> = created.iter().cloned().chain(for_v2_backup).collect();
         if !members.is_empty() {
@@ -164,7 +165,7 @@ impl<'a> Builder<'a> {
         self.steps.push(Step::new(action(name, MembershipChange::Trial(trial)), why));
     }
 
-    fn leave(&mut self, change: &Change<'_>) {
+    fn leave(&mut self, change: &MemberChange<'_>) {
         let name = change.name();
         if let Some(entry) = change.entry {
             let can_transfer = change.is_voting() && self.has(Feature::MoveLeader);
@@ -173,6 +174,7 @@ impl<'a> Builder<'a> {
             let before = vec![self.gate()];
             self.voters.retain(|url| !entry.peer_urls.contains(url));
             let why = match (change.joins, entry.is_learner) {
+                (false, _) if change.declared.unlisted.is_some() => "the spec no longer lists it",
                 (false, _) => "the spec declares it absent",
                 (true, false) => "it is replaced, and an empty member must never start under an ID that has voted",
                 (true, true) => "it never finished joining, so it is added again from scratch",

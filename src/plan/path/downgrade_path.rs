@@ -88,12 +88,16 @@ fn check_other_downgrade(to: &Version, live: Minor, enabled_target: Option<Minor
     else {
         return;
     };
-    findings.rule(PlanRule::DowngradeUnderWay).refuse(Finding { observed: format!(
-                "a downgrade to {enabled_target} is enabled in etcd; the cluster version is {live}, and the spec declares {to}"
-            ),
-expected: "a downgrade must be finished or canceled before another starts",
-hint: format!("to finish it, declare a {enabled_target} release; to cancel it, declare a {live} \
-                     release; then apply") });
+    findings.rule(PlanRule::DowngradeUnderWay).refuse(Finding {
+        observed: format!(
+            "a downgrade to {enabled_target} is enabled in etcd; the cluster version is {live}, and the spec \
+             declares {to}"
+        ),
+        expected: "a downgrade must be finished or canceled before another starts",
+        hint: format!(
+            "to finish it, declare a {enabled_target} release; to cancel it, declare a {live} release; then apply"
+        ),
+    });
 }
 
 /// Returns whether all members have the newer minor version and nothing holds the cluster version back. It may then

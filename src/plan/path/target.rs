@@ -40,7 +40,7 @@ pub fn find(
         return downgrade_path::path(to, live, rung, survey, findings);
     }
     if to.minor() < live {
-        unsupported_downgrade::refuse(cluster, live, (survey, knowledge), findings);
+        unsupported_downgrade::refuse(cluster, live, survey, knowledge, findings);
         return None;
     }
     let next = knowledge.next_minor(live);

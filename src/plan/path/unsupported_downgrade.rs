@@ -4,7 +4,7 @@ use crate::plan::path::target::describe_versions;
 use crate::plan::prelude::*;
 
 /// Refuses the downgrade and lists the remaining options.
-pub fn refuse(cluster: &Cluster, live: Minor, (survey, knowledge): (&Survey<'_>, &Knowledge), findings: &mut Findings) {
+pub fn refuse(cluster: &Cluster, live: Minor, survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
     let to = &cluster.version;
     let lowest = knowledge.lowest_by_downgrade(live);
     let etcd_limit = match lowest {

@@ -22,7 +22,8 @@ pub fn needed(knowledge: &Knowledge, path: &Transition, survey: &Survey<'_>) -> 
 pub fn affected<'s>(hazard: &HazardKind, path: &Transition, survey: &'s Survey<'_>) -> Vec<&'s str> {
     let is_old = |etcd: &EtcdFacts| etcd.server_version.minor() < path.to.minor();
     // Only a member that joined later is started like this. No request tells whether a key was written since.
-    let joined = |facts: &MemberFacts| facts.option("initial-cluster-state").is_some_and(|it| it.value == "existing");
+    let joined =
+        |facts: &MemberFacts| facts.option("initial-cluster-state").is_some_and(|option| option.value == "existing");
     let is_affected = |member: &&SurveyedMember<'_>| {
         let (Some(etcd), Some(facts)) = (member.etcd(), member.facts()) else { return false };
         let unwritten = etcd.revision.is_some_and(|revision| revision.0 <= 1);

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::Request;
+use super::RecoveryRequest;
 use super::survivor::Survivor;
 use crate::facts::inventory::FailureKind;
 use crate::facts::urls::host_of;
@@ -28,7 +28,7 @@ pub fn has_quorum(etcd: &EtcdFacts) -> bool {
 
 /// The survivor of an unfinished recovery may be serving alone, and the members that were joining it have only part of
 /// its data.
-pub fn check_forced_is_known(survey: &Survey<'_>, request: &Request, findings: &mut Findings) {
+pub fn check_forced_is_known(survey: &Survey<'_>, request: &RecoveryRequest, findings: &mut Findings) {
     let forced = request.forced.as_ref().filter(|name| !request.lost.contains(name));
     let Some(member) = forced.and_then(|name| survey.member(name)).filter(|member| member.host().is_none()) else {
         return;
@@ -42,7 +42,7 @@ pub fn check_forced_is_known(survey: &Survey<'_>, request: &Request, findings: &
 }
 
 /// A member that an unfinished recovery has forced has a quorum of one, and still has to be restarted.
-pub fn is_quorum_lost(survey: &Survey<'_>, request: &Request, findings: &mut Findings) -> bool {
+pub fn is_quorum_lost(survey: &Survey<'_>, request: &RecoveryRequest, findings: &mut Findings) -> bool {
     let mut serving = survey.serving().filter(|(view, _)| request.forced.as_ref() != Some(&view.name));
     let Some((view, _)) = serving.find(|(_, etcd)| has_quorum(etcd)) else { return true };
     findings.rule(PlanRule::QuorumLost).refuse(Finding {
@@ -67,14 +67,16 @@ pub fn check_queried(survey: &Survey<'_>, findings: &mut Findings) {
 /// The logs of different clusters cannot be compared, and a serving member of another cluster is never stopped.
 pub fn check_one_history(
     survey: &Survey<'_>,
-    request: &Request,
+    request: &RecoveryRequest,
     (chosen, survivors): (&Survivor<'_>, &[Survivor<'_>]),
     findings: &mut Findings,
 ) {
     let serves_other = survey.serving().any(|(_, etcd)| etcd.cluster_id != chosen.cluster_id);
     let is_open = request.from.is_none() && request.forced.is_none();
     if serves_other || (is_open && survivors.iter().any(|other| other.cluster_id != chosen.cluster_id)) {
-        let each = survivors.iter().map(|it| format!("{} has the data of cluster {}", it.name(), it.cluster_id));
+        let each = survivors
+            .iter()
+            .map(|survivor| format!("{} has the data of cluster {}", survivor.name(), survivor.cluster_id));
         findings.rule(PlanRule::DataOfOneCluster).refuse(Finding {
             observed: each.collect::<Vec<_>>().join(", "),
             expected: "it must be clear which cluster to recover",
@@ -110,12 +112,13 @@ pub fn voters(input: &Input<'_>, witness: Option<&EtcdFacts>, chosen: &Survivor<
 pub fn check_no_hidden_quorum(
     input: &Input<'_>,
     survey: &Survey<'_>,
-    request: &Request,
+    request: &RecoveryRequest,
     voters: &Voters,
     findings: &mut Findings,
 ) {
     let declared = |name: &str| {
-        let member = input.cluster.members.iter().chain(&input.cluster.absent).find(|it| it.name.as_str() == name)?;
+        let member =
+            input.cluster.members.iter().chain(&input.cluster.absent).find(|member| member.name.as_str() == name)?;
         Some((member, survey.member(&member.name)?))
     };
     let is_known = |name: &str| voters.urls.contains_key(name) || declared(name).is_some();
@@ -210,7 +213,7 @@ impl Doubt {
 }
 
 /// Finds what would keep the survivor from being copied or started, while the other members still have their data.
-pub fn check_can_start(input: &Input<'_>, request: &Request, chosen: &Survivor<'_>, findings: &mut Findings) {
+pub fn check_can_start(input: &Input<'_>, request: &RecoveryRequest, chosen: &Survivor<'_>, findings: &mut Findings) {
     let (name, member, facts) = (chosen.name(), &chosen.member, chosen.facts);
     // After an interrupted forced start the option is quorate's own, and the run removes it.
     if request.forced.as_ref() != Some(name) {
@@ -255,7 +258,8 @@ pub fn warn_of_loss(
     findings: &mut Findings,
 ) {
     let (name, commit) = (chosen.name(), chosen.commit);
-    let logs: Vec<String> = survivors.iter().map(|it| format!("{} {}", it.name(), it.commit)).collect();
+    let logs: Vec<String> =
+        survivors.iter().map(|survivor| format!("{} {}", survivor.name(), survivor.commit)).collect();
     findings.pass(PlanRule::SurvivorFound, format!("committed raft index: {}", logs.join(", ")));
 
     let revision = chosen.member.etcd().and_then(|etcd| etcd.revision);
@@ -285,7 +289,7 @@ pub fn warn_of_loss(
 }
 
 /// A stopped member's revision is not known until it has replayed its WAL.
-pub fn compare_with_log(chosen: &Survivor<'_>, request: &Request, findings: &mut Findings) {
+pub fn compare_with_log(chosen: &Survivor<'_>, request: &RecoveryRequest, findings: &mut Findings) {
     let Some((_, last, until)) = request.log_end.filter(|(cluster_id, ..)| *cluster_id == chosen.cluster_id) else {
         return;
     };

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use super::survivor::Survivor;
-use super::{Request, checks};
+use super::{RecoveryRequest, checks};
 use crate::plan::checks::health;
 use crate::plan::needs::{Proof, Verdict};
 use crate::plan::prelude::*;
@@ -30,7 +30,7 @@ struct Candidates<'a> {
 pub fn choose<'a>(
     input: &Input<'a>,
     survey: &Survey<'a>,
-    request: &Request,
+    request: &RecoveryRequest,
     findings: &mut Findings,
 ) -> Option<Choice<'a>> {
     if !health::one_cluster(survey, findings) || !checks::is_quorum_lost(survey, request, findings) {
@@ -40,11 +40,13 @@ pub fn choose<'a>(
     checks::check_forced_is_known(survey, request, findings);
     let witness = survey.serving_voters().map(|(_, etcd)| etcd).max_by_key(|etcd| etcd.raft_index);
     let mut candidates = Candidates::find(input, survey, request, witness);
-    let unproven = |it: &Survivor<'_>| {
+    let unproven = |survivor: &Survivor<'_>| {
         // The member of an unfinished recovery proves itself by serving, and its data changes while it does.
-        let serves = request.forced.as_ref() == Some(it.name()) && it.member.etcd().is_some_and(checks::has_quorum);
-        let proof = it.missing_proof(request.verdicts.get(it.name()), input.knowledge).filter(|_| !serves)?;
-        Some(Choice::Unproven(it.name().clone(), proof))
+        let serves =
+            request.forced.as_ref() == Some(survivor.name()) && survivor.member.etcd().is_some_and(checks::has_quorum);
+        let proof =
+            survivor.missing_proof(request.verdicts.get(survivor.name()), input.knowledge).filter(|_| !serves)?;
+        Some(Choice::Unproven(survivor.name().clone(), proof))
     };
     let Some(chosen) = candidates.chosen(request) else {
         let from = request.from.as_ref().filter(|name| !request.lost.contains(name) && !request.has_moved_back);
@@ -79,7 +81,7 @@ pub fn choose<'a>(
 }
 
 impl<'a> Candidates<'a> {
-    fn find(input: &Input<'a>, survey: &Survey<'a>, request: &Request, witness: Option<&EtcdFacts>) -> Self {
+    fn find(input: &Input<'a>, survey: &Survey<'a>, request: &RecoveryRequest, witness: Option<&EtcdFacts>) -> Self {
         let mut all = Self { usable: Vec::new(), rejected: Vec::new(), objections: Vec::new() };
         for declared in &input.cluster.members {
             let Some(&member) = survey.member(&declared.name) else { continue };
@@ -98,19 +100,27 @@ impl<'a> Candidates<'a> {
             }
         }
         // The sort is stable, so the spec's order comes last.
-        all.usable.sort_by_key(|it| {
-            Reverse((it.commit, it.has_space_for_copy(), it.member.etcd().is_some(), it.member.has_process()))
+        all.usable.sort_by_key(|survivor| {
+            Reverse((
+                survivor.commit,
+                survivor.has_space_for_copy(),
+                survivor.member.etcd().is_some(),
+                survivor.member.has_process(),
+            ))
         });
         all
     }
 
     fn is_rejected(&self, name: &MemberName) -> bool {
-        self.rejected.iter().any(|it| it.name() == name)
+        self.rejected.iter().any(|survivor| survivor.name() == name)
     }
 
-    fn chosen(&self, request: &Request) -> Option<Survivor<'a>> {
+    fn chosen(&self, request: &RecoveryRequest) -> Option<Survivor<'a>> {
         let named = |name: &MemberName, reason| {
-            self.usable.iter().find(|it| it.name() == name).map(|it| Survivor { reason, ..it.clone() })
+            self.usable
+                .iter()
+                .find(|survivor| survivor.name() == name)
+                .map(|survivor| Survivor { reason, ..survivor.clone() })
         };
         match (&request.from, &request.forced) {
             (Some(name), _) => named(name, "-from names it"),
@@ -123,7 +133,7 @@ impl<'a> Candidates<'a> {
         }
     }
 
-    fn refuse(&self, request: &Request, findings: &mut Findings) {
+    fn refuse(&self, request: &RecoveryRequest, findings: &mut Findings) {
         let causes = self.objections.iter().filter(|(name, _)| request.from.as_ref().is_none_or(|from| from == *name));
         let causes: Vec<String> = causes.map(|(name, why)| format!("{name}: {why}")).collect();
         let seen = match &request.from {
@@ -161,7 +171,7 @@ impl<'a> Candidates<'a> {
 }
 
 /// A trial that only timed out says nothing against the data, so no older log is chosen instead.
-fn report_proof(input: &Input<'_>, request: &Request, chosen: &Survivor<'_>, findings: &mut Findings) {
+fn report_proof(input: &Input<'_>, request: &RecoveryRequest, chosen: &Survivor<'_>, findings: &mut Findings) {
     let name = chosen.name();
     match request.verdicts.get(name) {
         Some(Verdict::Served) => {

@@ -27,7 +27,7 @@ use survivor::Survivor;
 
 /// What the user asks for, and what is known besides the inventory.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Request {
+pub(crate) struct RecoveryRequest {
     /// The survivor to recover from, instead of the one with the newest log.
     pub from: Option<MemberName>,
     /// The members that the user knows not to be serving.
@@ -47,14 +47,14 @@ pub(crate) struct Request {
 }
 
 /// Returns the plan, what it needs first, or every reason to refuse. `input.inventory` includes the absent members.
-pub(crate) fn decide(input: &Input<'_>, request: &Request, gathered: &Gathered) -> Outcome {
+pub(crate) fn decide(input: &Input<'_>, request: &RecoveryRequest, gathered: &Gathered) -> Outcome {
     let mut plan = crate::plan::urls::repair::for_recovery(input, |input| decide_in_place(input, request, gathered))?;
     going_back::review(&mut plan, input)?;
     Ok(plan)
 }
 
-fn decide_in_place(input: &Input<'_>, request: &Request, gathered: &Gathered) -> Outcome {
-    let request = &Request { verdicts: gathered.verdicts.clone(), ..request.clone() };
+fn decide_in_place(input: &Input<'_>, request: &RecoveryRequest, gathered: &Gathered) -> Outcome {
+    let request = &RecoveryRequest { verdicts: gathered.verdicts.clone(), ..request.clone() };
     let mut findings = Findings::default();
     data_swap::check(input.inventory)?;
     let survey = Survey::from_inventory(input.inventory);
@@ -79,7 +79,12 @@ fn decide_in_place(input: &Input<'_>, request: &Request, gathered: &Gathered) ->
     gathered.plan(input, (&wanted, &[]), |input| plan(input, request, &start, findings.clone()))
 }
 
-fn plan(input: &Input<'_>, request: &Request, start: &Start<'_>, findings: Findings) -> Result<Plan, Vec<Refusal>> {
+fn plan(
+    input: &Input<'_>,
+    request: &RecoveryRequest,
+    start: &Start<'_>,
+    findings: Findings,
+) -> Result<Plan, Vec<Refusal>> {
     let rejoining = Input { cluster: &start.cluster, inventory: &start.inventory, cut_off: true, ..*input };
     let survey = Survey::from_inventory(&start.inventory);
     let others = start.cluster.members.iter().map(|member| &member.name);

@@ -1,6 +1,6 @@
 //! Orders the steps that restore quorum.
 
-use super::Request;
+use super::RecoveryRequest;
 use super::survivor::Survivor;
 use crate::plan::checks::hosts::rollback_point_size;
 use crate::plan::model::{MembershipChange, Suspension};
@@ -12,7 +12,7 @@ use crate::plan::steps::action;
 /// survivor serves.
 pub fn with_forced_start(
     input: &Input<'_>,
-    request: &Request,
+    request: &RecoveryRequest,
     survivor: &Survivor<'_>,
     mut steps: Vec<Step>,
 ) -> Vec<Step> {
@@ -58,14 +58,16 @@ fn suspend(member: &SurveyedMember<'_>, may_resume: bool, why: &str) -> Step {
     let has_data = member.facts().is_some_and(|facts| facts.data_dir.has_member && !facts.data_dir.lacks_log);
     let service = member.host().and_then(|host| host.service());
     let suspension = Suspension {
-        starts_again: may_resume && has_data && (member.has_process() || service.is_some_and(|it| it.is_starting())),
+        starts_again: may_resume
+            && has_data
+            && (member.has_process() || service.is_some_and(|service| service.is_starting())),
         enables_again: may_resume && has_data && service.is_some_and(|service| service.is_enabled()),
     };
     let stop = action(&member.view.name, MembershipChange::Suspend(suspension));
     Step::new(stop, why).undo(Undo::StartAgain)
 }
 
-fn force(input: &Input<'_>, request: &Request, survivor: &Survivor<'_>) -> Step {
+fn force(input: &Input<'_>, request: &RecoveryRequest, survivor: &Survivor<'_>) -> Step {
     let (name, arguments) = (survivor.name(), survivor.forced_arguments(input.knowledge));
     let (cluster_id, lost) = (survivor.cluster_id, request.lost.clone());
     let force = action(name, MembershipChange::ForceNewCluster { arguments, cluster_id, lost });

@@ -1,6 +1,6 @@
 //! The members that a cluster can be recovered from.
 
-use super::Request;
+use super::RecoveryRequest;
 use crate::facts::inventory::{Alarm, ListedMember};
 use crate::plan::membership::joining::{all_as_flags, instead_of_config_file};
 use crate::plan::prelude::*;
@@ -27,7 +27,11 @@ pub struct Survivor<'a> {
 
 impl<'a> Survivor<'a> {
     /// Returns the member as a survivor, or why it is none.
-    pub fn new(declared: &'a Member, member: SurveyedMember<'a>, request: &Request) -> Result<Self, &'static str> {
+    pub fn new(
+        declared: &'a Member,
+        member: SurveyedMember<'a>,
+        request: &RecoveryRequest,
+    ) -> Result<Self, &'static str> {
         member.host().ok_or("its host cannot be reached")?;
         let facts = member.facts().filter(|facts| facts.data_dir.has_member).ok_or("it has no data")?;
         if member.etcd().is_some_and(|etcd| etcd.is_learner) {

@@ -79,7 +79,7 @@ pub(super) fn members(
         let generated = || create::site(cluster, name).map(|site| (site.data_dir, site.wal_dir));
         let Some((data_dir, mut wal_dir)) = configured.or_else(generated) else { continue };
         if let Some(inner) = wal_dir.take_if(|wal| is_below(wal, &data_dir)) {
-            refuse_nested_wal_dir(member, (&data_dir, &inner), findings);
+            refuse_nested_wal_dir(member, &data_dir, &inner, findings);
         }
         members.insert(
             name.clone(),
@@ -153,7 +153,7 @@ pub(super) fn binaries(
 
 /// Refuses a custom WAL directory inside the data directory. A restored WAL goes to etcd's default location, or is
 /// staged next to an external WAL directory.
-fn refuse_nested_wal_dir(member: &SurveyedMember<'_>, (data, wal): (&str, &str), findings: &mut Findings) {
+fn refuse_nested_wal_dir(member: &SurveyedMember<'_>, data: &str, wal: &str, findings: &mut Findings) {
     let usual = format!("{}/member/wal", data.trim_end_matches('/'));
     if wal == usual {
         return;
@@ -177,14 +177,17 @@ pub(super) fn refuse_undeclared_quorum(input: &Input<'_>, survey: &Survey<'_>, f
     if voting.len() < survey.quorum() {
         return;
     }
-    findings.rule(PlanRule::MemberNotDeclared).refuse(Finding { observed: format!(
-                "{} of {} voters are not declared: {}. They would be neither stopped nor restored",
-                voting.len(),
-                survey.voters(),
-                voting.join(", ")
-            ),
-expected: "undeclared members must not have a quorum, or the old cluster keeps serving next to the restored one",
-hint: "declare them, or remove them from the cluster first (`etcdctl member remove`)" });
+    findings.rule(PlanRule::MemberNotDeclared).refuse(Finding {
+        observed: format!(
+            "{} of {} voters are not declared: {}. They would be neither stopped nor restored",
+            voting.len(),
+            survey.voters(),
+            voting.join(", ")
+        ),
+        expected: "undeclared members must not have a quorum, or the old cluster keeps serving next to the \
+                   restored one",
+        hint: "declare them, or remove them from the cluster first (`etcdctl member remove`)",
+    });
 }
 
 pub(super) fn warn_undeclared(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) {

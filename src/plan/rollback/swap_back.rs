@@ -19,7 +19,7 @@ use crate::plan::transition::Direction;
 use crate::spec::model::OnFailure;
 
 /// A member to roll back, and how.
-struct Change<'a> {
+struct MemberRollback<'a> {
     member: SurveyedMember<'a>,
     binary: BinaryChange,
     /// The edits that revert the upgrade's changes to its settings files, if any.
@@ -53,7 +53,7 @@ pub fn plan(
         direction: Direction::Up,
         downgrade_target: None,
     };
-    let changes: Vec<Change<'_>> = survey
+    let changes: Vec<MemberRollback<'_>> = survey
         .members
         .iter()
         .filter(|member| path.left.contains(&member.view.name))
@@ -62,7 +62,7 @@ pub fn plan(
             let readd = readd::needed(from.input.knowledge, survey, member, to, &binary);
             let settings = settings::rollback_change(member, to);
             let release = binaries::release_for(from, member, to);
-            Some(Change {
+            Some(MemberRollback {
                 member: *member,
                 binary,
                 settings,
@@ -113,7 +113,7 @@ fn check(
     from: &RollbackInput<'_>,
     survey: &Survey<'_>,
     path: &Transition,
-    changes: &[Change<'_>],
+    changes: &[MemberRollback<'_>],
     findings: &mut Findings,
 ) {
     health::check(from.input.cluster, survey, from.input.knowledge, findings);
@@ -159,10 +159,10 @@ fn refuse_leaderless(survey: &Survey<'_>, findings: &mut Findings) {
     });
 }
 
-fn steps(from: &StepInputs<'_>, mut changes: Vec<Change<'_>>, to: &Version) -> Vec<Step> {
+fn steps(from: &StepInputs<'_>, mut changes: Vec<MemberRollback<'_>>, to: &Version) -> Vec<Step> {
     let leader = from.survey.leader();
     // Stopped members go first: they need no quorum, and may restore it for the running ones.
-    let is_down = |change: &Change<'_>| matches!(change.member.status, MemberState::Stopped { .. });
+    let is_down = |change: &MemberRollback<'_>| matches!(change.member.status, MemberState::Stopped { .. });
     changes.sort_by_key(|change| match (change.needs_recovery, leader == Some(&change.member.view.name)) {
         (true, _) if is_down(change) => 0,
         (true, _) => 1,
@@ -200,7 +200,7 @@ fn steps(from: &StepInputs<'_>, mut changes: Vec<Change<'_>>, to: &Version) -> V
     } else {
         "all members must be serving, with an unchanged member list and cluster version"
     };
-    upgrade::finish_at(from, to, (why, health_gates.clone()), &mut steps);
+    upgrade::finish_at(from, to, why, health_gates.clone(), &mut steps);
     let size = from.survey.serving().filter_map(|(_, etcd)| etcd.db_size).max().unwrap_or_default();
     let why = "all members must hold the same data";
     let compare = Action::CompareData { moment: Moment::AtTheEnd };
@@ -241,7 +241,7 @@ fn start_members_on_old_binary(from: &StepInputs<'_>, to: &Version, steps: &mut 
 }
 
 /// Stages the old release on hosts that did not keep its binary, as after a manual upgrade.
-fn stage(from: &StepInputs<'_>, changes: &[Change<'_>], to: &Version, steps: &mut Vec<Step>) {
+fn stage(from: &StepInputs<'_>, changes: &[MemberRollback<'_>], to: &Version, steps: &mut Vec<Step>) {
     let not_kept: Vec<_> = changes.iter().filter(|change| change.release.is_some()).collect();
     if not_kept.is_empty() {
         return;
@@ -260,7 +260,7 @@ fn stage(from: &StepInputs<'_>, changes: &[Change<'_>], to: &Version, steps: &mu
     steps.push(Step::new(action, why).takes(estimate::transfer(size)));
 }
 
-fn swaps(change: &Change<'_>) -> bool {
+fn swaps(change: &MemberRollback<'_>) -> bool {
     change.member.facts().is_some_and(|facts| facts.binary.sha256 != Some(change.binary.new_sha256))
 }
 
@@ -268,7 +268,7 @@ fn swaps(change: &Change<'_>) -> bool {
 /// step; the second is empty while other members are still unhealthy.
 fn member_step(
     from: &StepInputs<'_>,
-    change: &Change<'_>,
+    change: &MemberRollback<'_>,
     to: &Version,
     health_gates: (&[Gate], &[Gate]),
     steps: &mut Vec<Step>,
@@ -326,7 +326,7 @@ fn member_step(
     steps.push(Step::new(change, why).before(before).after(after).undo(undo).takes(duration));
 }
 
-fn operations(from: &StepInputs<'_>, change: &Change<'_>, role: Role, running: &Version) -> Vec<Operation> {
+fn operations(from: &StepInputs<'_>, change: &MemberRollback<'_>, role: Role, running: &Version) -> Vec<Operation> {
     let rollout = &from.cluster.rollout;
     let mut operations = Vec::new();
     if role != Role::Down {

@@ -196,7 +196,7 @@ plan_rules! {
         "If no member has data, a disk may be unmounted or the hosts may be new. A new, empty cluster would be \
          mistaken for the old one.",
         "Find the data, or restore a backup with `quorate restore`. To create a new, empty cluster, choose another \
-         name.";
+         name, and forget the old one with `quorate state rm`.";
     CreatedAgain: "created-again",
         "A cluster that was destroyed, and is still declared, is created again without its data.",
         "Clients would find an empty cluster under the old name and addresses.",
@@ -747,7 +747,7 @@ plan_rules! {
         "If a majority of the members can be started with their data, do that instead.";
     LogIsNewer: "log-is-newer",
         "A recovery should not lose writes that the change log has.",
-        "The follower may have recorded writes that never reached the survivor.",
+        "The recorder may have stored writes that never reached the survivor.",
         "Run `quorate restore -to-time=latest` instead, or restore those keys afterwards with -prefix.";
     KeysRestorable: "keys-restorable",
         "A restore of keys needs etcd 3.4 or later, and a source that has at least one of the keys.",

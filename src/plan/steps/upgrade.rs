@@ -458,7 +458,7 @@ fn downgrade_end_delay(from: &StepInputs<'_>, release: &Version) -> Option<Span>
 }
 
 /// Adds a final step with the given gates, for a version other than the transition's target.
-pub fn finish_at(from: &StepInputs<'_>, version: &Version, (why, gates): (&str, Vec<Gate>), steps: &mut Vec<Step>) {
+pub fn finish_at(from: &StepInputs<'_>, version: &Version, why: &str, gates: Vec<Gate>, steps: &mut Vec<Step>) {
     let mut after = gates;
     after.push(Gate::ClusterVersion { minor: version.minor(), within: from.cluster.rollout.version_timeout });
     let action = Action::Finish { version: version.clone(), minor: version.minor() };

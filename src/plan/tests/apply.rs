@@ -74,7 +74,7 @@ impl Situation {
     pub(super) fn apply_and_project(&self, replace: &[&str]) -> (Outcome<(Plan, Diff)>, Vec<Need>) {
         let replace: Vec<MemberName> = replace.iter().map(|name| name.parse().unwrap()).collect();
         let history = &History::default();
-        let request = apply::Request {
+        let request = apply::ApplyRequest {
             replace: &replace,
             history,
             is_partly_destroyed: false,

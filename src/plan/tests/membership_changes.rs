@@ -423,10 +423,10 @@ fn every_join_is_tried_before_anything_changes() {
     let plan = with_members("3.5.37", 4).managed().not_created("m4").changed(&["m3"]);
     let is_trial = |change: &MembershipChange| matches!(change, MembershipChange::Trial(_));
     let first: Vec<_> =
-        plan.steps().filter_map(|step| step.membership_change()).take_while(|(_, it)| is_trial(it)).collect();
+        plan.steps().filter_map(|step| step.membership_change()).take_while(|(_, change)| is_trial(change)).collect();
     assert_eq!(first.iter().map(|(member, _)| member.as_str()).collect::<Vec<_>>(), ["m3", "m4"]);
     let MembershipChange::Trial(trial) = first[1].1 else { panic!() };
-    let last = |option: &str| trial.arguments.iter().rev().find_map(|it| it.strip_prefix(option)).unwrap();
+    let last = |option: &str| trial.arguments.iter().rev().find_map(|argument| argument.strip_prefix(option)).unwrap();
     assert!(
         last("--listen-client-urls=").split(',').chain([last("--listen-peer-urls=")]).all(|url| url.ends_with(":0"))
     );
@@ -448,8 +448,9 @@ fn a_removed_client_url_comes_first_in_the_plan() {
     let (first, _) = text.split_once("+ member").unwrap();
     let (lost, needed) = first.split_once("They need these endpoints:").unwrap();
     let url = |member: &str| {
-        plan.declared
-            .client_url(plan.declared.with_absent().members.iter().find(|it| it.name.as_str() == member).unwrap())
+        plan.declared.client_url(
+            plan.declared.with_absent().members.iter().find(|declared| declared.name.as_str() == member).unwrap(),
+        )
     };
     assert!(lost.contains(&url("m1")) && !needed.contains(&url("m1")), "{text}");
     assert!(["m2", "m3", "m4"].iter().all(|member| needed.contains(&url(member))), "{text}");

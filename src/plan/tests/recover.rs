@@ -7,7 +7,7 @@ use crate::plan::model::{Plan, Refusal};
 use crate::plan::needs::{Need, NoPlan, Outcome};
 use crate::plan::needs::{Proof, Verdict};
 use crate::plan::recover;
-use crate::plan::recover::Request;
+use crate::plan::recover::RecoveryRequest;
 use crate::plan::testing::member_id;
 use crate::units::{ClusterId, RaftIndex};
 use crate::view::{Style, plan_text};
@@ -19,16 +19,16 @@ fn cluster_id() -> ClusterId {
 }
 
 /// A request with the commit index in the WAL of each numbered member.
-fn with_logs(commits: &[(usize, u64)]) -> Request {
+fn with_logs(commits: &[(usize, u64)]) -> RecoveryRequest {
     let log = |&(number, commit): &(usize, u64)| {
         let (commit, cluster_id) = (RaftIndex(commit), cluster_id());
         (name(&format!("m{number}")), LogEnd { member_id: member_id(number), cluster_id, commit, last: commit })
     };
-    Request { logs: commits.iter().map(log).collect(), ..Request::default() }
+    RecoveryRequest { logs: commits.iter().map(log).collect(), ..RecoveryRequest::default() }
 }
 
-fn lost(members: &[&str]) -> Request {
-    Request { lost: members.iter().map(|member| name(member)).collect(), ..Request::default() }
+fn lost(members: &[&str]) -> RecoveryRequest {
+    RecoveryRequest { lost: members.iter().map(|member| name(member)).collect(), ..RecoveryRequest::default() }
 }
 
 fn all_down() -> Situation {
@@ -44,7 +44,7 @@ fn proof(outcome: Outcome) -> (crate::units::MemberName, Proof) {
 
 impl Situation {
     /// Plans, and passes each proof that the request has no verdict for.
-    pub(crate) fn recovery(&self, request: &Request) -> Result<Plan, Vec<Refusal>> {
+    pub(crate) fn recovery(&self, request: &RecoveryRequest) -> Result<Plan, Vec<Refusal>> {
         let mut request = request.clone();
         loop {
             match self.decide(&request) {
@@ -58,12 +58,12 @@ impl Situation {
         }
     }
 
-    fn decide(&self, request: &Request) -> Outcome {
+    fn decide(&self, request: &RecoveryRequest) -> Outcome {
         self.gathering(None, request.verdicts.clone(), |input, gathered| recover::decide(input, request, gathered)).0
     }
 
     #[track_caller]
-    fn not_recovered(&self, request: &Request) -> String {
+    fn not_recovered(&self, request: &RecoveryRequest) -> String {
         let refusals = self.recovery(request).unwrap_err();
         refusals.iter().map(|refusal| refusal.rule.as_str()).collect::<Vec<_>>().join(", ")
     }
@@ -81,7 +81,7 @@ fn the_others_keep_their_data_until_the_newest_log_is_forced() {
 
 #[test]
 fn an_older_survivor_is_told_what_it_lacks() {
-    let request = Request { from: Some(name("m1")), ..with_logs(&[(1, 80), (3, 90)]) };
+    let request = RecoveryRequest { from: Some(name("m1")), ..with_logs(&[(1, 80), (3, 90)]) };
     let text = unwrapped(&plan_text(&all_down().recovery(&request).unwrap(), Style::plain(100)));
     assert!(text.contains("m3 has committed 10 more entries. How far m2 got is unknown."), "{text}");
 }
@@ -89,7 +89,7 @@ fn an_older_survivor_is_told_what_it_lacks() {
 #[test]
 fn unreachable_members_that_could_be_a_quorum_must_be_named() {
     let situation = healthy("3.5.37").managed().without_leader().unreachable("m2").unreachable("m3");
-    let refusals = situation.recovery(&Request::default()).unwrap_err();
+    let refusals = situation.recovery(&RecoveryRequest::default()).unwrap_err();
     assert!(refusals[0].fix.contains("`quorate recover -lost=m2 -lost=m3`"), "{refusals:?}");
     assert_eq!(situation.not_recovered(&lost(&["m2", "m9"])), "member-declared");
     let plan = situation.recovery(&lost(&["m2", "m3"])).unwrap();
@@ -100,19 +100,20 @@ fn unreachable_members_that_could_be_a_quorum_must_be_named() {
 #[test]
 fn an_old_host_is_not_forgotten_when_the_address_changes() {
     let moved = healthy("3.5.37").managed().without_leader().off_its_host("m2").off_its_host("m3");
-    assert!(moved.recovery(&Request::default()).is_ok(), "the declared hosts were checked");
+    assert!(moved.recovery(&RecoveryRequest::default()).is_ok(), "the declared hosts were checked");
     let moved = moved.declared(|cluster| {
         cluster.members[1].address = "10.0.9.2".to_owned();
         cluster.members[2].address = "10.0.9.3".to_owned();
     });
-    assert_eq!(moved.not_recovered(&Request::default()), "quorum-lost");
+    assert_eq!(moved.not_recovered(&RecoveryRequest::default()), "quorum-lost");
     let plan = moved.recovery(&lost(&["m2", "m3"])).unwrap();
     assert_eq!(outline(&plan), "stop m1, copy m1, force m1, backup m1, create m2, join m2, create m3, join m3");
 }
 
 #[test]
 fn unsafe_recoveries_are_refused() {
-    let (plain, from_m1) = (Request::default(), Request { from: Some(name("m1")), ..Request::default() });
+    let (plain, from_m1) =
+        (RecoveryRequest::default(), RecoveryRequest { from: Some(name("m1")), ..RecoveryRequest::default() });
     let alone = || healthy("3.5.37").managed().without_leader().down("m2").down("m3");
     assert_eq!(healthy("3.5.37").down("m3").not_recovered(&plain), "quorum-lost");
     assert_eq!(all_down().not_recovered(&plain), "survivor-found");
@@ -125,7 +126,7 @@ fn unsafe_recoveries_are_refused() {
 
 #[test]
 fn an_interrupted_recovery_keeps_its_survivor() {
-    let request = Request { forced: Some(name("m1")), ..with_logs(&[(1, 80), (2, 90)]) };
+    let request = RecoveryRequest { forced: Some(name("m1")), ..with_logs(&[(1, 80), (2, 90)]) };
     assert_eq!(outline(&all_down().recovery(&request).unwrap()), ALL_STEPS_FROM_M1);
     let serving = || {
         let alone = healthy("3.5.37").managed().down("m2").down("m3").unlisted("m2").unlisted("m3");
@@ -141,9 +142,9 @@ fn an_interrupted_recovery_keeps_its_survivor() {
 #[test]
 fn an_interrupted_recovery_waits_for_the_host_of_its_survivor() {
     let situation = all_down().unreachable("m1");
-    let request = Request { forced: Some(name("m1")), ..with_logs(&[(2, 10), (3, 10)]) };
+    let request = RecoveryRequest { forced: Some(name("m1")), ..with_logs(&[(2, 10), (3, 10)]) };
     assert_eq!(situation.not_recovered(&request), "host-reachable");
-    let plan = situation.recovery(&Request { lost: vec![name("m1")], ..request }).unwrap();
+    let plan = situation.recovery(&RecoveryRequest { lost: vec![name("m1")], ..request }).unwrap();
     assert_eq!(plan.survivor().unwrap().0, &name("m2"));
 }
 
@@ -155,9 +156,9 @@ fn a_full_database_does_not_prevent_a_recovery() {
     assert!(warns(&plan, "quota-room") && plan.tolerates_no_space());
 }
 
-fn failing(members: &[&str], request: Request) -> Request {
+fn failing(members: &[&str], request: RecoveryRequest) -> RecoveryRequest {
     let exited = |member: &&str| (name(member), Verdict::Exited { fatal: Some("bad page".to_owned()) });
-    Request { verdicts: members.iter().map(exited).collect(), ..request }
+    RecoveryRequest { verdicts: members.iter().map(exited).collect(), ..request }
 }
 
 #[test]
@@ -179,7 +180,7 @@ fn an_older_log_is_not_chosen_without_evidence_against_the_newer() {
     let mut slow = with_logs(&[(1, 80), (2, 90)]);
     slow.verdicts.insert(name("m2"), Verdict::TimedOut);
     assert_eq!(all_down().not_recovered(&slow), "survivor-found");
-    let forced = failing(&["m2"], Request { forced: Some(name("m2")), ..with_logs(&[(1, 80), (2, 90)]) });
+    let forced = failing(&["m2"], RecoveryRequest { forced: Some(name("m2")), ..with_logs(&[(1, 80), (2, 90)]) });
     assert!(all_down().recovery(&forced).unwrap_err()[0].fix.contains("`quorate recover -from=m1`"));
 }
 
@@ -203,8 +204,9 @@ fn data_is_checked_in_place_if_a_copy_does_not_fit() {
 
 #[test]
 fn data_that_was_moved_aside_is_used_only_if_no_member_has_any() {
-    let retired = |request: Request| Request { retired: [(name("m3"), "run-7".to_owned())].into(), ..request };
-    let from_m3 = |request: Request| Request { from: Some(name("m3")), ..retired(request) };
+    let retired =
+        |request: RecoveryRequest| RecoveryRequest { retired: [(name("m3"), "run-7".to_owned())].into(), ..request };
+    let from_m3 = |request: RecoveryRequest| RecoveryRequest { from: Some(name("m3")), ..retired(request) };
     let damaged = || failing(&["m1"], with_logs(&[(1, 90)]));
     assert!(all_down().recovery(&retired(damaged())).unwrap_err()[0].fix.contains("`quorate recover -from=m3`"));
     let plan = all_down().recovery(&from_m3(damaged())).unwrap();

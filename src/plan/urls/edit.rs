@@ -54,8 +54,8 @@ fn with_peers(list: &str, peers: &BTreeMap<String, String>) -> String {
     let all: Vec<String> = list.split(',').flat_map(entry).collect();
     all.iter()
         .enumerate()
-        .filter(|(index, it)| !all[..*index].contains(it))
-        .map(|(_, it)| it.as_str())
+        .filter(|(index, entry)| !all[..*index].contains(entry))
+        .map(|(_, entry)| entry.as_str())
         .collect::<Vec<_>>()
         .join(",")
 }
@@ -106,8 +106,11 @@ impl<'a> Edit<'a> {
         let problem = if !can_change_urls(version) {
             Err((format!("it runs etcd {version}"), "upgrade to 3.4 or later first".to_owned()))
         } else if let Some((option, value)) = unset {
-            let why =
-                rewritten.unfit.iter().find(|it| it.option == *option).map_or("its file was not found", |it| &it.why);
+            let why = rewritten
+                .unfit
+                .iter()
+                .find(|unfit| unfit.option == *option)
+                .map_or("its file was not found", |unfit| &unfit.why);
             Err((format!("{option} cannot be set: {why}"), format!("set {option}={value} by hand, and restart it")))
         } else {
             edit.check_probes(&facts, (&options, version), input.knowledge)
@@ -179,7 +182,7 @@ impl<'a> Edit<'a> {
             let shares_ca = |other: &str| {
                 option.ends_with("ca-file")
                     && other.ends_with("ca-file")
-                    && cluster.certificates.iter().all(|it| it.peer.is_none())
+                    && cluster.certificates.iter().all(|policy| policy.peer.is_none())
             };
             let hint = || format!("set {option} to another path in `settings`");
             if let Some(other) =
@@ -197,8 +200,11 @@ impl<'a> Edit<'a> {
             };
             files.insert(option.clone(), on_host.ok_or_else(unmounted)?);
         }
-        let declared =
-            cluster.members.iter().find(|it| it.name == *self.name()).map(|it| it.address.trim_matches(['[', ']']));
+        let declared = cluster
+            .members
+            .iter()
+            .find(|member| member.name == *self.name())
+            .map(|member| member.address.trim_matches(['[', ']']));
         let hosts = |option: &str| {
             let urls = url_list::urls(&self.after, option);
             let hosts = urls.iter().filter_map(|url| host_of(url)).filter(|host| *host != url_list::ANY_ADDRESS);
@@ -226,7 +232,8 @@ impl<'a> Edit<'a> {
         let names_hosts =
             |(option, _, purpose): &(&str, Side, Purpose)| *purpose != Purpose::Trust && *option != "client-cert-file";
         for (option, side, _) in TLS_OPTIONS.into_iter().filter(names_hosts) {
-            let Some(certificate) = before.certificates.iter().find(|it| it.option == option && it.problem.is_none())
+            let Some(certificate) =
+                before.certificates.iter().find(|file| file.option == option && file.problem.is_none())
             else {
                 continue;
             };
@@ -242,7 +249,7 @@ impl<'a> Edit<'a> {
             extension.files.insert(option.to_owned(), certificate.path.clone());
             if side == Side::Client { &mut extension.client_hosts } else { &mut extension.peer_hosts }.extend(missing);
         }
-        Ok(Some(extension).filter(|it| !it.files.is_empty()))
+        Ok(Some(extension).filter(|extension| !extension.files.is_empty()))
     }
 
     pub fn certify(&self) -> Option<Step> {

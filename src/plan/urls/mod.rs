@@ -26,7 +26,7 @@ fn wanted<'a>(
     survey: &Survey<'a>,
 ) -> (Option<UrlChange>, Vec<(SurveyedMember<'a>, url_list::Options)>) {
     let is_meant = |member: &SurveyedMember<'_>| {
-        may_edit(locator.cluster) || locator.moved(member).is_none_or(|it| it.is_new_address)
+        may_edit(locator.cluster) || locator.moved(member).is_none_or(|moved| moved.is_new_address)
     };
     let is_due = |change: &UrlChange| survey.members.iter().any(|member| !change.options(locator, member).is_empty());
     let stage = UrlChange::ALL
@@ -78,8 +78,12 @@ pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<Option<P
 
 fn refuse_without_quorum(locator: Locator<'_>, survey: &Survey<'_>) -> Result<(), Vec<Refusal>> {
     let mut findings = Findings::default();
-    let stranded: Vec<&str> =
-        survey.members.iter().filter(|it| locator.is_stranded(it)).map(|it| it.view.name.as_str()).collect();
+    let stranded: Vec<&str> = survey
+        .members
+        .iter()
+        .filter(|member| locator.is_stranded(member))
+        .map(|member| member.view.name.as_str())
+        .collect();
     if stranded.len() > 1 {
         findings.rule(PlanRule::HostsMoved).refuse(Finding {
             observed: format!("the hosts of {} have moved, and there is no quorum", listed(stranded)),
@@ -105,11 +109,12 @@ struct Pass<'a> {
 impl<'a> Pass<'a> {
     fn new(input: &Input<'a>, survey: &'a Survey<'a>, edits: Vec<Edit<'a>>) -> Self {
         let locator = input.locator();
-        let is_down =
-            |it: &SurveyedMember<'_>| matches!(it.status, MemberState::Stopped { .. }) || locator.is_stranded(it);
+        let is_down = |member: &SurveyedMember<'_>| {
+            matches!(member.status, MemberState::Stopped { .. }) || locator.is_stranded(member)
+        };
         let down: Vec<_> = survey.members.iter().copied().filter(is_down).collect();
         let voters = survey.serving_voters().map(|(view, _)| view.name.clone());
-        let serving: Vec<_> = voters.filter(|name| down.iter().all(|it| it.view.name != *name)).collect();
+        let serving: Vec<_> = voters.filter(|name| down.iter().all(|member| member.view.name != *name)).collect();
         Self {
             locator,
             survey,
@@ -165,7 +170,7 @@ impl<'a> Pass<'a> {
     fn as_stopped(&self, inventory: &mut Inventory) {
         for view in inventory.members.iter_mut().filter(|view| self.is_down(&view.name)) {
             if let (Observed::Known(host), true) =
-                (&mut view.host, self.survey.member(&view.name).is_some_and(|it| it.has_process()))
+                (&mut view.host, self.survey.member(&view.name).is_some_and(|member| member.has_process()))
             {
                 host.processes.retain(|process| !process.is_declared_member);
                 view.etcd = Observed::Unknown { why: "its host has moved".to_owned() };
@@ -176,13 +181,13 @@ impl<'a> Pass<'a> {
     fn plan(&self, input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
         let rollout = &input.cluster.rollout;
         // A running member that keeps its peer URL in its options only needs its entry corrected.
-        let only_lists = |it: &&SurveyedMember<'_>| {
-            self.is_down(&it.view.name) || self.edit(&it.view.name).is_none_or(|it| it.peer_urls.is_none())
+        let only_lists = |member: &&SurveyedMember<'_>| {
+            self.is_down(&member.view.name) || self.edit(&member.view.name).is_none_or(|edit| edit.peer_urls.is_none())
         };
         let voters = if self.has_quorum {
             self.serving.clone()
         } else {
-            self.survey.members.iter().map(|it| it.view.name.clone()).collect()
+            self.survey.members.iter().map(|member| member.view.name.clone()).collect()
         };
         let updates = self.survey.members.iter().filter(only_lists).filter_map(|member| {
             let is_listening = !self.has_quorum || !self.is_down(&member.view.name);
@@ -206,7 +211,8 @@ impl<'a> Pass<'a> {
 
         let mut steps: Vec<Step> = running.iter().filter_map(|edit| self.check_ports(edit)).collect();
         steps.extend(self.edits.iter().filter_map(Edit::certify));
-        let stranded: Vec<_> = self.down.iter().filter(|it| it.has_process()).map(|it| it.view.name.clone()).collect();
+        let stranded: Vec<_> =
+            self.down.iter().filter(|member| member.has_process()).map(|member| member.view.name.clone()).collect();
         if !stranded.is_empty() {
             let stop = Action::StopAll { members: stranded, timeout: rollout.stop_timeout };
             steps.push(Step::new(stop, "it has no leader, because its host no longer has its address"));
@@ -246,17 +252,18 @@ impl<'a> Pass<'a> {
         for gate in step.before.iter_mut().chain(&mut step.after) {
             if let Gate::MemberList { within, .. } = *gate {
                 *gate = Gate::DeclaredMembers {
-                    names: self.survey.members.iter().map(|it| it.view.name.clone()).collect(),
+                    names: self.survey.members.iter().map(|member| member.view.name.clone()).collect(),
                     within,
                 };
             }
         }
         let Action::Member(restart) = &mut step.action else { return Some(step) };
-        let Some(stop) = restart.operations.iter().position(|it| matches!(it, Operation::Stop { .. })) else {
+        let Some(stop) = restart.operations.iter().position(|operation| matches!(operation, Operation::Stop { .. }))
+        else {
             return Some(step);
         };
         let edit = self.edit(&restart.member)?;
-        restart.operations.retain(|it| *it != Operation::RewriteSettings);
+        restart.operations.retain(|operation| *operation != Operation::RewriteSettings);
         restart.operations.splice(stop + 1..stop + 1, edit.change.iter().map(|_| Operation::RewriteSettings));
         restart.settings.clone_from(&edit.change);
         if let Some(change) = self.update(&edit.member).filter(|_| edit.peer_urls.is_some()) {

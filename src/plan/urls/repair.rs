@@ -32,7 +32,10 @@ pub(crate) fn for_recovery(input: &Input<'_>, plan: impl FnOnce(&Input<'_>) -> O
     let (locator, survey) = (input.locator(), Survey::from_inventory(input.inventory));
     let edits = moves(input, &survey, |_| true)?;
     let mut corrections = corrections(locator, &survey, |_| true);
-    if edits.is_empty() && corrections.is_empty() && !survey.members.iter().any(|it| locator.has_former_address(it)) {
+    if edits.is_empty()
+        && corrections.is_empty()
+        && !survey.members.iter().any(|member| locator.has_former_address(member))
+    {
         return plan(input);
     }
     for edit in &edits {
@@ -130,9 +133,10 @@ fn insert_edit(edit: &Edit<'_>, steps: &mut Vec<Step>) {
     let is = |step: &Step, is_wanted: fn(&MembershipChange) -> bool| {
         step.membership_change().is_some_and(|(name, change)| name == edit.name() && is_wanted(change))
     };
-    let later: Vec<Step> =
-        steps.extract_if(.., |step| is(step, |it| matches!(it, MembershipChange::SetInitialCluster(_)))).collect();
-    for step in steps.iter_mut().filter(|step| is(step, |it| matches!(it, MembershipChange::Trial(_)))) {
+    let later: Vec<Step> = steps
+        .extract_if(.., |step| is(step, |change| matches!(change, MembershipChange::SetInitialCluster(_))))
+        .collect();
+    for step in steps.iter_mut().filter(|step| is(step, |change| matches!(change, MembershipChange::Trial(_)))) {
         if let Action::Membership(crate::plan::model::MembershipAction {
             change: MembershipChange::Trial(trial), ..
         }) = &mut step.action
@@ -141,9 +145,11 @@ fn insert_edit(edit: &Edit<'_>, steps: &mut Vec<Step>) {
             trial.arguments.insert(0, format!("--{}={urls}", url_list::ADVERTISE_PEER));
         }
     }
-    let suspension =
-        steps.iter().position(|step| is(step, |it| matches!(it, MembershipChange::Suspend(_)))).map(|at| at + 1);
-    let join = || steps.iter().position(|step| is(step, |it| matches!(it, MembershipChange::Join(_))));
+    let suspension = steps
+        .iter()
+        .position(|step| is(step, |change| matches!(change, MembershipChange::Suspend(_))))
+        .map(|at| at + 1);
+    let join = || steps.iter().position(|step| is(step, |change| matches!(change, MembershipChange::Join(_))));
     let at = suspension.or_else(join).unwrap_or_default();
     steps.splice(at..at, edit.set_urls().into_iter().chain(later));
 }

@@ -51,7 +51,12 @@ pub(super) fn plan_leg(input: &Input<'_>, goal: &Version) -> Result<Plan, Vec<Re
     // No release is needed if members only have to be started, or only the cluster version has to change.
     let changes_binaries = survey.members.iter().any(|member| transition::needs_change(member, &path));
     let pins = if changes_binaries { releases::pins(input, &survey, &mut findings) } else { BTreeMap::new() };
-    if survey.members.iter().filter_map(|it| it.facts()).any(|it| it.binary.version.as_ref() != Some(&path.to)) {
+    if survey
+        .members
+        .iter()
+        .filter_map(|member| member.facts())
+        .any(|facts| facts.binary.version.as_ref() != Some(&path.to))
+    {
         releases::warn_unverified(&pins, &mut findings);
     }
     if changes_binaries {

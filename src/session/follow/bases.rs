@@ -1,10 +1,10 @@
-//! Takes the base backups of a change log, while the follower keeps reading.
+//! Takes the base backups of a change log, while the recorder keeps reading.
 
 use std::time::Duration;
 
 use tokio::time::sleep;
 
-use super::{Due, End, Follower, Host, RETRY_DELAY, ServiceEvent, Task, blocking, retry};
+use super::{Due, End, Host, RETRY_DELAY, Recorder, ServiceEvent, Task, blocking, retry};
 use crate::backup::log::{Base, TimelineId};
 use crate::units::Timestamp;
 
@@ -12,7 +12,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// A backup fails while another run has the lock. The delay before the next attempt doubles up to this.
 const MAX_RETRY_DELAY: Duration = Duration::from_secs(300);
 
-impl<H: Host> Follower<'_, H> {
+impl<H: Host> Recorder<'_, H> {
     pub(super) async fn take_bases(&self, interval: Duration) -> End {
         let (mut delay, mut announced) = (RETRY_DELAY, None);
         loop {
@@ -49,16 +49,16 @@ impl<H: Host> Follower<'_, H> {
     }
 
     pub(super) fn timeline(&self) -> Option<TimelineId> {
-        self.with_recorder(|recorder| recorder.position().timeline)
+        self.with_queue(|queue| queue.position().timeline)
     }
 
     /// The backup belongs to the timeline only if that was continued past it. The cluster may have been restored meanwhile.
     async fn add_base(&self, timeline: TimelineId, base: Base) {
-        self.with_recorder(|recorder| recorder.store_through(base.at));
+        self.with_queue(|queue| queue.store_through(base.at));
         while !self
             .stored
             .get()
-            .is_some_and(|(of, it)| of == timeline && it.last >= base.revision && it.until >= base.at)
+            .is_some_and(|(of, extent)| of == timeline && extent.last >= base.revision && extent.until >= base.at)
         {
             if self.timeline() != Some(timeline) {
                 return;

@@ -1,4 +1,4 @@
-//! The follower of `backup -follow`: it records every revision of one cluster in its change log.
+//! The recorder of `backup -follow`: it records every revision of one cluster in its change log.
 //!
 //! Reading from etcd, storing segments, taking base backups and merging run side by side on one thread, so that none waits
 //! for the outage of another. Everything that a restart needs is in the log itself.
@@ -16,7 +16,7 @@ use serde::Serialize;
 use tokio::sync::Notify;
 
 use crate::backup::BackupError;
-use crate::backup::log::{Base, ChangeLog, Extent, Recorder, TimelineId, Upkeep};
+use crate::backup::log::{Base, BlockQueue, ChangeLog, Extent, TimelineId, Upkeep};
 use crate::execute::StopSignal;
 use crate::facts::log_damage::LogDamage;
 use crate::session::BackupSummary;
@@ -26,7 +26,7 @@ use crate::units::{Advised, Revision, Timestamp};
 
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// What a follower needs from its command.
+/// What a recorder needs from its command.
 pub(crate) trait Host {
     /// Reads the spec again.
     fn open(&self) -> Result<Session, Advised>;
@@ -40,12 +40,12 @@ pub(crate) trait Host {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "event", rename_all = "kebab-case")]
 pub(crate) enum ServiceEvent {
-    /// The follower receives the revisions after this one.
+    /// The recorder receives the revisions after this one.
     Watching {
         member: MemberName,
         revision: Revision,
     },
-    /// The follower reads the revisions that it has missed from a snapshot, because there are too many for a watch.
+    /// The recorder reads the revisions that it has missed from a snapshot, because there are too many for a watch.
     CatchingUp {
         member: MemberName,
         revisions: u64,
@@ -74,7 +74,7 @@ pub(crate) enum ServiceEvent {
     BackedUp {
         backup: BackupSummary,
     },
-    /// Another follower has started. This one takes over if that one stops.
+    /// Another recorder has started. This one takes over if that one stops.
     StandingBy,
     /// The service keeps trying.
     Problem {
@@ -95,9 +95,9 @@ pub(crate) enum Break {
     Rewound,
     /// etcd left out a revision.
     Skipped,
-    /// One revision is larger than a follower can hold.
+    /// One revision is larger than a recorder can hold.
     TooLarge,
-    /// The follower has failed to read the missed revisions several times.
+    /// The recorder has failed to read the missed revisions several times.
     Backlog,
 }
 
@@ -127,7 +127,7 @@ impl ServiceEvent {
     }
 }
 
-struct Follower<'a, H> {
+struct Recorder<'a, H> {
     host: &'a H,
     /// As declared when it started. It starts again if the `backup` block changes.
     cluster: Cluster,
@@ -135,7 +135,7 @@ struct Follower<'a, H> {
     upkeep: Upkeep,
     name: String,
     /// `None` until there is a timeline.
-    recorder: RefCell<Option<Recorder>>,
+    queue: RefCell<Option<BlockQueue>>,
     newest_timeline: Option<TimelineId>,
     /// Why the timeline cannot be continued.
     broken: Cell<Option<Break>>,
@@ -149,7 +149,7 @@ struct Follower<'a, H> {
     setup: Cell<Option<u32>>,
 }
 
-/// Why a follower starts over.
+/// Why a recorder starts over.
 enum End {
     SpecChanged,
     TakenOver,
@@ -159,23 +159,23 @@ enum End {
 pub(crate) async fn follow(host: &impl Host, base_interval: Duration, mut stop: StopSignal) {
     let mut stopped = std::pin::pin!(async move { drop(stop.wait_for(Option::is_some).await) });
     loop {
-        let follower = tokio::select! {
+        let recorder = tokio::select! {
             () = &mut stopped => return,
-            follower = retry(host, Task::Store, async || Follower::start(host).await) => follower,
+            recorder = retry(host, Task::Store, async || Recorder::start(host).await) => recorder,
         };
         let end = tokio::select! {
             () = &mut stopped => None,
-            end = follower.read() => Some(end),
-            end = follower.take_bases(base_interval) => Some(end),
-            end = follower.keep_log() => Some(end),
+            end = recorder.read() => Some(end),
+            end = recorder.take_bases(base_interval) => Some(end),
+            end = recorder.keep_log() => Some(end),
         };
-        follower.flush().await;
+        recorder.flush().await;
         match end {
             None => return,
             Some(End::SpecChanged) => {}
             Some(End::TakenOver) => tokio::select! {
                 () = &mut stopped => return,
-                () = follower.stand_by() => {}
+                () = recorder.stand_by() => {}
             },
         }
     }
@@ -199,13 +199,13 @@ async fn blocking<T: Send + 'static>(
     done.map_err(|error| error.advised())
 }
 
-impl<'a, H: Host> Follower<'a, H> {
+impl<'a, H: Host> Recorder<'a, H> {
     async fn start(host: &'a H) -> Result<Self, Advised> {
         let cluster = host.open()?.cluster;
         let (log, name) = (ChangeLog::of(&cluster), new_id());
         let (own_log, own_name) = (log.clone(), name.clone());
         let (restorable, end) = blocking(move || {
-            own_log.set_follower(&own_name)?;
+            own_log.set_recorder(&own_name)?;
             let restorable = own_log.restorable()?;
             own_log.end(&restorable.catalog).map(|end| (restorable, end))
         })
@@ -215,7 +215,7 @@ impl<'a, H: Host> Follower<'a, H> {
             upkeep: Upkeep::new(log.clone()),
             log,
             name,
-            recorder: RefCell::new(end.map(|end| Recorder::new(end, cluster.backup.encrypt_to.clone()))),
+            queue: RefCell::new(end.map(|end| BlockQueue::new(end, cluster.backup.encrypt_to.clone()))),
             cluster,
             newest_timeline: restorable.catalog.newest_timeline(),
             broken: Cell::default(),
@@ -227,8 +227,8 @@ impl<'a, H: Host> Follower<'a, H> {
         })
     }
 
-    fn with_recorder<T>(&self, work: impl FnOnce(&mut Recorder) -> T) -> Option<T> {
-        self.recorder.borrow_mut().as_mut().map(work)
+    fn with_queue<T>(&self, work: impl FnOnce(&mut BlockQueue) -> T) -> Option<T> {
+        self.queue.borrow_mut().as_mut().map(work)
     }
 
     /// Reports the end of what is stored, if a base makes it restorable.
@@ -246,6 +246,6 @@ impl<'a, H: Host> Follower<'a, H> {
     /// Returns `None` if the `backup` block has changed.
     fn reopen(&self) -> Option<Result<Session, Advised>> {
         Some(self.host.open())
-            .filter(|opened| !opened.as_ref().is_ok_and(|it| it.cluster.backup != self.cluster.backup))
+            .filter(|opened| !opened.as_ref().is_ok_and(|session| session.cluster.backup != self.cluster.backup))
     }
 }

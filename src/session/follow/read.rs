@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 use tokio::time::{sleep, timeout};
 
 use super::receive::Receiver;
-use super::{Break, End, Follower, Host, RETRY_DELAY, ServiceEvent, Task};
-use crate::backup::log::{Position, Recorder, TimelineId};
+use super::{Break, End, Host, RETRY_DELAY, Recorder, ServiceEvent, Task};
+use crate::backup::log::{BlockQueue, Position, TimelineId};
 use crate::etcd::{Client, EtcdError, MAX_WATCHED_BACKLOG};
 use crate::facts::survey::Survey;
 use crate::knowledge::Feature;
@@ -18,7 +18,7 @@ use crate::session::observe::Scope;
 use crate::session::prelude::*;
 use crate::units::{Advised, ClusterId, Revision, Timestamp};
 
-/// A member that stops waits for open watches, but refuses the next read. So this is also how long a follower delays it.
+/// A member that stops waits for open watches, but refuses the next read. So this is also how long a recorder delays it.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// A member that has lost quorum sends no error on a watch. It is left after this long without a linearizable read.
 pub(super) const READ_TIMEOUT: Duration = Duration::from_secs(5);
@@ -64,7 +64,7 @@ async fn linearizable_read(client: &Client) -> Result<(Revision, Timestamp), Los
     Ok((timeout(READ_TIMEOUT, client.linearizable_read()).await.map_err(silent)??, asked))
 }
 
-impl<H: Host> Follower<'_, H> {
+impl<H: Host> Recorder<'_, H> {
     pub(super) async fn read(&self) -> End {
         loop {
             let Some(session) = self.reopen() else { return End::SpecChanged };
@@ -77,7 +77,8 @@ impl<H: Host> Follower<'_, H> {
 
     /// Goes from member to member over the same connections, until none of them can be watched.
     async fn read_members(&self, session: &Session) -> Result<(), Advised> {
-        let live = session.observe_in(Purpose::Check, Scope::Present, Toggle::Off).await.map_err(|it| it.advised())?;
+        let live =
+            session.observe_in(Purpose::Check, Scope::Present, Toggle::Off).await.map_err(|error| error.advised())?;
         let survey = Survey::from_inventory(&live.observation.inventory);
         let is_too_old = |version| !session.modules.knowledge.features(version).has(Feature::WatchFragments);
         let result = match (survey.serving().find(|(_, etcd)| is_too_old(&etcd.server_version)), survey.cluster_id()) {
@@ -142,7 +143,7 @@ impl<H: Host> Follower<'_, H> {
                 caught_up = receiver.catch_up(revision, &members.scratch) => caught_up?,
                 never = watch.read_ahead() => match never {},
             }
-            self.with_recorder(|recorder| recorder.confirm(revision, asked));
+            self.with_queue(|queue| queue.confirm(revision, asked));
         }
         self.host.report(ServiceEvent::Watching { member: member.clone(), revision: receiver.last() });
         // A timeout closes a client's connection, which must not end the watch.
@@ -157,9 +158,9 @@ impl<H: Host> Follower<'_, H> {
         lost
     }
 
-    /// While the store takes nothing, the follower relies on etcd's history.
+    /// While the store takes nothing, the recorder relies on etcd's history.
     pub(super) async fn wait_for_store(&self) {
-        while self.with_recorder(|recorder| recorder.is_full()) == Some(true) {
+        while self.with_queue(|queue| queue.is_full()) == Some(true) {
             sleep(POLL_INTERVAL / 10).await;
         }
     }
@@ -169,7 +170,7 @@ impl<H: Host> Follower<'_, H> {
         cluster_id: ClusterId,
         (revision, until): (Revision, Timestamp),
     ) -> Result<Position, Lost> {
-        let reason = match (self.with_recorder(|recorder| recorder.position()), self.broken.get()) {
+        let reason = match (self.with_queue(|queue| queue.position()), self.broken.get()) {
             (None, _) => Break::NoLog,
             (Some(known), _) if known.timeline.cluster_id != cluster_id || known.revision > revision => Break::Rewound,
             (Some(_), Some(reason)) => reason,
@@ -180,8 +181,8 @@ impl<H: Host> Follower<'_, H> {
         let timeline =
             TimelineId { number, cluster_id, nonce: getrandom::u32().unwrap_or_else(|_| std::process::id()) };
         let position = Position { timeline, revision, until, tail: None };
-        if self.with_recorder(|recorder| recorder.switch(position)).transpose()?.is_none() {
-            self.recorder.replace(Some(Recorder::new(position, self.cluster.backup.encrypt_to.clone())));
+        if self.with_queue(|queue| queue.switch(position)).transpose()?.is_none() {
+            self.queue.replace(Some(BlockQueue::new(position, self.cluster.backup.encrypt_to.clone())));
         }
         self.broken.set(None);
         self.attempts.set(0);
@@ -195,7 +196,7 @@ impl<H: Host> Follower<'_, H> {
         loop {
             let (revision, asked) = linearizable_read(client).await?;
             if is_compared.get() || started.elapsed() > READ_TIMEOUT {
-                self.with_recorder(|recorder| recorder.confirm(revision, asked));
+                self.with_queue(|queue| queue.confirm(revision, asked));
             }
             sleep(POLL_INTERVAL).await;
         }

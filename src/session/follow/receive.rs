@@ -1,4 +1,4 @@
-//! Hands the revisions of a watch or a snapshot to the recorder, after checking that they continue the log.
+//! Hands the revisions of a watch or a snapshot to the queue, after checking that they continue the log.
 
 use std::cell::Cell;
 use std::convert::Infallible;
@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::time::timeout;
 
 use super::read::{Lost, READ_TIMEOUT, WATCH_ATTEMPTS};
-use super::{Break, Follower, Host, Task};
+use super::{Break, Host, Recorder, Task};
 use crate::backup::log::{Position, tail_digest};
 use crate::etcd::{Backlog, Client, Transaction, Watch, WatchEnd, Watched};
 use crate::session::restore_keys::live_leases;
@@ -18,7 +18,7 @@ use crate::units::{Advised, Hinted, Revision, Timestamp};
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) struct Receiver<'a, H> {
-    follower: &'a Follower<'a, H>,
+    recorder: &'a Recorder<'a, H>,
     client: &'a Client,
     start: Position,
     /// The last revision that was handed over.
@@ -29,12 +29,12 @@ pub(super) struct Receiver<'a, H> {
 
 impl<'a, H: Host> Receiver<'a, H> {
     pub fn new(
-        follower: &'a Follower<'a, H>,
+        recorder: &'a Recorder<'a, H>,
         client: &'a Client,
         start: Position,
         is_compared: &'a Cell<bool>,
     ) -> Self {
-        Self { follower, client, start, last: start.revision, is_compared }
+        Self { recorder, client, start, last: start.revision, is_compared }
     }
 
     pub fn last(&self) -> Revision {
@@ -46,9 +46,9 @@ impl<'a, H: Host> Receiver<'a, H> {
         // They were all written by now, and before those that the watch receives meanwhile.
         let at = Timestamp::now().0;
         // Each failure brings a gap closer, so it is reported even if another member can still be tried.
-        let follower = self.follower;
+        let recorder = self.recorder;
         let failed = |problem: Advised| {
-            follower.problem(Task::Watch, problem.clone());
+            recorder.problem(Task::Watch, problem.clone());
             Lost::Member(problem)
         };
         let snapshot =
@@ -60,7 +60,7 @@ impl<'a, H: Host> Receiver<'a, H> {
             match read {
                 Watched::Revisions(mut transactions) => {
                     transactions.iter_mut().for_each(|transaction| transaction.at = at);
-                    follower.wait_for_store().await;
+                    recorder.wait_for_store().await;
                     self.record(transactions).await?;
                 }
                 Watched::Ended(WatchEnd::Compacted(_)) => return Err(Lost::Timeline(Break::Compacted)),
@@ -73,20 +73,20 @@ impl<'a, H: Host> Receiver<'a, H> {
             return Err(Lost::Timeline(Break::Skipped));
         }
         self.is_compared.set(true);
-        follower.attempts.set(0);
+        recorder.attempts.set(0);
         Ok(())
     }
 
     pub async fn receive(&mut self, mut watch: Watch) -> Result<Infallible, Lost> {
-        let follower = self.follower;
+        let recorder = self.recorder;
         let use_snapshot = || {
-            follower.attempts.set(follower.attempts.get().max(WATCH_ATTEMPTS));
+            recorder.attempts.set(recorder.attempts.get().max(WATCH_ATTEMPTS));
             Lost::Behind
         };
         loop {
             // etcd would keep preparing revisions for a watch that nobody reads.
-            timeout(READ_TIMEOUT, follower.wait_for_store()).await.map_err(|_| Lost::Behind)?;
-            let is_behind = || follower.with_recorder(|recorder| recorder.is_behind()) == Some(true);
+            timeout(READ_TIMEOUT, recorder.wait_for_store()).await.map_err(|_| Lost::Behind)?;
+            let is_behind = || recorder.with_queue(|queue| queue.is_behind()) == Some(true);
             let was_behind = is_behind();
             match timeout(STALL_TIMEOUT, watch.next()).await {
                 Err(_) if was_behind && is_behind() => return Err(use_snapshot()),
@@ -103,14 +103,14 @@ impl<'a, H: Host> Receiver<'a, H> {
     }
 
     async fn record(&mut self, mut transactions: Vec<Transaction>) -> Result<(), Lost> {
-        let (follower, is_at_start) = (self.follower, self.last == self.start.revision);
+        let (recorder, is_at_start) = (self.recorder, self.last == self.start.revision);
         // It is missing only if etcd has compacted exactly that revision.
         if let Some(first) = transactions.first().filter(|first| is_at_start && first.revision == self.last.0) {
             let tail = tail_digest(first);
             if self.start.tail.is_some_and(|recorded| recorded != tail) {
                 return Err(Lost::Timeline(Break::Rewound));
             }
-            follower.with_recorder(|recorder| recorder.set_tail(tail));
+            recorder.with_queue(|queue| queue.set_tail(tail));
         }
         self.is_compared.set(true);
         transactions.retain(|transaction| transaction.revision > self.last.0);
@@ -122,11 +122,11 @@ impl<'a, H: Host> Receiver<'a, H> {
         let Some(newest) = transactions.last().map(|transaction| Revision(transaction.revision)) else { return Ok(()) };
         let changes = transactions.iter().flat_map(|transaction| &transaction.changes);
         let ttls = live_leases(self.client, changes.map(|change| &change.record)).await?;
-        if follower.with_recorder(|recorder| recorder.add(transactions, ttls)).transpose()? == Some(true) {
-            follower.sealed.notify_one();
+        if recorder.with_queue(|queue| queue.add(transactions, ttls)).transpose()? == Some(true) {
+            recorder.sealed.notify_one();
         }
         self.last = newest;
-        follower.attempts.set(0);
+        recorder.attempts.set(0);
         // A watch that is catching up is always ready.
         tokio::task::yield_now().await;
         Ok(())

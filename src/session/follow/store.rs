@@ -1,20 +1,20 @@
-//! Stores a follower's blocks, keeps its log small and intact, and yields to a follower that starts later.
+//! Stores a recorder's blocks, keeps its log small and intact, and yields to a recorder that starts later.
 
 use std::convert::Infallible;
 
 use tokio::time::{MissedTickBehavior, sleep};
 
-use super::{End, Follower, Host, ServiceEvent, Task, blocking, retry};
-use crate::backup::log::{Base, Recorder, Restorable, TimelineId};
+use super::{End, Host, Recorder, ServiceEvent, Task, blocking, retry};
+use crate::backup::log::{Base, BlockQueue, Restorable, TimelineId};
 use crate::units::{Advised, Hinted, Timestamp};
 
-impl<H: Host> Follower<'_, H> {
+impl<H: Host> Recorder<'_, H> {
     pub(super) async fn keep_log(&self) -> End {
         tokio::select! {
             never = self.seal() => match never {},
             never = self.store() => match never {},
             never = self.run_upkeep() => match never {},
-            () = self.wait_for_other_follower() => End::TakenOver,
+            () = self.wait_for_other_recorder() => End::TakenOver,
         }
     }
 
@@ -24,7 +24,7 @@ impl<H: Host> Follower<'_, H> {
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             ticks.tick().await;
-            if let Some(Err(error)) = self.with_recorder(|recorder| recorder.seal(retention.heartbeat())) {
+            if let Some(Err(error)) = self.with_queue(|queue| queue.seal(retention.heartbeat())) {
                 self.problem(Task::Store, error.to_string().into());
             }
             self.sealed.notify_one();
@@ -39,10 +39,10 @@ impl<H: Host> Follower<'_, H> {
     }
 
     async fn store_queued(&self) -> Result<(), Advised> {
-        while let Some(segment) = self.with_recorder(|recorder| recorder.next_segment()).flatten() {
+        while let Some(segment) = self.with_queue(|queue| queue.next_segment()).flatten() {
             let (log, timeline, extent, blocks) = (self.log.clone(), segment.timeline, segment.extent, segment.blocks);
             blocking(move || log.add_segment(segment)).await?;
-            self.with_recorder(|recorder| recorder.mark_stored(blocks));
+            self.with_queue(|queue| queue.mark_stored(blocks));
             self.stored.set(Some((timeline, extent)));
             self.upkeep.remember(extent.key(timeline));
             self.report_stored();
@@ -50,9 +50,9 @@ impl<H: Host> Follower<'_, H> {
         Ok(())
     }
 
-    /// Makes one attempt. The next follower reads whatever is not stored from etcd again.
+    /// Makes one attempt. The next recorder reads whatever is not stored from etcd again.
     pub(super) async fn flush(&self) {
-        let sealed = self.with_recorder(Recorder::seal_now).transpose().map_err(|error| error.to_string().into());
+        let sealed = self.with_queue(BlockQueue::seal_now).transpose().map_err(|error| error.to_string().into());
         if let Err(problem) = sealed.and(self.store_queued().await) {
             self.problem(Task::Store, problem);
         }
@@ -98,11 +98,11 @@ impl<H: Host> Follower<'_, H> {
     }
 
     /// Until then both store the same revisions, which readers tolerate.
-    async fn wait_for_other_follower(&self) {
+    async fn wait_for_other_recorder(&self) {
         loop {
             sleep(self.cluster.backup.retention.heartbeat()).await;
             let (log, name) = (self.log.clone(), self.name.clone());
-            if blocking(move || log.has_other_follower(&name)).await.unwrap_or(false) {
+            if blocking(move || log.has_other_recorder(&name)).await.unwrap_or(false) {
                 return;
             }
         }

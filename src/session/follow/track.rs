@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use tokio::time::sleep;
 
 use super::read::Members;
-use super::{Follower, Host, Task};
+use super::{Host, Recorder, Task};
 use crate::etcd::{AuthState, Client, EtcdError, HashKv, Metrics};
 use crate::health::cluster::MAX_CHEAP_HASH;
 use crate::units::{Advised, ClusterId, Hinted, Revision, Sha256};
@@ -27,7 +27,7 @@ struct KnownAuth {
     login_at: Option<Instant>,
 }
 
-impl<H: Host> Follower<'_, H> {
+impl<H: Host> Recorder<'_, H> {
     pub(super) async fn track(&self, client: &Client) -> Infallible {
         let (mut auth, mut compacted) = (None, Revision(0));
         loop {
@@ -35,7 +35,7 @@ impl<H: Host> Follower<'_, H> {
                 let metrics = client.metrics().await?;
                 if let Some(newer) = metrics.compacted.filter(|revision| *revision > compacted) {
                     compacted = newer;
-                    self.with_recorder(|recorder| recorder.add_compaction(newer));
+                    self.with_queue(|queue| queue.add_compaction(newer));
                 }
                 setup(client, &metrics, &mut auth).await
             };
@@ -57,11 +57,11 @@ impl<H: Host> Follower<'_, H> {
         let (mut pause, mut hashed) = (retention.log_interval.duration() * 2, None);
         loop {
             sleep(pause).await;
-            let revision = self.with_recorder(|recorder| recorder.position().revision);
+            let revision = self.with_queue(|queue| queue.position().revision);
             let Some(revision) = revision.filter(|_| revision != hashed) else { continue };
             let started = Instant::now();
             match checkpoint(members, revision).await {
-                Ok(Some(hash)) => drop(self.with_recorder(|recorder| recorder.add_checkpoint(hash))),
+                Ok(Some(hash)) => drop(self.with_queue(|queue| queue.add_checkpoint(hash))),
                 Ok(None) => {}
                 Err(problem) => self.problem(Task::Check, problem),
             }

@@ -32,7 +32,7 @@ use crate::state::{State, StateError, make_private_dir, new_id, timestamp, write
 /// How much of a check's output or of a log is kept.
 const TAIL_BYTES: u64 = 8 * 1024;
 
-pub(crate) struct Request {
+pub(crate) struct RehearsalRequest {
     /// The backup to restore, instead of a fresh one.
     pub backup: Option<String>,
     pub check: Option<Check>,
@@ -111,7 +111,7 @@ impl Session {
     pub(crate) async fn rehearse(
         &self,
         (plan, live): (&Plan, Live),
-        request: &Request,
+        request: &RehearsalRequest,
         mut stop: StopSignal,
         watcher: Watcher<'_>,
     ) -> Result<Rehearsal, RehearseError> {
@@ -152,7 +152,7 @@ impl Session {
     async fn prepare_clone(
         &self,
         Planned { plan, live }: Planned,
-        request: &Request,
+        request: &RehearsalRequest,
         dir: &Path,
         stop: StopSignal,
         watcher: Watcher<'_>,
@@ -241,7 +241,7 @@ impl Session {
     async fn follow(
         &self,
         sandbox: &mut Sandbox,
-        (id, request): (&str, &Request),
+        (id, request): (&str, &RehearsalRequest),
         job: &Job,
         watcher: Watcher<'_>,
     ) -> Result<Rehearsal, RehearseError> {

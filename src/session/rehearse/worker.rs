@@ -20,7 +20,7 @@ use crate::plan::model::{Action, StepId};
 use crate::plan::restore::Begin;
 use crate::plan::rollback::{RollbackMethod, RollbackRequest};
 use crate::runtime::member_args;
-use crate::session::Source;
+use crate::session::RestoreOrigin;
 use crate::session::prelude::*;
 use crate::session::{Planned, RollbackPlanned};
 use crate::spec::model::Password;
@@ -191,7 +191,7 @@ impl Worker {
     async fn restore(&self, phase: &mut Phase) -> Result<(), SessionError> {
         let session = self.open_locked(&self.job.blueprint.before)?;
         // The clone has no clients, and must keep the history of the original.
-        let source = Source::Backup(self.job.backup.clone());
+        let source = RestoreOrigin::Backup(self.job.backup.clone());
         let mut planned = session.plan_restore_with_bump(&source, Begin::Anew, Some(0), &|_| {}).await?;
         // A spec has the same options for all members, but live members may differ.
         for step in planned.plan.rungs.iter_mut().flat_map(|rung| &mut rung.steps) {

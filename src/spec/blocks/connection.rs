@@ -33,7 +33,7 @@ const MAX_USER_LEN: usize = 64;
 /// The settings of one block. Unset attributes are `None`.
 #[derive(Debug, Clone)]
 pub struct ConnectionConfig {
-    kind: Kind,
+    kind: ConnectionKind,
     host: Option<Placed<String>>,
     user: Option<String>,
     port: Option<u16>,
@@ -48,7 +48,7 @@ pub struct ConnectionConfig {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Kind {
+enum ConnectionKind {
     Ssh,
     Local,
 }
@@ -56,7 +56,7 @@ enum Kind {
 impl Default for ConnectionConfig {
     fn default() -> Self {
         Self {
-            kind: Kind::Ssh,
+            kind: ConnectionKind::Ssh,
             host: None,
             user: None,
             port: None,
@@ -74,7 +74,7 @@ impl Default for ConnectionConfig {
 
 impl ConnectionConfig {
     pub fn local() -> Self {
-        Self { kind: Kind::Local, ..Self::default() }
+        Self { kind: ConnectionKind::Local, ..Self::default() }
     }
 
     /// Returns the location of `host`, which names a single host and so can apply to only one member.
@@ -83,7 +83,7 @@ impl ConnectionConfig {
     }
 
     pub fn is_local(&self) -> bool {
-        self.kind == Kind::Local
+        self.kind == ConnectionKind::Local
     }
 
     /// Fills the unset attributes from the cluster's block, `base`.
@@ -110,8 +110,8 @@ impl ConnectionConfig {
     pub fn into_connection(self, address: &str) -> Connection {
         let become_ = self.become_.unwrap_or(if self.become_password.is_some() { Become::Sudo } else { Become::No });
         match self.kind {
-            Kind::Local => Connection::Local { become_ },
-            Kind::Ssh => Connection::Ssh(Ssh {
+            ConnectionKind::Local => Connection::Local { become_ },
+            ConnectionKind::Ssh => Connection::Ssh(Ssh {
                 destination: self.host.map_or_else(|| address.to_owned(), |host| host.value),
                 user: self.user,
                 port: self.port,
@@ -131,26 +131,26 @@ impl ConnectionConfig {
 pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> ConnectionConfig {
     let section = Section::from_block(file, block, "connection block", cx);
     let kind = match block.labels.as_slice() {
-        [kind] if kind.as_str() == "local" => Kind::Local,
-        [kind] if kind.as_str() == "ssh" => Kind::Ssh,
+        [kind] if kind.as_str() == "local" => ConnectionKind::Local,
+        [kind] if kind.as_str() == "ssh" => ConnectionKind::Ssh,
         [kind] => {
             let detail = format!(
                 "The connection type {} is not supported. Use \"ssh\" or \"local\".",
                 text::quoted(kind.as_str())
             );
             cx.reports.error(SpecRule::UnknownSetting, section.site, "Unsupported connection type", detail);
-            Kind::Ssh
+            ConnectionKind::Ssh
         }
         _ => {
             let detail = "Write connection \"ssh\" { … } or connection \"local\" { … }.";
             cx.reports.error(SpecRule::Label, section.site, "Missing connection type", detail);
             // Continue, because the body may have errors too.
-            Kind::Ssh
+            ConnectionKind::Ssh
         }
     };
-    let section = section.checked_against(if kind == Kind::Ssh { &SSH } else { &LOCAL }, cx);
+    let section = section.checked_against(if kind == ConnectionKind::Ssh { &SSH } else { &LOCAL }, cx);
     let become_ = section.choice("become", &[("sudo", Become::Sudo), ("no", Become::No)], cx);
-    if kind == Kind::Local {
+    if kind == ConnectionKind::Local {
         return ConnectionConfig { kind, become_, ..ConnectionConfig::default() };
     }
     ConnectionConfig {

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use regex::Regex;
 
 use crate::spec::prelude::*;
-use crate::yaml::{self, Error, Kind, Node, Scalar, Tag};
+use crate::yaml::{self, Error, Node, NodeKind, Scalar, Tag};
 
 pub fn decode(content: &str) -> Result<Value, String> {
     let invalid = |error: Error| format!("The string is not valid YAML ({error}).");
@@ -23,11 +23,11 @@ pub fn decode(content: &str) -> Result<Value, String> {
 fn vault_line(node: &Node) -> Option<usize> {
     let is_vault = |node: &Node| matches!(&node.tag, Some(Tag::Custom(name)) if name == "vault");
     match &node.kind {
-        Kind::Map(entries) => {
+        NodeKind::Map(entries) => {
             entries.iter().find_map(|(key, value)| if is_vault(value) { Some(key.line) } else { vault_line(value) })
         }
-        Kind::List(items) => items.iter().find_map(|item| vault_line(item)),
-        Kind::Scalar(_) | Kind::Unknown => is_vault(node).then_some(node.line),
+        NodeKind::List(items) => items.iter().find_map(|item| vault_line(item)),
+        NodeKind::Scalar(_) | NodeKind::Unknown => is_vault(node).then_some(node.line),
     }
 }
 
@@ -39,16 +39,16 @@ fn value_of(node: &Node) -> Result<Value, Error> {
         Some(Tag::Custom(_)) => return Err(unsupported()),
     };
     match (&node.kind, tag) {
-        (Kind::List(items), None | Some("seq")) => {
+        (NodeKind::List(items), None | Some("seq")) => {
             Ok(Value::tuple(items.iter().map(|item| value_of(item)).collect::<Result<_, _>>()?))
         }
-        (Kind::Map(entries), None | Some("map")) => {
+        (NodeKind::Map(entries), None | Some("map")) => {
             let (mut items, mut written) = (BTreeMap::new(), BTreeSet::new());
             for (key, value) in entries {
                 match (key.plain(), value_of(value)?) {
                     (Some("<<"), Value::Map(merged, _)) => items.extend(merged),
                     // The first map has precedence, and this map's own keys have it over all.
-                    (Some("<<"), _) if matches!(value.kind, Kind::List(_)) => {
+                    (Some("<<"), _) if matches!(value.kind, NodeKind::List(_)) => {
                         for map in value.items() {
                             let Value::Map(merged, _) = value_of(map)? else { return Err(not_mergeable(map)) };
                             for (name, value) in merged {
@@ -69,11 +69,11 @@ fn value_of(node: &Node) -> Result<Value, Error> {
             }
             Ok(Value::object(items))
         }
-        (Kind::Scalar(Scalar { text, is_plain: false, .. }), _)
-        | (Kind::Scalar(Scalar { text, .. }), Some("str" | "binary")) => Ok(text.as_str().into()),
-        (Kind::Scalar(_), Some("null")) => Ok(Value::Null),
-        (Kind::Scalar(_), None) if node.is_null() => Ok(Value::Null),
-        (Kind::Scalar(Scalar { text, .. }), None) => {
+        (NodeKind::Scalar(Scalar { text, is_plain: false, .. }), _)
+        | (NodeKind::Scalar(Scalar { text, .. }), Some("str" | "binary")) => Ok(text.as_str().into()),
+        (NodeKind::Scalar(_), Some("null")) => Ok(Value::Null),
+        (NodeKind::Scalar(_), None) if node.is_null() => Ok(Value::Null),
+        (NodeKind::Scalar(Scalar { text, .. }), None) => {
             if matches!(text.trim_start_matches(['+', '-']), ".inf" | ".Inf" | ".INF" | ".nan" | ".NaN" | ".NAN") {
                 return Err(node.error("the number is out of range"));
             }
@@ -82,9 +82,9 @@ fn value_of(node: &Node) -> Result<Value, Error> {
                 .or_else(|| timestamp(text))
                 .unwrap_or_else(|| text.as_str().into()))
         }
-        (Kind::Scalar(Scalar { text, .. }), Some("bool")) => boolean(text).ok_or_else(unsupported),
-        (Kind::Scalar(Scalar { text, .. }), Some("int" | "float")) => number(text).ok_or_else(unsupported),
-        (Kind::Scalar(Scalar { text, .. }), Some("timestamp")) => timestamp(text).ok_or_else(unsupported),
+        (NodeKind::Scalar(Scalar { text, .. }), Some("bool")) => boolean(text).ok_or_else(unsupported),
+        (NodeKind::Scalar(Scalar { text, .. }), Some("int" | "float")) => number(text).ok_or_else(unsupported),
+        (NodeKind::Scalar(Scalar { text, .. }), Some("timestamp")) => timestamp(text).ok_or_else(unsupported),
         _ => Err(unsupported()),
     }
 }

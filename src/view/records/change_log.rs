@@ -156,7 +156,7 @@ pub(crate) fn service_event_text(cluster: &ClusterName, event: &ServiceEvent, at
             let revision = backup.revision.map(|revision| format!(", revision {revision}")).unwrap_or_default();
             (Tone::Good, format!("backup {} is verified: {}{revision}", backup.id, backup.size))
         }
-        ServiceEvent::StandingBy => (Tone::Warn, "another follower has started, so this one stands by".to_owned()),
+        ServiceEvent::StandingBy => (Tone::Warn, "another recorder has started, so this one stands by".to_owned()),
         ServiceEvent::Problem { task, message, .. } => {
             let what = match task {
                 Task::Backup => "no backup was taken",

@@ -90,7 +90,7 @@ fn after_a_start(member: &str, to: &str, settle: Option<Gate>) -> Vec<Gate> {
 }
 
 /// The parts that differ between the fixtures' member steps.
-struct Change<'a> {
+struct MemberFixture<'a> {
     member: &'a str,
     role: Role,
     from: &'a str,
@@ -100,8 +100,8 @@ struct Change<'a> {
     why: &'a str,
 }
 
-fn member_step(id: u32, change: Change<'_>) -> Step {
-    let Change { member, role, from, to, how, settle, why } = change;
+fn member_step(id: u32, change: MemberFixture<'_>) -> Step {
+    let MemberFixture { member, role, from, to, how, settle, why } = change;
     Step {
         id: StepId(id),
         action: Action::Member(MemberAction {
@@ -248,7 +248,7 @@ fn plan(kind: Kind, basis: Basis, from: Option<&str>, to: &str) -> Plan {
 pub fn upgrade() -> Plan {
     let (from, to) = ("3.1.20", "3.2.32");
     let step = |id, member, role, why| {
-        member_step(id, Change { member, role, from, to, how: HandOver::AtStop, settle: None, why })
+        member_step(id, MemberFixture { member, role, from, to, how: HandOver::AtStop, settle: None, why })
     };
     let backup = Action::Backup(BackupAction {
         member: name("m2"),
@@ -339,7 +339,7 @@ pub fn upgrade_with_settle() -> Plan {
         })
     };
     let step = |id, member, role, why| {
-        member_step(id, Change { member, role, from, to, how: HandOver::None, settle: settle(), why })
+        member_step(id, MemberFixture { member, role, from, to, how: HandOver::None, settle: settle(), why })
     };
     let backup = Action::Backup(BackupAction {
         member: name("m2"),
@@ -390,7 +390,7 @@ pub fn mixed() -> Plan {
         steps: vec![
             member_step(
                 1,
-                Change {
+                MemberFixture {
                     member: "m3",
                     role: Role::Follower,
                     from: to,
@@ -402,7 +402,7 @@ pub fn mixed() -> Plan {
             ),
             member_step(
                 2,
-                Change {
+                MemberFixture {
                     member: "m2",
                     role: Role::Leader,
                     from,

@@ -9,7 +9,7 @@ use proptest::prelude::*;
 use proptest::sample::Index;
 
 use super::super::testing::{TIMELINE, transaction};
-use super::super::{Base, ChangeLog, Position, Recorder, Restorable, Route, Target, TimelineId, Upkeep};
+use super::super::{Base, BlockQueue, ChangeLog, Position, Restorable, Route, Target, TimelineId, Upkeep};
 use super::{SECOND, keys, log_in};
 use crate::backup::{BackupError, Identities, Manifest, open_path, rebuilt};
 use crate::etcd::{History, empty_database};
@@ -50,13 +50,13 @@ impl Store {
         for (number, first, last) in TIMELINES {
             let timeline = TimelineId { number, ..TIMELINE };
             let start = Position { timeline, revision: Revision(first), until: Timestamp(first * PACE), tail: None };
-            let mut recorder = Recorder::new(start, Vec::new());
+            let mut queue = BlockQueue::new(start, Vec::new());
             for revision in first + 1..=last {
-                recorder.add(vec![transaction(revision, revision * PACE)], BTreeMap::new()).unwrap();
-                recorder.confirm(Revision(revision), Timestamp(revision * PACE + 1));
-                recorder.seal_now().unwrap();
-                let segment = recorder.next_segment().unwrap();
-                recorder.mark_stored(segment.blocks);
+                queue.add(vec![transaction(revision, revision * PACE)], BTreeMap::new()).unwrap();
+                queue.confirm(Revision(revision), Timestamp(revision * PACE + 1));
+                queue.seal_now().unwrap();
+                let segment = queue.next_segment().unwrap();
+                queue.mark_stored(segment.blocks);
                 store.upkeep.remember(segment.extent.key(timeline));
                 store.log.add_segment(segment).unwrap();
             }
@@ -155,7 +155,7 @@ async fn check(is_merged: bool, harms: Vec<(Index, Harm)>, failing_write: Option
         round = store.upkeep.run(NOW).await;
     }
 
-    // Another process, such as `backup list` or `drift`, must agree with the follower and its metric.
+    // Another process, such as `backup list` or `drift`, must agree with the recorder and its metric.
     let restorable = store.log.restorable().unwrap();
     let damage = restorable.damage(NOW);
     assert_eq!(round.restorable.unwrap().damage(NOW), damage);

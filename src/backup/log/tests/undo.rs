@@ -1,7 +1,7 @@
 //! Which moment `backup log` suggests after a deletion.
 
 use super::super::{Matches, Recorded, Search, UndoObstacle};
-use crate::etcd::{Change, Record, Transaction};
+use crate::etcd::{KeyChange, Record, Transaction};
 use crate::plan::model::KeyFilter;
 use crate::units::Timestamp;
 
@@ -31,7 +31,7 @@ fn undos(filter: KeyFilter, limit: usize, writes: &[(u64, &str, Write)]) -> Vec<
             Write::Delete => (0, String::new()),
         };
         let record = Record { key: key.as_bytes().to_vec(), value: value.into_bytes(), version, ..Record::default() };
-        let changes = vec![Change { is_deletion: version == 0, record }];
+        let changes = vec![KeyChange { is_deletion: version == 0, record }];
         let transaction = Transaction { revision: index as u64 + 2, at: second * 1000, changes, not_before: 0 };
         if matches.add(&transaction, Recorded::InLog { timeline: 1, is_current: true }).is_break() {
             break;

@@ -54,7 +54,7 @@ struct Service<'a> {
     signals: Signals,
     board: Board,
     is_fleet: bool,
-    /// Limits the backups that followers take at a time.
+    /// Limits the backups that recorders take at a time.
     turns: Semaphore,
 }
 
@@ -108,7 +108,7 @@ impl Service<'_> {
         }
     }
 
-    /// Each follower has a thread and a runtime of its own, so that a slow store or cluster delays no other.
+    /// Each recorder has a thread and a runtime of its own, so that a slow store or cluster delays no other.
     fn follow_all(&self, fleet: &Fleet, every: Duration) -> Result<(), Failure> {
         let runtime = |_| tokio::runtime::Builder::new_current_thread().enable_all().build();
         let no_threads = |error| Failure::ruled(CommandRule::MachineFit, format!("cannot start threads: {error}"));
@@ -191,7 +191,7 @@ impl Host for Followed<'_, '_, '_> {
         let (service, (sender, result)) = (self.service, oneshot::channel());
         let turn = service.turns.acquire().await;
         let mut session = self.open()?;
-        session.is_for_follower = true;
+        session.is_for_recorder = true;
         let thread = std::thread::Builder::new().stack_size(STACK_BYTES);
         let spawned = thread.spawn_scoped(self.scope, move || drop((sender.send(service.back_up(session)), turn)));
         spawned.map_err(|error| format!("cannot start a thread: {error}"))?;

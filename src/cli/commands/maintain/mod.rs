@@ -6,7 +6,7 @@ mod service;
 use std::net::SocketAddr;
 
 use self::round::Round;
-use crate::cli::approve::Request;
+use crate::cli::approve::ApprovalRequest;
 use crate::cli::fleet::args::FleetOptions;
 use crate::cli::fleet::driver::Driver;
 use crate::cli::fleet::plan::NO_SHARDS;
@@ -61,7 +61,7 @@ fn run(args: &MaintainArgs, context: &Context) -> Result<Exit, Failure> {
     let round = Round {
         signals: driver.listen()?,
         driver,
-        request: Request::new("maintain", [], &args.run),
+        request: ApprovalRequest::new("maintain", [], &args.run),
         cadence: if args.every.is_some() { Cadence::Service } else { Cadence::Once },
         is_fleet,
     };

@@ -3,7 +3,7 @@
 
 use std::time::Instant;
 
-use crate::cli::approve::Request;
+use crate::cli::approve::ApprovalRequest;
 use crate::cli::fleet::driver::{Driver, READS};
 use crate::cli::fleet::report::Report;
 use crate::cli::frontend::TerminalFrontend;
@@ -22,7 +22,7 @@ use crate::view::upkeep::maintenance_row;
 pub(super) struct Round<'a> {
     pub driver: Driver<'a>,
     pub signals: Signals,
-    pub request: Request,
+    pub request: ApprovalRequest,
     pub cadence: Cadence,
     pub is_fleet: bool,
 }

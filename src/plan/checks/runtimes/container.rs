@@ -67,7 +67,7 @@ fn check_shared_image(cluster: &Cluster, member: &SurveyedMember<'_>, findings: 
         return;
     };
     let is_member = |service: &String| {
-        cluster.members.iter().chain(&cluster.absent).any(|it| it.container.as_ref() == Some(service))
+        cluster.members.iter().chain(&cluster.absent).any(|member| member.container.as_ref() == Some(service))
     };
     let changes = member.facts().is_some_and(|facts| facts.binary.version.as_ref() != Some(&cluster.version));
     if let Some(other) = host.launch.shares_image_with.iter().find(|service| changes && !is_member(service)) {
@@ -88,7 +88,7 @@ pub(in crate::plan) fn check_start_scripts(survey: &Survey<'_>, is_restore: bool
     let is_in_the_way = |script: StartScript| script.has_peers || !is_restore;
     let mut members = survey.members.iter();
     if let Some(member) =
-        members.find(|it| it.host().and_then(|host| host.launch.start_script).is_some_and(is_in_the_way))
+        members.find(|member| member.host().and_then(|host| host.launch.start_script).is_some_and(is_in_the_way))
     {
         let danger =
             "that deletes its data and adds it to the cluster again if a peer rejects its member or cluster ID";

@@ -14,10 +14,12 @@ impl RuntimePlanner for Process {
         findings: &mut Findings,
     ) {
         if let MemberState::Serving { facts: Some(facts), running: None, .. } = member.status {
-            findings.rule(PlanRule::MemberInFolder).member(member.view).refuse(Finding { observed: format!("{} \
-                 responds, but no process is running {}", member.view.name, facts.binary.path),
-expected: "the member must be run from its directory, because quorate stops it by stopping that process",
-hint: "check `dir` in the runtime block, and the member's client URL" });
+            findings.rule(PlanRule::MemberInFolder).member(member.view).refuse(Finding {
+                observed: format!("{} responds, but no process is running {}", member.view.name, facts.binary.path),
+                expected: "the member must be run from its directory, because quorate stops it by \
+                           stopping that process",
+                hint: "check `dir` in the runtime block, and the member's client URL",
+            });
         }
     }
 

@@ -28,7 +28,7 @@ impl RuntimePlanner for StaticPod {
         if changes_version || changes_options {
             check_probes(cluster, (member, facts), knowledge, findings);
             if pod.by_kubeadm {
-                warn_of_kubeadm(cluster, (pod, facts), findings);
+                warn_of_kubeadm(cluster, pod, facts, findings);
             }
         }
     }
@@ -122,13 +122,13 @@ fn kubeadm_conflict(kubeadm: &Version, etcd: &Version) -> Option<&'static str> {
 }
 
 /// Warns once for all members.
-fn warn_of_kubeadm(cluster: &Cluster, (pod, facts): (&PodFacts, &MemberFacts), findings: &mut Findings) {
+fn warn_of_kubeadm(cluster: &Cluster, pod: &PodFacts, facts: &MemberFacts, findings: &mut Findings) {
     let Some(own) = facts.container.as_ref().map(|container| container.image.as_str()) else { return };
     if findings.warnings.iter().any(|warning| warning.is(PlanRule::KubeadmConfig)) {
         return;
     }
     if let Some((kubeadm, conflict)) =
-        pod.kubeadm.as_ref().and_then(|it| Some((it, kubeadm_conflict(it, &cluster.version)?)))
+        pod.kubeadm.as_ref().and_then(|kubeadm| Some((kubeadm, kubeadm_conflict(kubeadm, &cluster.version)?)))
     {
         let text = format!(
             "kubeadm {kubeadm} writes {conflict} to {}, whatever etcd.local.imageTag is, and etcd {} does not work with that. \

@@ -1,4 +1,4 @@
-//! Turns the revisions that a follower receives into blocks, and queues those until they are stored. No I/O and no clock.
+//! Turns the revisions that a recorder receives into blocks, and queues those until they are stored. No I/O and no clock.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
@@ -15,7 +15,7 @@ use crate::units::{Hasher, Revision, Timestamp};
 const MAX_BLOCK_SIZE: usize = 1024 * 1024;
 /// Queued blocks are stored together up to this size.
 const MAX_SEGMENT_SIZE: usize = 4 * 1024 * 1024;
-/// With this much queued, the follower stops reading, and relies on etcd's history.
+/// With this much queued, the recorder stops reading, and relies on etcd's history.
 const MAX_QUEUED: usize = 16 * 1024 * 1024;
 const MAX_CONFIRMATIONS: usize = 64;
 
@@ -39,11 +39,11 @@ pub(crate) struct Sealed {
     pub blocks: usize,
 }
 
-/// Identifies a revision, so that a follower notices a history that was rewound and has since passed it again. Headers are
+/// Identifies a revision, so that a recorder notices a history that was rewound and has since passed it again. Headers are
 /// not encrypted, so only 16 bits depend on the values: too few to confirm a guess at a secret.
 pub(crate) fn tail_digest(transaction: &Transaction) -> u64 {
     let (mut heads, mut values) = (Hasher::default(), Hasher::default());
-    for crate::etcd::Change { record, .. } in &transaction.changes {
+    for crate::etcd::KeyChange { record, .. } in &transaction.changes {
         heads.update([record.create_revision, record.version, record.lease].map(i64::to_be_bytes).as_flattened());
         heads.update(&record.key);
         values.update(&record.value);
@@ -51,7 +51,7 @@ pub(crate) fn tail_digest(transaction: &Transaction) -> u64 {
     heads.finish().0[..6].iter().chain(&values.finish().0[..2]).fold(0, |digest, byte| digest << 8 | u64::from(*byte))
 }
 
-pub(crate) struct Recorder {
+pub(crate) struct BlockQueue {
     position: Position,
     recipients: Vec<String>,
     /// The next block's payload. Encoded messages can be concatenated.
@@ -66,7 +66,7 @@ pub(crate) struct Recorder {
     queued: usize,
 }
 
-impl Recorder {
+impl BlockQueue {
     pub fn new(position: Position, recipients: Vec<String>) -> Self {
         let (open, confirmations, queue) = Default::default();
         let sealed = (position.revision, position.until);

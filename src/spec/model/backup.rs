@@ -1,0 +1,88 @@
+//! What is kept for a restore or a rollback, where, and for how long.
+
+use std::path::PathBuf;
+
+use serde::{Deserialize, Serialize};
+
+use super::{S3Location, Toggle};
+use crate::units::{Age, Bytes, Span};
+
+/// The `backup` block.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct BackupPolicy {
+    /// An absolute path on the controller, or the URL of `s3`. Defaults to `backups/` in the state.
+    pub dir: PathBuf,
+    /// This cluster's folder, if the backups are in an S3-compatible store.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub s3: Option<S3Location>,
+    /// The age recipients that new backups are encrypted to, if any.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub encrypt_to: Vec<String>,
+    /// The number of backups to keep for this cluster.
+    pub keep: u32,
+    pub verify: Verify,
+    #[serde(default, skip_serializing_if = "Retention::is_default")]
+    pub retention: Retention,
+}
+
+/// What is kept besides the newest backups.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct Retention {
+    /// The numbers of hours, days and weeks whose newest backup is kept.
+    pub(crate) hourly: u32,
+    pub(crate) daily: u32,
+    pub(crate) weekly: u32,
+    /// How often a follower stores new revisions.
+    pub(crate) log_interval: Span,
+    /// How far back the change log reaches.
+    #[cfg_attr(test, schemars(with = "String"))]
+    pub(crate) keep_log: Age,
+}
+
+impl Default for Retention {
+    fn default() -> Self {
+        Self { hourly: 0, daily: 0, weekly: 0, log_interval: Span::from_secs(1), keep_log: Age::from_days(7) }
+    }
+}
+
+impl Retention {
+    fn is_default(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// How often a follower shows that it is running while nothing is written.
+    pub(crate) fn heartbeat(self) -> std::time::Duration {
+        self.log_interval.max(Span::from_secs(10)).duration()
+    }
+
+    /// A log that is older than this has stopped.
+    pub(crate) fn log_timeout(self) -> std::time::Duration {
+        self.heartbeat() * 3
+    }
+
+    /// The segments of each such period are merged.
+    pub(crate) fn merge_period(self) -> std::time::Duration {
+        self.log_interval.duration() * 300
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
+pub enum Verify {
+    /// Restore the backup into a scratch etcd and compare its contents with the live cluster.
+    Restore,
+    /// Check the digest that etcd sent with the snapshot.
+    Hash,
+}
+
+/// The `rollback_points` block: copies of each member's data directory, taken while it is stopped.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct RollbackPoints {
+    pub enabled: Toggle,
+    /// A larger data directory is not copied, and the plan reports that. Defaults to 20 GB.
+    pub max_size: Bytes,
+}
