@@ -61,7 +61,7 @@ excerpt() {
 without_variation() {
   tr -s ' \n' ' ' | sed -E 's/\b[0-9]{8}T[0-9]{6}Z-[0-9a-f]{8}\b|sha256 [0-9a-f]+/ID/g; s/[0-9-]{10}T[0-9:.]+Z/TIME/g
     s/\b([0-9]+ min )?[0-9.]+ ?(ms|s|min)\b/DURATION/g; s/\b[0-9.]+ [KMG]?B\b/SIZE/g; s/(revision|index) [0-9]+/\1 N/g
-    s|/tmp/doc\.\w+|DIR|g; s/\b(amd|arm)64\b/ARCH/g; s/\b[mh][0-9]\b/MEMBER/g'
+    s|/tmp/doc\.\w+|DIR|g; s/\b(amd|arm)64\b/ARCH/g; s/\b[mh][0-9](-at-[0-9.]*[0-9])?\b/MEMBER/g'
 }
 
 # page_shows_lab_plan PAGE [OMIT...]: plans the page's own spec against the lab, for a page whose only command is `quorate plan`.

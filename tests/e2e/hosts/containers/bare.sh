@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Upgrades, rolls back and replaces members that only `docker run` or `podman run` has started. The full suite adds the other commands.
+# suite: full
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Takes Compose files as projects publish them through import, backup, restore and upgrade, unchanged. Three members on one host have no
 # published port and share their image through an anchor. The full suite adds a member next to its application, and a start script.
+# suite: full
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

@@ -41,8 +41,10 @@ on_host h2 "touch /run/old-kernel && install /dev/stdin /usr/bin/needs-restartin
 #!/bin/sh
 [ ! -e /run/old-kernel ] || { echo "Reboot is required to fully utilize these updates." && exit 1; }
 SCRIPT
+# The page shows the roles, so h3 must not lead.
+run_expect 0 quorate prepare-stop h3 -wait=1m
 run_expect 1 briefly reboot -if-required
-page_shows how-to/reboot "quorate reboot -if-required" '/^ *[0-9] /'
+page_shows how-to/reboot "quorate reboot -if-required" "$UNMARKED_STEPS"
 # The hook fails unless the run has its lock again.
 declare_blocks <<'HCL'
 hook "after_start" {

@@ -52,7 +52,7 @@ on_host h4 test ! -e /var/lib/etcd
 rm -r "$SPEC/.quorate"
 mv "$WORK/state" "$SPEC/.quorate"
 run_expect 0 "$WORK/bin/quorate" -chdir="$SPEC" plan
-page_shows how-to/terraform "quorate plan" '/^ *[0-9]/' '/^Warning/,$'
+page_shows how-to/terraform "quorate plan" '/^ *[0-9]/' '/^Warning/,/^$/' '/^Nothing was changed/,$'
 
 if [[ -n ${QUORATE_TEST_FULL:-} ]]; then
   log "a pause keeps them too"
@@ -67,6 +67,6 @@ run_expect 0 tofu_apply 1
 assert_eq "$(grep -E 'applied: Creation complete|machine.*Destroying' <<<"$OUT" | head -n 1 | grep -c applied)" 1 "Quorate ran first"
 assert_eq "$(machines)" "14 15 16"
 assert_eq "$(voters 14)" "m1@14 m2@15 m3@16"
-for host in h1 h2 h3; do on_host "$host" "! pidof etcd"; done
+for host in h1 h2 h3; do on_host "$host" "! pidof etcd && test ! -e /var/lib/etcd/member"; done
 stop_writer moving
 run_expect 0 quorate drift

@@ -2,6 +2,7 @@
 # Data disappears while all members are down, as with unmounted disks. A new, empty cluster never replaces the old one,
 # whichever record shows that it has served. Also, members on two versions that are all down are started, and the output
 # gives the next step.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
