@@ -41,7 +41,7 @@ rung "3.5" "3.6" {
   hazard "leftover-v2-entries-3.6" {
     hazard  = { v2-entries-in-wal = { written_by = "2.0..3.4", accepts_metadata = true } }
     cure    = { raft-snapshot-by-no-ops = { snapshot_count_option = "snapshot-count" } }
-    what    = "If the WAL has v2 store entries after the last raft snapshot, a 3.6 member crashes about a second after it starts. Every health check writes such an entry on 3.4.28 and older, and on later members that serve the v2 API, so even a cluster that never had a v2 key has them."
+    what    = "If the WAL has v2 store entries after the last raft snapshot, a 3.6 member crashes about a second after it starts. Every health check writes such an entry on 3.4.28 and older, and on later members that serve the v2 API, so even a cluster that never had a v2 key has them. A membership change in that part of the WAL can leave a 3.6 member with the old voters after a restart."
     why     = "A member takes a raft snapshot only every 100,000 entries. That can take months on a quiet cluster, so a quick multi-version upgrade from 3.4 runs into these entries."
     fix     = "While all members run 3.5, send raft no-ops (alarm list reads) until each member has taken a snapshot past the point where the last member left 3.4. This does not change any data. If it has already happened, restore the 3.5 binary. No data is lost."
     sources = ["observed 3.4.23, 3.5.33, 3.6.14", "code v3.6.14:server/etcdserver/apply_v2.go", "code v3.5.33:server/etcdserver/v2_server.go"]

@@ -189,6 +189,9 @@ pub enum V2Entries {
     None,
     /// Member attributes and the cluster version, which etcd 3.5 and older write as v2 entries.
     Metadata,
+    /// A membership change that is not replayed with the first entries. etcd 3.6 may save a snapshot before it gets there, whose v2 store
+    /// already has the change. Its next start then rejects the change, and counts the votes of the old members.
+    LateMembershipChange,
     /// Other v2 requests: writes, quorum reads, health checks and key expiry.
     Requests,
 }

@@ -26,6 +26,9 @@ const HAS_PADDING: u64 = 1 << 63;
 /// A longer record is not a torn write, because it is far above etcd's request size limit.
 const MAX_TORN_RECORD: u64 = 16 * 1024 * 1024;
 
+/// etcd replays its log in batches of 1 MiB, and takes snapshots only between them. This much is surely in the first.
+const FIRST_BATCH_BYTES: usize = 1_000_000;
+
 /// `walpb.Record`.
 #[derive(Clone, PartialEq, prost::Message)]
 struct Record {
@@ -215,6 +218,8 @@ pub(crate) struct Scan {
     snapshot_recorded: bool,
     /// Every entry after the snapshot was seen, up to this index.
     reached: u64,
+    /// The size of those entries.
+    entry_bytes: usize,
     found: V2Entries,
     /// The start of a frame whose end has not been read yet.
     pending: Vec<u8>,
@@ -231,7 +236,7 @@ impl Scan {
     pub(crate) fn after(snapshot: Option<RaftIndex>) -> Self {
         let index = snapshot.map_or(0, |index| index.0);
         let (snapshot_recorded, found) = (snapshot.is_none(), V2Entries::None);
-        Self { snapshot: index, snapshot_recorded, reached: index, found, pending: Vec::new() }
+        Self { snapshot: index, snapshot_recorded, reached: index, entry_bytes: 0, found, pending: Vec::new() }
     }
 
     pub(crate) fn start_file(&mut self) {
@@ -275,8 +280,11 @@ impl Scan {
                 }
                 // A new leader may overwrite uncommitted entries, so the index can go back. The overwritten ones still count.
                 self.reached = entry.index;
+                self.entry_bytes = self.entry_bytes.saturating_add(record.data.len());
                 if entry.kind == NORMAL_ENTRY {
                     self.found = self.found.max(classify(&entry.data));
+                } else if self.entry_bytes > FIRST_BATCH_BYTES {
+                    self.found = self.found.max(V2Entries::LateMembershipChange);
                 }
             }
             _ => {}
@@ -439,6 +447,14 @@ mod tests {
         assert_eq!(scan(&log, None, 3), Some(V2Entries::Requests));
         assert_eq!(with_snapshot(1), Some(V2Entries::Metadata));
         assert_eq!(with_snapshot(2), Some(V2Entries::None));
+    }
+
+    #[test]
+    fn a_membership_change_counts_only_after_the_first_batch() {
+        let change = |index| framed(ENTRY_RECORD, Entry { kind: 1, index, data: Vec::new() }.encode_to_vec());
+        let large = |index| entry(index, Request { method: None, path: vec![0; FIRST_BATCH_BYTES] }.encode_to_vec());
+        assert_eq!(scan(&[change(1), large(2)], None, 2), Some(V2Entries::None));
+        assert_eq!(scan(&[large(1), change(2)], None, 2), Some(V2Entries::LateMembershipChange));
     }
 
     #[test]

@@ -1,0 +1,26 @@
+#!/usr/bin/env bash
+# After a replacement and an upgrade to 3.6, raft still has the listed voters at every later start.
+# suite: full
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/maintenance.sh
+. "$TESTS/support/maintenance.sh"
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
+use_process_spec voters 'release = "3.5.37"' 'soak = "0s"' 'verify = "hash"'
+run_expect 0 quorate apply -auto-approve
+# etcd replays its log in batches of a megabyte.
+for _ in {1..6}; do put_megabyte filler; done
+run_expect 0 quorate apply -auto-approve -replace=m2
+set_variable release '"3.6.18"'
+run_expect 0 quorate apply -auto-approve
+run_expect 0 quorate restart -auto-approve
+run_expect 0 quorate restart -auto-approve
+
+listed=$(m1_etcdctl member list | cut -d, -f1 | sort | xargs)
+for member in m1 m2 m3; do
+  voters=$(sed -n 's/.*newRaft.*peers: \[\([^]]*\)\].*/\1/p' "$SPEC/members/$member/log" | tail -n 1 | tr , '\n' | sort | xargs)
+  assert_eq "$voters" "$listed" "the voters of $member"
+done
