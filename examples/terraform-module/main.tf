@@ -24,7 +24,7 @@ locals {
   # The file lets `quorate status` and the other commands work without Terraform.
   write_members = "printf '%s\\n' \"$MEMBERS\" >members.auto.hclvars.json"
   environment   = { MEMBERS = jsonencode({ members = var.members }) }
-  spec_digests  = [for name in fileset(var.spec_dir, "*.hcl") : filesha256("${var.spec_dir}/${name}")]
+  spec_digests  = [for name in fileset(var.spec_dir, "*.{hcl,hclvars,pem}") : filesha256("${var.spec_dir}/${name}")]
 }
 
 # Runs only once, so Terraform's state remembers that the cluster exists even if Quorate's is lost.

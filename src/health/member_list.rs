@@ -93,7 +93,8 @@ pub(crate) fn shared_names(list: &[ListedMember]) -> Vec<Problem> {
             format!("two members of the cluster are named {} ({})", entry.name, each.collect::<Vec<_>>().join(", "));
         Problem::new("each member has a unique name", observed).about(entry.id).hint(
             "restart one of them with a different --name, which keeps its ID and its data. Without data-dir, etcd derives \
-             the directory from the name, so set that too",
+             the directory from the name, so set that too. If the name is moving to a new host, finish that with \
+             `quorate apply` instead",
         )
     };
     list.iter().filter(|entry| !entry.name.is_empty() && !seen.insert(&entry.name)).map(problem).collect()

@@ -31,6 +31,10 @@ pub(super) fn calls(hooks: &[Hook], point: HookPoint, operation: RollingOperatio
 
 fn surround(action: &mut MemberAction, hooks: &[Hook], kind: Kind) {
     let stop = action.operations.iter().position(|operation| matches!(operation, Operation::Stop { .. }));
+    if stop.is_none() && kind == Kind::Restart {
+        // An interrupted pass may have taken it out of a load balancer. These hooks come too late to prevent its start.
+        action.operations.extend(calls(hooks, HookPoint::AfterStart, RollingOperation::Restart).map(Operation::Hook));
+    }
     // Starting a member that is down is a repair, and so is rebuilding one from its peers.
     let Some(stop) = stop.filter(|_| action.readds().is_none()) else { return };
     let operation = match kind {

@@ -8,9 +8,18 @@ use crate::host::{Command, Host, HostError};
 use crate::units::Bytes;
 use crate::units::escape::escape;
 
-/// Arguments: DIRECTORY NAME=VALUE... -- PROGRAM ARGUMENT...
-const LAUNCHER: &str = "exec 2>&1; cd \"$1\" || exit; shift; \
+/// Arguments: SECONDS DIRECTORY NAME=VALUE... -- PROGRAM ARGUMENT...
+///
+/// The loop in the background kills the hook after SECONDS, in case the controller has died and cannot.
+const LAUNCHER: &str = "exec 2>&1; \
+    (cd /; left=$1; while sleep 1 && kill -0 $$; do \
+        left=$((left - 1)); [ $left -gt 0 ] || { kill -9 -$$ || kill -9 $$; exit; }; \
+    done &) </dev/null >/dev/null 2>&1; \
+    cd \"$2\" || exit; shift 2; \
     until [ \"$1\" = -- ]; do export \"$1\"; shift; done; shift; exec \"$@\"";
+
+/// Lets a living controller act on the timeout first, so that it reports the cause.
+const GRACE: Duration = Duration::from_secs(5);
 
 /// The output that is kept, counted from its end.
 const MAX_OUTPUT_BYTES: usize = 16 * 1024;
@@ -30,7 +39,8 @@ pub(crate) struct HookOutcome {
 }
 
 pub(crate) async fn run(host: &Host, hook: &HookCommand<'_>) -> HookOutcome {
-    let mut command = Command::new("sh", &["-c", LAUNCHER, "hook", hook.dir]).deadline(hook.timeout);
+    let seconds = (hook.timeout + GRACE).as_secs().to_string();
+    let mut command = Command::new("sh", &["-c", LAUNCHER, "hook", &seconds, hook.dir]).deadline(hook.timeout);
     command.args.extend(hook.variables.iter().map(|(name, value)| format!("{name}={value}")));
     command.args.push("--".to_owned());
     command.args.extend_from_slice(hook.words);

@@ -49,6 +49,7 @@ impl Session {
                 break;
             }
         }
+        Box::pin(self.check_not_running_elsewhere(&live.observation.inventory)).await?;
         self.observe_new_members(&mut live.observation, &live.hosts).await;
         let (logs, retired) =
             tokio::join!(wal::log_ends(&live.observation.inventory, &live.hosts), self.retired(&live));

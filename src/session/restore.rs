@@ -42,6 +42,7 @@ impl Session {
         let opened = self.open_source(source, events).await?;
         let kubernetes = has_kubernetes_keys(&opened).await;
         let mut live = self.observe(Toggle::Off).await?;
+        Box::pin(self.check_not_running_elsewhere(&live.observation.inventory)).await?;
         let quota = restore::quota::smallest(&self.cluster, &live.observation.inventory, &self.modules.knowledge);
         let fitted = backup::fit_quota(opened, quota, &self.state.scratch_dir()?).await;
         let (opened, shrunk) = fitted.map_err(SessionError::NotRestorable)?;

@@ -46,6 +46,17 @@ impl Session {
         self.cluster.absent.extend(found);
     }
 
+    /// A generated spec may be stale, and name hosts that the cluster has left.
+    pub(super) async fn check_not_running_elsewhere(&self, inventory: &Inventory) -> Result<(), SessionError> {
+        if !self.cluster.rollout.removes_unlisted {
+            return Ok(());
+        }
+        match self.member_list_where_last_seen(&self.earlier_members()).await {
+            Some(list) => unlisted::check_not_elsewhere(&self.cluster, inventory, &list).map_err(SessionError::Refused),
+            None => Ok(()),
+        }
+    }
+
     /// Takes the unlisted members from a plan that was made from the same spec.
     pub(crate) fn add_unlisted_members_of(&mut self, plan: &Plan) {
         for mut member in plan.declared.absent.iter().filter(|member| member.unlisted.is_some()).cloned() {

@@ -397,7 +397,7 @@ pub fn wrong_type(site: Site, name: &str, wanted: &str, value: &Value, cx: &mut 
 fn reject_secret(site: Site, name: &str, cx: &mut Cx) -> Failed {
     let detail = format!(
         "{name} is written to plans and journals, which must not contain secrets. Sensitive values are allowed only \
-         for the certificates, key and password of a client block."
+         for passwords, keys and certificates. If it is no secret, wrap it in nonsensitive()."
     );
     cx.reports.error(SpecRule::Secret, site, "Sensitive value not allowed", detail)
 }

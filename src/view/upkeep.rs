@@ -94,7 +94,7 @@ fn describe_hindrance(hindrance: &Hindrance) -> String {
     match hindrance {
         Hindrance::Fault { summary } => summary.clone(),
         Hindrance::NotServing(member) => format!("{member} is not known to be serving"),
-        Hindrance::UnfinishedRun { run } => format!("run {run} is not finished"),
+        Hindrance::UnfinishedRun { run } => format!("run {run} is not finished, so repeat its command"),
         Hindrance::SecondFailure { member, run } => {
             format!("{member} is damaged, less than a day after run {run} set out to replace it")
         }

@@ -193,6 +193,7 @@ fn every_example_is_valid_and_formatted() {
             "inventory",
             "quickstart",
             "static-pods",
+            "terraform-module",
             "terraform-output",
             "tls"
         ]

@@ -58,6 +58,7 @@ fn problem(spec: &str, dir: &Path) -> Option<String> {
         .current_dir(dir)
         .stdin(Stdio::null())
         .env("QUORATE_VAR_etcd_password", "x")
+        .env("QUORATE_VAR_sudo_password", "x")
         .args(["validate", "-no-color"])
         .output()
         .unwrap();

@@ -11,7 +11,7 @@ use crate::journal::FailureCause;
 use crate::plan::model::HookCall;
 use crate::runtime::hook::{self, HookCommand, HookOutcome};
 use crate::runtime::{RuntimeError, Swap, member_runtime};
-use crate::spec::hooks::{HookPlace, HookPoint};
+use crate::spec::hooks::{HookPlace, HookPoint, RollingOperation};
 use crate::spec::model::{Become, Connection};
 use crate::units::{Advised, one_line};
 
@@ -37,7 +37,7 @@ pub(super) async fn run(world: &World, turn: &Turn<'_>, call: &HookCall) -> Perf
     };
     let (what, todo, cause) = match (interference, failure) {
         (None, None) => return Ok(done(Detail::HookOutput { lines: output })),
-        (None, Some(failure)) => (failure, vec!["fix the hook. Its output is in the run's report".to_owned()], None),
+        (None, Some(failure)) => (failure, advice_after_failure(call, turn.member), None),
         (Some(Interference::Harmless(problem)), _) => (problem.seen, problem.advice, None),
         (Some(Interference::PreventsStart(problem)), _) if call.hook.point == HookPoint::WhileStopped => (
             format!("{}, so the member is left stopped", problem.seen),
@@ -47,6 +47,16 @@ pub(super) async fn run(world: &World, turn: &Turn<'_>, call: &HookCall) -> Perf
         (Some(Interference::PreventsStart(problem)), _) => (problem.seen, problem.advice, None),
     };
     Ok(EffectResult::Failed { reason: one_line(&format!("{subject} {what}")), log: output, todo, cause })
+}
+
+fn advice_after_failure(call: &HookCall, member: &MemberName) -> Vec<String> {
+    let mut advice = vec!["fix the hook. Its output is in the run's report".to_owned()];
+    let is_repeated =
+        matches!(call.operation, RollingOperation::Restart | RollingOperation::Reboot | RollingOperation::Defrag);
+    if call.hook.point == HookPoint::AfterStart && !is_repeated {
+        advice.push(format!("run its command for {member} yourself, because the next run skips that member"));
+    }
+    advice
 }
 
 async fn launch(world: &World, turn: &Turn<'_>, call: &HookCall) -> Result<HookOutcome, ExecuteError> {

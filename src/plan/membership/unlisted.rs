@@ -43,6 +43,26 @@ pub(crate) fn find(cluster: &Cluster, inventory: &Inventory, list: &[ListedMembe
     found
 }
 
+/// Refuses to rebuild a cluster on the declared hosts while it runs on others, as after the revert of a move. `list` is its member list there.
+pub(crate) fn check_not_elsewhere(
+    cluster: &Cluster,
+    inventory: &Inventory,
+    list: &[ListedMember],
+) -> Result<(), Vec<Refusal>> {
+    let survey = Survey::from_inventory(inventory);
+    if list.iter().any(|entry| cluster.members.iter().any(|member| owns(cluster, &survey, member, entry))) {
+        return Ok(());
+    }
+    let urls: Vec<&str> = list.iter().flat_map(|entry| &entry.peer_urls).map(String::as_str).collect();
+    let mut findings = Findings::default();
+    findings.rule(PlanRule::MemberNotDeclared).refuse(Finding {
+        observed: format!("the cluster runs at {}, which the spec does not list", urls.join(", ")),
+        expected: "a second cluster must not be built next to the one that is running",
+        hint: "declare those addresses again. To give up that cluster instead, stop its members first",
+    });
+    findings.stop_if_refused()
+}
+
 /// Whether the entry is, or may be, that of the member on its declared host.
 fn owns(cluster: &Cluster, survey: &Survey<'_>, member: &Member, entry: &ListedMember) -> bool {
     let has_name = entry.name == member.name.as_str();

@@ -97,6 +97,7 @@ pub(crate) fn agenda(policy: &Maintenance, situation: &Situation<'_>) -> Agenda 
     let mut agenda = Agenda::default();
     if let Some(run) = situation.unfinished_run {
         agenda.hindrances.push(Hindrance::UnfinishedRun { run: run.to_owned() });
+        agenda.hindrances.extend(situation.faults.iter().map(Fault::hindrance));
         return agenda;
     }
     if policy.replace_damaged {
@@ -121,7 +122,7 @@ pub(crate) fn agenda(policy: &Maintenance, situation: &Situation<'_>) -> Agenda 
     let is_open = policy.window.as_ref().is_none_or(|window| window.is_open(situation.now));
     for chore in [Chore::Renew, Chore::Defrag, Chore::Reboot] {
         let is_resumed = interrupted.is_some_and(|run| run.chore == Some(chore));
-        let members = match (chore, &policy.defrag) {
+        let mut members = match (chore, &policy.defrag) {
             _ if left_stopped.is_some() && !is_resumed => continue,
             (Chore::Renew, _) if policy.renew_certificates => to_renew(situation, &survey),
             (Chore::Defrag, Some(threshold)) => to_defragment(threshold, situation, &survey),
@@ -130,6 +131,15 @@ pub(crate) fn agenda(policy: &Maintenance, situation: &Situation<'_>) -> Agenda 
         };
         let latest = situation.recent.iter().find(|run| run.chore.is_none_or(|other| other == chore));
         let failed = latest.filter(|run| run.chore.is_some() && run.outcome == RunOutcome::Failed);
+        // A member may have its last hooks left, although it is no longer fragmented.
+        if chore == Chore::Defrag
+            && !situation.cluster.hooks.is_empty()
+            && let Some(current) = latest.filter(|run| run.chore.is_some()).and_then(|run| run.current.as_ref())
+            && let Ok(members) = &mut members
+            && !members.contains(current)
+        {
+            members.push(current.clone());
+        }
         // A reboot may have its last hooks left, although no host asks for it any more.
         let has_rest = chore == Chore::Reboot && (is_resumed || failed.is_some());
         match (members, failed) {

@@ -124,18 +124,18 @@ fn descriptions_can_span_several_lines() {
 #[test]
 fn ignored_tfvars_file_produces_a_warning() {
     let spec = "variable \"n\" {\n  default = 2\n}\nlocals {\n  x = var.n\n}\n";
-    let with = |name: &str| Fixture::new(spec).file("terraform.tfvars", "n = 1\n").file(name, "").load();
-    let diagnostics = |name: &str| match with(name) {
+    let with = |text: &str| Fixture::new(spec).file("terraform.tfvars", text).file("main.tf", "").load();
+    let diagnostics = |text: &str| match with(text) {
         Ok(loaded) => loaded.warnings,
         Err(errors) => errors.0,
     };
     let is_ignored_file_warning = |error: &super::Diagnostic| {
-        error.detail == "\"terraform.tfvars\" is not loaded automatically. Rename it to terraform.auto.hclvars."
+        error.detail.starts_with("\"terraform.tfvars\" sets n, but is not loaded automatically.")
     };
-    assert!(diagnostics("notes").iter().any(is_ignored_file_warning), "{:?}", diagnostics("notes"));
+    assert!(diagnostics("n = 1\n").iter().any(is_ignored_file_warning), "{:?}", diagnostics("n = 1\n"));
     assert!(
-        !diagnostics("main.tf").iter().any(is_ignored_file_warning),
-        "next to main.tf, the file belongs to Terraform"
+        !diagnostics("other = 1\n").iter().any(|warning| warning.detail.contains("terraform.tfvars")),
+        "a file that sets no declared variable belongs to Terraform"
     );
 }
 

@@ -20,7 +20,7 @@ start_project() {
   DIR=/opt/$1
   on_host h1 "mkdir -p $DIR && cd $DIR && cat >docker-compose.yml && docker compose --progress quiet up -d"
   wait_for 60 "etcd accepts writes" ctl put fruit apple
-  wait_for 20 "the cluster version is set" has_cluster_version
+  wait_for 60 "the cluster version is set" has_cluster_version
   on_host h1 "cp $DIR/docker-compose.yml /root/published.yml"
   import_lab "$1"
   assert_contains "$(<"$SPEC/cluster.hcl")" "compose_file = \"$DIR/docker-compose.yml\""

@@ -70,3 +70,12 @@ assert_eq "$(voters 14)" "m1@14 m2@15 m3@16"
 for host in h1 h2 h3; do on_host "$host" "! pidof etcd && test ! -e /var/lib/etcd/member"; done
 stop_writer moving
 run_expect 0 quorate drift
+
+log "a stale spec does not get a second cluster on the old machines"
+rm "$SPEC/members.auto.hclvars.json"
+sed -i 's/10\.0\.0\./10.77.0./g' "$SPEC/cluster.hcl"
+backups=("$SPEC"/.quorate/backups/2*)
+run_expect 1 quorate restore -auto-approve "${backups[-1]}"
+assert_contains "$ERR" "the cluster runs at"
+run_expect 1 quorate recover -auto-approve
+assert_contains "$ERR" "the cluster runs at"

@@ -94,6 +94,19 @@ assert_eq "$(members_of stop)" "" "members stopped"
 set_variable gate_timeout '"60s"'
 run_expect 0 quorate apply -auto-approve
 
+log "a hook ends without its controller, and the next pass puts the member back into service"
+failing while_stopped "echo \$\$ >'$WORK/hook.pid'; sleep 600" 'timeout = "8s"'
+in_background restart -auto-approve
+wait_for 60 "the hook runs" test -s "$WORK/hook.pid"
+kill -KILL "$RUN"
+run_ended 137
+hook_has_ended() { ! ps -o stat= -p "$(<"$WORK/hook.pid")" | grep -qv Z; }
+wait_for 15 "the hook has ended" hook_has_ended
+cp "$WORK/good.hcl" "$SPEC/cluster.hcl"
+run_expect 0 quorate restart -auto-approve
+assert_eq "$(grep -c 'after_start up' "$SPEC/calls")" 3 "members put back"
+rm "$SPEC/calls"
+
 log "an upgrade and a defragmentation"
 cp "$WORK/good.hcl" "$SPEC/cluster.hcl"
 set_variable release '"3.6.18"'

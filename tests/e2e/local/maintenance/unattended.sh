@@ -98,6 +98,15 @@ assert_contains "$OUT" "the maintenance window has closed"
 assert_eq "$(large_members | wc -w)" 2 "members left for the next window"
 run_expect 0 quorate drift
 
+log "a failed hook is repeated, although its member is no longer fragmented"
+{ policy "-1 hour" "+1 hour" && echo "hook \"after_start\" { command = [\"sh\", \"-c\", \"touch $WORK/back/\$QUORATE_MEMBER\"] }"; } |
+  declare_blocks
+left=$(large_members)
+run_expect 1 quorate maintain -auto-approve
+mkdir "$WORK/back"
+run_expect 0 quorate maintain -auto-approve
+assert_eq "$(cd "$WORK/back" && echo *)" "$left" "members put back"
+
 log "certificates"
 use_tls_spec renewal 3.5.37
 run_expect 0 quorate cert init
