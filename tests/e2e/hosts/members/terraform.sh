@@ -52,7 +52,7 @@ on_host h4 test ! -e /var/lib/etcd
 rm -r "$SPEC/.quorate"
 mv "$WORK/state" "$SPEC/.quorate"
 run_expect 0 "$WORK/bin/quorate" -chdir="$SPEC" plan
-page_shows how-to/terraform "quorate plan" '/^ *[0-9]/' '/^Warning/,/^$/' '/^Nothing was changed/,$'
+page_shows how-to/terraform "quorate plan" '/^ *[0-9]/' '/^  ~ options|--initial-cluster=/' '/^Warning/,/^$/' '/^Nothing was changed/,$'
 
 if [[ -n ${QUORATE_TEST_FULL:-} ]]; then
   log "a pause keeps them too"
