@@ -56,7 +56,14 @@ assert_eq "$(find "$SPEC/.quorate/scratch" -name 'keys-*')" "" "the saved keys"
 accepts_writes
 
 log "the backup of a full cluster needs a larger quota, and loses its alarm"
-! fill --prefix=/more/ --keys=100 2>/dev/null || fail "the cluster is not full"
+# Free pages can raise the alarm while the keys would still fit, so add one key at a time to a database without any.
+while (($(count /) < 47)); do
+  ctl m1 defrag >/dev/null
+  fill --prefix="/more/$(count /)/" --keys=1
+done
+ctl m1 defrag >/dev/null
+"$LOAD" fill "$(endpoint m1)" --batch=1 --value-size=500000 --prefix=/larger/ --keys=1 >/dev/null
+! fill --prefix=/last/ --keys=100 2>/dev/null || fail "the cluster is not full"
 run_expect 0 quorate backup -json
 full=$(json "$WORK/OUT" 'select(.backup).backup.id') keys=$(count /) pid=$(pid_of m1)
 run_expect 1 quorate restore "$full" -auto-approve
