@@ -77,7 +77,7 @@ pub use open::{BackupFile, Opened, open};
 pub use pack::Packed;
 pub use relay::relay_if_asked;
 pub use removed::removed_members;
-pub(crate) use rename::rename;
+pub(crate) use rename::{Owner, rename};
 pub(crate) use repository::{PlainCopy, Repository};
 pub(crate) use shrink::{Shrunk, fit_quota};
 pub use take::{Taken, take};

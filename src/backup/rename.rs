@@ -10,18 +10,24 @@ use crate::spec::model::BackupPolicy;
 use crate::units::ClusterName;
 
 /// A cluster's name, and where its backups are under that name.
-pub(crate) type Owner<'a> = (&'a ClusterName, &'a BackupPolicy);
+#[derive(Clone, Copy)]
+pub(crate) struct Owner<'a> {
+    pub cluster: &'a ClusterName,
+    pub policy: &'a BackupPolicy,
+}
 
 /// Returns the number of backups. Those in a bucket are copied and verified before they are removed.
 pub(crate) fn rename(old: Owner<'_>, new: Owner<'_>) -> Result<usize, BackupError> {
-    let (from, to) = (Repository::of(old.1), Repository::of(new.1));
+    let (from, to) = (Repository::of(old.policy), Repository::of(new.policy));
     let mut backups = from.list()?.complete;
-    backups.retain(|backup| backup.manifest.cluster == *old.0);
+    backups.retain(|backup| backup.manifest.cluster == *old.cluster);
     let restoring = from.unfinished_restores(&backups)?;
-    let buckets = old.1.s3.as_ref().map(Bucket::at).zip(new.1.s3.as_ref().map(Bucket::at));
+    let buckets = old.policy.s3.as_ref().map(Bucket::at).zip(new.policy.s3.as_ref().map(Bucket::at));
     for StoredBackup { path, manifest } in &backups {
-        let renamed =
-            StoredBackup { path: path.clone(), manifest: Manifest { cluster: new.0.clone(), ..manifest.clone() } };
+        let renamed = StoredBackup {
+            path: path.clone(),
+            manifest: Manifest { cluster: new.cluster.clone(), ..manifest.clone() },
+        };
         let Some((source, target)) = &buckets else {
             rewrite_manifest(&renamed)?;
             continue;

@@ -11,6 +11,9 @@ use crate::health::cluster::{alarms, describe_hashes, is_stale};
 use crate::health::traces::{conflicts, other_data_dir};
 use crate::units::MemberName;
 
+/// The condition of a cure for missing data.
+pub(super) const UNLESS_UNMOUNTED: &str = "if a disk is not mounted, mount it. Otherwise";
+
 pub(super) fn restore() -> Cure {
     let steps = [Step::command(&["backup", "list"]), Step::command(&["restore", "BACKUP"])];
     Cure::of(steps).risk("Writes after that backup are lost.")
@@ -49,9 +52,7 @@ pub(super) fn nowhere(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
         return Some(Cause::new(CauseKind::NotCreated, members).cure(create).cure(restore().when("if it had data")));
     }
     if old_hosts.iter().any(|(_, host)| is_declared(host)) {
-        return Some(
-            Cause::new(CauseKind::AllDataLost, members).cure(restore().when("unless disks only have to be mounted")),
-        );
+        return Some(Cause::new(CauseKind::AllDataLost, members).cure(restore().when(UNLESS_UNMOUNTED)));
     }
     let declare = |(name, host): &(&MemberName, &str)| {
         let is_declared = survey.member(name).is_some();

@@ -124,7 +124,9 @@ pub(super) fn broken_links(survey: &Survey<'_>) -> Vec<Cause> {
 pub(super) fn repeated_elections(survey: &Survey<'_>, now: OffsetDateTime) -> Option<Cause> {
     let evidence = elections::leader_stable(survey, now).ok()?.pop()?.observed;
     let doctor = Cure::of([Step::command(&["doctor", "-for=1m"])]).when("to measure the disks and links");
-    let Some((culprit, why)) = elections::slow_member(&elections::voters_metrics(survey).ok()?) else {
+    let Some(elections::SlowMember { name: culprit, evidence: why }) =
+        elections::slow_member(&elections::voters_metrics(survey).ok()?)
+    else {
         return Some(Cause::new(CauseKind::RepeatedElections, Vec::new()).evidence([evidence]).cure(doctor));
     };
     let text = format!("give {culprit} a faster disk or more CPU, or move other load off its host");

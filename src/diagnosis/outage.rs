@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::ailment::{self, Ailment, Listing, Outlook};
+use super::data::UNLESS_UNMOUNTED;
 use super::member_list::{self, Stray};
 use super::repair::Repair;
 use super::{Cause, CauseKind, Cure, HostAction, Input, SpecEdit, Step, names};
@@ -104,8 +105,7 @@ impl<'a> Outage<'a> {
             Outlook::Hidden => vec![Cure::of([self.reach(&members)])],
             Outlook::Unknown => self.for_hosts(&members),
             _ if self.quorum == Quorum::Lost && (outlook == Outlook::Lost || outlook == Outlook::New) => {
-                let unless = (kind == CauseKind::DataMissing).then_some("unless disks only have to be mounted");
-                vec![self.recovery_unless(unless)]
+                vec![if kind == CauseKind::DataMissing { self.recovery_unless_unmounted() } else { self.recovery() }]
             }
             Outlook::Lost | Outlook::New => vec![self.replacement(kind, group)],
             Outlook::Running | Outlook::Startable => self.for_start(kind, group, &members),
@@ -122,7 +122,7 @@ impl<'a> Outage<'a> {
                 let declare = stray.declaration(false).map(|step| Cure::of([step]).when("if its host is up"));
                 declare.into_iter().chain([self.recovery()]).collect()
             }
-            Quorum::Lost => vec![self.recovery_unless(Some("unless that member can still be started"))],
+            Quorum::Lost => vec![self.recovery_unless("unless that member can still be started")],
             _ => stray.cures(&self.strays, &Step::apply(self.with(Outlook::Lost))),
         };
         Cause { cures, ..stray.cause() }.affecting_others(self.quorum != Quorum::Held && !stray.entry.is_learner)
@@ -181,7 +181,7 @@ impl<'a> Outage<'a> {
             _ if !are_others_up => cure.when("once the other members are up"),
             CauseKind::MemberMissing | CauseKind::ForeignData => cure.when("if the address in the spec is right"),
             CauseKind::Removed => cure.when("unless that was intended (then set state = \"absent\")"),
-            CauseKind::DataMissing => cure.when("unless its disk only has to be mounted"),
+            CauseKind::DataMissing => cure.when(UNLESS_UNMOUNTED),
             _ => cure,
         }
     }
@@ -221,10 +221,23 @@ impl<'a> Outage<'a> {
         ]
     }
 
-    fn recovery_unless(&self, unless: Option<&str>) -> Cure {
+    fn recovery_unless(&self, unless: &str) -> Cure {
         let cure = self.recovery();
-        let conditions: Vec<&str> = cure.when.as_deref().into_iter().chain(unless).collect();
-        if conditions.is_empty() { cure } else { cure.clone().when(conditions.join(", and ")) }
+        let condition = match &cure.when {
+            Some(lost) => format!("{lost}, and {unless}"),
+            None => unless.to_owned(),
+        };
+        cure.when(condition)
+    }
+
+    /// Data that seems lost may be on a disk that is not mounted, and a recovery would then lose writes for nothing.
+    fn recovery_unless_unmounted(&self) -> Cure {
+        let cure = self.recovery();
+        let condition = match &cure.when {
+            Some(lost) => format!("{UNLESS_UNMOUNTED}, {lost}"),
+            None => UNLESS_UNMOUNTED.to_owned(),
+        };
+        cure.when(condition)
     }
 
     /// The cure for a lost quorum.

@@ -370,7 +370,7 @@ fn a_crash_is_remembered_while_the_next_process_starts() {
 fn a_mistyped_data_dir_is_not_lost_data() {
     let emptied = cluster().emptied("m2").emptied("m3").without_leader();
     let lost = assert_causes(&emptied, &[(Kind::DataMissing, "recover")]);
-    assert!(lost.causes[0].hint().contains("Unless disks only have to be mounted"), "{lost:?}");
+    assert!(lost.causes[0].hint().contains("If a disk is not mounted, mount it. Otherwise"), "{lost:?}");
     let declare = |member: &mut crate::spec::model::Member| member.data_dir = Some("/data/etcd".to_owned());
     let mistyped = emptied.declared(|cluster| cluster.members[1..].iter_mut().for_each(declare));
     assert_causes(&mistyped, &[(Kind::WrongDataDir, "FixOptions, apply")]);

@@ -43,6 +43,12 @@ pub(crate) struct Move {
     pub is_new_address: bool,
 }
 
+/// A member of the spec, and what its host has of it.
+struct Located<'a, 's> {
+    declared: &'a Member,
+    facts: &'s MemberFacts,
+}
+
 /// The members of one cluster, with what is known of their addresses.
 #[derive(Clone, Copy)]
 pub(crate) struct Locator<'a> {
@@ -60,11 +66,11 @@ impl<'a> Locator<'a> {
     }
 
     /// Returns `None` unless the host has this member, as far as its name and version show.
-    fn find<'s>(&self, member: &SurveyedMember<'s>) -> Option<(&'a Member, &'s MemberFacts)> {
+    fn find<'s>(&self, member: &SurveyedMember<'s>) -> Option<Located<'a, 's>> {
         let declared = self.declared(member)?;
         let facts = member.facts().filter(|facts| !facts.is_guessed(ADVERTISE_PEER))?;
         let is_own = url_list::value(facts, "name").unwrap_or("default") == declared.name.as_str();
-        (is_own && facts.binary.version.as_ref().is_some_and(can_change_urls)).then_some((declared, facts))
+        (is_own && facts.binary.version.as_ref().is_some_and(can_change_urls)).then_some(Located { declared, facts })
     }
 
     pub fn entry(&self, member: &SurveyedMember<'_>) -> Option<&'a ListedMember> {
@@ -78,8 +84,9 @@ impl<'a> Locator<'a> {
 
     /// Whether the member has had another address than the declared one.
     pub fn has_former_address(&self, member: &SurveyedMember<'_>) -> bool {
-        self.find(member)
-            .is_some_and(|(declared, _)| self.own_addresses(&declared.name).any(|own| *own != declared.address))
+        self.find(member).is_some_and(|Located { declared, .. }| {
+            self.own_addresses(&declared.name).any(|own| *own != declared.address)
+        })
     }
 
     /// Whether a URL on loopback is useless, because the members are on several hosts.
@@ -90,7 +97,7 @@ impl<'a> Locator<'a> {
 
     /// Returns `None` if the member's peer URL has the host that the spec has.
     pub fn mismatch(&self, member: &SurveyedMember<'_>) -> Option<Mismatch> {
-        let (declared, facts) = self.find(member)?;
+        let Located { declared, facts } = self.find(member)?;
         let (urls, declared) = (url_list::urls(facts, ADVERTISE_PEER), peer_host(declared));
         let live = urls.iter().find_map(|url| host_of(url)).filter(|_| !url_list::has_host(&urls, declared))?;
         Some(Mismatch { live: live.to_owned(), declared: declared.to_owned() })
@@ -99,7 +106,7 @@ impl<'a> Locator<'a> {
     /// Returns the move that the spec asks for. An adopted member's `address` may be only the way to its host, so a
     /// mismatch alone is not enough to move it.
     pub fn moved(&self, member: &SurveyedMember<'_>) -> Option<Move> {
-        let ((declared, facts), Mismatch { live: from, declared: to }) =
+        let (Located { declared, facts }, Mismatch { live: from, declared: to }) =
             self.find(member).zip(self.mismatch(member))?;
         let was_address = self.own_addresses(&declared.name).any(|own| *own == from)
             || (declared.peer_url.is_none() && (self.has_lost(member, &from) || was_moved(member, &to, &from)));
@@ -202,7 +209,7 @@ impl<'a> Locator<'a> {
     /// Returns the options that move the member.
     pub fn options(&self, member: &SurveyedMember<'_>) -> Options {
         let mut options = Options::new();
-        let (Some(Move { from, to, is_new_address }), Some((declared, facts))) =
+        let (Some(Move { from, to, is_new_address }), Some(Located { declared, facts })) =
             (self.moved(member), self.find(member))
         else {
             return options;
@@ -235,7 +242,9 @@ impl<'a> Locator<'a> {
 
     /// The address at which a moved member serves clients, if it did so at the old one.
     pub fn listen_host(&self, member: &SurveyedMember<'_>) -> String {
-        let Some((Move { to, is_new_address, .. }, (declared, _))) = self.moved(member).zip(self.find(member)) else {
+        let Some((Move { to, is_new_address, .. }, Located { declared, .. })) =
+            self.moved(member).zip(self.find(member))
+        else {
             return String::new();
         };
         if is_new_address { declared.address.trim_matches(['[', ']']).to_owned() } else { to }
@@ -243,7 +252,7 @@ impl<'a> Locator<'a> {
 
     /// Returns the peer URLs of the member's options, if they are the ones that the member list should have.
     pub fn right_urls(&self, member: &SurveyedMember<'_>) -> Option<Vec<String>> {
-        let (declared, facts) = self.find(member)?;
+        let Located { declared, facts } = self.find(member)?;
         let (urls, listeners) = (url_list::urls(facts, ADVERTISE_PEER), url_list::urls(facts, LISTEN_PEER));
         let is_served = |url: &String| {
             let host = host_of(url).filter(|host| url_list::is_ip(host));

@@ -115,7 +115,7 @@ pub(crate) fn changes(cluster: &Cluster, auth: &Auth, live: &AuthFacts) -> Vec<A
         grants.extend(has.is_none().then(|| AuthChange::AddRole { role: role.clone() }));
         // etcd reports a permission for the root role that nobody has granted.
         if role != ROOT {
-            permissions(role, (has.unwrap_or(&BTreeSet::new()), wanted), &mut grants, &mut revocations);
+            permissions(role, has.unwrap_or(&BTreeSet::new()), wanted, &mut grants, &mut revocations);
         }
     }
     for (user, wanted) in wanted_users(cluster, auth, live) {
@@ -147,7 +147,8 @@ pub(crate) fn changes(cluster: &Cluster, auth: &Auth, live: &AuthFacts) -> Vec<A
 
 fn permissions(
     role: &str,
-    (has, wanted): (&BTreeSet<Permission>, &BTreeSet<Permission>),
+    has: &BTreeSet<Permission>,
+    wanted: &BTreeSet<Permission>,
     grants: &mut Vec<AuthChange>,
     revocations: &mut Vec<AuthChange>,
 ) {
@@ -176,16 +177,20 @@ fn permissions(
     revocations.extend(dropped.into_iter().map(revoke));
 }
 
+pub(crate) struct Undeclared<'f> {
+    pub users: Vec<&'f String>,
+    pub roles: Vec<&'f String>,
+}
+
 /// Returns the users and the roles that the spec says nothing about.
-pub(crate) fn undeclared<'f>(
-    cluster: &Cluster,
-    auth: &Auth,
-    live: &'f AuthFacts,
-) -> (Vec<&'f String>, Vec<&'f String>) {
+pub(crate) fn undeclared<'f>(cluster: &Cluster, auth: &Auth, live: &'f AuthFacts) -> Undeclared<'f> {
     let wanted = wanted_users(cluster, auth, live);
     let users =
         live.accounts.users.keys().filter(|user| !wanted.contains_key(*user) && !auth.absent_users.contains(*user));
     let roles =
         live.accounts.roles.keys().filter(|role| !auth.roles.contains_key(*role) && !auth.absent_roles.contains(*role));
-    (users.filter(|user| *user != ROOT).collect(), roles.filter(|role| *role != ROOT).collect())
+    Undeclared {
+        users: users.filter(|user| *user != ROOT).collect(),
+        roles: roles.filter(|role| *role != ROOT).collect(),
+    }
 }

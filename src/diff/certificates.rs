@@ -142,9 +142,9 @@ impl<'a> Needs<'a> {
             }
             let Some(certificate) = file.content.first() else { continue };
             let presented = file.handshake.as_ref().and_then(|handshake| handshake.presented.first());
-            let mut missing = required_names(input, observed, (name, facts), file);
+            let mut missing = required_names(input, observed, name, facts, file);
             missing.retain(|host| !certificate.covers(host));
-            let why = renewal_reason(observed, (file.side, certificate), &missing);
+            let why = renewal_reason(observed, file.side, certificate, &missing);
             // A container keeps seeing the old file if the file itself is mounted.
             let is_pinned =
                 facts.container.iter().flat_map(|container| &container.mounts).any(|mount| mount.host == file.path);
@@ -214,7 +214,8 @@ fn trust_changes(present: &[Certificate], declared: &[Certificate]) -> Vec<Strin
 
 pub fn renewal_reason(
     observed: &Observed,
-    (side, certificate): (Side, &Certificate),
+    side: Side,
+    certificate: &Certificate,
     missing: &[String],
 ) -> Option<String> {
     let (ca, expiry) = (&observed.authority(side).certificate, certificate.not_after);
@@ -236,7 +237,8 @@ pub fn renewal_reason(
 fn required_names(
     input: &Input<'_>,
     observed: &Observed,
-    (name, facts): (&MemberName, &MemberFacts),
+    name: &MemberName,
+    facts: &MemberFacts,
     file: &TlsFile,
 ) -> Vec<String> {
     if !matches!(file.purpose, Purpose::Serve { .. }) {
@@ -294,7 +296,7 @@ impl KubeadmNeeds {
             listeners: Vec::new(),
         };
         let renewal = |(path, chain): &(String, Vec<Certificate>)| {
-            Some(file(path, renewal_reason(observed, (Side::Client, chain.first()?), &[])?))
+            Some(file(path, renewal_reason(observed, Side::Client, chain.first()?, &[])?))
         };
         Self {
             key: files.has_other_key.then(|| file(&files.paths.ca_key, "is replaced with ca_key".to_owned())),

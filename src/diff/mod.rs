@@ -80,7 +80,7 @@ pub(crate) struct Diff(BTreeMap<(Aspect, Option<MemberName>), Judged>);
 impl Diff {
     pub fn between(input: &Input<'_>) -> Self {
         let present = input.inventory.without_absent(input.cluster);
-        let (cluster, _) = obsolete::without_obsolete_settings(input.cluster, &present, input.knowledge);
+        let cluster = obsolete::without_obsolete_settings(input.cluster, &present, input.knowledge).cluster;
         let (locator, survey) = (Locator { cluster: &cluster, inventory: &present }, Survey::from_inventory(&present));
         let mut results = BTreeMap::new();
         results.insert((Aspect::Membership, None), members::compare(input, &survey));

@@ -26,16 +26,21 @@ pub fn is_obsolete(option: &str, value: &str, version: &Version, knowledge: &Kno
         || substitute_value(option, value, version, knowledge).is_some()
 }
 
-/// Returns the cluster without its obsolete settings, and those settings.
+/// A spec from which the obsolete settings were taken out.
+pub struct PrunedSpec<'c> {
+    pub cluster: Cow<'c, Cluster>,
+    pub obsolete: Vec<ObsoleteSetting>,
+}
+
 pub fn without_obsolete_settings<'c>(
     cluster: &'c Cluster,
     inventory: &Inventory,
     knowledge: &Knowledge,
-) -> (Cow<'c, Cluster>, Vec<ObsoleteSetting>) {
+) -> PrunedSpec<'c> {
     let (mut current, mut obsolete) = (Cow::Borrowed(cluster), Vec::new());
     let members = || inventory.members.iter().filter_map(|view| view.host.known()?.member.as_ref());
     let Some(first) = members().next().filter(|_| cluster.rollout.settings == SettingsPolicy::Rewrite) else {
-        return (current, obsolete);
+        return PrunedSpec { cluster: current, obsolete };
     };
     let version = &cluster.version;
     for (option, value) in &cluster.settings {
@@ -50,7 +55,7 @@ pub fn without_obsolete_settings<'c>(
             if is_unread(first) { Vec::new() } else { successors(first, option, value, version, knowledge) };
         obsolete.push(ObsoleteSetting { option: option.clone(), value: value.clone(), successors });
     }
-    (current, obsolete)
+    PrunedSpec { cluster: current, obsolete }
 }
 
 /// Returns whether the setting is in the member's config file, where earlier versions read it but `version` does not.

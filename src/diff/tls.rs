@@ -51,6 +51,13 @@ pub(crate) struct Usage {
     pub requires_certificate: bool,
 }
 
+/// What most members do.
+pub(super) struct CommonUsage<'a> {
+    usage: Usage,
+    /// The first of those members.
+    model: &'a MemberName,
+}
+
 impl Usage {
     pub fn of(facts: &MemberFacts) -> Self {
         let listeners = for_other_hosts(facts, LISTEN_CLIENT);
@@ -78,8 +85,8 @@ impl Usage {
         })
     }
 
-    /// Returns what most members do, and the first of those members.
-    pub(super) fn most_common<'a>(survey: &Survey<'a>) -> Option<(Self, &'a MemberName)> {
+    /// A tie goes to the first member.
+    pub(super) fn most_common<'a>(survey: &Survey<'a>) -> Option<CommonUsage<'a>> {
         let mut groups: Vec<(Self, &MemberName, usize)> = Vec::new();
         for member in &survey.members {
             let Some(usage) = Self::of_member(member) else { continue };
@@ -88,7 +95,7 @@ impl Usage {
                 None => groups.push((usage, &member.view.name, 1)),
             }
         }
-        groups.into_iter().rev().max_by_key(|(.., count)| *count).map(|(usage, name, _)| (usage, name))
+        groups.into_iter().rev().max_by_key(|(.., count)| *count).map(|(usage, model, _)| CommonUsage { usage, model })
     }
 }
 
@@ -106,8 +113,10 @@ impl fmt::Display for Usage {
 }
 
 /// Compares a member with the `usual` one. With `tls` in the spec, each is compared with that instead.
-pub(super) fn compare(cluster: &Cluster, member: &SurveyedMember<'_>, usual: Option<&(Usage, &MemberName)>) -> Judged {
-    let Some((own, (usual, model))) = Usage::of_member(member).zip(usual).filter(|_| cluster.tls().is_none()) else {
+pub(super) fn compare(cluster: &Cluster, member: &SurveyedMember<'_>, usual: Option<&CommonUsage<'_>>) -> Judged {
+    let Some((own, CommonUsage { usage: usual, model })) =
+        Usage::of_member(member).zip(usual).filter(|_| cluster.tls().is_none())
+    else {
         return Ok(Vec::new());
     };
     let hint = match cluster.runtime.is_external() {

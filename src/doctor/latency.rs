@@ -7,7 +7,7 @@ use std::time::Duration;
 use super::{Check, Finding, Input, Latency, Link, Measured, Severity, format_latency, names};
 use crate::diagnosis::{Cure, HostAction, Step};
 use crate::facts::survey::Survey;
-use crate::health::elections::{ELECTIONS_IN_WINDOW, slow_member};
+use crate::health::elections::{ELECTIONS_IN_WINDOW, SlowMember, slow_member};
 use crate::units::MemberName;
 
 /// Limits for the 99th percentile.
@@ -151,7 +151,7 @@ fn elections(survey: &Survey<'_>, members: &[Measured]) -> Option<Finding> {
     let metrics = survey.serving_voters().filter_map(|(view, etcd)| Some((&view.name, &**etcd.metrics.as_ref()?)));
     let culprit = slow_member(&metrics.collect::<Vec<_>>());
     let cure = match &culprit {
-        Some((name, _)) => {
+        Some(SlowMember { name, .. }) => {
             Step::on_hosts(HostAction::SpeedUp, [*name], format!("give {name} a faster disk or more CPU"))
         }
         None => Step::command(&["doctor", "-for=5m"]),
@@ -159,14 +159,14 @@ fn elections(survey: &Survey<'_>, members: &[Measured]) -> Option<Finding> {
     Some(Finding {
         check: Check::Elections,
         severity: if changes >= ELECTIONS_IN_WINDOW { Severity::Critical } else { Severity::Warning },
-        members: culprit.iter().map(|(name, _)| (*name).clone()).collect(),
+        members: culprit.iter().map(|slow| slow.name.clone()).collect(),
         summary: format!(
             "the leader changed{}",
-            culprit.as_ref().map(|(name, _)| format!(", and {name} is slow")).unwrap_or_default()
+            culprit.as_ref().map(|slow| format!(", and {} is slow", slow.name)).unwrap_or_default()
         ),
         measured: format!(
             "{changes} during the sample{}",
-            culprit.map(|(_, why)| format!("; {why}")).unwrap_or_default()
+            culprit.map(|slow| format!("; {}", slow.evidence)).unwrap_or_default()
         ),
         threshold: format!("fewer than {ELECTIONS_IN_WINDOW} in 15 minutes"),
         cures: vec![Cure::of([cure]).when("unless a member was restarted")],

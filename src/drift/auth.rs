@@ -8,7 +8,7 @@ pub fn check(input: &Input<'_>, diff: &Diff, judge: &mut Judge) {
     let (cluster, Some(declared)) = (input.cluster, &input.cluster.auth) else { return };
     judge.record(Check::AuthAsDeclared, None, diff.judged(Aspect::Users, None));
     let undeclared = auth::live(input.inventory).map(|live| {
-        let (users, roles) = auth::undeclared(cluster, declared, live);
+        let auth::Undeclared { users, roles } = auth::undeclared(cluster, declared, live);
         let users = users.iter().map(|user| format!("user {user:?}"));
         let all = users.chain(roles.iter().map(|role| format!("role {role:?}")));
         all.map(|account| {

@@ -269,7 +269,7 @@ pub(crate) fn find_with_certificates(input: &Input<'_>, certificates: Option<&Re
         knowledge: input.knowledge,
         certificates: certificates.and_then(|observed| observed.as_ref().ok()),
     });
-    let (cluster, _) = obsolete::without_obsolete_settings(input.cluster, input.inventory, input.knowledge);
+    let cluster = obsolete::without_obsolete_settings(input.cluster, input.inventory, input.knowledge).cluster;
     let input = &Input { cluster: &cluster, ..*input };
     let survey = Survey::from_inventory(input.inventory);
     let blockers = RestartBlockers::find(input);

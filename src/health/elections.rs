@@ -18,12 +18,26 @@ const MIN_ELECTIONS: u64 = 6;
 /// A leader that waits this long for its disk misses five heartbeats at the default interval.
 const STALL: Duration = Duration::from_millis(500);
 
-/// Returns the leader changes of a process and its age, if they are too many for that time.
-pub(crate) fn frequent_elections(metrics: &Metrics, now: OffsetDateTime) -> Option<(u64, Span)> {
+/// The leader changes that one process has seen.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Elections {
+    changes: u64,
+    process_age: Span,
+}
+
+/// The member that causes elections.
+pub(crate) struct SlowMember<'a> {
+    pub name: &'a MemberName,
+    pub evidence: String,
+}
+
+/// Returns the leader changes of a process, if they are too many for its age.
+fn frequent_elections(metrics: &Metrics, now: OffsetDateTime) -> Option<Elections> {
+    // The first leader that a process learns of also counts as a change.
     let changes = metrics.leader_changes.saturating_sub(1);
     let age = u64::try_from(now.unix_timestamp()).ok()?.saturating_sub(metrics.started_at?);
     let is_frequent = changes.saturating_mul(ELECTION_WINDOW.as_secs()) >= ELECTIONS_IN_WINDOW.saturating_mul(age);
-    (changes >= MIN_ELECTIONS && is_frequent).then_some((changes, Span::from_secs(age)))
+    (changes >= MIN_ELECTIONS && is_frequent).then_some(Elections { changes, process_age: Span::from_secs(age) })
 }
 
 /// Returns the metrics of all serving voters, or the first voter without any.
@@ -40,14 +54,14 @@ pub(crate) fn leader_stable(survey: &Survey<'_>, now: OffsetDateTime) -> Judged 
     let voters =
         voters_metrics(survey).map_err(|name| NotMade::unknown(format!("the metrics of {name} cannot be read")))?;
     let counts: Option<Vec<_>> = voters.iter().map(|(_, metrics)| frequent_elections(metrics, now)).collect();
-    one(counts.into_iter().flatten().max().map(|(changes, age)| {
-        Problem::new("the leader rarely changes", format!("there were {changes} leader changes in {age}"))
+    one(counts.into_iter().flatten().max().map(|Elections { changes, process_age }| {
+        Problem::new("the leader rarely changes", format!("there were {changes} leader changes in {process_age}"))
     }))
 }
 
 /// Blames a member by what only it can cause: its own disk stalls, or heartbeats that it sent late as the leader. The
 /// members that time out and start elections are its victims.
-pub(crate) fn slow_member<'a>(members: &[(&'a MemberName, &Metrics)]) -> Option<(&'a MemberName, String)> {
+pub(crate) fn slow_member<'a>(members: &[(&'a MemberName, &Metrics)]) -> Option<SlowMember<'a>> {
     let outlier = |count: &dyn Fn(&Metrics) -> u64| {
         let mut counts: Vec<(u64, &MemberName)> =
             members.iter().map(|(name, metrics)| (count(metrics), *name)).collect();
@@ -56,8 +70,9 @@ pub(crate) fn slow_member<'a>(members: &[(&'a MemberName, &Metrics)]) -> Option<
         (most > counts.last().map_or(0, |(next, _)| next.saturating_mul(3))).then_some((name, most))
     };
     if let Some((name, stalls)) = outlier(&|metrics| metrics.wal_fsync.count_above(STALL)) {
-        return Some((name, format!("{name}: {stalls} WAL syncs took more than {}", Span::from(STALL))));
+        let evidence = format!("{name}: {stalls} WAL syncs took more than {}", Span::from(STALL));
+        return Some(SlowMember { name, evidence });
     }
     let (name, late) = outlier(&|metrics| metrics.late_heartbeats)?;
-    Some((name, format!("{name}: it sent {late} heartbeats late as the leader")))
+    Some(SlowMember { name, evidence: format!("{name}: it sent {late} heartbeats late as the leader") })
 }

@@ -31,7 +31,7 @@ pub(crate) struct Begun {
 }
 
 pub(crate) fn decide(input: &Input<'_>, request: &DestroyRequest, gathered: &Gathered) -> Outcome {
-    gathered.plan(input, (&wanted_releases(input.inventory), FOR_BACKUP), |input| plan(input, request))
+    gathered.plan(input, &wanted_releases(input.inventory), FOR_BACKUP, |input| plan(input, request))
 }
 
 /// Returns the plan, which is empty if no member is left, or every reason to refuse.

@@ -31,24 +31,36 @@ impl<O, E, H: Into<String>> Finding<O, E, H> {
 
 /// The member that a finding is about, with its host if that is known.
 pub(crate) trait Subject {
-    fn name_and_host(self) -> (Option<MemberName>, Option<String>);
+    fn member_name(&self) -> Option<MemberName>;
+
+    fn host_label(&self) -> Option<String> {
+        None
+    }
 }
 
 impl Subject for &MemberView {
-    fn name_and_host(self) -> (Option<MemberName>, Option<String>) {
-        (Some(self.name.clone()), Some(self.host_label.clone()))
+    fn member_name(&self) -> Option<MemberName> {
+        Some(self.name.clone())
+    }
+
+    fn host_label(&self) -> Option<String> {
+        Some(self.host_label.clone())
     }
 }
 
 impl Subject for &MemberName {
-    fn name_and_host(self) -> (Option<MemberName>, Option<String>) {
-        (Some(self.clone()), None)
+    fn member_name(&self) -> Option<MemberName> {
+        Some((*self).clone())
     }
 }
 
 impl<S: Subject> Subject for Option<S> {
-    fn name_and_host(self) -> (Option<MemberName>, Option<String>) {
-        self.map(S::name_and_host).unwrap_or_default()
+    fn member_name(&self) -> Option<MemberName> {
+        self.as_ref()?.member_name()
+    }
+
+    fn host_label(&self) -> Option<String> {
+        self.as_ref()?.host_label()
     }
 }
 
@@ -64,8 +76,7 @@ pub(crate) struct Violation<'f> {
 
 impl Violation<'_> {
     pub fn member(self, subject: impl Subject) -> Self {
-        let (member, host) = subject.name_and_host();
-        Self { member, host, ..self }
+        Self { member: subject.member_name(), host: subject.host_label(), ..self }
     }
 
     /// Names the etcd document or observation that the rule rests on.

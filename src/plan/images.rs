@@ -4,9 +4,14 @@ use crate::facts::inventory::{Inventory, MemberView};
 use crate::spec::model::{Cluster, ReleaseSource, UrlSource};
 use crate::units::{Version, image};
 
-fn image_of(view: &MemberView) -> Option<(&str, Option<&Version>)> {
+struct InstalledImage<'a> {
+    name: &'a str,
+    version: Option<&'a Version>,
+}
+
+fn image_of(view: &MemberView) -> Option<InstalledImage<'_>> {
     let facts = view.host.known()?.member.as_ref()?;
-    Some((&facts.container.as_ref()?.image, facts.binary.version.as_ref()))
+    Some(InstalledImage { name: &facts.container.as_ref()?.image, version: facts.binary.version.as_ref() })
 }
 
 /// The images to try for a version, in order: one that a member already serves from, then the declared ones or, if there are none,
@@ -14,11 +19,11 @@ fn image_of(view: &MemberView) -> Option<(&str, Option<&Version>)> {
 pub(crate) fn images_for(cluster: &Cluster, inventory: &Inventory, version: &Version) -> Vec<String> {
     let serving = inventory.members.iter().filter(|view| view.etcd.known().is_some()).filter_map(image_of);
     let mut names: Vec<String> =
-        serving.filter(|(_, own)| *own == Some(version)).map(|(name, _)| name.to_owned()).take(1).collect();
+        serving.filter(|image| image.version == Some(version)).map(|image| image.name.to_owned()).take(1).collect();
     let declared = declared_images(cluster, version);
     let all = || inventory.members.iter().filter_map(image_of);
-    let installed = all().filter(|(_, own)| *own == Some(version)).map(|(name, _)| name.to_owned());
-    let retagged = all().filter(|_| declared.is_empty()).flat_map(|(name, _)| image::retagged(name, version));
+    let installed = all().filter(|image| image.version == Some(version)).map(|image| image.name.to_owned());
+    let retagged = all().filter(|_| declared.is_empty()).flat_map(|installed| image::retagged(installed.name, version));
     for name in declared.iter().cloned().chain(installed).chain(retagged) {
         if !names.contains(&name) {
             names.push(name);

@@ -45,7 +45,7 @@ pub(super) fn without_hooks(input: &Input<'_>, job: Job, gathered: &Gathered) ->
         }
         return gathered.pin_test_restore_releases(input, plan(input, job)?);
     }
-    let mut plan = gathered.plan(input, (&wanted_releases(input.inventory), FOR_BACKUP), |input| plan(input, job))?;
+    let mut plan = gathered.plan(input, &wanted_releases(input.inventory), FOR_BACKUP, |input| plan(input, job))?;
     if job == Job::Restart {
         let (survey, mut findings) = (Survey::from_inventory(input.inventory), Findings::default());
         settings::warn_not_restarted(input.cluster, &survey.members, |_| true, input.knowledge, &mut findings);
@@ -145,5 +145,5 @@ fn pass(input: &Input<'_>, survey: &Survey<'_>, job: Job, mut findings: Findings
     };
     quorum::warn_downtime(cluster, survey, &steps, &mut findings);
     let rung = rung::build(input, survey, &path, steps);
-    Ok(assemble(Some(job.kind()), (input, survey, &path), findings, Some(rung)))
+    Ok(assemble(Some(job.kind()), input, survey, &path, findings, Some(rung)))
 }

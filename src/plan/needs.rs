@@ -124,7 +124,8 @@ impl Gathered {
     pub fn plan<E: Into<NoPlan>>(
         &self,
         input: &Input<'_>,
-        (wanted, lookups): (&Releases, &[Lookup]),
+        wanted: &Releases,
+        lookups: &[Lookup],
         plan: impl Fn(&Input<'_>) -> Result<Plan, E>,
     ) -> Outcome {
         if let Err(unmet) = self.require(needs(wanted, lookups)) {

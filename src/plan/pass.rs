@@ -61,10 +61,10 @@ pub(super) fn run_preflight_checks(
                 }
                 match path.direction {
                     Direction::Up => {
-                        requirements::check(rung, path, survey, (input.cluster, input.knowledge), findings);
+                        requirements::check(rung, path, survey, input.cluster, input.knowledge, findings);
                     }
                     Direction::Down => {
-                        downgrade_path::check(rung, path, survey, (input.cluster, input.knowledge), findings);
+                        downgrade_path::check(rung, path, survey, input.cluster, input.knowledge, findings);
                     }
                 }
             }
@@ -164,7 +164,9 @@ fn rollback_points(cluster: &Cluster, survey: &Survey<'_>, path: &Transition, fi
 /// Builds the plan of a rolling pass. `kind` is `None` if the pass brings the cluster to the declared version.
 pub(super) fn assemble(
     kind: Option<Kind>,
-    (input, survey, path): (&Input<'_>, &Survey<'_>, &Transition),
+    input: &Input<'_>,
+    survey: &Survey<'_>,
+    path: &Transition,
     findings: Findings,
     rung: Option<Rung>,
 ) -> Plan {

@@ -9,6 +9,7 @@ pub(super) use crate::plan::estimate;
 pub(super) use crate::plan::findings::{Finding, Findings};
 pub(super) use crate::plan::input::Input;
 pub(super) use crate::plan::model::{Action, BinaryChange, Gate, Kind, Plan, Refusal, ReleasePin, Step, Undo};
+pub(super) use crate::plan::projection::Projected;
 pub(super) use crate::plan::rules::PlanRule;
 pub(super) use crate::plan::transition::Transition;
 pub(super) use crate::plan::{releases, transition};

@@ -42,7 +42,7 @@ pub fn finish(input: &Input<'_>, note: &Replacement) -> Result<Plan, Vec<Refusal
         leaves_points: Toggle::Off,
     };
     let mut steps = Vec::new();
-    finish_step(&from, member, (note, binary, old_entry), &mut steps);
+    finish_step(&from, member, note, binary, old_entry, &mut steps);
     let why = "all members must be serving, with the declared member list, which completes the interrupted re-add";
     finish_at(&from, &note.to, why, health_gates_by_name(&from), &mut steps);
     let mut clients = rung::client_notes(input, &note.from, &steps);
@@ -53,7 +53,9 @@ pub fn finish(input: &Input<'_>, note: &Replacement) -> Result<Plan, Vec<Refusal
 fn finish_step(
     from: &StepInputs<'_>,
     member: &SurveyedMember<'_>,
-    (note, binary, before): (&Replacement, &BinaryChange, &ListedMember),
+    note: &Replacement,
+    binary: &BinaryChange,
+    before: &ListedMember,
     steps: &mut Vec<Step>,
 ) {
     let name = &member.view.name;

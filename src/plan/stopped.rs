@@ -11,6 +11,7 @@ use crate::plan::prelude::*;
 use crate::plan::preparation::settings;
 use crate::plan::projection::awaits_quorum;
 use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
+use crate::plan::transition::StoppedMember;
 
 /// Returns `None` if no member can safely be started, or if that would not give the cluster a quorum. The members in `replace`
 /// stay down.
@@ -79,7 +80,8 @@ fn obstacles(input: &Input<'_>, survey: &Survey<'_>) -> Vec<Refusal> {
 }
 
 fn is_only_stopped(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>) -> bool {
-    let (Some((facts, version, sha256)), Some(host)) = (transition::stopped(member), member.host()) else {
+    let (Some(StoppedMember { facts, version, sha256 }), Some(host)) = (transition::stopped(member), member.host())
+    else {
         return false;
     };
     let has_crashed = host.crash.is_some_and(|crash| crash != Crash::StartTimedOut);
@@ -97,7 +99,7 @@ fn is_only_stopped(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMemb
     let is_newer = safe_start::cluster_version(survey).is_some_and(|minor| version.minor() > minor);
     let has_right_binary = safe_start::too_old_for(member, survey, input.knowledge).is_none()
         && (!is_newer || !survey.any_serving() || host.staged.get(version) == Some(&sha256));
-    let needs_edit = settings::to_start(input.cluster, (member, survey), version, input.knowledge).is_some()
+    let needs_edit = settings::to_start(input.cluster, member, survey, version, input.knowledge).is_some()
         || input.locator().is_stranded(member);
     is_in_cluster && has_right_binary && !has_crashed && !needs_edit && !host.vitals.is_data_hidden
 }
@@ -106,7 +108,7 @@ fn is_only_stopped(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMemb
 fn gates(input: &Input<'_>, survey: &Survey<'_>, started: &[SurveyedMember<'_>]) -> Vec<Gate> {
     let rollout = &input.cluster.rollout;
     let runs = |member: &SurveyedMember<'_>| {
-        let (_, version, sha256) = transition::stopped(member)?;
+        let StoppedMember { version, sha256, .. } = transition::stopped(member)?;
         let (member, version) = (member.view.name.clone(), version.clone());
         Some(Gate::RunsVersion { member, version, sha256, within: rollout.ready_timeout })
     };

@@ -13,7 +13,7 @@ use crate::plan::needs::{Gathered, Outcome};
 use crate::plan::prelude::*;
 
 /// Returns the plan, and the inventory that it leaves.
-pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<(Plan, Inventory)> {
+pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<Projected> {
     let wanted = releases::declared_releases(input.cluster, input.inventory);
     let plan = gathered.with_releases(input, &wanted, plan_update)??;
     let mut after = input.inventory.clone();
@@ -23,7 +23,7 @@ pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<(Plan, I
             facts.binary.tools.take_if(|found| found.is_ok());
         }
     }
-    Ok((plan, after))
+    Ok(Projected { plan, after })
 }
 
 fn plan_update(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {

@@ -79,19 +79,26 @@ pub fn runs(member: &SurveyedMember<'_>, to: &Version) -> bool {
 
 /// Returns whether the plan replaces the member's binary, as opposed to only starting it.
 pub fn needs_change(member: &SurveyedMember<'_>, path: &Transition) -> bool {
-    let only_to_start = stopped(member).is_some_and(|(_, version, _)| *version == path.to);
+    let only_to_start = stopped(member).is_some_and(|stopped| *stopped.version == path.to);
     path.left.contains(&member.view.name) && !only_to_start
 }
 
 /// Returns the version that a member runs, or would start with.
 pub fn version_of<'a>(member: &SurveyedMember<'a>) -> Option<&'a Version> {
-    member.etcd().map(|etcd| &etcd.server_version).or_else(|| stopped(member).map(|(_, version, _)| version))
+    member.etcd().map(|etcd| &etcd.server_version).or_else(|| stopped(member).map(|stopped| stopped.version))
 }
 
-/// Returns the facts, version and digest of a stopped member whose binary reports its version.
-pub fn stopped<'a>(member: &SurveyedMember<'a>) -> Option<(&'a MemberFacts, &'a Version, Sha256)> {
+/// A stopped member, and the binary that it would start with.
+pub struct StoppedMember<'a> {
+    pub facts: &'a MemberFacts,
+    pub version: &'a Version,
+    pub sha256: Sha256,
+}
+
+/// Returns `None` unless the member is stopped and its binary reports its version.
+pub fn stopped<'a>(member: &SurveyedMember<'a>) -> Option<StoppedMember<'a>> {
     let MemberState::Stopped { facts } = member.status else {
         return None;
     };
-    Some((facts, facts.binary.version.as_ref()?, facts.binary.sha256?))
+    Some(StoppedMember { facts, version: facts.binary.version.as_ref()?, sha256: facts.binary.sha256? })
 }

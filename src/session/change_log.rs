@@ -82,7 +82,7 @@ pub(crate) async fn verify(
         // If that backup cannot be opened, its own verification says why.
         next_base = async { open(repository.get(&next.backup)?).await }.await.unwrap_or_default();
     }
-    let checked = log.verify((&route, base), next_base, identities, scratch).await;
+    let checked = log.verify(&route, base, next_base, identities, scratch).await;
     checked.inspect_err(|error| _ = log.note_damage(error)).map(Some)
 }
 

@@ -52,7 +52,7 @@ impl Session {
         let mut live = live?;
         live.gathered.approved = approved;
         let history = self.membership_history();
-        let (_, leaving) = history.split_done(replace, &live.observation.inventory);
+        let leaving = history.split_done(replace, &live.observation.inventory).left;
         let certificates = self.observe_certificates(&live, &leaving).await?;
         let is_partly_destroyed = self.begun_destruction().is_some();
         let former_name = self.former_name(&live.observation.inventory);

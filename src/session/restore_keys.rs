@@ -82,7 +82,7 @@ impl Session {
         let now = client.linearizable_read().await.map_err(etcd_error)?;
         let current = read_live(&client, filter, now).await.map_err(etcd_error)?;
         let leases = live_leases(&client, wanted.keys.values()).await.map_err(etcd_error)?;
-        let (diff, puts) = key_choice::choose(&wanted.keys, &current, &leases, *overwrites);
+        let key_choice::KeyChoice { diff, puts } = key_choice::choose(&wanted.keys, &current, &leases, *overwrites);
         let effects = KeyEffects::of(&puts, &read_namespaces(&client, &puts).await.map_err(etcd_error)?);
         let from_history =
             wanted.keep_in.map(|file| FromHistory { file, records: wanted.keys.into_values().collect() });

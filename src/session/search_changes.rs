@@ -5,7 +5,9 @@ use std::path::Path;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 
-use crate::backup::log::{ChangeLog, Found, Matches, Recorded, Restorable, Search, Target, Undo, UndoObstacle};
+use crate::backup::log::{
+    ChangeLog, Found, Matches, Recorded, Restorable, Search, SearchResult, Target, Undo, UndoObstacle,
+};
 use crate::backup::{BackupError, Identities};
 use crate::etcd::{Client, Direction, EtcdError, SnapshotDb, Transaction, Watched};
 use crate::execute::ExecuteError;
@@ -78,7 +80,7 @@ impl Session {
                 log.search(&restorable.catalog, current, &Identities::load(&self.identity_files)?, &mut matches);
             searched.inspect_err(|error| _ = log.note_damage(error))?;
         }
-        let (found, mut undos) = matches.finish();
+        let SearchResult { found, mut undos } = matches.finish();
         for undo in &mut undos {
             check_undo(undo, history.as_ref(), &restorable).await.map_err(ExecuteError::from)?;
         }

@@ -73,7 +73,7 @@ impl Session {
                 }
                 base => base?,
             };
-            match log.restore((&route, base), &identities, &self.state.scratch_dir()?, &progress).await {
+            match log.restore(&route, base, &identities, &self.state.scratch_dir()?, &progress).await {
                 Err(error) if log.note_damage(&error) => damage = Some(SessionError::NotRestorable(error)),
                 replayed => return replayed.map_err(SessionError::NotRestorable),
             }
@@ -96,8 +96,8 @@ impl Session {
             }
             Err(error) => SessionError::NotRestorable(error),
         };
-        if let Some((base, revision)) = parse_replayed_id(backup_ref) {
-            return self.replay(|log| log.route_from(base, Target::Revision(revision)), events).await;
+        if let Some(id) = parse_replayed_id(backup_ref) {
+            return self.replay(|log| log.route_from(id.base, Target::Revision(id.revision)), events).await;
         }
         let recorded = self.state.run_ids()?.iter().rev().find_map(|run| {
             self.state.run_head(run).filter(|head| head.cluster == self.cluster.name && !head.kind.only_reads())?;

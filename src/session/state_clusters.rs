@@ -140,7 +140,9 @@ impl Records {
         }
         let before = registry.backup_policy(old)?;
         let after = beside(&before, new);
-        let backups = backup::rename((old, &before), (new, &after)).map_err(SessionError::from)?;
+        let from = backup::Owner { cluster: old, policy: &before };
+        let to = backup::Owner { cluster: new, policy: &after };
+        let backups = backup::rename(from, to).map_err(SessionError::from)?;
 
         // The first observation under the new name has made a baseline, but only a run approves one.
         let (former, approved) = (registry.baseline(old)?, registry.baseline(new)?.filter(|it| it.follows_a_run()));

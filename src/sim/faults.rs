@@ -15,7 +15,7 @@ const MAX_DURATION: u64 = 90_000;
 const OUTAGE_PERCENT: u64 = 25;
 
 #[derive(Debug, Clone, Copy, PartialEq)]
-pub enum Kind {
+pub enum FaultKind {
     HostReboots {
         takes: u64,
     },
@@ -81,7 +81,7 @@ pub enum Kind {
 
 #[derive(Debug, Clone, Copy)]
 pub struct Fault {
-    pub kind: Kind,
+    pub kind: FaultKind,
     pub member: MemberNo,
     at_instruction: u32,
     delay: u64,
@@ -97,29 +97,29 @@ pub fn draw(rng: &mut Rng, members: usize, new: ReleaseNo) -> Fault {
         _ => Behavior::DiesAfter(rng.between(1, 80) * TICK),
     };
     let kind = match rng.below(29) {
-        0 | 1 => Kind::HostReboots { takes: duration },
-        2 | 3 => Kind::HostCut { duration },
-        4 => Kind::PortClosed { duration },
-        5 | 6 => Kind::ResultLost { duration },
-        7 | 8 => Kind::Killed,
-        9 => Kind::LeaderMoves,
-        10 | 11 => Kind::BadBinary { behavior },
-        12 => Kind::DiskFull { duration },
-        13 => Kind::VoterAdded,
-        14 => Kind::LearnerAdded,
-        15 => Kind::PeerUrlChanged,
-        16 => Kind::Alarm { kind: rng.pick(&["NOSPACE", "CORRUPT"]) },
-        17 => Kind::VersionHidden { duration },
-        18 | 19 => Kind::SlowFollower { duration },
-        20 => Kind::Mute { duration },
-        21 => Kind::Deaf { duration },
-        22 => Kind::Partitioned { duration },
-        23 => Kind::StopHangs { duration },
-        24 => rng.pick(&[Kind::BackupFails, Kind::PreflightRejects]),
-        25 => rng.pick(&[Kind::FileReplaced { by: new }, Kind::SavedBinariesRemoved]),
-        26 => Kind::Suspended { duration: rng.between(1, 600) * 1000 },
-        27 => Kind::StopRequested,
-        _ => Kind::SecondController,
+        0 | 1 => FaultKind::HostReboots { takes: duration },
+        2 | 3 => FaultKind::HostCut { duration },
+        4 => FaultKind::PortClosed { duration },
+        5 | 6 => FaultKind::ResultLost { duration },
+        7 | 8 => FaultKind::Killed,
+        9 => FaultKind::LeaderMoves,
+        10 | 11 => FaultKind::BadBinary { behavior },
+        12 => FaultKind::DiskFull { duration },
+        13 => FaultKind::VoterAdded,
+        14 => FaultKind::LearnerAdded,
+        15 => FaultKind::PeerUrlChanged,
+        16 => FaultKind::Alarm { kind: rng.pick(&["NOSPACE", "CORRUPT"]) },
+        17 => FaultKind::VersionHidden { duration },
+        18 | 19 => FaultKind::SlowFollower { duration },
+        20 => FaultKind::Mute { duration },
+        21 => FaultKind::Deaf { duration },
+        22 => FaultKind::Partitioned { duration },
+        23 => FaultKind::StopHangs { duration },
+        24 => rng.pick(&[FaultKind::BackupFails, FaultKind::PreflightRejects]),
+        25 => rng.pick(&[FaultKind::FileReplaced { by: new }, FaultKind::SavedBinariesRemoved]),
+        26 => FaultKind::Suspended { duration: rng.between(1, 600) * 1000 },
+        27 => FaultKind::StopRequested,
+        _ => FaultKind::SecondController,
     };
     let delay = if rng.percent(60) { 0 } else { rng.between(1, 100) * TICK };
     let last = rng.pick(&LAST_INSTRUCTION);
@@ -166,12 +166,12 @@ impl World {
             }
             let duration = self.rng.pick(&[5, 20, 60, 400]) * TICK;
             let kind = self.rng.pick(&[
-                Kind::Killed,
-                Kind::HostReboots { takes: duration },
-                Kind::PortClosed { duration },
-                Kind::PortClosed { duration },
-                Kind::HostCut { duration },
-                Kind::Partitioned { duration },
+                FaultKind::Killed,
+                FaultKind::HostReboots { takes: duration },
+                FaultKind::PortClosed { duration },
+                FaultKind::PortClosed { duration },
+                FaultKind::HostCut { duration },
+                FaultKind::Partitioned { duration },
             ]);
             let due = Some(self.now + self.rng.pick(&[0, 0, 1, 2, 4, 8, 15, 30]) * TICK);
             self.faults.push(Fault { kind, member, at_instruction: 0, delay: 0, due });
@@ -186,58 +186,58 @@ impl World {
         self.injected += 1;
         self.log(|world| format!("FAULT {:?} at {}", fault.kind, world.members[no].name));
         match fault.kind {
-            Kind::HostReboots { takes } => {
+            FaultKind::HostReboots { takes } => {
                 self.members[no].process = None;
                 self.members[no].cancel_restart();
                 self.members[no].next_start_args.clear();
                 self.members[no].boots_at = Some(now + takes.max(TICK));
                 self.invariants.killed_by_fault[no] = true;
             }
-            Kind::HostCut { duration } => self.cut_until[no] = now + duration,
-            Kind::PortClosed { duration } => self.port_closed_until[no] = now + duration,
-            Kind::ResultLost { duration } => self.loses_next[no] = Some(duration),
-            Kind::Killed => {
+            FaultKind::HostCut { duration } => self.cut_until[no] = now + duration,
+            FaultKind::PortClosed { duration } => self.port_closed_until[no] = now + duration,
+            FaultKind::ResultLost { duration } => self.loses_next[no] = Some(duration),
+            FaultKind::Killed => {
                 self.invariants.killed_by_fault[no] = true;
                 if self.members[no].process.is_some() {
                     self.die(no);
                 }
             }
-            Kind::LeaderMoves => {
+            FaultKind::LeaderMoves => {
                 if self.leader() != Some(no) {
                     self.transfer_leadership(no);
                 }
             }
-            Kind::BadBinary { behavior } => self.members[no].bad = Some((self.installing, behavior)),
-            Kind::DiskFull { duration } => self.members[no].disk_full_until = now + duration,
-            Kind::VoterAdded => self.added_voters += 1,
-            Kind::LearnerAdded => self.added_learners += 1,
-            Kind::PeerUrlChanged => self.moved[no] = true,
-            Kind::Alarm { kind } => self.alarm = Some((no, kind)),
-            Kind::VersionHidden { duration } => self.version_hidden_until[no] = now + duration,
-            Kind::SlowFollower { duration } => self.slow_until[no] = now + duration,
-            Kind::Mute { duration } => self.mute_until[no] = now + duration,
-            Kind::Deaf { duration } => self.deaf_until[no] = now + duration,
-            Kind::Partitioned { duration } => {
+            FaultKind::BadBinary { behavior } => self.members[no].bad = Some((self.installing, behavior)),
+            FaultKind::DiskFull { duration } => self.members[no].disk_full_until = now + duration,
+            FaultKind::VoterAdded => self.added_voters += 1,
+            FaultKind::LearnerAdded => self.added_learners += 1,
+            FaultKind::PeerUrlChanged => self.moved[no] = true,
+            FaultKind::Alarm { kind } => self.alarm = Some((no, kind)),
+            FaultKind::VersionHidden { duration } => self.version_hidden_until[no] = now + duration,
+            FaultKind::SlowFollower { duration } => self.slow_until[no] = now + duration,
+            FaultKind::Mute { duration } => self.mute_until[no] = now + duration,
+            FaultKind::Deaf { duration } => self.deaf_until[no] = now + duration,
+            FaultKind::Partitioned { duration } => {
                 self.mute_until[no] = now + duration;
                 self.deaf_until[no] = now + duration;
             }
-            Kind::StopHangs { duration } => self.members[no].stop_hangs_until = now + duration,
-            Kind::BackupFails => self.next_backup_fails = true,
-            Kind::PreflightRejects => self.preflight_rejects = true,
-            Kind::FileReplaced { by } => {
+            FaultKind::StopHangs { duration } => self.members[no].stop_hangs_until = now + duration,
+            FaultKind::BackupFails => self.next_backup_fails = true,
+            FaultKind::PreflightRejects => self.preflight_rejects = true,
+            FaultKind::FileReplaced { by } => {
                 if self.members[no].process.is_some() {
                     self.members[no].binary = Some(by);
                     self.invariants.changed_externally[no] = true;
                     self.invariants.replaced_since_plan[no] = true;
                 }
             }
-            Kind::SavedBinariesRemoved => {
+            FaultKind::SavedBinariesRemoved => {
                 self.members[no].empty_store();
                 self.invariants.saved_binary_removed[no] = true;
             }
-            Kind::Suspended { duration } => self.suspended_for = duration,
-            Kind::StopRequested => self.stop_requested = true,
-            Kind::SecondController => self.second_controller = true,
+            FaultKind::Suspended { duration } => self.suspended_for = duration,
+            FaultKind::StopRequested => self.stop_requested = true,
+            FaultKind::SecondController => self.second_controller = true,
         }
     }
 

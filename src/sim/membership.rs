@@ -5,7 +5,7 @@ use crate::journal::Ending;
 use crate::plan::model::Refusal;
 use crate::sim::Work;
 use crate::sim::controller::{Applied, Command, Halt, Sim};
-use crate::sim::faults::Kind;
+use crate::sim::faults::FaultKind;
 use crate::sim::member::{Declared, Member};
 use crate::sim::member_list::{address, peer_url};
 use crate::sim::raft::Data;
@@ -159,7 +159,7 @@ impl Sim {
         self.activate_faults();
         let world = &mut self.world;
         // The model identifies a member by its host, and only a controller installs a binary there.
-        world.faults.retain(|fault| !matches!(fault.kind, Kind::PeerUrlChanged | Kind::FileReplaced { .. }));
+        world.faults.retain(|fault| !matches!(fault.kind, FaultKind::PeerUrlChanged | FaultKind::FileReplaced { .. }));
         if !world.faults.is_empty() {
             world.outages = world.rng.below(3);
         }

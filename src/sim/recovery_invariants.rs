@@ -12,7 +12,7 @@ impl Sim {
     /// Checks a new plan: no member that could be chosen has committed more than the survivor.
     pub fn check_survivor(&mut self, plan: &Plan) {
         let (world, list) = (&self.world, self.world.list());
-        let Some(chosen) = plan.survivor().and_then(|(name, _)| number_of(world, name)) else { return };
+        let Some(chosen) = plan.survivor().and_then(|name| number_of(world, name)) else { return };
         if world.members[chosen].is_damaged {
             let what = format!("{} is chosen, but cannot start on its data", world.members[chosen].name);
             return self.world.violate("proven-first", what);
@@ -52,7 +52,7 @@ impl ActiveRun<'_> {
             let member = &truth.members[*no];
             self.hosts.contains(no) && truth.list.is_voter(*no) && member.answers && member.is_healthy
         };
-        let survivor = self.plan.survivor().map(|(name, _)| name);
+        let survivor = self.plan.survivor();
         let begins = matches!(
             self.effect(),
             Some(Effect::Membership { member, operation: MembershipOperation::Suspend }) if Some(member) == survivor

@@ -76,8 +76,8 @@ rules! {
         "Otherwise one member would overwrite the other or fail to start.",
         "Give each member its own host, or its own address and ports.";
     Secret: "spec-secret",
-        "Sensitive values are allowed only where they are never shown or stored: the certificates, key and password \
-         of a `client` block.",
+        "Sensitive values are allowed only where they are never shown or stored: in passwords, keys, certificates \
+         and the notification URLs of `drift`.",
         "The rest of a spec is written to plans and journals, and may appear in messages.",
         "Remove the sensitive value from the argument. If it is not a secret, remove sensitive = true from the \
          variable.";

@@ -80,7 +80,7 @@ pub use records::maintenance::{
 };
 pub(crate) use records::migrated::{migrated_json, migrated_text};
 pub use report::{ReportInput, ReportedBackup, report_html};
-pub use terminal::output::{Kind as TerminalKind, Output, Terminal};
+pub use terminal::output::{Output, Terminal, TerminalKind};
 pub use terminal::page::{Color, NARROWEST, Style, USUAL_WIDTH, WIDEST};
 #[cfg(test)]
 pub(crate) use testing::strictness::accepted;

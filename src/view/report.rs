@@ -22,13 +22,13 @@ use crate::plan::model::Operation;
 use crate::plan::model::{NoReturn, Rung};
 use crate::session::BackupSummary;
 use crate::units::escape::{escape_json, escape_lines};
-use crate::view::plans::phrases::verb;
+use crate::view::plans::actions::describe;
 use crate::view::plans::plan::{
     checks_total, head_facts, last_line, no_return_rows, note_sentences, outcome, rung_title, step_after_no_return,
     title, what_completes,
 };
 use crate::view::plans::stages::{FORECAST_NOTE, later_title, no_return_title};
-use crate::view::plans::step::{headline, rows};
+use crate::view::plans::step::rows;
 use crate::view::prelude::*;
 use crate::view::progress::narrate::{Narrator, Pace, ProgressLine};
 use crate::view::progress::summary::{ending_sentence, rollback_hint, runs_as_before, use_of_points};
@@ -354,8 +354,8 @@ fn rung(plan: &Plan, rung: &Rung) -> Value {
         json!({
             "line": rung.no_return.as_ref().filter(|_| line_before == Some(step.id)).map(line),
             "number": step.id.0,
-            "verb": verb(&step.action),
-            "headline": headline(plan, &step.action),
+            "verb": describe(plan, &step.action).verb,
+            "headline": describe(plan, &step.action).headline,
             "rows": rows(plan, step).into_iter().map(|row| [row.label.to_owned(), row.text]).collect::<Vec<_>>(),
         })
     });

@@ -31,7 +31,7 @@ pub use error::LogError;
 pub(crate) use replay::{LogCheck, parse_replayed_id};
 pub(crate) use restorable::{Restorable, Route, Target};
 pub(crate) use scrub::Upkeep;
-pub(crate) use search::{Found, Matches, Recorded, Search};
+pub(crate) use search::{Found, Matches, Recorded, Search, SearchResult};
 pub(crate) use undo::{Accident, Undo, UndoObstacle};
 
 use super::damage::{self, Stamp};
@@ -65,10 +65,10 @@ type Objects = BTreeMap<String, Stamp>;
 
 impl ChangeLog {
     pub fn of(cluster: &Cluster) -> Self {
-        Self::at((&cluster.name, &cluster.backup))
+        Self::at(Owner { cluster: &cluster.name, policy: &cluster.backup })
     }
 
-    pub(super) fn at((cluster, policy): Owner<'_>) -> Self {
+    pub(super) fn at(Owner { cluster, policy }: Owner<'_>) -> Self {
         let folder = format!("{FOLDER}/{cluster}");
         let bucket = policy.s3.as_ref().map(|location| Bucket::at(location).child(&folder));
         Self {

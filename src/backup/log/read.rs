@@ -23,7 +23,8 @@ impl ChangeLog {
     /// Visits the blocks that end at or after `from`, without a hole between them. Some may overlap.
     pub(super) fn read(
         &self,
-        (timeline, from): (TimelineId, Revision),
+        timeline: TimelineId,
+        from: Revision,
         mut visit: impl FnMut(&Block<'_>) -> Result<ControlFlow<()>, Failed>,
     ) -> Result<(), BackupError> {
         let (mut position, mut listings) = (from, 0);

@@ -22,10 +22,15 @@ const MAX_CHECKPOINTS: usize = 16;
 /// A restore to a time may lack writes of this long before it, which reached the recorder after it.
 const TIME_TOLERANCE: std::time::Duration = std::time::Duration::from_secs(2);
 
-/// Returns the base and the revision in the ID of a replayed backup, `BASE-rREVISION`.
-pub(crate) fn parse_replayed_id(id: &str) -> Option<(&str, Revision)> {
+/// The ID of a replayed backup, `BASE-rREVISION`.
+pub(crate) struct ReplayedId<'a> {
+    pub base: &'a str,
+    pub revision: Revision,
+}
+
+pub(crate) fn parse_replayed_id(id: &str) -> Option<ReplayedId<'_>> {
     let (base, revision) = id.rsplit_once("-r")?;
-    Some((base, Revision(revision.parse().ok()?)))
+    Some(ReplayedId { base, revision: Revision(revision.parse().ok()?) })
 }
 
 /// How far the log after a base was verified.
@@ -80,7 +85,8 @@ impl ChangeLog {
     /// Returns the moment at the end of `route` as a backup. Its ID leads to the same data again.
     pub async fn restore(
         &self,
-        (route, base): (&Route, Opened),
+        route: &Route,
+        base: Opened,
         identities: &Identities,
         scratch: &Path,
         progress: &(dyn Fn(Bytes) + Send + Sync),
@@ -88,7 +94,7 @@ impl ChangeLog {
         let (log, route, identities) = (self.clone(), route.clone(), identities.clone());
         let scratch = Arc::new(PartDir::temporary(scratch)?);
         in_background(progress, move |job| {
-            let replay = log.replay((&route, &base), &identities, scratch.path(), job)?;
+            let replay = log.replay(&route, &base, &identities, scratch.path(), job)?;
             replay.compare(2, &base.kept.path)?;
             let revision = replay.history.revision();
             let (snapshot, sha256) =
@@ -118,7 +124,8 @@ impl ChangeLog {
     /// Without its own base, only checks that the segments are intact.
     pub async fn verify(
         &self,
-        (route, base): (&Route, Option<Opened>),
+        route: &Route,
+        base: Option<Opened>,
         next_base: Option<Opened>,
         identities: &Identities,
         scratch: &Path,
@@ -129,7 +136,7 @@ impl ChangeLog {
             let Some(base) = base else { return log.check_segments(&route) };
             let at_end = next_base.as_ref().and_then(|next| next.snapshot.as_ref());
             let at_end = at_end.map(|snapshot| checkpoint_of(&snapshot.path, scratch.path())).transpose()?.flatten();
-            let mut replay = log.replay((&route, &base), &identities, scratch.path(), job)?;
+            let mut replay = log.replay(&route, &base, &identities, scratch.path(), job)?;
             replay.checkpoints.extend(at_end.map(|checkpoint| (checkpoint.revision, checkpoint)));
             let checkpoints = Some(replay.compare(MAX_CHECKPOINTS, &base.kept.path)?);
             Ok(LogCheck { last_revision: replay.history.revision(), checkpoints })
@@ -140,7 +147,7 @@ impl ChangeLog {
     fn check_segments(&self, route: &Route) -> Result<LogCheck, BackupError> {
         let mut last = route.base.revision;
         let is_reached = |last| matches!(route.target, Target::Revision(wanted) if last >= wanted);
-        self.read((route.timeline, last), |block| {
+        self.read(route.timeline, last, |block| {
             last = block.extent().last;
             Ok(if is_reached(last) { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
         })?;
@@ -152,7 +159,8 @@ impl ChangeLog {
 
     fn replay(
         &self,
-        (route, base): (&Route, &Opened),
+        route: &Route,
+        base: &Opened,
         identities: &Identities,
         scratch: &Path,
         job: &Job,
@@ -169,7 +177,7 @@ impl ChangeLog {
             _ => {}
         }
         let (mut is_reached, mut compactions) = (route.target == Target::Latest, BTreeMap::new());
-        self.read((route.timeline, start), |block| {
+        self.read(route.timeline, start, |block| {
             job.advance(block.size()).map_err(|error| Failed::Other(BackupError::file(scratch, &error)))?;
             let payload = block.payload(identities).map_err(Failed::Block)?;
             let (before, mut is_done) = (replay.history.revision(), false);

@@ -121,7 +121,7 @@ impl Memory {
         self.objects.extend(objects.clone());
         let (known, listed) = (Catalog::from_objects(&self.objects), Catalog::from_objects(objects));
         let times = retention::times_of(backups, &log.cluster);
-        let pruned = expired(&known, &times, (now, log.retention.keep_log.duration()));
+        let pruned = expired(&known, &times, now, log.retention.keep_log.duration());
         let mut remaining = objects.clone();
         for (timeline, base) in known.bases() {
             let key = base.key(timeline);

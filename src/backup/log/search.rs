@@ -52,6 +52,13 @@ pub(crate) struct Found {
     pub first_key: String,
 }
 
+pub(crate) struct SearchResult {
+    /// Oldest first.
+    pub found: Vec<Found>,
+    /// How to undo the deletions among them.
+    pub undos: Vec<Undo>,
+}
+
 /// Collects the result of a search from revisions that are added newest first.
 pub(crate) struct Matches {
     search: Search,
@@ -97,10 +104,9 @@ impl Matches {
         self.found.len() >= self.search.limit && self.deletions.is_traced()
     }
 
-    /// Returns the matches, oldest first, and how to undo the deletions among them.
-    pub fn finish(mut self) -> (Vec<Found>, Vec<Undo>) {
+    pub fn finish(mut self) -> SearchResult {
         self.found.reverse();
-        (self.found, self.deletions.undos())
+        SearchResult { found: self.found, undos: self.deletions.undos() }
     }
 }
 

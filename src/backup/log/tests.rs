@@ -83,7 +83,7 @@ impl Fixture {
         std::io::copy(&mut database, &mut std::fs::File::create(&path).unwrap()).unwrap();
         let mut base = open_path(&path, self.dir.path()).await?;
         base.kept.manifest.cluster_id = TIMELINE.cluster_id;
-        self.log.restore((&route, base), &Identities::default(), self.dir.path(), &|_| ()).await
+        self.log.restore(&route, base, &Identities::default(), self.dir.path(), &|_| ()).await
     }
 
     async fn value(&self, target: Target) -> String {
@@ -133,7 +133,7 @@ async fn any_damage_is_an_error_that_names_the_last_good_revision() {
         flipped[at] ^= 1;
         for damaged in [&whole[..at], &flipped] {
             std::fs::write(&path, damaged).unwrap();
-            let read = log.log.read((TIMELINE, Revision(1)), |_| Ok(std::ops::ControlFlow::Continue(())));
+            let read = log.log.read(TIMELINE, Revision(1), |_| Ok(std::ops::ControlFlow::Continue(())));
             assert!(matches!(read, Err(BackupError::Log(LogError::Segment { after: Revision(2), .. }))), "{at}");
         }
     }
@@ -187,7 +187,7 @@ async fn overlaps_are_read_once_and_merged() {
         assert_eq!(log.value(Target::Latest).await, "320");
         let mut matches = Matches::new(search.clone());
         log.log.search(&log.log.catalog().unwrap(), None, &Identities::default(), &mut matches).unwrap();
-        assert!(matches.finish().0.iter().map(|found| found.moment.revision.0).eq(2..=320));
+        assert!(matches.finish().found.iter().map(|found| found.moment.revision.0).eq(2..=320));
         log.log.merge(&log.log.catalog().unwrap(), Timestamp(321 * SECOND)).unwrap();
     }
 }
@@ -204,11 +204,7 @@ fn pruning_keeps_every_moment_of_its_period_even_if_it_is_interrupted() {
     let mut objects: Objects = keys.map(|key| (key, Stamp::default())).collect();
     let mut backups: Vec<_> = bases.iter().map(|base| (base.backup.as_str(), base.at)).collect();
     let expired = |objects: &Objects, backups: &[_], day| {
-        upkeep::expired(
-            &Catalog::from_objects(objects),
-            backups,
-            (Timestamp(day * DAY), Duration::from_millis(7 * DAY)),
-        )
+        upkeep::expired(&Catalog::from_objects(objects), backups, Timestamp(day * DAY), Duration::from_millis(7 * DAY))
     };
     for key in expired(&objects, &backups, 10) {
         objects.remove(&key).unwrap();
@@ -236,10 +232,10 @@ async fn format_1_is_replayed() {
     let base =
         repository.open(repository.get(&route.base.backup).unwrap(), &identities, dir.path(), &|_| ()).await.unwrap();
     let checked = log
-        .verify((&Route { target: Target::Latest, ..route.clone() }, Some(base.clone())), None, &identities, dir.path())
+        .verify(&Route { target: Target::Latest, ..route.clone() }, Some(base.clone()), None, &identities, dir.path())
         .await;
     assert!(checked.unwrap().checkpoints > Some(0));
-    let restored = keys(&log.restore((&route, base), &identities, dir.path(), &|_| ()).await.unwrap()).await;
+    let restored = keys(&log.restore(&route, base, &identities, dir.path(), &|_| ()).await.unwrap()).await;
     let restored: Vec<_> =
         restored.iter().map(|entry| (entry.key.as_slice(), entry.mod_revision, entry.lease != 0)).collect();
     assert_eq!(restored, [(&b"/last"[..], 5, false), (b"/leased", 3, true)]);

@@ -64,7 +64,7 @@ impl ChangeLog {
     /// Returns the IDs of the bases that [`Self::prune`] would leave.
     pub fn needed_bases(&self, backups: &[(&str, Timestamp)], now: Timestamp) -> Result<Vec<String>, BackupError> {
         let catalog = self.catalog()?;
-        let keys = expired(&catalog, backups, (now, self.retention.keep_log.duration()));
+        let keys = expired(&catalog, backups, now, self.retention.keep_log.duration());
         let needed = catalog.bases().filter(|(timeline, base)| !keys.contains(&base.key(*timeline)));
         Ok(needed.map(|(_, base)| base.backup.clone()).collect())
     }
@@ -77,7 +77,7 @@ impl ChangeLog {
             return Ok(());
         }
         let times = retention::times_of(&backups, &self.cluster);
-        let keys = expired(&catalog, &times, (now, self.retention.keep_log.duration()));
+        let keys = expired(&catalog, &times, now, self.retention.keep_log.duration());
         self.delete_in_order(keys.iter().chain(&catalog.outdated_markers))?;
         for id in catalog.timelines.keys().filter(|id| self.bucket.is_none() && Some(**id) != catalog.newest_timeline())
         {
@@ -90,11 +90,7 @@ impl ChangeLog {
 
 /// Returns the keys to remove, in order. Every moment of the last `keep` that can be restored stays so. `backups` has the
 /// ID and the time of each usable backup of the cluster.
-pub(super) fn expired(
-    catalog: &Catalog,
-    backups: &[(&str, Timestamp)],
-    (now, keep): (Timestamp, Duration),
-) -> Vec<String> {
+pub(super) fn expired(catalog: &Catalog, backups: &[(&str, Timestamp)], now: Timestamp, keep: Duration) -> Vec<String> {
     let cutoff = now.minus(keep);
     let ranges = Restorable::new(catalog.clone(), backups.iter().map(|(id, _)| (*id).to_owned()).collect()).ranges;
     // However old it is, the log may have the newest copy of the data.

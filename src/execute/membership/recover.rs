@@ -35,7 +35,7 @@ impl Task<'_, '_> {
     }
 
     fn is_survivor(&self, name: &MemberName) -> bool {
-        self.performer.plan.survivor().is_some_and(|(survivor, _)| survivor == name)
+        self.performer.plan.survivor() == Some(name)
     }
 
     pub(super) async fn copy_data(&self, size: Bytes) -> Performed {

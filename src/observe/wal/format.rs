@@ -78,7 +78,7 @@ struct Entry {
 /// An entry's payload is a v2 `Request` or an `InternalRaftRequest`. Field 2 is the method of the first, and a nested v2
 /// `Request` in the second, where v3 requests leave it out.
 #[derive(Clone, PartialEq, prost::Message)]
-struct Request {
+struct V2Request {
     #[prost(bytes = "vec", optional, tag = "2")]
     method: Option<Vec<u8>>,
     #[prost(bytes = "vec", tag = "3")]
@@ -294,16 +294,17 @@ impl Scan {
 
 /// Follows `applyEntryNormal` and `v2ToV3Request` of etcd 3.6. A payload that cannot be decoded counts as the worst kind.
 fn classify(payload: &[u8]) -> V2Entries {
-    let Ok(request) = Request::decode(payload) else { return V2Entries::Requests };
+    let Ok(request) = V2Request::decode(payload) else { return V2Entries::Requests };
     let Some(method_or_nested) = &request.method else { return V2Entries::None };
-    if is_metadata(&request) || Request::decode(method_or_nested.as_slice()).is_ok_and(|nested| is_metadata(&nested)) {
+    if is_metadata(&request) || V2Request::decode(method_or_nested.as_slice()).is_ok_and(|nested| is_metadata(&nested))
+    {
         V2Entries::Metadata
     } else {
         V2Entries::Requests
     }
 }
 
-fn is_metadata(request: &Request) -> bool {
+fn is_metadata(request: &V2Request) -> bool {
     let member = request.path.strip_prefix(b"/0/members/").and_then(|rest| rest.strip_suffix(b"/attributes"));
     let is_attributes = member.is_some_and(|id| (1..=16).contains(&id.len()) && id.iter().all(u8::is_ascii_hexdigit));
     request.method.as_deref() == Some(b"PUT") && (is_attributes || request.path == b"/0/version")
@@ -371,11 +372,11 @@ mod tests {
     }
 
     fn v2(method: &str, path: &str) -> Vec<u8> {
-        Request { method: Some(method.into()), path: path.into() }.encode_to_vec()
+        V2Request { method: Some(method.into()), path: path.into() }.encode_to_vec()
     }
 
     fn nested(request: Vec<u8>) -> Vec<u8> {
-        Request { method: Some(request), path: Vec::new() }.encode_to_vec()
+        V2Request { method: Some(request), path: Vec::new() }.encode_to_vec()
     }
 
     /// A v3 put (field 4) of this value.
@@ -452,7 +453,7 @@ mod tests {
     #[test]
     fn a_membership_change_counts_only_after_the_first_batch() {
         let change = |index| framed(ENTRY_RECORD, Entry { kind: 1, index, data: Vec::new() }.encode_to_vec());
-        let large = |index| entry(index, Request { method: None, path: vec![0; FIRST_BATCH_BYTES] }.encode_to_vec());
+        let large = |index| entry(index, V2Request { method: None, path: vec![0; FIRST_BATCH_BYTES] }.encode_to_vec());
         assert_eq!(scan(&[change(1), large(2)], None, 2), Some(V2Entries::None));
         assert_eq!(scan(&[large(1), change(2)], None, 2), Some(V2Entries::LateMembershipChange));
     }

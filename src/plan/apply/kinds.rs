@@ -214,7 +214,7 @@ impl<'a> Planner<'_, 'a> {
             ChangeKind::Versions => self.versions(input).map(Some),
             ChangeKind::Users => self.users(input),
             ChangeKind::Tools => {
-                let (plan, after) = tools::decide(input, self.gathered)?;
+                let Projected { plan, after } = tools::decide(input, self.gathered)?;
                 Ok(Some(Planned::new(kind, plan, true, self.facts.with(after))))
             }
             ChangeKind::Start => Ok(None),
@@ -246,7 +246,7 @@ impl<'a> Planner<'_, 'a> {
     fn certificates(&self, kind: ChangeKind, input: &Input<'_>) -> Outcome<Option<Planned<'a>>> {
         let Some(observed) = self.facts.certificates else { return Ok(None) };
         let wanted = maintenance::wanted_releases(input.inventory);
-        let plan = self.gathered.plan(input, (&wanted, FOR_BACKUP), |input| certificates::plan(input, observed))?;
+        let plan = self.gathered.plan(input, &wanted, FOR_BACKUP, |input| certificates::plan(input, observed))?;
         if plan.is_empty() {
             return Ok(None);
         }
@@ -275,7 +275,7 @@ impl<'a> Planner<'_, 'a> {
         // The options that name certificates come with those, in the stages of the move to TLS.
         let cluster = tls::as_far_as_reached(input.cluster, &Survey::from_inventory(input.inventory));
         let (plan, after) = match versions::decide(&Input { cluster: &cluster, ..*input }, self.gathered) {
-            Ok((plan, after)) => (Plan { declared: input.cluster.sealed(), ..plan }, after),
+            Ok(Projected { plan, after }) => (Plan { declared: input.cluster.sealed(), ..plan }, after),
             Err(NoPlan::Refused(refusals))
                 if !refusals.iter().any(|refusal| refusal.is(PlanRule::ReleaseAvailable)) =>
             {
@@ -326,7 +326,7 @@ impl<'a> Planner<'_, 'a> {
     }
 
     fn users(&self, input: &Input<'_>) -> Outcome<Option<Planned<'a>>> {
-        let Some((plan, users)) = auth::decide(input, self.gathered)? else { return Ok(None) };
+        let Some(Projected { plan, after: users }) = auth::decide(input, self.gathered)? else { return Ok(None) };
         let inventory = Inventory { auth: Some(inventory::Observed::Known(users)), ..input.inventory.clone() };
         let after = Facts { inventory: Cow::Owned(inventory), replace: Vec::new(), ..*self.facts };
         Ok(Some(Planned::new(ChangeKind::Users, plan, true, Some(after))))

@@ -12,7 +12,7 @@ pub(crate) use past::{FormerName, Past};
 
 use crate::diff::certificates::Observed;
 use crate::diff::{Aspect, Diff};
-use crate::plan::membership::History;
+use crate::plan::membership::{History, Replacements};
 use crate::plan::model::{Note, StageSubject};
 use crate::plan::needs::{Gathered, Lookup, Need, NoPlan, Outcome};
 use crate::plan::prelude::*;
@@ -35,7 +35,7 @@ pub(crate) struct ApplyRequest<'a> {
 
 /// Returns the plan, what it needs first, or every reason to refuse. `input.inventory` includes the absent members.
 pub(crate) fn plan(input: &Input<'_>, request: &ApplyRequest<'_>, gathered: &Gathered) -> Outcome {
-    request.past.applied_to(plan_and_project(input, request, gathered)?.0)
+    request.past.applied_to(plan_and_project(input, request, gathered)?.plan)
 }
 
 /// Like [`plan`]. Also returns the differences that remain after the last stage, as far as they can be foreseen.
@@ -43,12 +43,12 @@ pub(super) fn plan_and_project(
     input: &Input<'_>,
     request: &ApplyRequest<'_>,
     gathered: &Gathered,
-) -> Outcome<(Plan, Diff)> {
+) -> Outcome<Projected<Diff>> {
     gathered.require(input.cluster.auth.iter().map(|_| Need::Lookup(Lookup::Auth)))?;
     if let Some(observed) = request.certificates {
         certificates::check_block(input.cluster, observed)?;
     }
-    let (replaced, replace) = request.history.split_done(request.replace, input.inventory);
+    let Replacements { done: replaced, left: replace } = request.history.split_done(request.replace, input.inventory);
     let observed = Facts {
         inventory: Cow::Borrowed(input.inventory),
         certificates: request.certificates,
@@ -76,7 +76,7 @@ pub(super) fn plan_and_project(
         let text = format!("{name} is not replaced again, because the apply that this plan finishes has replaced it");
         plan.warnings.push(Note { member: Some(name), ..Note::new(PlanRule::ReplacedOnce, text) });
     }
-    Ok((plan, remaining))
+    Ok(Projected { plan, after: remaining })
 }
 
 /// The stages of a plan, and why there are no more.
@@ -84,6 +84,14 @@ struct Course {
     plans: Vec<Stage>,
     remaining: Diff,
     end: End,
+}
+
+/// What is left to do before a stage. If it comes up twice, the stages undo each other.
+#[derive(PartialEq)]
+struct Backlog {
+    diff: Diff,
+    /// A replacement is no difference, so its stage removes none.
+    replacements: usize,
 }
 
 struct Stage {
@@ -111,15 +119,16 @@ fn plan_stages(
     gathered: &Gathered,
     observed: Facts<'_>,
 ) -> Outcome<Course> {
-    let (mut facts, mut plans, mut earlier) = (observed, Vec::<Stage>::new(), Vec::new());
+    let mut facts = observed;
+    let mut plans: Vec<Stage> = Vec::new();
+    let mut earlier: Vec<Backlog> = Vec::new();
     for _ in 0..MAX_STAGES {
         let diff = facts.diff(input);
-        // A replacement is no difference, so its stage removes none.
-        let state = (diff.clone(), facts.replace.len());
-        if let Some(first) = earlier.iter().position(|before| *before == state) {
-            return Err(leftovers::conflict(earlier[first..].iter().map(|(diff, _)| diff)).into());
+        let backlog = Backlog { diff: diff.clone(), replacements: facts.replace.len() };
+        if let Some(first) = earlier.iter().position(|before| *before == backlog) {
+            return Err(leftovers::conflict(earlier[first..].iter().map(|backlog| &backlog.diff)).into());
         }
-        earlier.push(state);
+        earlier.push(backlog);
         let is_unchecked = plans.iter().all(|stage| stage.is_emergency_start) || facts.has_member_down(input);
         let planner = Planner { input, request, gathered, facts: &facts, is_unchecked };
         let planned = match planner.next(&diff) {
@@ -151,7 +160,7 @@ fn plan_stages(
             }
         }
     }
-    Err(leftovers::conflict(earlier.last().map(|(diff, _)| diff).into_iter()).into())
+    Err(leftovers::conflict(earlier.last().map(|backlog| &backlog.diff).into_iter()).into())
 }
 
 /// Whether the stage is part of a change of version away from `until`, where the cluster already is.
@@ -165,7 +174,7 @@ fn leaves_minor(planned: &Planned<'_>, until: Option<Minor>) -> bool {
 /// or the tools.
 fn cut_short(
     mut plans: Vec<Stage>,
-    diffs: &[(Diff, usize)],
+    backlogs: &[Backlog],
     refusals: Vec<Refusal>,
     are_members_as_declared: bool,
 ) -> Outcome<Course> {
@@ -173,7 +182,7 @@ fn cut_short(
     if !are_members_as_declared || creates {
         plans.truncate(plans.iter().take_while(|stage| stage.goes_ahead).count());
     }
-    let remaining = diffs.get(plans.len()).map(|(diff, _)| diff.clone()).unwrap_or_default();
+    let remaining = backlogs.get(plans.len()).map(|backlog| backlog.diff.clone()).unwrap_or_default();
     if plans.is_empty() { Err(refusals.into()) } else { Ok(Course { plans, remaining, end: End::Refused(refusals) }) }
 }
 

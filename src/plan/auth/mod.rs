@@ -20,7 +20,7 @@ pub(crate) fn is_supported(version: &Version) -> bool {
 }
 
 /// Returns the plan and the users that it leaves, or `None` if they are as declared.
-pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<Option<(Plan, AuthFacts)>> {
+pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<Option<Projected<AuthFacts>>> {
     let Some(auth) = &input.cluster.auth else { return Ok(None) };
     let mut findings = Findings::default();
     let live = match diff::live(input.inventory) {
@@ -38,7 +38,7 @@ pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<Option<(
     }
     let mut after = live.clone();
     diff::changes(input.cluster, auth, live).into_iter().for_each(|change| project(change, &mut after));
-    Ok(Some((with_backup(input, steps, findings, gathered)?, after)))
+    Ok(Some(Projected { plan: with_backup(input, steps, findings, gathered)?, after }))
 }
 
 fn project(change: AuthChange, users: &mut AuthFacts) {

@@ -101,13 +101,13 @@ pub(crate) fn plan(input: &Input<'_>, observed: &Observed) -> Result<Plan, Vec<R
     let mut findings = Findings::default();
     all.iter().for_each(|needs| checks::files(needs, observed, &mut findings));
     let rungs = if all.iter().any(|needs| needs.is_expired) {
-        vec![repair::steps(input, observed, (&survey, &all), &mut findings)]
+        vec![repair::steps(input, observed, &survey, &all, &mut findings)]
     } else {
         checks::removals(&all, observed, &mut findings);
         if findings.refusals.is_empty() {
             all.iter().for_each(|needs| checks::distinguishable(needs, observed, &mut findings));
         }
-        passes(input, observed, (&survey, &all), &mut findings)
+        passes(input, observed, &survey, &all, &mut findings)
     };
     findings.stop_if_refused()?;
     kubeadm::warn(&all, observed, &mut findings);
@@ -118,7 +118,8 @@ pub(crate) fn plan(input: &Input<'_>, observed: &Observed) -> Result<Plan, Vec<R
 fn passes(
     input: &Input<'_>,
     observed: &Observed,
-    (survey, all): (&Survey<'_>, &[Needs<'_>]),
+    survey: &Survey<'_>,
+    all: &[Needs<'_>],
     findings: &mut Findings,
 ) -> Vec<Vec<Step>> {
     let changes_ca = all.iter().any(|needs| needs.changes_ca);

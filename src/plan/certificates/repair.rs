@@ -11,7 +11,8 @@ use crate::plan::prelude::*;
 pub fn steps(
     input: &Input<'_>,
     observed: &Observed,
-    (survey, all): (&Survey<'_>, &[Needs<'_>]),
+    survey: &Survey<'_>,
+    all: &[Needs<'_>],
     findings: &mut Findings,
 ) -> Vec<Step> {
     let rollout = &input.cluster.rollout;

@@ -11,14 +11,16 @@ use crate::settings::{line_to_write, type_wanted};
 /// entry controls access. `facts` describes the member as it will start on `to`.
 pub fn check(
     cluster: &Cluster,
-    (member, facts): (&SurveyedMember<'_>, &MemberFacts),
-    (present, to): (&Version, &Version),
+    member: &SurveyedMember<'_>,
+    facts: &MemberFacts,
+    present: &Version,
+    to: &Version,
     knowledge: &Knowledge,
     findings: &mut Findings,
 ) {
     for option in facts.options.iter().filter(|option| !option.value.is_empty()) {
         let OptionSource::ConfigFile { key, .. } = &option.source else { continue };
-        check_newly_read_type(option, member, (present, to), knowledge, findings);
+        check_newly_read_type(option, member, present, to, knowledge, findings);
         let flag = knowledge.flag(&option.name).filter(|flag| flag.versions.contains(to));
         let guards = match flag {
             Some(flag) => flag.guards.as_deref(),
@@ -85,7 +87,8 @@ fn protected_by_key<'k>(key: &str, version: &'k Version, knowledge: &'k Knowledg
 fn check_newly_read_type(
     option: &OptionFact,
     member: &SurveyedMember<'_>,
-    (present, to): (&Version, &Version),
+    present: &Version,
+    to: &Version,
     knowledge: &Knowledge,
     findings: &mut Findings,
 ) {

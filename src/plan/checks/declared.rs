@@ -35,7 +35,7 @@ pub fn invalid_settings(
     knowledge: &Knowledge,
 ) -> Vec<InvalidSetting> {
     let unknown = settings.iter().filter_map(|(option, value)| {
-        let (must, fix) = unknown_setting((option, value), version, knowledge)?;
+        let UnknownSetting { problem: must, hint: fix } = unknown_setting(option, value, version, knowledge)?;
         Some(InvalidSetting {
             option: option.clone(),
             seen: option.clone(),
@@ -46,7 +46,7 @@ pub fn invalid_settings(
     });
     let mut invalid_settings: Vec<InvalidSetting> = unknown.collect();
     for rule in knowledge.config_rules(version).filter(|rule| rule.effect == Effect::Exits) {
-        for (option, why) in wrong_values(&rule.rule, |option| settings.get(option).map(String::as_str)) {
+        for WrongValue { option, why } in wrong_values(&rule.rule, |option| settings.get(option).map(String::as_str)) {
             let why = why.map(|why| format!(": {why}")).unwrap_or_default();
             invalid_settings.push(InvalidSetting {
                 option: option.to_owned(),
@@ -81,26 +81,24 @@ pub fn check_all(
 }
 
 /// Refuses a declared option that `version` does not recognize.
-pub fn refuse_setting(
-    (option, value): (&str, &str),
-    version: &Version,
-    knowledge: &Knowledge,
-    findings: &mut Findings,
-) {
-    if let Some((must, fix)) = unknown_setting((option, value), version, knowledge) {
+pub fn refuse_setting(option: &str, value: &str, version: &Version, knowledge: &Knowledge, findings: &mut Findings) {
+    if let Some(UnknownSetting { problem: must, hint: fix }) = unknown_setting(option, value, version, knowledge) {
         let seen = format!("`settings` declares {option}");
         findings.rule(PlanRule::OptionRemoved).refuse(Finding { observed: seen, expected: must, hint: fix });
     }
 }
 
-/// Returns the options whose value alone violates `rule`, each with an explanation if the value does not make the
-/// problem obvious.
-pub fn wrong_values<'r, 'v>(
-    rule: &'r ConfigRuleKind,
-    value: impl Fn(&str) -> Option<&'v str>,
-) -> Vec<(&'r str, Option<String>)> {
+pub struct WrongValue<'r> {
+    pub option: &'r str,
+    /// `None` if the value makes the problem obvious.
+    pub why: Option<String>,
+}
+
+/// Returns the options whose value alone violates `rule`.
+pub fn wrong_values<'r, 'v>(rule: &'r ConfigRuleKind, value: impl Fn(&str) -> Option<&'v str>) -> Vec<WrongValue<'r>> {
     let number = |option: &str| value(option).and_then(|value| value.parse::<u64>().ok());
-    let flag_if = |option: &'r str, is_wrong: bool| is_wrong.then_some((option, None)).into_iter().collect();
+    let flag_if =
+        |option: &'r str, is_wrong: bool| is_wrong.then_some(WrongValue { option, why: None }).into_iter().collect();
     match rule {
         ConfigRuleKind::UrlHostsAreIps { options } => wrong_hosts(options, value, |host| {
             (host != "localhost" && host.parse::<std::net::IpAddr>().is_err())
@@ -130,18 +128,21 @@ pub fn wrong_values<'r, 'v>(
         ConfigRuleKind::AboveZero { options } => {
             let is_positive = |value: &str| !value.starts_with('-') && !value.trim_matches('0').is_empty();
             let wrong = options.iter().filter(|option| value(option).is_some_and(|value| !is_positive(value)));
-            wrong.map(|option| (option.as_str(), None)).collect()
+            wrong.map(|option| WrongValue { option, why: None }).collect()
         }
         ConfigRuleKind::ElectionTimeout { heartbeats, at_most } => {
             let (heartbeat, election) = (number(HEARTBEAT), number(ELECTION));
             let option = if election.is_some() { ELECTION } else { HEARTBEAT };
             let why = election_timeout(heartbeat, election, *heartbeats, *at_most);
-            why.map(|why| (option, Some(why))).into_iter().collect()
+            why.map(|why| WrongValue { option, why: Some(why) }).into_iter().collect()
         }
         ConfigRuleKind::FeatureGatesKnown { gates: known } => {
             let set = gates(value(FEATURE_GATES).unwrap_or_default()).map(|(gate, _)| gate);
             let unknown: Vec<&str> = set.filter(|gate| !known.iter().any(|known| known == gate)).collect();
-            (!unknown.is_empty()).then(|| (FEATURE_GATES, Some(unknown.join(", ")))).into_iter().collect()
+            (!unknown.is_empty())
+                .then(|| WrongValue { option: FEATURE_GATES, why: Some(unknown.join(", ")) })
+                .into_iter()
+                .collect()
         }
         _ => Vec::new(),
     }
@@ -150,12 +151,13 @@ pub fn wrong_values<'r, 'v>(
 const HEARTBEAT: &str = "heartbeat-interval";
 const ELECTION: &str = "election-timeout";
 
+struct UnknownSetting {
+    problem: String,
+    hint: String,
+}
+
 /// Returns the problem and the hint for a declared option that `version` does not recognize, or `None` if it does.
-pub fn unknown_setting(
-    (option, value): (&str, &str),
-    version: &Version,
-    knowledge: &Knowledge,
-) -> Option<(String, String)> {
+fn unknown_setting(option: &str, value: &str, version: &Version, knowledge: &Knowledge) -> Option<UnknownSetting> {
     if knowledge.has_flag(option, version) {
         return None;
     }
@@ -198,7 +200,8 @@ pub fn unknown_setting(
         }
         _ => (String::new(), "correct its name, or remove it".to_owned()),
     };
-    Some((format!("{version} does not recognize this option{since} and would exit with code 2"), fix))
+    let problem = format!("{version} does not recognize this option{since} and would exit with code 2");
+    Some(UnknownSetting { problem, hint: fix })
 }
 
 fn election_timeout(heartbeat: Option<u64>, election: Option<u64>, heartbeats: u32, at_most: Span) -> Option<String> {
@@ -219,11 +222,11 @@ fn wrong_hosts<'o, 'v>(
     options: &'o [String],
     value: impl Fn(&str) -> Option<&'v str>,
     wrong: impl Fn(&str) -> Option<String>,
-) -> Vec<(&'o str, Option<String>)> {
+) -> Vec<WrongValue<'o>> {
     let mut found = Vec::new();
     for option in options {
         let urls = value(option).unwrap_or_default().split(',').map(str::trim).filter(|url| !url.is_empty());
-        found.extend(urls.filter_map(host_of).filter_map(&wrong).map(|why| (option.as_str(), Some(why))));
+        found.extend(urls.filter_map(host_of).filter_map(&wrong).map(|why| WrongValue { option, why: Some(why) }));
     }
     found
 }

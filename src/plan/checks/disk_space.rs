@@ -42,7 +42,7 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, release_
         if !transition::runs(member, &path.to) {
             binary_replaceable(member, findings);
         }
-        claim_store(input, member, release_size, (&mut hosts, &mut claims));
+        claim_store(input, member, release_size, &mut hosts, &mut claims);
         claim_new_binary(member, release_size, &mut claims);
         if copies == Toggle::On {
             claim_rollback_point(member, &mut claims);
@@ -98,7 +98,7 @@ pub fn check_store(input: &Input<'_>, survey: &Survey<'_>, release_size: Bytes, 
     let (mut hosts, mut claims) = (BTreeSet::new(), Vec::new());
     for member in &survey.members {
         store_writable(input, member, findings);
-        claim_store(input, member, release_size, (&mut hosts, &mut claims));
+        claim_store(input, member, release_size, &mut hosts, &mut claims);
         claim_first_start(member, &mut claims);
     }
     check_claims(claims, findings);
@@ -127,13 +127,14 @@ pub fn check_joins<'a>(members: impl Iterator<Item = &'a SurveyedMember<'a>>, db
 pub fn check_restore(
     input: &Input<'_>,
     survey: &Survey<'_>,
-    (release_size, extra_space): (Bytes, Bytes),
+    release_size: Bytes,
+    extra_space: Bytes,
     binaries: &BTreeMap<MemberName, BinaryChange>,
     findings: &mut Findings,
 ) {
     let (mut hosts, mut claims) = (BTreeSet::new(), Vec::new());
     for member in &survey.members {
-        claim_store(input, member, release_size, (&mut hosts, &mut claims));
+        claim_store(input, member, release_size, &mut hosts, &mut claims);
         if binaries.contains_key(&member.view.name) {
             claim_new_binary(member, release_size, &mut claims);
         }
@@ -184,7 +185,8 @@ fn claim_store<'a>(
     input: &Input<'_>,
     member: &'a SurveyedMember<'a>,
     release_size: Bytes,
-    (hosts, claims): (&mut BTreeSet<&'a str>, &mut Vec<Claim<'a>>),
+    hosts: &mut BTreeSet<&'a str>,
+    claims: &mut Vec<Claim<'a>>,
 ) {
     let Some((host, free)) = member.host().and_then(|host| Some((host, host.store_free?))) else { return };
     if !hosts.insert(&member.view.host_label) {

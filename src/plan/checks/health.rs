@@ -221,7 +221,7 @@ fn alarms(survey: &Survey<'_>, findings: &mut Findings) -> bool {
         findings
             .rule(PlanRule::NoAlarm)
             .member(member)
-            .refuse_for(problem, "no alarm may be active when a rung starts");
+            .refuse_for(problem, "no alarm may be active when a change starts");
     }
     is_free
 }

@@ -75,10 +75,10 @@ pub fn check_declared(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowle
         _ => false,
     };
     for (option, value) in cluster.settings.iter().filter(|(option, _)| is_invalid(option)) {
-        declared::refuse_setting((option, value), &cluster.version, knowledge, findings);
+        declared::refuse_setting(option, value, &cluster.version, knowledge, findings);
     }
     for member in &survey.members {
-        check_declared_options(cluster, member, (knowledge, &is_invalid), findings);
+        check_declared_options(cluster, member, knowledge, &is_invalid, findings);
         check_binary_exists(member, findings);
     }
 }
@@ -272,7 +272,8 @@ fn binary(member: &SurveyedMember<'_>, findings: &mut Findings) {
 fn check_declared_options(
     cluster: &Cluster,
     member: &SurveyedMember<'_>,
-    (knowledge, is_invalid): (&Knowledge, &dyn Fn(&str) -> bool),
+    knowledge: &Knowledge,
+    is_invalid: &dyn Fn(&str) -> bool,
     findings: &mut Findings,
 ) {
     let Some(facts) = member.facts() else {

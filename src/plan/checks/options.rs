@@ -29,7 +29,7 @@ pub fn check(
     for member in members.iter().filter(|member| path.left.contains(&member.view.name)) {
         let rewrite = || settings::proposed(cluster, path, member, knowledge);
         let check = |rewritten: Option<&Rewrite>, findings: &mut Findings| {
-            check_member((cluster, path, knowledge), member, rewritten, findings)
+            check_member(cluster, path, knowledge, member, rewritten, findings)
         };
         if cluster.rollout.settings == SettingsPolicy::Rewrite {
             options += check(rewrite().as_ref(), findings);
@@ -71,7 +71,9 @@ pub fn check(
 /// Checks the options that the member would start with, after applying `rewritten` if given. Returns the number of
 /// options.
 fn check_member(
-    (cluster, path, knowledge): (&Cluster, &Transition, &Knowledge),
+    cluster: &Cluster,
+    path: &Transition,
+    knowledge: &Knowledge,
     member: &SurveyedMember<'_>,
     rewritten: Option<&Rewrite>,
     findings: &mut Findings,
@@ -81,7 +83,7 @@ fn check_member(
         Some(rewrite) => Cow::Borrowed(&rewrite.after),
         None => settings::at_start(facts),
     };
-    config_keys::check(cluster, (member, &at_start), (current_version(member, path), &path.to), knowledge, findings);
+    config_keys::check(cluster, member, &at_start, current_version(member, path), &path.to, knowledge, findings);
     for option in at_start.options.iter().filter(|option| option.effective || !is_in_file(option)) {
         let not_rewritable = rewritten.and_then(|rewrite| why_not_rewritable(option, rewrite));
         flag(option, path, member, &at_start, not_rewritable, knowledge, findings);
@@ -96,16 +98,16 @@ fn check_member(
         findings.pass(PlanRule::SettingsRewritten, text);
     }
     for rule in knowledge.config_rules(&path.to) {
-        let broken = violations((cluster, path, knowledge), rule, member, &at_start);
+        let broken = violations(cluster, path, knowledge, rule, member, &at_start);
         let before = if broken.is_empty() || rewritten.is_none() {
             Vec::new()
         } else {
-            violations((cluster, path, knowledge), rule, member, &settings::at_start(facts))
+            violations(cluster, path, knowledge, rule, member, &settings::at_start(facts))
         };
         for broken in broken {
             // The member does not have this violation yet, so the spec introduces it.
             let is_declared = rewritten.is_some() && !before.contains(&broken);
-            report(rule, &broken, is_declared, (path, member, &at_start), findings);
+            report(rule, &broken, is_declared, path, member, &at_start, findings);
         }
     }
     at_start.options.len()
@@ -180,7 +182,7 @@ fn flag(
         newer_form(option, instead, facts)
     };
     let present = current_version(member, path);
-    let instead = removed_option_hint(option, &other, (present, &path.to), knowledge);
+    let instead = removed_option_hint(option, &other, present, &path.to, knowledge);
     let advice = advice
         .filter(|_| !path.is_downgrade())
         .map_or_else(String::new, |advice| format!(" ({})", advice.trim_end_matches('.')));
@@ -235,7 +237,8 @@ fn has_equivalent_replacement(option: &OptionFact, instead: Option<&Replacement>
 fn removed_option_hint(
     option: &OptionFact,
     replacements: &[(String, String)],
-    (current_version, to): (&Version, &Version),
+    current_version: &Version,
+    to: &Version,
     knowledge: &Knowledge,
 ) -> String {
     if replacements.is_empty() {
@@ -280,7 +283,9 @@ fn report(
     rule: &ConfigRule,
     broken: &str,
     is_declared: bool,
-    (path, member, facts): (&Transition, &SurveyedMember<'_>, &MemberFacts),
+    path: &Transition,
+    member: &SurveyedMember<'_>,
+    facts: &MemberFacts,
     findings: &mut Findings,
 ) {
     let fact = &rule.fact;
@@ -332,7 +337,9 @@ fn unknown_gates_hint(set: &OptionFact, known: &[String]) -> String {
 
 /// Returns one sentence for each violation of `rule` in the member's configuration.
 fn violations(
-    (cluster, path, knowledge): (&Cluster, &Transition, &Knowledge),
+    cluster: &Cluster,
+    path: &Transition,
+    knowledge: &Knowledge,
     rule: &ConfigRule,
     member: &SurveyedMember<'_>,
     facts: &MemberFacts,
@@ -418,9 +425,9 @@ fn violations(
         | ConfigRuleKind::UnknownEnvironment {} => Vec::new(),
         value_rule => wrong_values(value_rule, value)
             .into_iter()
-            .map(|(option, why)| match why {
-                Some(why) => format!("{}: {why}", describe(option)),
-                None => describe(option),
+            .map(|wrong| match wrong.why {
+                Some(why) => format!("{}: {why}", describe(wrong.option)),
+                None => describe(wrong.option),
             })
             .collect(),
     }

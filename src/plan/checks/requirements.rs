@@ -15,7 +15,8 @@ pub fn check(
     rung: &Rung,
     path: &Transition,
     survey: &Survey<'_>,
-    (cluster, knowledge): (&Cluster, &Knowledge),
+    cluster: &Cluster,
+    knowledge: &Knowledge,
     findings: &mut Findings,
 ) {
     let can_switch_api = || v2_content::can_switch_api(cluster, survey, path, knowledge);
@@ -26,14 +27,14 @@ pub fn check(
     for requirement in rung.requirements_for(&path.to) {
         match &requirement.check {
             Check::V2UsersSetOption { option } => {
-                check_v2_option_set(requirement, option, (cluster, path, knowledge), survey, findings);
+                check_v2_option_set(requirement, option, cluster, path, knowledge, survey, findings);
             }
             Check::OptionOff { option } if v2_api_option(knowledge) == Some(option) => {
                 check_v2(requirement, findings);
             }
             Check::NoV2Content {} => {
                 check_v2(requirement, findings);
-                check_unserved_v2_keys(requirement, (cluster, path, knowledge), survey, findings);
+                check_unserved_v2_keys(requirement, cluster, path, knowledge, survey, findings);
             }
             Check::AuthFrozen {} if cluster.rollout.users == Users::Frozen => {
                 if is_authentication_on(survey) {
@@ -48,7 +49,7 @@ pub fn check(
         }
     }
     for hazard in rung.hazards_for(&path.to) {
-        check_hazard(hazard, (knowledge, path), survey, findings);
+        check_hazard(hazard, knowledge, path, survey, findings);
     }
     let specific = rung.changes_for(&path.to).filter(|change| !change.general);
     findings.warnings.extend(specific.filter_map(|change| warn_silent_change(change, survey)));
@@ -160,7 +161,9 @@ fn is_authentication_on(survey: &Survey<'_>) -> bool {
 /// snapshot may have been deleted since, so they cause just a warning.
 fn check_unserved_v2_keys(
     requirement: &Requirement,
-    (cluster, path, knowledge): (&Cluster, &Transition, &Knowledge),
+    cluster: &Cluster,
+    path: &Transition,
+    knowledge: &Knowledge,
     survey: &Survey<'_>,
     findings: &mut Findings,
 ) {
@@ -203,7 +206,9 @@ fn check_unserved_v2_keys(
 fn check_v2_option_set(
     requirement: &Requirement,
     option: &str,
-    (cluster, path, knowledge): (&Cluster, &Transition, &Knowledge),
+    cluster: &Cluster,
+    path: &Transition,
+    knowledge: &Knowledge,
     survey: &Survey<'_>,
     findings: &mut Findings,
 ) {
@@ -279,7 +284,8 @@ fn report_violation(
 
 fn check_hazard(
     hazard: &Hazard,
-    (knowledge, path): (&Knowledge, &Transition),
+    knowledge: &Knowledge,
+    path: &Transition,
     survey: &Survey<'_>,
     findings: &mut Findings,
 ) {

@@ -61,7 +61,7 @@ pub(super) fn copy_files(
     let Some(model) = Model::find(input.cluster, &survey) else { return };
     let (name, from) = (change.name(), &model.declared.name);
     let files = survey.member(from).and_then(SurveyedMember::host).map_or(&[][..], |host| &host.launch.files);
-    match copy(&model, files, (change.declared, &action.spec), input) {
+    match copy(&model, files, change.declared, &action.spec, input) {
         Ok(copied) => {
             findings.pass(PlanRule::MemberFiles, format!("{name} gets the files that start the container of {from}"));
             action.binary_path.clone_from(&model.facts.binary.path);
@@ -74,7 +74,8 @@ pub(super) fn copy_files(
 fn copy(
     model: &Model<'_>,
     files: &[SettingsFile],
-    (new, spec): (&Member, &CreateSpec),
+    new: &Member,
+    spec: &CreateSpec,
     input: &Input<'_>,
 ) -> Result<CopiedService, Obstacle> {
     let facts = &*at_start(model.facts);

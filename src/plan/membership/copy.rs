@@ -47,12 +47,13 @@ pub enum Obstacle {
     Fixed { option: String, why: String },
 }
 
-/// Returns the model's files, edited so that they start the member that `spec` describes. `units` are the names of the
-/// model's unit and of the new one.
+/// Returns the model's files, edited so that they start the member that `spec` describes.
 pub fn copy_service(
     model: &Model<'_>,
-    (new, spec): (&Member, &CreateSpec),
-    units: (&str, &str),
+    new: &Member,
+    spec: &CreateSpec,
+    model_unit: &str,
+    new_unit: &str,
     knowledge: &Knowledge,
 ) -> Result<CopiedService, Obstacle> {
     // A member that has rejoined still runs with the options of that start, which are in none of its files.
@@ -76,7 +77,7 @@ pub fn copy_service(
     let (unit, rest) = rewrite.after.files.split_first().ok_or(Obstacle::Unread)?;
     let files = rest.iter().filter_map(|file| {
         let path = match file.kind {
-            SettingsKind::Unit | SettingsKind::DropIn => drop_in_path(&file.path, units)?,
+            SettingsKind::Unit | SettingsKind::DropIn => drop_in_path(&file.path, model_unit, new_unit)?,
             _ => adapt_path(model, new, &file.path),
         };
         Some(CopiedFile { path, text: adapted(file) })
@@ -201,7 +202,7 @@ pub(super) fn adapt_path(model: &Model<'_>, new: &Member, path: &str) -> String 
 }
 
 /// Returns where a drop-in goes, or `None` if it is temporary or applies to all of its host's services.
-fn drop_in_path(path: &str, (old_unit, new_unit): (&str, &str)) -> Option<String> {
+fn drop_in_path(path: &str, old_unit: &str, new_unit: &str) -> Option<String> {
     let (dir, name) = path.rsplit_once('/')?;
     let owner = dir.rsplit_once('/')?.1.strip_suffix(".d")?;
     let is_own = owner == old_unit || owner.contains('@');

@@ -23,6 +23,12 @@ pub(crate) struct History {
     replaced: Vec<MemberName>,
 }
 
+/// The members that `-replace` names.
+pub(crate) struct Replacements {
+    pub done: Vec<MemberName>,
+    pub left: Vec<MemberName>,
+}
+
 impl History {
     pub fn from_runs<P: Borrow<Plan>>(cluster: &Cluster, newest_first: impl Iterator<Item = (P, RunOutcome)>) -> Self {
         let is_start = |(plan, outcome): &(P, _)| *outcome == RunOutcome::Succeeded && only_starts(plan.borrow());
@@ -43,7 +49,7 @@ impl History {
 
     /// Splits the members to replace into those that are done and those that are not. Repeating an interrupted command
     /// must finish its upgrade, which a second replacement would block. A member that is broken again is not done.
-    pub fn split_done(&self, replace: &[MemberName], inventory: &Inventory) -> (Vec<MemberName>, Vec<MemberName>) {
+    pub fn split_done(&self, replace: &[MemberName], inventory: &Inventory) -> Replacements {
         let survey = Survey::from_inventory(inventory);
         let is_intact = |name: &MemberName| match survey.member(name).map(|member| member.status) {
             Some(MemberState::Serving { etcd, .. }) => etcd.alarms.iter().all(|alarm| alarm.kind != Alarm::CORRUPT),
@@ -51,7 +57,8 @@ impl History {
             Some(MemberState::Stopped { facts }) => !self.has_failed && !facts.data_dir.lacks_log,
             _ => false,
         };
-        replace.iter().cloned().partition(|name| self.replaced.contains(name) && is_intact(name))
+        let (done, left) = replace.iter().cloned().partition(|name| self.replaced.contains(name) && is_intact(name));
+        Replacements { done, left }
     }
 }
 

@@ -47,7 +47,8 @@ type Peers = Vec<(MemberName, String)>;
 pub fn prepare(
     input: &Input<'_>,
     changes: &Changes<'_>,
-    (pins, purpose): (&BTreeMap<String, &ReleasePin>, Purpose<'_>),
+    pins: &BTreeMap<String, &ReleasePin>,
+    purpose: Purpose<'_>,
     findings: &mut Findings,
 ) -> Joiners {
     let kept = changes.kept.iter().map(|member| (&member.view.name, member.entry_in(changes.list)));
@@ -71,10 +72,10 @@ pub fn prepare(
                 None
             }
             (_, Some(facts)) if !input.cluster.runtime.is_managed() => {
-                Some(with_own_unit(input, changes, (change, &at_start(facts)), &peers, findings))
+                Some(with_own_unit(input, changes, change, &at_start(facts), &peers, findings))
             }
             (Some(_), _) if !container::can_create(input, change, findings) => None,
-            (Some(host), _) => created(input, changes, (change, host), (&peers, pins), findings),
+            (Some(host), _) => created(input, changes, change, host, &peers, pins, findings),
         };
         let Some(mut joiner) = joiner else { continue };
         if !joiner.is_hidden {
@@ -93,8 +94,10 @@ pub fn prepare(
 fn created(
     input: &Input<'_>,
     changes: &Changes<'_>,
-    (change, host): (&MemberChange<'_>, &HostFacts),
-    (peers, pins): (&Peers, &BTreeMap<String, &ReleasePin>),
+    change: &MemberChange<'_>,
+    host: &HostFacts,
+    peers: &Peers,
+    pins: &BTreeMap<String, &ReleasePin>,
     findings: &mut Findings,
 ) -> Option<Joiner> {
     let derived = derived_cluster(input.cluster, input.inventory, change.declared, input.knowledge);
@@ -171,7 +174,7 @@ fn copy_files(input: &Input<'_>, new: &Member, action: &mut CreateAction, findin
         let service = survey.member(member).and_then(|member| member.host()?.service()?.unit_name());
         service.unwrap_or_default()
     };
-    match copy_service(&model, (new, &action.spec), (unit_of(from), unit_of(name)), input.knowledge) {
+    match copy_service(&model, new, &action.spec, unit_of(from), unit_of(name), input.knowledge) {
         Ok(copied) => {
             findings.pass(PlanRule::MemberFiles, format!("{name} gets the unit and configuration files of {from}"));
             let needs = dependencies(&copied);
@@ -241,7 +244,8 @@ fn check_host(cluster: &Cluster, change: &MemberChange<'_>, host: &HostFacts, fi
 fn with_own_unit(
     input: &Input<'_>,
     changes: &Changes<'_>,
-    (change, facts): (&MemberChange<'_>, &MemberFacts),
+    change: &MemberChange<'_>,
+    facts: &MemberFacts,
     peers: &Peers,
     findings: &mut Findings,
 ) -> Joiner {

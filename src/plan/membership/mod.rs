@@ -28,7 +28,7 @@ use crate::plan::steps::backup;
 
 use changes::Changes;
 pub(crate) use derive::derived_cluster;
-pub(crate) use history::{History, RunOutcome};
+pub(crate) use history::{History, Replacements, RunOutcome};
 
 /// A plan, and the cluster as it leaves it.
 pub(crate) struct Changed {
@@ -57,7 +57,7 @@ pub(crate) fn decide(input: &Input<'_>, replace: &[MemberName], gathered: &Gathe
     findings.stop_if_refused()?;
     gathered.require([Need::Lookup(Lookup::NewMembers)])?;
     let wanted = releases::for_each_host(input.inventory, std::slice::from_ref(&changes.version));
-    let plan = gathered.plan(input, (&wanted, FOR_BACKUP), |input| plan_changes(input, &changes, Purpose::Apply))?;
+    let plan = gathered.plan(input, &wanted, FOR_BACKUP, |input| plan_changes(input, &changes, Purpose::Apply))?;
     let is_repair = changes.all.iter().any(|change| change.entry.is_some() && !change.is_up());
     let after = projection::afterwards(input, &changes, &plan);
     Ok(Some(Changed { plan, after, goes_ahead: is_repair || changes.version == input.cluster.version }))
@@ -79,7 +79,7 @@ pub(super) fn plan_changes(
     let mut findings = Findings::default();
     crate::plan::checks::runtimes::check_start_scripts(&Survey::from_inventory(input.inventory), false, &mut findings);
     findings.stop_if_refused()?;
-    let (kept_cluster, kept_inventory) = projection::kept(input, changes);
+    let projection::KeptMembers { cluster: kept_cluster, inventory: kept_inventory } = projection::kept(input, changes);
     let kept = Survey::from_inventory(&kept_inventory);
     checks::check(&kept_cluster, &kept, changes, purpose, input.knowledge, &mut findings);
     backup::check(&kept_cluster, &kept, input.knowledge, &mut findings);
@@ -99,7 +99,7 @@ pub(super) fn plan_changes(
     if changes.joining().next().is_some() {
         releases::warn_unverified(&pins, &mut findings);
     }
-    let joiners = joining::prepare(input, changes, (&pins, purpose), &mut findings);
+    let joiners = joining::prepare(input, changes, &pins, purpose, &mut findings);
     let db_size = kept.serving().filter_map(|(_, etcd)| etcd.db_size).max();
     disk_space::check_joins(changes.joining().map(|change| &change.member), db_size.unwrap_or_default(), &mut findings);
     findings.stop_if_refused()?;
@@ -112,7 +112,8 @@ pub(super) fn plan_changes(
     });
     // A stopped survivor may have an alarm that nobody can report.
     let no_space = purpose != Purpose::Apply || quota::is_exhausted(&kept, input.knowledge);
-    let steps = steps::build(input, changes, &kept, (backup, &pins), joiners, edits, no_space);
+    let prepared = steps::Prepared { backup, pins: &pins, joiners, edits };
+    let steps = steps::build(input, changes, &kept, prepared, no_space);
     let kind = if purpose == Purpose::Apply { Kind::Membership } else { Kind::Recover };
     let clients = vec!["update the endpoints of clients: a removed member stops serving at once".to_owned()];
     let draft = Draft::at(kind, &changes.version).steps(steps, clients).releases(pins.into_values());

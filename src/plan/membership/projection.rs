@@ -14,8 +14,13 @@ use crate::plan::preparation::settings::at_start;
 use crate::settings::{RequiredOptions, after_change, rewrite};
 use crate::units::MemberId;
 
+pub struct KeptMembers {
+    pub cluster: Cluster,
+    pub inventory: Inventory,
+}
+
 /// Returns the members that do not change, as if they were the whole cluster, declared at the running version.
-pub fn kept(input: &Input<'_>, changes: &Changes<'_>) -> (Cluster, Inventory) {
+pub fn kept(input: &Input<'_>, changes: &Changes<'_>) -> KeptMembers {
     let mut inventory = input.inventory.only(|name| changes.kept.iter().any(|member| member.view.name == *name));
     let successor = changes.kept.iter().find_map(|member| Some(member.etcd()?.member_id));
     for view in &mut inventory.members {
@@ -32,13 +37,13 @@ pub fn kept(input: &Input<'_>, changes: &Changes<'_>) -> (Cluster, Inventory) {
     }
     let mut cluster = Cluster { version: changes.version.clone(), absent: Vec::new(), ..input.cluster.clone() };
     cluster.members.retain(|member| inventory.member(&member.name).is_some());
-    (cluster, inventory)
+    KeptMembers { cluster, inventory }
 }
 
 /// Returns the inventory after the plan. Each new member is assumed to look like the first one that is kept, apart from the
 /// paths and options that the plan gives it.
 pub fn afterwards(input: &Input<'_>, changes: &Changes<'_>, plan: &Plan) -> Inventory {
-    let (_, mut inventory) = kept(input, changes);
+    let mut inventory = kept(input, changes).inventory;
     edit_initial_clusters(&mut inventory, plan, input.knowledge);
     let Some(model) = inventory.members.first().cloned() else { return inventory };
     let unused_ids = (1..).map(MemberId).filter(|id| changes.list.iter().all(|entry| entry.id != *id));

@@ -31,15 +31,24 @@ struct Builder<'a> {
     db_size: Bytes,
 }
 
+/// What the checks have worked out for the steps.
+pub struct Prepared<'a> {
+    pub backup: Option<BackupAction>,
+    /// The release for each architecture.
+    pub pins: &'a BTreeMap<String, &'a ReleasePin>,
+    pub joiners: BTreeMap<MemberName, Joiner>,
+    /// The new `initial-cluster` of each member that stays.
+    pub edits: Vec<(MemberName, SettingsChange)>,
+}
+
 pub fn build(
     input: &Input<'_>,
     changes: &Changes<'_>,
     kept: &Survey<'_>,
-    (backup, pins): (Option<BackupAction>, &BTreeMap<String, &ReleasePin>),
-    mut joiners: BTreeMap<MemberName, Joiner>,
-    edits: Vec<(MemberName, SettingsChange)>,
+    prepared: Prepared<'_>,
     no_space: bool,
 ) -> Vec<Step> {
+    let Prepared { backup, pins, mut joiners, edits } = prepared;
     let up = changes.all.iter().filter(|change| change.is_up()).map(|change| change.name().clone());
     let voters = changes.list.iter().filter(|listed| !listed.is_learner);
     let mut builder = Builder {

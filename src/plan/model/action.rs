@@ -138,6 +138,41 @@ pub enum Action {
 }
 
 impl Action {
+    /// The member that a step changes, if it changes exactly one.
+    pub(crate) fn subject(&self) -> Option<&MemberName> {
+        match self {
+            Self::Defragment(action) => Some(&action.member),
+            Self::Certificates(_) | Self::Compact { .. } | Self::DisarmNoSpace { .. } | Self::ReplaceTools { .. } => {
+                None
+            }
+            Self::Member(member) => Some(&member.member),
+            Self::CreateMember(create) => Some(&create.member),
+            Self::ReplaceData(replace) => Some(&replace.member),
+            Self::RepairBinary(repair) => Some(&repair.member),
+            Self::Membership(action) => Some(&action.member),
+            Self::Backup(_)
+            | Self::Stage { .. }
+            | Self::Preflight { .. }
+            | Self::Prepare { .. }
+            | Self::CompareData { .. }
+            | Self::FirstWrite(_)
+            | Self::DeleteV2Keys { .. }
+            | Self::RestoreKeys(_)
+            | Self::Auth(_)
+            | Self::TakeRaftSnapshots(_)
+            | Self::EnableDowngrade(_)
+            | Self::CancelDowngrade(_)
+            | Self::StartTogether { .. }
+            | Self::ReadyData { .. }
+            | Self::LayRestored(_)
+            | Self::CompareRestored { .. }
+            | Self::StopAll { .. }
+            | Self::MarkReplacement(_)
+            | Self::EndReplacement { .. }
+            | Self::Finish { .. } => None,
+        }
+    }
+
     pub(crate) fn hooks(&self) -> Vec<&super::HookCall> {
         match self {
             Self::Defragment(action) => action.hooks.iter().collect(),

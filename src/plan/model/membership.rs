@@ -192,12 +192,10 @@ impl super::Plan {
         replaced.chain(&self.replaces_later).map(|name| format!("-replace={name}"))
     }
 
-    /// Returns the member that the plan makes a cluster of one, and the members that were named as lost.
-    pub(crate) fn survivor(&self) -> Option<(&MemberName, &[MemberName])> {
-        self.membership_changes().find_map(|(member, change)| match change {
-            MembershipChange::ForceNewCluster { lost, .. } => Some((member, lost.as_slice())),
-            _ => None,
-        })
+    /// Returns the member that the plan makes a cluster of one.
+    pub(crate) fn survivor(&self) -> Option<&MemberName> {
+        self.membership_changes()
+            .find_map(|(member, change)| matches!(change, MembershipChange::ForceNewCluster { .. }).then_some(member))
     }
 
     /// Returns the member whose data the plan brings back for a recovery, which is planned afterwards.
@@ -237,10 +235,12 @@ impl super::Plan {
 
     /// Returns the options that make `recover` choose the same survivor again.
     pub(super) fn recover_options(&self) -> impl Iterator<Item = String> {
-        let survivor = self.survivor().or_else(|| Some((self.moves_back()?, &[][..])));
-        survivor.into_iter().flat_map(|(from, lost)| {
-            std::iter::once(format!("-from={from}")).chain(lost.iter().map(|name| format!("-lost={name}")))
-        })
+        let from = self.survivor().or_else(|| self.moves_back());
+        let lost = self.membership_changes().flat_map(|(_, change)| match change {
+            MembershipChange::ForceNewCluster { lost, .. } => lost.as_slice(),
+            _ => &[],
+        });
+        from.map(|name| format!("-from={name}")).into_iter().chain(lost.map(|name| format!("-lost={name}")))
     }
 
     pub(crate) fn has_membership_change(

@@ -192,7 +192,8 @@ pub fn check(
     rung: &Rung,
     path: &Transition,
     survey: &Survey<'_>,
-    (cluster, knowledge): (&Cluster, &Knowledge),
+    cluster: &Cluster,
+    knowledge: &Knowledge,
     findings: &mut Findings,
 ) {
     let Some(downgrade) = &rung.downgrade else { return };
@@ -217,7 +218,7 @@ pub fn check(
     requirements::check_downgrade(downgrade, path, survey, findings);
     let meets_minimum = downgrade.old_at_least.as_ref().is_none_or(|minimum| path.to >= *minimum);
     if let Some(option) = rung.compatibility_option().filter(|_| meets_minimum) {
-        check_downgrade_option(path, survey, (downgrade, option), (cluster, knowledge), findings);
+        check_downgrade_option(path, survey, downgrade, option, cluster, knowledge, findings);
     }
 }
 
@@ -226,8 +227,10 @@ pub fn check(
 fn check_downgrade_option(
     path: &Transition,
     survey: &Survey<'_>,
-    (downgrade, option): (&Downgrade, &str),
-    (cluster, knowledge): (&Cluster, &Knowledge),
+    downgrade: &Downgrade,
+    option: &str,
+    cluster: &Cluster,
+    knowledge: &Knowledge,
     findings: &mut Findings,
 ) {
     let lacks_option = |member: &&SurveyedMember<'_>| {

@@ -17,11 +17,19 @@ pub const MAX_NO_OPS: u64 = 500_000;
 const TIMEOUT_FACTOR: u64 = 10;
 const MIN_TIMEOUT_SECS: u64 = 300;
 
-/// Returns the rung's hazard that raft snapshots clear, if any, and the name of the snapshot count option.
-fn hazard<'k>(knowledge: &'k Knowledge, path: &'k Transition) -> Option<(&'k Hazard, &'k str)> {
+struct SnapshotHazard<'k> {
+    hazard: &'k Hazard,
+    /// The name of the snapshot count option.
+    option: &'k str,
+}
+
+/// Returns the rung's hazard that raft snapshots clear, if any.
+fn hazard<'k>(knowledge: &'k Knowledge, path: &'k Transition) -> Option<SnapshotHazard<'k>> {
     let rung = knowledge.rung(path.live_minor(), path.to.minor())?;
     rung.hazards_for(&path.to).find_map(|hazard| match &hazard.cure {
-        Cure::RaftSnapshotByNoOps { snapshot_count_option } => Some((hazard, snapshot_count_option.as_str())),
+        Cure::RaftSnapshotByNoOps { snapshot_count_option } => {
+            Some(SnapshotHazard { hazard, option: snapshot_count_option })
+        }
         _ => None,
     })
 }
@@ -33,7 +41,7 @@ pub fn needed(
     survey: &Survey<'_>,
     to_change: &[SurveyedMember<'_>],
 ) -> Option<RaftSnapshots> {
-    let (hazard, option) = hazard(knowledge, path)?;
+    let SnapshotHazard { hazard, option } = hazard(knowledge, path)?;
     let pending = to_change.iter().filter(|member| is_pending(member, path) && is_affected(member, hazard));
     let members: BTreeMap<MemberName, u64> = pending
         .filter_map(|member| Some((member.view.name.clone(), snapshot_count(knowledge, member, option)?)))

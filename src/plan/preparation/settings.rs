@@ -153,8 +153,8 @@ pub fn rollback_change(member: &SurveyedMember<'_>, to: &Version) -> Option<Sett
     let (facts, host) = (member.facts()?, member.host()?);
     let kept = recorded_changes(member, host);
     let found: Vec<_> = facts.files.iter().filter_map(|file| content_under_version(to, file, &kept)).collect();
-    let args = found.iter().map(|(_, note)| *note).min_by_key(|note| &note.run)?.args_before.clone();
-    let files = found.into_iter().map(|(edit, _)| edit).collect();
+    let args = found.iter().map(|reversal| reversal.oldest).min_by_key(|note| &note.run)?.args_before.clone();
+    let files = found.into_iter().map(|reversal| reversal.edit).collect();
     Some(SettingsChange { files, args_before: at_start(facts).args.clone(), args })
 }
 
@@ -164,7 +164,8 @@ pub fn rollback_change(member: &SurveyedMember<'_>, to: &Version) -> Option<Sett
 /// an earlier upgrade wrote may be valid for the older version too and in use since.
 pub fn to_start(
     cluster: &Cluster,
-    (member, survey): (&SurveyedMember<'_>, &Survey<'_>),
+    member: &SurveyedMember<'_>,
+    survey: &Survey<'_>,
     version: &Version,
     knowledge: &Knowledge,
 ) -> Option<SettingsChange> {
@@ -213,12 +214,19 @@ pub fn rebase_change(
     (!combined.files.is_empty()).then_some(SettingsChange { args: change.args, ..combined })
 }
 
+/// The edit that gives a file an earlier content.
+struct Reversal<'k> {
+    edit: FileEdit,
+    /// The oldest of the changes that it undoes.
+    oldest: &'k KeptSettings,
+}
+
 /// Walks back through the recorded edits to the file's content when its member last ran `version`.
 fn content_under_version<'k>(
     version: &Version,
     file: &SettingsFile,
     kept: &[&'k KeptSettings],
-) -> Option<(FileEdit, &'k KeptSettings)> {
+) -> Option<Reversal<'k>> {
     let left_version = |note: &KeptSettings| note.version == *version && !note.binary_stayed;
     let mut notes: Vec<&KeptSettings> = kept.iter().copied().filter(|note| note.edit.path == file.path).collect();
     let (mut text, mut first) = (file.text.clone(), None);
@@ -239,7 +247,7 @@ fn content_under_version<'k>(
         return None;
     }
     // A drop-in that quorate created looks like any other, so take the kind from the record.
-    Some((FileEdit { kind: first.edit.kind, ..FileEdit::between(file, &text).ok()? }, first))
+    Some(Reversal { edit: FileEdit { kind: first.edit.kind, ..FileEdit::between(file, &text).ok()? }, oldest: first })
 }
 
 /// Returns the recorded settings changes of a member, newest first. Run IDs sort by time.

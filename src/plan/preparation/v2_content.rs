@@ -158,8 +158,10 @@ pub fn deletion(cluster: &Cluster, survey: &Survey<'_>, path: &Transition, knowl
 
 /// Warns if v2 keys remain on members that are restarted with the v2 API disabled.
 pub fn warn_v2_api_disabled(
-    (cluster, knowledge): (&Cluster, &Knowledge),
-    (survey, path): (&Survey<'_>, &Transition),
+    cluster: &Cluster,
+    knowledge: &Knowledge,
+    survey: &Survey<'_>,
+    path: &Transition,
     steps: &[Step],
     findings: &mut Findings,
 ) {
@@ -184,8 +186,10 @@ pub fn warn_v2_api_disabled(
 
 /// Explains why members are restarted with the v2 API enabled although the spec does not ask for it.
 pub fn warn_v2_api_enabled(
-    (cluster, knowledge): (&Cluster, &Knowledge),
-    (survey, path): (&Survey<'_>, &Transition),
+    cluster: &Cluster,
+    knowledge: &Knowledge,
+    survey: &Survey<'_>,
+    path: &Transition,
     findings: &mut Findings,
 ) {
     let Some(left) = unserved_keys(survey).filter(|_| may_retire_v2(cluster, survey) && !path.is_rung()) else {

@@ -68,7 +68,8 @@ pub fn check_queried(survey: &Survey<'_>, findings: &mut Findings) {
 pub fn check_one_history(
     survey: &Survey<'_>,
     request: &RecoveryRequest,
-    (chosen, survivors): (&Survivor<'_>, &[Survivor<'_>]),
+    chosen: &Survivor<'_>,
+    survivors: &[Survivor<'_>],
     findings: &mut Findings,
 ) {
     let serves_other = survey.serving().any(|(_, etcd)| etcd.cluster_id != chosen.cluster_id);
@@ -253,7 +254,8 @@ pub fn check_can_start(input: &Input<'_>, request: &RecoveryRequest, chosen: &Su
 /// `rejected` are the members whose log is known, but whose data does not start.
 pub fn warn_of_loss(
     chosen: &Survivor<'_>,
-    (survivors, rejected): (&[Survivor<'_>], &[Survivor<'_>]),
+    survivors: &[Survivor<'_>],
+    rejected: &[Survivor<'_>],
     voters: &Voters,
     findings: &mut Findings,
 ) {

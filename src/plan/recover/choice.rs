@@ -62,7 +62,7 @@ pub fn choose<'a>(
         return choice;
     };
 
-    checks::check_one_history(survey, request, (&chosen, &candidates.usable), findings);
+    checks::check_one_history(survey, request, &chosen, &candidates.usable, findings);
     let voters = checks::voters(input, witness, &chosen);
     checks::check_no_hidden_quorum(input, survey, request, &voters, findings);
     checks::check_can_start(input, request, &chosen, findings);
@@ -75,7 +75,7 @@ pub fn choose<'a>(
     }
     candidates.usable.retain(|other| other.cluster_id == chosen.cluster_id);
     candidates.rejected.retain(|other| other.cluster_id == chosen.cluster_id);
-    checks::warn_of_loss(&chosen, (&candidates.usable, &candidates.rejected), &voters, findings);
+    checks::warn_of_loss(&chosen, &candidates.usable, &candidates.rejected, &voters, findings);
     checks::compare_with_log(&chosen, request, findings);
     Some(Choice::Survivor(chosen))
 }

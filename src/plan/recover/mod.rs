@@ -76,7 +76,7 @@ fn decide_in_place(input: &Input<'_>, request: &RecoveryRequest, gathered: &Gath
     };
     let start = Start::new(input, survivor, &etcd, &mut findings);
     let wanted = releases::for_each_host(&start.inventory, std::slice::from_ref(&start.cluster.version));
-    gathered.plan(input, (&wanted, &[]), |input| plan(input, request, &start, findings.clone()))
+    gathered.plan(input, &wanted, &[], |input| plan(input, request, &start, findings.clone()))
 }
 
 fn plan(

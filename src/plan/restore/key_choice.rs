@@ -12,14 +12,15 @@ pub(crate) type Keys = BTreeMap<Vec<u8>, Record>;
 /// The values of the namespaces that were looked up, with `None` for those that do not exist.
 pub(crate) type Namespaces = BTreeMap<String, Option<Vec<u8>>>;
 
-/// Chooses the keys to write. Returns their puts in the order in which the keys were created. Kubernetes deletes an object whose owner does not exist,
-/// and an owner is older than what it owns.
-pub(crate) fn choose(
-    wanted: &Keys,
-    current: &Keys,
-    leases: &BTreeMap<i64, i64>,
-    overwrites: bool,
-) -> (KeyDiff, Vec<ConditionalPut>) {
+pub(crate) struct KeyChoice {
+    pub diff: KeyDiff,
+    /// In the order in which the keys were created. Kubernetes deletes an object whose owner does not exist, and an owner
+    /// is older than what it owns.
+    pub puts: Vec<ConditionalPut>,
+}
+
+/// Chooses the keys to write.
+pub(crate) fn choose(wanted: &Keys, current: &Keys, leases: &BTreeMap<i64, i64>, overwrites: bool) -> KeyChoice {
     let mut diff =
         KeyDiff { newer: current.keys().filter(|key| !wanted.contains_key(*key)).count(), ..KeyDiff::default() };
     let mut written = Vec::new();
@@ -45,7 +46,7 @@ pub(crate) fn choose(
         lease: record.lease,
         expected,
     };
-    (diff, written.into_iter().map(put).collect())
+    KeyChoice { diff, puts: written.into_iter().map(put).collect() }
 }
 
 fn objects(puts: &[ConditionalPut]) -> impl Iterator<Item = &ConditionalPut> {

@@ -59,7 +59,7 @@ pub(crate) fn decide(from: &RestoreInput<'_>, gathered: &Gathered) -> Outcome {
     gathered.require([Need::Lookup(Lookup::HiddenV2Keys)])?;
     let mut wanted = declared_releases(from.input.cluster, from.input.inventory);
     wanted.insert((from.input.cluster.version.clone(), gathered.controller_arch.clone()));
-    gathered.plan(&from.input, (&wanted, &[]), |input| plan(&RestoreInput { input: *input, ..*from }))
+    gathered.plan(&from.input, &wanted, &[], |input| plan(&RestoreInput { input: *input, ..*from }))
 }
 
 /// Returns the restore plan, or every reason to refuse.
@@ -104,13 +104,13 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
     let members = members::members(from, &survey, &mut findings);
     let binaries = members::binaries(input, &survey, &pins, &mut findings);
     if let Some(note) = &under_way {
-        resume::check(note, from, &survey, (&members, &to_create), &mut findings);
+        resume::check(note, from, &survey, &members, &to_create, &mut findings);
     }
     if under_way.as_ref().is_none_or(resume::replaces) {
         quota::check_snapshot(from, &mut findings);
         let release = pins.values().map(|pin| release_size(pin)).max().unwrap_or_default();
         let extra_space = room_for_restore(backup.size());
-        disk_space::check_restore(input, &survey, (release, extra_space), &binaries, &mut findings);
+        disk_space::check_restore(input, &survey, release, extra_space, &binaries, &mut findings);
     }
     crate::plan::releases::check_restore_tool(input, pins.values().copied(), &mut findings);
     let (Some(means), true) = (means, findings.refusals.is_empty()) else { return Err(findings.refusals) };

@@ -141,7 +141,8 @@ pub(super) fn check(
     note: &Replacement,
     from: &RestoreInput<'_>,
     survey: &Survey<'_>,
-    (members, to_create): (&BTreeMap<MemberName, RestoreMember>, &[CreateAction]),
+    members: &BTreeMap<MemberName, RestoreMember>,
+    to_create: &[CreateAction],
     findings: &mut Findings,
 ) {
     let before = findings.refusals.len();

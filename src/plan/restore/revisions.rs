@@ -46,29 +46,37 @@ pub(super) fn check_bump(from: &RestoreInput<'_>, findings: &mut Findings) {
     if from.backup.bump_revision.is_none() {
         return;
     }
-    let Some((seen, fix)) = bump_obstacle(from.backup, knowledge, to) else { return };
-    let must = "-bump-revision needs a restore tool that has --bump-revision and --mark-compacted".to_owned();
-    let fix = format!("{fix}, or restore without -bump-revision and restart every client that watches keys");
-    findings.rule(PlanRule::BumpRevisionSupported).refuse(Finding { observed: seen, expected: must, hint: fix });
+    let Some(BumpObstacle { why, hint }) = bump_obstacle(from.backup, knowledge, to) else { return };
+    findings.rule(PlanRule::BumpRevisionSupported).refuse(Finding {
+        observed: why,
+        expected: "-bump-revision needs a restore tool that has --bump-revision and --mark-compacted",
+        hint: format!("{hint}, or restore without -bump-revision and restart every client that watches keys"),
+    });
 }
 
-/// Returns why this backup cannot be restored into `to` with a bump, and a hint.
-fn bump_obstacle(backup: &RestoreSource, knowledge: &Knowledge, to: &Version) -> Option<(String, String)> {
+struct BumpObstacle {
+    why: String,
+    hint: String,
+}
+
+/// Returns why this backup cannot be restored into `to` with a bump.
+fn bump_obstacle(backup: &RestoreSource, knowledge: &Knowledge, to: &Version) -> Option<BumpObstacle> {
     if backup.v3.is_none() {
-        return Some((
-            format!("the backup {} has only v2 keys, which have no revision", backup.id),
-            "choose a backup of v3 keys".to_owned(),
-        ));
+        return Some(BumpObstacle {
+            why: format!("the backup {} has only v2 keys, which have no revision", backup.id),
+            hint: "choose a backup of v3 keys".to_owned(),
+        });
     }
     if !knowledge.features(to).has(Feature::BumpRevision) {
         let versions = knowledge.versions_with(Feature::BumpRevision).map(ToString::to_string).unwrap_or_default();
-        return Some((format!("etcd {to} cannot bump revisions"), format!("declare a version that can ({versions})")));
+        return Some(BumpObstacle {
+            why: format!("etcd {to} cannot bump revisions"),
+            hint: format!("declare a version that can ({versions})"),
+        });
     }
-    backup.v2.is_some().then(|| {
-        (
-            format!("the backup {} has v2 keys, so it is not restored with `snapshot restore`", backup.id),
-            format!("restore only the v3 keys by passing {}", backup.path.join("snapshot.db").display()),
-        )
+    backup.v2.is_some().then(|| BumpObstacle {
+        why: format!("the backup {} has v2 keys, so it is not restored with `snapshot restore`", backup.id),
+        hint: format!("restore only the v3 keys by passing {}", backup.path.join("snapshot.db").display()),
     })
 }
 
@@ -93,7 +101,7 @@ pub(super) fn warn(from: &RestoreInput<'_>, live: Option<Revision>, resumed: boo
         (None, obstacle) if v3.kubernetes => format!(
             "this looks like Kubernetes data, and its controllers keep stale caches when the revision decreases: \
              restart the API servers, controllers and kubelets after the restore{}",
-            obstacle.map(|(why, _)| format!(" ({why})")).unwrap_or_default()
+            obstacle.map(|obstacle| format!(" ({})", obstacle.why)).unwrap_or_default()
         ),
         (None, _) => {
             "clients will reconnect and watchers will see the revision decrease, so restart watchers that keep caches"

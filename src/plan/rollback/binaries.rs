@@ -132,19 +132,19 @@ pub fn swap_back_change(
         // members run.
         (None, Some(on_host)) => match host.kept_as.get(to) {
             Some(kept) if kept != on_host => {
-                refuse_changed(member, (to, &staged), (*kept, *on_host), findings);
+                refuse_changed(member, to, &staged, *kept, *on_host, findings);
                 return None;
             }
             Some(_) => (*on_host, staged),
             None => {
-                warn_unverified(survey, member, (to, *on_host), findings);
+                warn_unverified(survey, member, to, *on_host, findings);
                 (*on_host, staged)
             }
         },
         (recorded, None) => {
             let release = release_for(from, member, to).and_then(|pin| pin.binaries.get("etcd"));
             let Some(release) = release else {
-                refuse_not_kept(from, member, (to, &staged), findings);
+                refuse_not_kept(from, member, to, &staged, findings);
                 return None;
             };
             if recorded != Some(&release.sha256) {
@@ -175,7 +175,8 @@ pub fn swap_back_change(
 fn warn_unverified(
     survey: &Survey<'_>,
     member: &SurveyedMember<'_>,
-    (to, kept): (&Version, Sha256),
+    to: &Version,
+    kept: Sha256,
     findings: &mut Findings,
 ) {
     if survey.members.iter().any(|other| other.running_sha256() == Some(kept)) {
@@ -198,8 +199,10 @@ fn digest_suffix(digest: Sha256) -> String {
 
 fn refuse_changed(
     member: &SurveyedMember<'_>,
-    (to, path): (&Version, &str),
-    (kept, on_host): (Sha256, Sha256),
+    to: &Version,
+    path: &str,
+    kept: Sha256,
+    on_host: Sha256,
     findings: &mut Findings,
 ) {
     findings.rule(PlanRule::OldBinaryKept).member(member.view).refuse(Finding {
@@ -219,7 +222,8 @@ fn refuse_changed(
 fn refuse_not_kept(
     from: &RollbackInput<'_>,
     member: &SurveyedMember<'_>,
-    (to, staged): (&Version, &str),
+    to: &Version,
+    staged: &str,
     findings: &mut Findings,
 ) {
     let mut seen = format!("etcd {to} was not kept on {}", member.view.host_label);

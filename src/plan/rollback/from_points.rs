@@ -58,7 +58,7 @@ pub fn begin(
     };
     warn_of_loss(&set, versions, &mut findings);
     let steps = steps(from.input.cluster, survey, &replacement);
-    let plan = assemble(&from.input, survey, (&versions.newest, to), findings, steps, clients(&set));
+    let plan = assemble(&from.input, survey, &versions.newest, to, findings, steps, clients(&set));
     Ok(Rollback::Plan(Box::new(plan)))
 }
 
@@ -106,7 +106,7 @@ pub fn finish(from: &RollbackInput<'_>, survey: &Survey<'_>, note: &Replacement)
         false => "the cluster is unavailable until the last steps, because members are down or not all rolled back yet"
             .to_owned(),
     }];
-    Ok(Rollback::Plan(Box::new(assemble(&from.input, survey, (&note.from, &note.to), findings, steps, clients))))
+    Ok(Rollback::Plan(Box::new(assemble(&from.input, survey, &note.from, &note.to, findings, steps, clients))))
 }
 
 /// Describes the writes that members may have accepted since the interruption, which the rollback points lack.
@@ -155,7 +155,7 @@ pub fn cancel(
     }
     let steps = cancel_steps(note);
     let clients = vec!["no impact: no member is stopped".to_owned()];
-    Ok(Rollback::Plan(Box::new(assemble(&from.input, survey, (&note.from, &note.from), findings, steps, clients))))
+    Ok(Rollback::Plan(Box::new(assemble(&from.input, survey, &note.from, &note.from, findings, steps, clients))))
 }
 
 /// Returns the phase to resume from. No other member may run before the first quorum has served: if its host starts

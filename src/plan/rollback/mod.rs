@@ -453,7 +453,8 @@ fn cluster_version(survey: &Survey<'_>) -> Option<Minor> {
 pub(super) fn assemble(
     input: &Input<'_>,
     survey: &Survey<'_>,
-    (from, to): (&Version, &Version),
+    from: &Version,
+    to: &Version,
     findings: Findings,
     steps: Vec<Step>,
     clients: Vec<String>,

@@ -98,7 +98,7 @@ pub fn plan(
     if !readded.is_empty() {
         clients.push(readd::FOR_CLIENTS.to_owned());
     }
-    let plan = assemble(&from.input, survey, (&versions.newest, to), findings, steps, clients);
+    let plan = assemble(&from.input, survey, &versions.newest, to, findings, steps, clients);
     Ok(Rollback::Plan(Box::new(Plan { releases, ..plan })))
 }
 
@@ -193,7 +193,7 @@ fn steps(from: &StepInputs<'_>, mut changes: Vec<MemberRollback<'_>>, to: &Versi
     let unhealthy_count = changes.iter().filter(|change| change.needs_recovery).count();
     for (index, change) in changes.iter().enumerate() {
         let after = if index + 1 >= unhealthy_count { health_gates.as_slice() } else { &[] };
-        member_step(from, change, to, (&health_gates, after), &mut steps);
+        member_step(from, change, to, &health_gates, after, &mut steps);
     }
     let why = if changes.iter().any(|change| change.readd.is_some()) {
         "all members must be serving, with the declared member list and an unchanged cluster version"
@@ -270,7 +270,8 @@ fn member_step(
     from: &StepInputs<'_>,
     change: &MemberRollback<'_>,
     to: &Version,
-    health_gates: (&[Gate], &[Gate]),
+    gates_before: &[Gate],
+    gates_after: &[Gate],
     steps: &mut Vec<Step>,
 ) {
     let name = change.member.view.name.clone();
@@ -283,7 +284,7 @@ fn member_step(
     };
     let operations = operations(from, change, role, &running);
     let stops = operations.iter().any(|operation| matches!(operation, Operation::Stop { .. }));
-    let mut before = if change.needs_recovery { Vec::new() } else { health_gates.0.to_vec() };
+    let mut before = if change.needs_recovery { Vec::new() } else { gates_before.to_vec() };
     if stops {
         before.extend(rolling::quorum_gate(from, &name));
     }
@@ -292,8 +293,8 @@ fn member_step(
         before.push(Gate::ClusterVersion { minor: to.minor(), within: rollout.gate_timeout });
     }
     let mut after = member_gates(from, &name, to, change.binary.new_sha256);
-    if !health_gates.1.is_empty() {
-        after.extend(health_gates.1.to_vec());
+    if !gates_after.is_empty() {
+        after.extend(gates_after.to_vec());
         after.extend(settle::gate(from, &change.member));
         if !rollout.soak.is_zero() {
             after.push(Gate::Soak { span: rollout.soak });

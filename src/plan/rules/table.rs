@@ -315,8 +315,8 @@ plan_rules! {
     MembersHealthy: "members-healthy",
         "All members must report healthy before one is stopped.",
         "If one member is unhealthy, stopping another may lose quorum.",
-        "Fix the unhealthy member. If it is down, `quorate apply` starts it, provided that the spec declares the \
-         version that the cluster runs.";
+        "Run `quorate status`, which names the cause and the fix. If the member is only stopped, `quorate apply` \
+         starts it.";
     MembersMade: "members-made",
         "Every member exists as declared, and none has served clients yet.",
         "An interrupted creation continues from this point.",
@@ -336,7 +336,7 @@ plan_rules! {
          apply that change too.",
         "Restart the member first, revert the change, or confirm that it is intended.";
     NoAlarm: "no-alarm",
-        "No alarm may be active when a rung starts.",
+        "No alarm may be active when a change starts.",
         "NOSPACE blocks writes, and CORRUPT means that the members' data is inconsistent.",
         "For NOSPACE, run `quorate defrag -compact`, or raise quota-backend-bytes in `settings` and apply. For \
          CORRUPT, find the member whose data differs (HashKV), replace it, and run `etcdctl alarm disarm`.";

@@ -8,7 +8,7 @@ use crate::plan::model::{MemberAction, Operation, Role};
 use crate::plan::prelude::*;
 use crate::plan::preparation::settings;
 use crate::plan::steps::upgrade::{StepInputs, cluster_gates, member_gates, with_readd_rollback};
-use crate::plan::transition::{stopped, version_of};
+use crate::plan::transition::{StoppedMember, stopped, version_of};
 use crate::spec::model::OnFailure;
 
 /// Refuses a version change while a member is down, as every upgrade guide requires: the operator has to find out why.
@@ -60,7 +60,7 @@ fn start_together(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
     }
     let rollout = &from.cluster.rollout;
     let per_member =
-        down.iter().flat_map(|(view, (_, version, sha256))| member_gates(from, &view.name, version, *sha256));
+        down.iter().flat_map(|(view, stopped)| member_gates(from, &view.name, stopped.version, stopped.sha256));
     let mut after: Vec<Gate> = per_member.collect();
     after.extend(cluster_gates(from));
     if !rollout.soak.is_zero() {
@@ -78,14 +78,14 @@ fn start_together(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
 
 /// Adds a separate step that rewrites a member's settings for its installed binary, before it starts with the others.
 fn rewrite_settings_first(from: &StepInputs<'_>, member: &SurveyedMember<'_>, steps: &mut Vec<Step>) {
-    let Some((facts, version, sha256)) = stopped(member) else { return };
+    let Some(StoppedMember { facts, version, sha256 }) = stopped(member) else { return };
     let Some(settings) = settings_for_start(from, member, version) else { return };
     let old = kept_binary(from, member).filter(|_| *version == from.path.to);
     let path = &facts.binary.path;
     let action = MemberAction {
         member: member.view.name.clone(),
         role: Role::Down,
-        from: old.map_or_else(|| version.clone(), |(version, _)| version),
+        from: old.map_or_else(|| version.clone(), |old| old.version),
         to: version.clone(),
         binary: BinaryChange {
             path: path.clone(),
@@ -107,18 +107,18 @@ fn rewrite_settings_first(from: &StepInputs<'_>, member: &SurveyedMember<'_>, st
 /// are healthy.
 fn start_one_by_one(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
     let mut down = from.survey.members.iter().filter_map(|member| Some((member, stopped(member)?))).peekable();
-    while let Some((member, (facts, version, sha256))) = down.next() {
+    while let Some((member, StoppedMember { facts, version, sha256 })) = down.next() {
         let name = member.view.name.clone();
         let is_new = *version == from.path.to;
         // When a downgrade is being canceled, a stopped member may still have the newer storage version, which the
         // older binary cannot read.
         let can_roll_back = is_new && (from.path.is_downgrade() || from.path.downgrade_target.is_none());
         let old = if can_roll_back { kept_binary(from, member) } else { None };
-        let previous = old.as_ref().map_or(version, |(version, _)| version);
+        let previous = old.as_ref().map_or(version, |old| &old.version);
         let change = settings_for_start(from, member, version);
         let operations = start_operations(change.as_ref(), from);
         let settings = match &old {
-            Some((old, _)) => settings::with_earlier_changes(member, old, change),
+            Some(old) => settings::with_earlier_changes(member, &old.version, change),
             None => change.or_else(|| settings::recorded_options_change(member, version, from.knowledge)),
         };
         let action = MemberAction {
@@ -128,12 +128,12 @@ fn start_one_by_one(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
             to: version.clone(),
             binary: BinaryChange {
                 path: facts.binary.path.clone(),
-                old_sha256: old.as_ref().map(|(_, sha256)| *sha256),
+                old_sha256: old.as_ref().map(|old| old.sha256),
                 new_sha256: sha256,
                 staged: facts.binary.path.clone(),
                 kept: old.as_ref().map_or_else(
                     || facts.binary.path.clone(),
-                    |(version, _)| layout::staged(&from.cluster.runtime, version, "etcd"),
+                    |old| layout::staged(&from.cluster.runtime, &old.version, "etcd"),
                 ),
             },
             operations,
@@ -155,7 +155,7 @@ fn start_one_by_one(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
         } else if is_new {
             format!("{name} is down and already has {version}, so it only has to be started")
         } else {
-            format!("{name} is down, and all members must be healthy before the rung starts")
+            format!("{name} is down, and all members must be healthy before any other change")
         };
         let undo = match (&old, &action.readd) {
             (Some(_), Some(_)) => Undo::Readd,
@@ -177,7 +177,7 @@ pub fn settings_for_start(
     if *version == from.path.to {
         settings::change(from.cluster, from.path, member, from.knowledge)
     } else {
-        settings::to_start(from.cluster, (member, from.survey), version, from.knowledge)
+        settings::to_start(from.cluster, member, from.survey, version, from.knowledge)
     }
 }
 
@@ -187,12 +187,17 @@ pub fn start_operations(settings: Option<&SettingsChange>, from: &StepInputs<'_>
     settings.map(|_| Operation::RewriteSettings).into_iter().chain([start]).collect()
 }
 
+struct KeptBinary {
+    version: Version,
+    sha256: Sha256,
+}
+
 /// Returns the binary that an interrupted run kept on the member's host: the newest of the rung's starting minor
 /// version.
-fn kept_binary(from: &StepInputs<'_>, member: &SurveyedMember<'_>) -> Option<(Version, Sha256)> {
+fn kept_binary(from: &StepInputs<'_>, member: &SurveyedMember<'_>) -> Option<KeptBinary> {
     let kept = member.host()?.staged.iter().rev();
     let is_older = |version: &Version| from.path.is_downgrade() || *version < from.path.to;
     let (version, sha256) =
         kept.into_iter().find(|(version, _)| version.minor() == from.path.live_minor() && is_older(version))?;
-    Some((version.clone(), *sha256))
+    Some(KeptBinary { version: version.clone(), sha256: *sha256 })
 }

@@ -19,11 +19,13 @@ fn timeout(size: Bytes) -> Span {
     Span::from_secs(MIN_TIMEOUT_SECS + size.0 / MIN_RATE)
 }
 
-/// Returns the size of the member's database file, and the part in use if that is known.
-fn sizes(member: &SurveyedMember<'_>) -> (Bytes, Option<Bytes>) {
+fn file_size(member: &SurveyedMember<'_>) -> Bytes {
     let on_disk = || member.facts()?.data_dir.db_size;
-    let size = member.etcd().and_then(|etcd| etcd.db_size).or_else(on_disk);
-    (size.unwrap_or_default(), member.etcd().and_then(|etcd| etcd.db_size_in_use))
+    member.etcd().and_then(|etcd| etcd.db_size).or_else(on_disk).unwrap_or_default()
+}
+
+fn size_in_use(member: &SurveyedMember<'_>) -> Option<Bytes> {
+    member.etcd()?.db_size_in_use
 }
 
 /// Checks that members that run `version` can be defragmented.
@@ -31,7 +33,7 @@ pub fn check(survey: &Survey<'_>, version: &Version, compact: bool, knowledge: &
     check_release(version, knowledge, findings);
     for member in &survey.members {
         check_disk(member, findings);
-        let in_use = sizes(member).1.zip(capacity::running_quota(member, knowledge));
+        let in_use = size_in_use(member).zip(capacity::running_quota(member, knowledge));
         if !compact && in_use.is_some_and(|(in_use, quota)| !capacity::has_room(in_use, quota)) {
             let text = format!(
                 "the data and history of {} fill its quota, so defragmenting alone makes no room; add -compact",
@@ -76,7 +78,8 @@ fn check_release(version: &Version, knowledge: &Knowledge, findings: &mut Findin
 /// etcd writes the new database next to the old one, and some releases crash if the disk fills up meanwhile.
 fn check_disk(member: &SurveyedMember<'_>, findings: &mut Findings) {
     let Some(data) = member.facts().map(|facts| &facts.data_dir) else { return };
-    let (size, in_use) = sizes(member);
+    let size = file_size(member);
+    let in_use = size_in_use(member);
     let copy = in_use.unwrap_or(size);
     let needed = Bytes(copy.0.saturating_add(DISK_HEADROOM.0));
     if data.file_system != UNKNOWN_FILE_SYSTEM && data.free < needed {
@@ -121,7 +124,7 @@ pub fn steps(from: &StepInputs<'_>, compact: bool) -> Vec<Step> {
 
 fn compact_history(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
     let Some(revision) = from.survey.serving().filter_map(|(_, etcd)| etcd.revision).max() else { return };
-    let size = from.survey.members.iter().map(|member| sizes(member).0).max().unwrap_or_default();
+    let size = from.survey.members.iter().map(file_size).max().unwrap_or_default();
     let why = "old revisions use space until they are compacted; the preceding backup contains them";
     let compact = Action::Compact { revision, within: timeout(size) };
     steps.push(
@@ -145,7 +148,8 @@ fn defragment(from: &StepInputs<'_>, member: &SurveyedMember<'_>, steps: &mut Ve
         // A stopped member has been started by an earlier step.
         Role::Follower | Role::Down => (Role::Follower, "a member serves no requests while it is defragmented"),
     };
-    let (db_size, in_use) = sizes(member);
+    let db_size = file_size(member);
+    let in_use = size_in_use(member);
     let duration = estimate::read(in_use.unwrap_or(db_size)).duration() + estimate::wait(&after).duration();
     let hand_over = rolling::hand_over(from, &from.path.to);
     let action = DefragAction {

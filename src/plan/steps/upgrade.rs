@@ -277,8 +277,8 @@ fn member_step(from: &StepInputs<'_>, member: &SurveyedMember<'_>, is_first: boo
         kept: layout::staged(&from.cluster.runtime, &current, "etcd"),
     };
     let mut settings = settings::change(from.cluster, from.path, member, from.knowledge);
-    if let Some((_, version, _)) = transition::stopped(member)
-        && let Some(first) = bring_up::settings_for_start(from, member, version)
+    if let Some(stopped) = transition::stopped(member)
+        && let Some(first) = bring_up::settings_for_start(from, member, stopped.version)
     {
         settings = settings::rebase_change(facts, &first, settings);
     }

@@ -81,7 +81,9 @@ impl Situation {
             certificates: None,
             past: &apply::Past::default(),
         };
-        self.gathering(None, BTreeMap::new(), |input, gathered| apply::plan_and_project(input, &request, gathered))
+        self.gathering(None, BTreeMap::new(), |input, gathered| {
+            apply::plan_and_project(input, &request, gathered).map(|projected| (projected.plan, projected.after))
+        })
     }
 }
 

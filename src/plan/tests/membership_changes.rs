@@ -376,7 +376,8 @@ fn a_replacement_is_not_repeated_before_the_upgrade_that_follows_it() {
     let is_done = |now: Situation, outcome| {
         let runs = [(&upgrade, outcome), (&replacement, Succeeded)];
         let history = membership::History::from_runs(&now.cluster, runs.into_iter());
-        let (done, left) = history.split_done(&[name("m1"), name("m2")], &now.inventory);
+        let crate::plan::membership::Replacements { done, left } =
+            history.split_done(&[name("m1"), name("m2")], &now.inventory);
         assert!(left.contains(&name("m2")));
         done == [name("m1")]
     };

@@ -33,7 +33,7 @@ const STEPS: [(&str, &str); 15] = [
 ];
 
 #[derive(Debug, Clone)]
-pub enum Change {
+pub enum Variation {
     Member(usize, MemberChange),
     Cluster(ClusterChange),
 }
@@ -109,10 +109,10 @@ pub fn situation() -> impl Strategy<Value = Situation> {
     })
 }
 
-pub fn change() -> impl Strategy<Value = Change> {
+pub fn change() -> impl Strategy<Value = Variation> {
     prop_oneof![
-        3 => (0..7_usize, member_change()).prop_map(|(member, change)| Change::Member(member, change)),
-        2 => cluster_change().prop_map(Change::Cluster),
+        3 => (0..7_usize, member_change()).prop_map(|(member, change)| Variation::Member(member, change)),
+        2 => cluster_change().prop_map(Variation::Cluster),
     ]
 }
 
@@ -193,7 +193,7 @@ fn cluster_change() -> impl Strategy<Value = ClusterChange> {
     ]
 }
 
-impl Change {
+impl Variation {
     pub fn apply_to(self, situation: Situation) -> Situation {
         match self {
             Self::Member(number, change) => {

@@ -76,7 +76,7 @@ fn the_others_keep_their_data_until_the_newest_log_is_forced() {
     assert_eq!(plan.finished_by(), ["recover", "-from=m1"]);
     assert!(warns(&plan, "quorum-lost"), "starting them would lose nothing");
     let plan = all_down().recovery(&with_logs(&[(1, 80), (3, 90)])).unwrap();
-    assert_eq!(plan.survivor().unwrap().0, &name("m3"));
+    assert_eq!(plan.survivor().unwrap(), &name("m3"));
 }
 
 #[test]
@@ -145,7 +145,7 @@ fn an_interrupted_recovery_waits_for_the_host_of_its_survivor() {
     let request = RecoveryRequest { forced: Some(name("m1")), ..with_logs(&[(2, 10), (3, 10)]) };
     assert_eq!(situation.not_recovered(&request), "host-reachable");
     let plan = situation.recovery(&RecoveryRequest { lost: vec![name("m1")], ..request }).unwrap();
-    assert_eq!(plan.survivor().unwrap().0, &name("m2"));
+    assert_eq!(plan.survivor().unwrap(), &name("m2"));
 }
 
 #[test]
@@ -188,7 +188,7 @@ fn an_older_log_is_not_chosen_without_evidence_against_the_newer() {
 fn a_running_learner_is_never_the_survivor() {
     let situation = healthy("3.5.37").managed().without_leader().down("m1").down("m2");
     let plan = situation.etcd("m3", |etcd| etcd.is_learner = true).recovery(&with_logs(&[(1, 1)])).unwrap();
-    assert_eq!(plan.survivor().unwrap().0, &name("m1"));
+    assert_eq!(plan.survivor().unwrap(), &name("m1"));
 }
 
 #[test]

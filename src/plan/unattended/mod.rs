@@ -77,7 +77,7 @@ pub(crate) fn decide_defrag(input: &Input<'_>, members: &[MemberName], gathered:
 pub(crate) fn decide_renewal(input: &Input<'_>, observed: &Observed, gathered: &Gathered) -> Outcome {
     certificates::check_block(input.cluster, observed)?;
     let wanted = maintenance::wanted_releases(input.inventory);
-    let mut plan = gathered.plan(input, (&wanted, FOR_BACKUP), |input| certificates::plan(input, observed))?;
+    let mut plan = gathered.plan(input, &wanted, FOR_BACKUP, |input| certificates::plan(input, observed))?;
     hooks::attach(&mut plan);
     Ok(plan)
 }

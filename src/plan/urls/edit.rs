@@ -42,7 +42,7 @@ pub(super) fn all<'a>(
         .filter_map(|(member, options)| Some((member.view.name.to_string(), options.get(ADVERTISE_PEER)?.clone())));
     let peers: BTreeMap<String, String> = peers.collect();
     let changing = wanted.into_iter().filter(|(_, options)| !options.is_empty());
-    changing.filter_map(|(member, options)| Edit::new(input, member, (options, &peers), findings)).collect()
+    changing.filter_map(|(member, options)| Edit::new(input, member, options, &peers, findings)).collect()
 }
 
 /// Gives the members in an `initial-cluster` their new URLs.
@@ -83,7 +83,8 @@ impl<'a> Edit<'a> {
     fn new(
         input: &Input<'_>,
         member: SurveyedMember<'a>,
-        (options, peers): (Options, &BTreeMap<String, String>),
+        options: Options,
+        peers: &BTreeMap<String, String>,
         findings: &mut Findings,
     ) -> Option<Self> {
         let facts = at_start(member.facts()?);
@@ -113,7 +114,7 @@ impl<'a> Edit<'a> {
                 .map_or("its file was not found", |unfit| &unfit.why);
             Err((format!("{option} cannot be set: {why}"), format!("set {option}={value} by hand, and restart it")))
         } else {
-            edit.check_probes(&facts, (&options, version), input.knowledge)
+            edit.check_probes(&facts, &options, version, input.knowledge)
                 .and_then(|()| edit.certification(input, &facts, &options))
         };
         match problem {
@@ -135,7 +136,8 @@ impl<'a> Edit<'a> {
     fn check_probes(
         &self,
         before: &MemberFacts,
-        (options, version): (&Options, &Version),
+        options: &Options,
+        version: &Version,
         knowledge: &Knowledge,
     ) -> Result<(), Problem> {
         let text = |facts: &MemberFacts| {

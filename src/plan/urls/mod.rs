@@ -7,7 +7,7 @@ pub(crate) mod repair;
 pub(crate) mod shared_port;
 mod warnings;
 
-use crate::diff::{Locator, UrlChange, may_edit, url_list};
+use crate::diff::{Locator, UrlChange, may_edit};
 use crate::facts::inventory::{HostAddresses, Observed};
 use crate::plan::checks::health;
 use crate::plan::maintenance::{self, Job};
@@ -19,22 +19,17 @@ use crate::spec::listed;
 use edit::Edit;
 pub(crate) use warnings::notes;
 
-/// Returns the members with the options that the stage changes. A spec that allows no edits is refused only for what it has newly
-/// declared, so that it stays usable if a `peer_url` has always been wrong.
-fn wanted<'a>(
-    locator: Locator<'_>,
-    survey: &Survey<'a>,
-) -> (Option<UrlChange>, Vec<(SurveyedMember<'a>, url_list::Options)>) {
+/// Returns the first change that is due. A spec that allows no edits is refused only for what it has newly declared, so
+/// that it stays usable if a `peer_url` has always been wrong.
+fn next_change(locator: Locator<'_>, survey: &Survey<'_>) -> Option<UrlChange> {
     let is_meant = |member: &SurveyedMember<'_>| {
         may_edit(locator.cluster) || locator.moved(member).is_none_or(|moved| moved.is_new_address)
     };
     let is_due = |change: &UrlChange| survey.members.iter().any(|member| !change.options(locator, member).is_empty());
-    let stage = UrlChange::ALL
+    UrlChange::ALL
         .into_iter()
         .find(is_due)
-        .filter(|_| locator.cluster.tls().is_some() || survey.members.iter().all(is_meant));
-    let options = |member: &SurveyedMember<'a>| Some((*member, stage?.options(locator, member)));
-    (stage, survey.members.iter().filter_map(options).collect())
+        .filter(|_| locator.cluster.tls().is_some() || survey.members.iter().all(is_meant))
 }
 
 /// A plan, and the cluster as it leaves it.
@@ -49,7 +44,8 @@ pub(crate) struct Planned {
 pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<Option<Planned>> {
     let (locator, survey, mut findings) =
         (input.locator(), Survey::from_inventory(input.inventory), Findings::default());
-    let (stage, wanted) = wanted(locator, &survey);
+    let stage = next_change(locator, &survey);
+    let wanted = survey.members.iter().filter_map(|member| Some((*member, stage?.options(locator, member)))).collect();
     let edits = edit::all(input, wanted, &mut findings);
     edit::check_allowed(locator, &edits, &mut findings);
     shared_port::check_edits(stage, input.cluster, &edits, &mut findings);
@@ -71,7 +67,7 @@ pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<Option<P
         Some(UrlChange::PeerTls) => StageSubject::PeerTls,
         Some(UrlChange::Clients) => StageSubject::ClientTls,
     };
-    let mut plan = gathered.plan(input, (&wanted, FOR_BACKUP), |input| pass.plan(input))?.about(subject);
+    let mut plan = gathered.plan(input, &wanted, FOR_BACKUP, |input| pass.plan(input))?.about(subject);
     plan.warnings.extend(stage.into_iter().flat_map(|change| warnings::of_change(change, locator, &pass.edits)));
     Ok(Some(Planned { plan, after: pass.afterwards(), is_repair: pass.edits.is_empty() || !pass.down.is_empty() }))
 }
@@ -191,7 +187,7 @@ impl<'a> Pass<'a> {
         };
         let updates = self.survey.members.iter().filter(only_lists).filter_map(|member| {
             let is_listening = !self.has_quorum || !self.is_down(&member.view.name);
-            Some(update_step(&member.view.name, (self.update(member)?, is_listening), &voters, input.cluster))
+            Some(update_step(&member.view.name, self.update(member)?, is_listening, &voters, input.cluster))
         });
         let updates: Vec<Step> = updates.collect();
         if self.edits.is_empty() && self.has_quorum {
@@ -277,7 +273,8 @@ impl<'a> Pass<'a> {
 /// Returns the step that changes a member's entry once `voters` serve.
 fn update_step(
     name: &MemberName,
-    (change, is_listening): (PeerUrlChange, bool),
+    change: PeerUrlChange,
+    is_listening: bool,
     voters: &[MemberName],
     cluster: &Cluster,
 ) -> Step {

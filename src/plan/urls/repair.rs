@@ -25,7 +25,7 @@ pub(crate) fn for_membership(
     let inventory = projected(input.inventory, &edits, &corrections);
     let changed = plan(&Input { inventory: &inventory, ..*input })?;
     Ok(changed
-        .map(|changed| Changed { plan: with_steps(changed.plan, (input, &survey), &edits, corrections), ..changed }))
+        .map(|changed| Changed { plan: with_steps(changed.plan, input, &survey, &edits, corrections), ..changed }))
 }
 
 pub(crate) fn for_recovery(input: &Input<'_>, plan: impl FnOnce(&Input<'_>) -> Outcome) -> Outcome {
@@ -49,7 +49,7 @@ pub(crate) fn for_recovery(input: &Input<'_>, plan: impl FnOnce(&Input<'_>) -> O
     // Only a survivor that an earlier run has forced has a list that stays.
     corrections.retain(|(name, _)| plan.survivor().is_none() && plan.moves_back().is_none() && !plan.removes(name));
     update_survivor(&mut plan, input, &survey);
-    Ok(with_steps(plan, (input, &survey), &edits, corrections))
+    Ok(with_steps(plan, input, &survey, &edits, corrections))
 }
 
 fn moves<'a>(
@@ -94,28 +94,24 @@ fn update_survivor(plan: &mut Plan, input: &Input<'_>, survey: &Survey<'_>) {
     let id = member.etcd().map(|etcd| etcd.member_id).or_else(|| member.facts()?.data_dir.member_id);
     let is_declared = locator.moved(member).is_some() || locator.right_urls(member).is_some();
     let Some(id) = id.filter(|_| is_declared && !url_list::are_same(&from, peer_urls)) else { return };
-    let update = update_step(
-        &member.view.name,
-        (PeerUrlChange { id, from, to: peer_urls.clone() }, true),
-        members,
-        input.cluster,
-    );
+    let update =
+        update_step(&member.view.name, PeerUrlChange { id, from, to: peer_urls.clone() }, true, members, input.cluster);
     rung.steps[at].after.clone_from(&update.before);
     rung.steps.insert(at + 1, update.after(vec![alone.clone()]));
 }
 
 fn with_steps(
     mut plan: Plan,
-    (input, survey): (&Input<'_>, &Survey<'_>),
+    input: &Input<'_>,
+    survey: &Survey<'_>,
     edits: &[Edit<'_>],
     corrections: Corrections,
 ) -> Plan {
     let serving = survey.serving_voters().filter(|(_, etcd)| etcd.leader.is_some()).map(|(view, _)| view.name.clone());
     let voters: Vec<MemberName> = serving.filter(|name| plan.kind.only_changes_members() || !plan.adds(name)).collect();
     let updates =
-        corrections.into_iter().map(|(name, change)| update_step(&name, (change, true), &voters, input.cluster));
-    let is_started =
-        |edit: &&Edit<'_>| plan.adds(edit.name()) || plan.survivor().is_some_and(|(name, _)| name == edit.name());
+        corrections.into_iter().map(|(name, change)| update_step(&name, change, true, &voters, input.cluster));
+    let is_started = |edit: &&Edit<'_>| plan.adds(edit.name()) || plan.survivor() == Some(edit.name());
     // A member that is created again gets its files from the spec.
     let edits: Vec<_> =
         edits.iter().filter(is_started).filter(|edit| plan.creation_of(edit.name()).is_none()).collect();

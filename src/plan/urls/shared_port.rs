@@ -20,10 +20,16 @@ fn defect(version: &Version) -> String {
     format!("etcd {version} often starts without plain gRPC on a port that serves both HTTP and HTTPS")
 }
 
-/// Returns the member's version and the release that fixes it, if its next start may meet the defect.
-fn exposed(facts: &MemberFacts) -> Option<(&Version, Version)> {
+struct ExposedVersion<'a> {
+    version: &'a Version,
+    /// The first release without the defect.
+    fixed: Version,
+}
+
+/// Returns the member's version, if its next start may meet the defect.
+fn exposed(facts: &MemberFacts) -> Option<ExposedVersion<'_>> {
     let version = facts.binary.version.as_ref().filter(|_| shares_port(facts))?;
-    Some((version, plain_listener_fix(version)?))
+    Some(ExposedVersion { version, fixed: plain_listener_fix(version)? })
 }
 
 /// Refuses a stage whose gates or clients would depend on such a port. One that moves a member or leads to HTTPS alone goes ahead.
@@ -33,7 +39,9 @@ pub(super) fn check_edits(stage: Option<UrlChange>, cluster: &Cluster, edits: &[
         Some(UrlChange::ServeTls) => true,
         Some(UrlChange::PeerTls | UrlChange::Clients) => cluster.tls() == Some(TlsMode::Optional),
     };
-    if let Some((version, fixed)) = edits.iter().find_map(|edit| exposed(&edit.after)).filter(|_| needs_plain) {
+    if let Some(ExposedVersion { version, fixed }) =
+        edits.iter().find_map(|edit| exposed(&edit.after)).filter(|_| needs_plain)
+    {
         findings.rule(PlanRule::SharedClientPort).refuse(Finding {
             observed: format!("{}, which this change of TLS needs", defect(version)),
             expected: EXPECTED,

@@ -46,7 +46,7 @@ pub(super) fn plan_leg(input: &Input<'_>, goal: &Version) -> Result<Plan, Vec<Re
         quota::tolerate(&survey, &mut findings);
     }
     if path.is_done() && !raises_quota && findings.refusals.is_empty() && all_serving(&survey) {
-        return Ok(assemble(None, (input, &survey, &path), findings, None));
+        return Ok(assemble(None, input, &survey, &path, findings, None));
     }
     // No release is needed if members only have to be started, or only the cluster version has to change.
     let changes_binaries = survey.members.iter().any(|member| transition::needs_change(member, &path));
@@ -81,11 +81,10 @@ pub(super) fn plan_leg(input: &Input<'_>, goal: &Version) -> Result<Plan, Vec<Re
     });
     quorum::warn_downtime(input.cluster, &survey, &steps, &mut findings);
     v2_content::warn_v2_deletion(&steps, &mut findings);
-    let known = (input.cluster, input.knowledge);
-    v2_content::warn_v2_api_disabled(known, (&survey, &path), &steps, &mut findings);
-    v2_content::warn_v2_api_enabled(known, (&survey, &path), &mut findings);
+    v2_content::warn_v2_api_disabled(input.cluster, input.knowledge, &survey, &path, &steps, &mut findings);
+    v2_content::warn_v2_api_enabled(input.cluster, input.knowledge, &survey, &path, &mut findings);
     let rung = rung::build(input, &survey, &path, steps);
-    Ok(assemble(None, (input, &survey, &path), findings, Some(rung)))
+    Ok(assemble(None, input, &survey, &path, findings, Some(rung)))
 }
 
 fn all_serving(survey: &Survey<'_>) -> bool {

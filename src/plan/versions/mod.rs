@@ -10,7 +10,7 @@ mod repair;
 
 use std::collections::BTreeSet;
 
-use crate::diff::obsolete::{self, ObsoleteSetting};
+use crate::diff::obsolete::{self, ObsoleteSetting, PrunedSpec};
 use crate::plan::model::Note;
 use crate::plan::needs::{FOR_BACKUP, Gathered, Lookup, Need, Outcome};
 use crate::plan::prelude::*;
@@ -19,11 +19,11 @@ use crate::plan::releases::for_each_host;
 /// Returns the plan, or every reason to refuse. If the declared version is several rungs away, the first rung is
 /// planned and the rest are a forecast.
 pub fn plan(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
-    plan_and_project(input).map(|(plan, _)| plan)
+    plan_and_project(input).map(|projected| projected.plan)
 }
 
 /// Like [`plan`], with the releases and lookups that it needs. Also returns the inventory that the plan leaves.
-pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<(Plan, Inventory)> {
+pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<Projected> {
     let input =
         &Input { cluster: &Cluster { via: intermediate::choose(input, gathered), ..input.cluster.clone() }, ..*input };
     let Input { cluster, inventory, knowledge, .. } = *input;
@@ -39,25 +39,27 @@ pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<(Plan, I
     ];
     gathered.require(lookups.into_iter().filter(|(_, is_due)| *is_due).map(|(lookup, _)| Need::Lookup(lookup)))?;
 
-    let wanted = (&wanted_releases(cluster, inventory, knowledge), if ends_v2_content { &[] } else { FOR_BACKUP });
+    let wanted = wanted_releases(cluster, inventory, knowledge);
+    let backup_lookups = if ends_v2_content { &[] } else { FOR_BACKUP };
     // The last call makes the plan that is returned.
     let after = std::cell::Cell::new(None);
-    let planned = gathered.plan(input, wanted, |input| {
-        let (plan, inventory) = plan_and_project(input)?;
+    let planned = gathered.plan(input, &wanted, backup_lookups, |input| {
+        let Projected { plan, after: inventory } = plan_and_project(input)?;
         after.set(Some(inventory));
         Ok::<_, Vec<Refusal>>(plan)
     })?;
-    Ok((planned, after.take().unwrap_or_else(|| inventory.clone())))
+    Ok(Projected { plan: planned, after: after.take().unwrap_or_else(|| inventory.clone()) })
 }
 
-fn plan_and_project(input: &Input<'_>) -> Result<(Plan, Inventory), Vec<Refusal>> {
-    let (cluster, obsolete) = obsolete::without_obsolete_settings(input.cluster, input.inventory, input.knowledge);
-    let (mut plan, after) = repair::plan_with_repairs(&Input { cluster: &cluster, ..*input }, |input| {
+fn plan_and_project(input: &Input<'_>) -> Result<Projected, Vec<Refusal>> {
+    let PrunedSpec { cluster, obsolete } =
+        obsolete::without_obsolete_settings(input.cluster, input.inventory, input.knowledge);
+    let Projected { mut plan, after } = repair::plan_with_repairs(&Input { cluster: &cluster, ..*input }, |input| {
         match multi_version::legs(input.cluster, input.inventory, input.knowledge).as_slice() {
             legs @ [_, _, ..] => multi_version::plan(input, multi_version::until(legs, input)),
             _ => {
                 let plan = leg::plan_leg(input, &input.cluster.version)?;
-                Ok((plan, projection::after_leg(input.cluster, input.inventory, input)))
+                Ok(Projected { plan, after: projection::after_leg(input.cluster, input.inventory, input) })
             }
         }
     })?;
@@ -66,7 +68,7 @@ fn plan_and_project(input: &Input<'_>) -> Result<(Plan, Inventory), Vec<Refusal>
         plan.declared = input.cluster.sealed();
         plan.warnings.extend(obsolete.iter().map(|setting| obsolete_warning(setting, &cluster.version)));
     }
-    Ok((plan, after))
+    Ok(Projected { plan, after })
 }
 
 fn obsolete_warning(ObsoleteSetting { option, value, successors }: &ObsoleteSetting, version: &Version) -> Note {

@@ -140,7 +140,7 @@ pub fn until<'l>(legs: &'l [Version], input: &Input<'_>) -> &'l [Version] {
 }
 
 /// Plans the first leg and forecasts the rest. Also returns the inventory that the last one leaves.
-pub fn plan(input: &Input<'_>, legs: &[Version]) -> Result<(Plan, Inventory), Vec<Refusal>> {
+pub fn plan(input: &Input<'_>, legs: &[Version]) -> Result<Projected, Vec<Refusal>> {
     // Options that the declared version lacks matter only if the plan goes all the way to it.
     let removed = if legs.last() == Some(&input.cluster.version) { refuse_removed_settings(input) } else { Vec::new() };
     if !removed.is_empty() {
@@ -196,9 +196,10 @@ pub fn plan(input: &Input<'_>, legs: &[Version]) -> Result<(Plan, Inventory), Ve
     }
     let checks = checks_of_all(&plans);
     match stages::join(plans) {
-        Some(plan) if refusals.is_empty() => {
-            Ok((Plan { declared: input.cluster.sealed(), checks, ..plan }, inventory.into_owned()))
-        }
+        Some(plan) if refusals.is_empty() => Ok(Projected {
+            plan: Plan { declared: input.cluster.sealed(), checks, ..plan },
+            after: inventory.into_owned(),
+        }),
         _ => Err(refusals),
     }
 }
@@ -223,7 +224,7 @@ fn refuse_removed_settings(input: &Input<'_>) -> Vec<Refusal> {
     let is_gone = |option: &str| matches!(input.knowledge.flag_state(option, version), FlagState::Absent { .. });
     let mut findings = Findings::default();
     for (option, value) in input.cluster.settings.iter().filter(|(option, _)| is_gone(option)) {
-        refuse_setting((option, value), version, input.knowledge, &mut findings);
+        refuse_setting(option, value, version, input.knowledge, &mut findings);
     }
     findings.refusals
 }
@@ -256,7 +257,7 @@ fn with_rung_context(refusal: Refusal, legs: &[Version], index: usize, input: &I
         return Refusal { seen: format!("intermediate version: {}", refusal.seen), fix, ..refusal };
     }
     let Some(before) = index.checked_sub(1).and_then(|before| legs.get(before)) else { return refusal };
-    if let Some(at_least) = minimum_patch_for(&refusal, (before.minor(), &legs[index]), input) {
+    if let Some(at_least) = minimum_patch_for(&refusal, before.minor(), &legs[index], input) {
         let minor = before.minor();
         return Refusal {
             seen: format!("`via` sets {before} for {minor}, on the path to {}", legs[index]),
@@ -277,7 +278,7 @@ fn with_rung_context(refusal: Refusal, legs: &[Version], index: usize, input: &I
 
 /// Returns the minimum patch that the rung requires, if `refusal` is about that requirement and `via` sets an older
 /// patch.
-fn minimum_patch_for(refusal: &Refusal, (from, to): (Minor, &Version), input: &Input<'_>) -> Option<Version> {
+fn minimum_patch_for(refusal: &Refusal, from: Minor, to: &Version, input: &Input<'_>) -> Option<Version> {
     input.cluster.via.get(&from)?;
     let mut requirements = input.knowledge.rung(from, to.minor())?.requirements_for(to);
     requirements.find_map(|requirement| match &requirement.check {

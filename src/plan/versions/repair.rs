@@ -84,8 +84,8 @@ pub fn wanted_releases(cluster: &Cluster, inventory: &Inventory, knowledge: &Kno
 /// Returns the plan that `rest` makes, with the repair steps prepended, and the inventory that it leaves.
 pub fn plan_with_repairs(
     input: &Input<'_>,
-    rest: impl FnOnce(&Input<'_>) -> Result<(Plan, Inventory), Vec<Refusal>>,
-) -> Result<(Plan, Inventory), Vec<Refusal>> {
+    rest: impl FnOnce(&Input<'_>) -> Result<Projected, Vec<Refusal>>,
+) -> Result<Projected, Vec<Refusal>> {
     let reverted = find(input.cluster, input.inventory, input.knowledge);
     let Some(first) = reverted.first() else { return rest(input) };
     let mut findings = Findings::default();
@@ -108,7 +108,7 @@ pub fn plan_with_repairs(
     let is_repaired =
         |member: SurveyedMember<'_>| reverted.iter().any(|item| item.member.view.name == member.view.name);
     let cut_off = input.cut_off || Survey::from_inventory(&repaired).stopped().all(is_repaired);
-    let (mut plan, after) = match rest(&Input { inventory: &repaired, cut_off, ..*input }) {
+    let Projected { mut plan, after } = match rest(&Input { inventory: &repaired, cut_off, ..*input }) {
         Ok(planned) if findings.refusals.is_empty() => planned,
         Ok(_) => return Err(findings.refusals),
         Err(mut refusals) => {
@@ -120,7 +120,7 @@ pub fn plan_with_repairs(
         packages::warn_package_owned(reverted.iter().map(|item| &item.member), &mut findings);
         plan.warnings.extend(findings.warnings);
     }
-    Ok((prepend(input, plan, steps, first.wanted.minor()), after))
+    Ok(Projected { plan: prepend(input, plan, steps, first.wanted.minor()), after })
 }
 
 fn push_steps(cluster: &Cluster, item: &Reverted<'_>, pin: &ReleasePin, sha256: Sha256, steps: &mut Vec<Step>) {

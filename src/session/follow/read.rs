@@ -57,11 +57,18 @@ impl From<std::io::Error> for Lost {
     }
 }
 
-async fn linearizable_read(client: &Client) -> Result<(Revision, Timestamp), Lost> {
+/// Every write that was acknowledged before `asked` is at or below `revision`.
+struct QuorumRead {
+    revision: Revision,
+    asked: Timestamp,
+}
+
+async fn linearizable_read(client: &Client) -> Result<QuorumRead, Lost> {
     let asked = Timestamp::now();
     let silent =
         |_| Lost::Member(format!("{}: no response to a quorum read within {READ_TIMEOUT:?}", client.label()).into());
-    Ok((timeout(READ_TIMEOUT, client.linearizable_read()).await.map_err(silent)??, asked))
+    let revision = timeout(READ_TIMEOUT, client.linearizable_read()).await.map_err(silent)??;
+    Ok(QuorumRead { revision, asked })
 }
 
 impl<H: Host> Recorder<'_, H> {
@@ -122,11 +129,11 @@ impl<H: Host> Recorder<'_, H> {
 
     async fn watch(&self, member: &MemberName, client: &Client, members: &Members<'_>) -> Result<Infallible, Lost> {
         self.wait_for_store().await;
-        let (revision, asked) = linearizable_read(client).await?;
+        let QuorumRead { revision, asked } = linearizable_read(client).await?;
         if client.status().await?.cluster_id != members.cluster_id {
             return Err(Lost::Cluster);
         }
-        let start = self.choose_timeline(members.cluster_id, (revision, asked))?;
+        let start = self.choose_timeline(members.cluster_id, revision, asked)?;
         let backlog = revision.0 - start.revision.0;
         let needs_snapshot = backlog > MAX_WATCHED_BACKLOG || self.attempts.get() >= WATCH_ATTEMPTS;
         // The last recorded revision comes first, to be compared.
@@ -165,11 +172,7 @@ impl<H: Host> Recorder<'_, H> {
         }
     }
 
-    fn choose_timeline(
-        &self,
-        cluster_id: ClusterId,
-        (revision, until): (Revision, Timestamp),
-    ) -> Result<Position, Lost> {
+    fn choose_timeline(&self, cluster_id: ClusterId, revision: Revision, until: Timestamp) -> Result<Position, Lost> {
         let reason = match (self.with_queue(|queue| queue.position()), self.broken.get()) {
             (None, _) => Break::NoLog,
             (Some(known), _) if known.timeline.cluster_id != cluster_id || known.revision > revision => Break::Rewound,
@@ -194,7 +197,7 @@ impl<H: Host> Recorder<'_, H> {
     async fn confirm(&self, client: &Client, is_compared: &Cell<bool>) -> Result<Infallible, Lost> {
         let started = Instant::now();
         loop {
-            let (revision, asked) = linearizable_read(client).await?;
+            let QuorumRead { revision, asked } = linearizable_read(client).await?;
             if is_compared.get() || started.elapsed() > READ_TIMEOUT {
                 self.with_queue(|queue| queue.confirm(revision, asked));
             }

@@ -4,18 +4,17 @@ use std::collections::BTreeSet;
 
 use crate::facts::inventory::ListedMember;
 use crate::facts::settings::{SettingsChange, SettingsKind, top_level_key};
-use crate::plan::model::{
-    CheckOutcome, DefragAction, Foreseen, GoesOn, Kind, MemberAction, Moment, NoReturn, Note, ReplacementPhase, Role,
-    Rung, Step,
-};
+use crate::plan::model::{CheckOutcome, Foreseen, GoesOn, NoReturn, Note, Rung, Step};
 use crate::plan::rules::PlanRule;
-use crate::spec::model::Verify;
 use crate::units::Span;
+use crate::view::plans::actions::{
+    Description, Marker, auth, certificates, describe, keys, membership, role_name, space, tools,
+};
 use crate::view::plans::merge::merged_notes;
 use crate::view::plans::plan::{alone, last_line, mixed_versions, step_after_no_return, unresponsive, version_path};
+use crate::view::plans::stages;
 use crate::view::plans::stages::{is_downgrade, later_title};
-use crate::view::plans::step::{database_size, diff_tone, member_list, settings_of, subject};
-use crate::view::plans::{certificates, membership, stages};
+use crate::view::plans::step::{diff_tone, settings_of};
 use crate::view::prelude::*;
 use crate::view::rehearsal::write_mention;
 use crate::view::terminal::words::{listed, names, sentence, span};
@@ -146,7 +145,7 @@ fn marker_tone(marker: &str) -> Tone {
 }
 
 fn write_members(page: &mut Page, indent: usize, plan: &Plan) {
-    if let Some((survivor, _)) = plan.survivor() {
+    if let Some(survivor) = plan.survivor() {
         write_attribute(page, indent, "~", "cluster", &format!("recovered from {survivor}"));
     }
     for (marker, name) in membership::changed_members(plan) {
@@ -187,10 +186,16 @@ fn write_changes(page: &mut Page, plan: &Plan) {
     }
     for step in plan.steps() {
         if let Action::Defragment(action) = &step.action {
-            write_attribute(page, 2, "~", "database", &format!("of {}: {}", action.member, database_size(action)));
+            write_attribute(
+                page,
+                2,
+                "~",
+                "database",
+                &format!("of {}: {}", action.member, space::database_size(action)),
+            );
         }
     }
-    for (marker, name, text) in plan.restored_keys().map(super::keys::changes).unwrap_or_default() {
+    for (marker, name, text) in plan.restored_keys().map(keys::changes).unwrap_or_default() {
         write_attribute(page, 2, marker, name, &text);
     }
     for (name, text) in certificates::changes(plan) {
@@ -211,10 +216,10 @@ fn write_options<'a>(page: &mut Page, indent: usize, steps: impl Iterator<Item =
     for text in super::hooks::shared_hosts(&steps) {
         write_attribute(page, indent, "!", "host", &text);
     }
-    for (marker, text) in super::auth::changes(steps.iter().copied()) {
+    for (marker, text) in auth::changes(steps.iter().copied()) {
         write_attribute(page, indent, marker, "auth", &text);
     }
-    for text in steps.iter().flat_map(|step| super::tools::changes(super::tools::of_action(&step.action))) {
+    for text in steps.iter().flat_map(|step| tools::changes(tools::of_action(&step.action))) {
         write_attribute(page, indent, "~", "tool", &text);
     }
     for (member, change) in steps.iter().filter_map(|step| membership::peer_urls(&step.action)) {
@@ -222,7 +227,7 @@ fn write_options<'a>(page: &mut Page, indent: usize, steps: impl Iterator<Item =
     }
     let mut blocks: Vec<(Vec<String>, BTreeSet<MemberName>)> = Vec::new();
     for step in steps {
-        let Some((member, change)) = subject(&step.action).zip(settings_of(&step.action)) else { continue };
+        let Some((member, change)) = step.action.subject().zip(settings_of(&step.action)) else { continue };
         let lines = changed_options(change);
         match blocks.iter_mut().find(|(other, _)| *other == lines) {
             Some((_, members)) => members.extend([member.clone()]),
@@ -300,8 +305,12 @@ fn write_steps(page: &mut Page, plan: &Plan, rung: &Rung) {
             page.text(STEP_INDENT, Tone::Warn, "-- the run pauses here (hold_before) --");
         }
         let number = format!("{:>2}", step.id.0);
-        let text = describe(plan, &step.action) + role(&step.action);
-        write_timed(page, &number, marker(&step.action), &text, step.estimate);
+        let Description { summary, role, marker, .. } = describe(plan, &step.action);
+        let text = match role {
+            Some(role) => format!("{summary} ({})", role_name(role)),
+            None => summary,
+        };
+        write_timed(page, &number, marker.map(Marker::symbol), &text, step.estimate);
     }
 }
 
@@ -347,9 +356,11 @@ fn write_later_stage(page: &mut Page, plan: &Plan, index: usize, later: &Foresee
         write_attribute(page, indent, "~", name, &text);
     }
     write_options(page, indent, later.rung.steps.iter());
-    let is_deletion = |step: &&Step| marker(&step.action) == Some("-") && step.membership_change().is_none();
-    for step in later.rung.steps.iter().filter(is_deletion) {
-        page.row(indent, &[cell(Tone::Bad, "-", 2)], Tone::Plain, &describe(&stage, &step.action));
+    for step in later.rung.steps.iter().filter(|step| step.membership_change().is_none()) {
+        let description = describe(&stage, &step.action);
+        if description.marker == Some(Marker::Removes) {
+            page.row(indent, &[cell(Tone::Bad, "-", 2)], Tone::Plain, &description.summary);
+        }
     }
     if let Some(no_return) = later.rung.no_return.as_ref().filter(|_| stages::has_point_of_no_return(plan, &later.rung))
     {
@@ -393,128 +404,5 @@ fn write_notes(page: &mut Page, plan: &Plan) {
             // Within one minor version there is no page to refer to.
             _ => rung.advisories.iter().for_each(|note| page.hanging(0, Tone::Plain, "Note:", &note.text)),
         }
-    }
-}
-
-/// The diff marker of a step. Steps that only prepare or check have none.
-fn marker(action: &Action) -> Option<&'static str> {
-    match action {
-        Action::Compact { .. } => Some("-"),
-        Action::Auth(_) | Action::Defragment(_) | Action::DisarmNoSpace { .. } => Some("~"),
-        Action::Certificates(action) => certificates::writes(action).then_some("~"),
-        Action::CreateMember(_) | Action::RestoreKeys(_) => Some("+"),
-        Action::DeleteV2Keys { .. } => Some("-"),
-        Action::Membership(action) => membership::marker(action),
-        Action::Member(_)
-        | Action::RepairBinary(_)
-        | Action::ReplaceTools { .. }
-        | Action::ReplaceData(_)
-        | Action::StartTogether { .. }
-        | Action::StopAll { .. }
-        | Action::EnableDowngrade(_)
-        | Action::CancelDowngrade(_) => Some("~"),
-        Action::Stage { .. }
-        | Action::Preflight { .. }
-        | Action::Prepare { .. }
-        | Action::Backup(_)
-        | Action::CompareData { .. }
-        | Action::FirstWrite(_)
-        | Action::TakeRaftSnapshots(_)
-        | Action::ReadyData { .. }
-        | Action::LayRestored(_)
-        | Action::CompareRestored { .. }
-        | Action::MarkReplacement(_)
-        | Action::EndReplacement { .. }
-        | Action::Finish { .. } => None,
-    }
-}
-
-fn role(action: &Action) -> &'static str {
-    match action {
-        Action::Defragment(DefragAction { role: Role::Leader, .. }) => " (leader)",
-        Action::Defragment(_) => " (follower)",
-        Action::Member(MemberAction { role: Role::Follower, .. }) => " (follower)",
-        Action::Member(MemberAction { role: Role::Leader, .. }) => " (leader)",
-        Action::Member(MemberAction { role: Role::Down, .. }) => " (down)",
-        _ => "",
-    }
-}
-
-/// Describes a step in a few words. The plan and the progress lines of its run use the same text.
-pub(in crate::view) fn describe(plan: &Plan, action: &Action) -> String {
-    match action {
-        Action::Compact { revision, .. } => format!("discard the history before revision {}", grouped(revision.0)),
-        Action::Defragment(action) => format!("defragment {}", action.member),
-        Action::Certificates(action) => certificates::describe(plan, action),
-        Action::DisarmNoSpace { .. } => "disarm NOSPACE once every member has room".to_owned(),
-        Action::Stage { version, members, .. } => format!("stage etcd {version} on {}", member_list(plan, members)),
-        Action::Preflight { version, .. } => format!("check that etcd {version} accepts each member's options"),
-        Action::Prepare { .. } => "save the current binaries and prepare the swap".to_owned(),
-        Action::Backup(backup) => match backup.verify {
-            Verify::Restore => format!("back up from {} and verify by test restore", backup.member),
-            Verify::Hash => format!("back up from {} and verify its checksum", backup.member),
-        },
-        Action::CompareData { moment: Moment::BeforeFirstStop } => "check data consistency".to_owned(),
-        Action::CompareData { moment: Moment::AtTheEnd } => "check data consistency at the end".to_owned(),
-        Action::FirstWrite(_) => "write and delete one key to bring the v3 database up to date".to_owned(),
-        Action::DeleteV2Keys { keys, others, .. } => {
-            let keys = count(usize::try_from(*keys).unwrap_or(usize::MAX), "v2 key", "v2 keys");
-            format!("delete {}", listed(&[&[keys], others.as_slice()].concat()))
-        }
-        Action::TakeRaftSnapshots(snapshots) if snapshots.accepted.is_some() => {
-            "check the WALs for v2 entries and clear them if needed".to_owned()
-        }
-        Action::TakeRaftSnapshots(snapshots) => {
-            format!("force a raft snapshot on {}", member_list(plan, snapshots.members.keys()))
-        }
-        Action::EnableDowngrade(order) => format!("enable the downgrade to {}", order.to),
-        Action::CancelDowngrade(order) => format!("cancel the downgrade to {}", order.to),
-        Action::ReplaceTools { tools } => super::tools::describe(tools),
-        Action::RepairBinary(repair) => {
-            format!("repair the binary of {}: {} -> {}", repair.member, repair.from, repair.to)
-        }
-        Action::Member(member) => describe_member(plan, member),
-        Action::CreateMember(create) => format!("create {} with data in {}", create.member, create.data_dir),
-        Action::StartTogether { members } if members.len() == 1 => format!("start {}", member_list(plan, members)),
-        Action::StartTogether { members } => format!("start {} together", member_list(plan, members)),
-        Action::ReadyData { .. } => "stage a copy of each rollback point".to_owned(),
-        Action::LayRestored(_) => "stage the restored data on each host".to_owned(),
-        Action::StopAll { members, .. } if plan.kind == crate::plan::model::Kind::Urls => {
-            format!("stop {}", member_list(plan, members))
-        }
-        Action::StopAll { members, .. } => format!("stop {} (downtime begins)", member_list(plan, members)),
-        Action::MarkReplacement(replacement) => match replacement.phase {
-            ReplacementPhase::Replacing => "write a marker file on each host".to_owned(),
-            ReplacementPhase::Starting => "record that all data is replaced".to_owned(),
-            ReplacementPhase::Joining => "record that the cluster has quorum".to_owned(),
-        },
-        Action::ReplaceData(replace) => format!("replace the data of {}, keeping the old data", replace.member),
-        Action::CompareRestored { .. } => "compare each member with the backup".to_owned(),
-        Action::EndReplacement { .. } => "remove the marker files".to_owned(),
-        Action::Finish { minor, .. } => format!("check that the cluster version is {minor}"),
-        Action::Membership(action) => membership::describe(action),
-        Action::Auth(action) => super::auth::describe(action),
-        Action::RestoreKeys(restore) => super::keys::describe(restore),
-    }
-}
-
-fn describe_member(plan: &Plan, action: &MemberAction) -> String {
-    let member = &action.member;
-    if action.readds().is_some() {
-        format!("remove {member} and add it again, empty, on {}", action.to)
-    } else if action.reboot().is_some() {
-        format!("reboot the host of {member}")
-    } else if action.only_starts() && action.role != Role::Down && plan.kind == Kind::Reboot {
-        format!("run the after_start hooks of {member}")
-    } else if action.only_starts() {
-        format!("start {member} on {}", action.to)
-    } else if action.from < action.to {
-        format!("upgrade {member}")
-    } else if action.from == action.to {
-        format!("restart {member}")
-    } else if plan.kind.downgrades() {
-        format!("downgrade {member}")
-    } else {
-        format!("roll back {member}")
     }
 }

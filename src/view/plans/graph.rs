@@ -3,12 +3,12 @@
 //! The graph is built as data and then written as Mermaid or DOT. `mermaid_label` and `dot_label` escape all text.
 
 use crate::plan::model::{Gate, NoReturn, Rung, Step, Undo};
-use crate::view::plans::phrases::{gate, undo, verb};
+use crate::view::plans::actions::describe;
+use crate::view::plans::phrases::{gate, undo};
 use crate::view::plans::plan::{
     alone, last_line, no_return_rows, rung_title, step_after_no_return, title, what_completes,
 };
 use crate::view::plans::stages::{FORECAST_NOTE, later_title, no_return_title};
-use crate::view::plans::step::{headline, subject};
 use crate::view::prelude::*;
 
 /// Labels are wrapped at this width.
@@ -122,8 +122,11 @@ impl Graph {
             }
             let id = format!("r{frame}s{}", step.id.0);
             if step.undo != Undo::NothingToUndo {
-                let label =
-                    if self.detail == Detail::Steps { "undo".to_owned() } else { format!("undo: {}", undo(step)) };
+                let label = if self.detail == Detail::Steps {
+                    "undo".to_owned()
+                } else {
+                    format!("undo: {}", undo(plan, step))
+                };
                 self.undos.push(Edge { from: id.clone(), to: undone_to, label });
             }
             nodes.push(Node { id: id.clone(), shape: Shape::Step, lines: lines(plan, step, self.detail) });
@@ -218,8 +221,9 @@ impl Graph {
 }
 
 fn lines(plan: &Plan, step: &Step, detail: Detail) -> Vec<String> {
-    let subject = subject(&step.action);
-    let mut lines = vec![format!("{} {}", step.id.0, verb(&step.action)), headline(plan, &step.action)];
+    let subject = step.action.subject();
+    let description = describe(plan, &step.action);
+    let mut lines = vec![format!("{} {}", step.id.0, description.verb), description.headline];
     if detail < Detail::All {
         return lines;
     }

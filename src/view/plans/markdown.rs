@@ -6,14 +6,14 @@ use crate::plan::model::RehearsalVerdict;
 use crate::plan::model::{Action, CheckOutcome, CreateAction, Kind, Note, Plan, Rung, Step};
 use crate::session::rehearse::Rehearsal;
 use crate::units::escape::{escape, escape_lines};
-use crate::view::plans::phrases::verb;
+use crate::view::plans::actions::describe;
 use crate::view::plans::plan::{
     alone, checks_total, head_facts, last_line, mixed_versions, no_return_rows, note_sentences, outcome, rung_title,
     step_after_no_return, title, what_completes,
 };
 use crate::view::plans::restore::source_rows;
 use crate::view::plans::stages::{FORECAST_NOTE, later_title, no_return_title};
-use crate::view::plans::step::{headline, rows, settings_of};
+use crate::view::plans::step::{rows, settings_of};
 use crate::view::rehearsal::mention;
 use crate::view::terminal::words::{grouped, sentence, span};
 
@@ -117,8 +117,8 @@ fn write_rung(page: &mut Markdown, plan: &Plan, rung: &Rung, line_title: &str, d
         }
         page.row(&[
             step.id.0.to_string(),
-            format!("**{}**", text(verb(&step.action))),
-            text(&headline(plan, &step.action)),
+            format!("**{}**", text(describe(plan, &step.action).verb)),
+            text(&describe(plan, &step.action).headline),
             text(&step.why),
             text(&span(step.estimate)),
         ]);
@@ -140,7 +140,7 @@ fn write_rung(page: &mut Markdown, plan: &Plan, rung: &Rung, line_title: &str, d
     let backups = rung.steps.iter().filter(|step| matches!(step.action, Action::Backup(_)));
     for step in backups {
         page.heading(4, "Backup");
-        let mut items = vec![text(&headline(plan, &step.action))];
+        let mut items = vec![text(&describe(plan, &step.action).headline)];
         let shown = rows(plan, step).into_iter().filter(|row| ["verify", "tools"].contains(&row.label));
         items.extend(shown.map(|row| format!("**{}**: {}", text(row.label), text(&row.text))));
         page.list(items);
@@ -167,8 +167,8 @@ fn no_return_row(title: &str) -> [String; 5] {
 }
 
 fn write_step(page: &mut Markdown, plan: &Plan, step: &Step) {
-    let head = headline(plan, &step.action);
-    page.paragraph(&format!("**{} {}** {}", step.id.0, text(verb(&step.action)), text(&head)));
+    let head = describe(plan, &step.action).headline;
+    page.paragraph(&format!("**{} {}** {}", step.id.0, text(describe(plan, &step.action).verb), text(&head)));
     page.list(rows(plan, step).iter().map(|row| format!("{}: {}", text(row.label), text(&row.text))));
     if let Action::CreateMember(create) = &step.action {
         write_created_files(page, create);

@@ -2,10 +2,10 @@
 
 use crate::execute::member::{LEADER_TRANSFER_TIMEOUT, copy_timeout};
 use crate::journal::Effect;
-use crate::plan::model::{Action, FIRST_KEY, Gate, HandOver, MemberAction, Moment, Operation, Step, Undo};
+use crate::plan::model::{Action, FIRST_KEY, Gate, HandOver, MemberAction, Operation, Plan, Step, Undo};
 use crate::spec::model::OnFailure;
 use crate::units::{MemberName, Sha256, Span, Version};
-use crate::view::plans::membership;
+use crate::view::plans::actions::{certificates, describe, membership};
 use crate::view::terminal::words::{format_duration, grouped, names, span};
 
 /// A gate's condition and timeout. The step's `subject` is not named, so that every member step has the same text.
@@ -154,7 +154,7 @@ pub fn operation(operation: &Operation, action: Option<&MemberAction>) -> String
             None => "change its configuration files".to_owned(),
         },
         Operation::UpdatePeerUrls(change) => {
-            format!("change the member list: {}", super::membership::url_change(change))
+            format!("change the member list: {}", membership::url_change(change))
         }
         Operation::CheckPeerUrls { urls } => format!("connect to {} as each other member", urls.join(" and ")),
         Operation::Hook(call) => format!("run the hook {}", super::hooks::describe(call)),
@@ -189,14 +189,11 @@ pub fn operation(operation: &Operation, action: Option<&MemberAction>) -> String
 }
 
 /// How a step is undone, and whether a failure does that automatically.
-pub fn undo(step: &Step) -> String {
+pub fn undo(plan: &Plan, step: &Step) -> String {
+    if let Some(text) = describe(plan, &step.action).undo {
+        return text.to_owned();
+    }
     match (&step.undo, &step.action) {
-        (_, Action::Certificates(action)) if super::certificates::writes(action) => {
-            "declare the previous CAs and apply; each old file is also kept as FILE.quorate-RUN".to_owned()
-        }
-        (_, Action::ReplaceTools { .. }) => super::tools::UNDO.to_owned(),
-        (_, Action::Auth(_)) => "declare the previous users and roles, and apply".to_owned(),
-        (_, Action::Defragment(_) | Action::DisarmNoSpace { .. }) => "nothing to undo: no key changes".to_owned(),
         (Undo::NothingToUndo, Action::Member(action)) if action.readds().is_some() => {
             "none: it rejoins as a new member, and the cluster cannot use its old data, which is kept; run a new \
              upgrade to return to the newer version"
@@ -259,88 +256,6 @@ pub fn undo(step: &Step) -> String {
     }
 }
 
-/// The kind of a step in a word or two.
-pub fn verb(action: &Action) -> &'static str {
-    match action {
-        Action::Compact { .. } => "compact",
-        Action::Defragment(_) => "defragment",
-        Action::Certificates(action) => super::certificates::verb(action),
-        Action::DisarmNoSpace { .. } => "disarm",
-        Action::Stage { .. } => "stage",
-        Action::Preflight { .. } => "preflight",
-        Action::Prepare { .. } => "prepare",
-        Action::Backup(_) => "backup",
-        Action::CompareData { .. } => "compare",
-        Action::ReplaceTools { .. } => "replace",
-        Action::RepairBinary(_) => "repair",
-        Action::FirstWrite(_) => "write",
-        Action::DeleteV2Keys { .. } => "delete",
-        Action::RestoreKeys(_) => "restore",
-        Action::Auth(_) => "change",
-        Action::TakeRaftSnapshots(_) => "clear WAL",
-        Action::EnableDowngrade(_) => "downgrade",
-        Action::CancelDowngrade(_) => "cancel",
-        Action::Member(member) if member.reboot().is_some() => "reboot",
-        Action::Member(member) if member.only_starts() => "start",
-        Action::Member(member) if member.from == member.to => "restart",
-        Action::Member(member) if member.from < member.to => "upgrade",
-        Action::Member(_) => "downgrade",
-        Action::CreateMember(_) => "create",
-        Action::StartTogether { .. } => "start",
-        Action::ReadyData { .. } => "stage data",
-        Action::LayRestored(_) => "restore",
-        Action::CompareRestored { .. } => "compare",
-        Action::StopAll { .. } => "stop all",
-        Action::MarkReplacement(_) => "mark",
-        Action::ReplaceData(_) => "replace",
-        Action::EndReplacement { .. } => "unmark",
-        Action::Finish { .. } => "finish",
-        Action::Membership(action) => membership::verb(action),
-    }
-}
-
-/// Lists a few members by name, and counts many.
-fn names_or_count<'a>(members: impl IntoIterator<Item = &'a MemberName>) -> String {
-    const MAX_NAMED: usize = 3;
-    let members: Vec<MemberName> = members.into_iter().cloned().collect();
-    if members.len() > MAX_NAMED { format!("{} members", members.len()) } else { names(&members) }
-}
-
-/// A step in a few words, for progress and messages: `upgrade m1`.
-pub fn title(action: &Action) -> String {
-    let object = match action {
-        Action::Compact { revision, .. } => format!("at revision {}", grouped(revision.0)),
-        Action::Defragment(action) => action.member.to_string(),
-        Action::Certificates(action) => names_or_count(&action.members()),
-        Action::DisarmNoSpace { .. } => "NOSPACE".to_owned(),
-        Action::Stage { version, .. } | Action::Preflight { version, .. } => version.to_string(),
-        Action::Prepare { members } => names_or_count(members),
-        Action::Backup(backup) => format!("from {}", backup.member),
-        Action::CompareData { moment: Moment::BeforeFirstStop } => "before the first stop".to_owned(),
-        Action::CompareData { moment: Moment::AtTheEnd } => "at the end".to_owned(),
-        Action::ReplaceTools { .. } => "tools".to_owned(),
-        Action::RepairBinary(repair) => repair.member.to_string(),
-        Action::FirstWrite(_) => "one key".to_owned(),
-        Action::DeleteV2Keys { .. } => "v2 keys".to_owned(),
-        Action::RestoreKeys(_) => "keys".to_owned(),
-        Action::Auth(_) => "users".to_owned(),
-        Action::TakeRaftSnapshots(snapshots) => names_or_count(snapshots.members.keys()),
-        Action::EnableDowngrade(order) => format!("to {}", order.to),
-        Action::CancelDowngrade(order) => format!("downgrade to {}", order.to),
-        Action::Member(member) => member.member.to_string(),
-        Action::CreateMember(create) => create.member.to_string(),
-        Action::StartTogether { members } | Action::StopAll { members, .. } => names_or_count(members),
-        Action::ReadyData { members, .. } | Action::EndReplacement { members, .. } => names_or_count(members.keys()),
-        Action::LayRestored(restore) => restore.backup.clone(),
-        Action::CompareRestored { backup } => format!("with {}", backup.id),
-        Action::MarkReplacement(replacement) => names_or_count(replacement.members.keys()),
-        Action::ReplaceData(replace) => replace.member.to_string(),
-        Action::Finish { minor, .. } => minor.to_string(),
-        Action::Membership(action) => action.member.to_string(),
-    };
-    format!("{} {object}", verb(action))
-}
-
 /// Describes an effect in progress, and returns the member that it affects, if any.
 pub fn effect<'a>(effect: &'a Effect, action: Option<&Action>) -> (Option<&'a MemberName>, String) {
     let member_action = match action {
@@ -351,7 +266,7 @@ pub fn effect<'a>(effect: &'a Effect, action: Option<&Action>) -> (Option<&'a Me
         Effect::Compact => (None, "discard old revisions".to_owned()),
         Effect::Defragment { member } => (Some(member), "defragment its database".to_owned()),
         Effect::Certificates => match action {
-            Some(Action::Certificates(action)) if super::certificates::writes(action) => {
+            Some(Action::Certificates(action)) if certificates::writes(action) => {
                 (None, "write the certificate files".to_owned())
             }
             _ => (None, "connect to the members' ports".to_owned()),

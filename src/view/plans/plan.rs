@@ -3,7 +3,7 @@
 use crate::plan::model::{CheckOutcome, Foreseen, GoesOn, Kind, MemberAction, NoReturn, Note, Rung, Summary};
 use crate::spec::model::HoldPoint;
 use crate::units::Span;
-use crate::view::plans::membership;
+use crate::view::plans::actions::{auth, certificates, keys, membership, tools};
 use crate::view::plans::merge::merged_notes;
 use crate::view::plans::restore::write_source;
 use crate::view::plans::stages::{FORECAST_NOTE, later_title, no_return_title};
@@ -101,7 +101,7 @@ pub(in crate::view) fn change_summary(plan: &Plan) -> String {
     let started_down = if downgrades { started_down } else { 0 };
     let parts: Vec<String> = [
         (tally(|action| usize::from(matches!(action, Action::Defragment(_)))), "to defragment"),
-        (tally(super::certificates::renewed), "to get new certificates"),
+        (tally(certificates::renewed), "to get new certificates"),
         (created, "to create"),
         (tally(|action| usize::from(matches!(action, Action::RepairBinary(_)))), "to repair"),
         (replaced, if plan.kind.restores() { "to restore, all at once" } else { "to roll back, all at once" }),
@@ -122,21 +122,21 @@ pub(in crate::view) fn change_summary(plan: &Plan) -> String {
             changes(|action| !action.only_starts() && action.from == action.to),
             if plan.kind == Kind::Reboot { "to reboot" } else { "to restart" },
         ),
-        (tally(|action| super::tools::members(super::tools::of_action(action)).len()), "to get other tools"),
+        (tally(|action| tools::members(tools::of_action(action)).len()), "to get other tools"),
     ]
     .into_iter()
     .filter(|(number, _)| *number > 0)
     .map(|(number, what)| format!("{} {what}", count(number, "member", "members")))
     .collect();
     let urls = tally(|action| usize::from(membership::peer_urls(action).is_some()));
-    let what = match super::auth::changes(plan.steps()).len() {
+    let what = match auth::changes(plan.steps()).len() {
         0 if parts.is_empty() && urls > 0 => format!("{} to correct", count(urls, "peer URL", "peer URLs")),
         0 if parts.is_empty() => "no member changes".to_owned(),
         0 => parts.join(", "),
         number => format!("{} to users and roles", count(number, "change", "changes")),
     };
     let what = if plan.kind.changes_members() { membership::totals(plan) } else { what };
-    let what = plan.restored_keys().map_or(what, |restore| super::keys::totals(&restore.diff));
+    let what = plan.restored_keys().map_or(what, |restore| keys::totals(&restore.diff));
     if plan.later.is_empty() {
         return format!("{what}. About {}.", span(plan.summary.estimate));
     }

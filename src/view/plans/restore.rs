@@ -3,10 +3,11 @@
 use crate::knowledge::RestoreMeans;
 use crate::plan::model::{Proof, RestoreAction, RestoreMember, RestoreSource};
 use crate::view::plans::phrases::joined;
-use crate::view::plans::step::RUN_ID_PLACEHOLDER;
 use crate::view::prelude::*;
 
 const LABEL: usize = 10;
+/// Placeholder for the run ID, which is not known at plan time.
+pub(super) const RUN_ID_PLACEHOLDER: &str = "RUN";
 
 pub fn write_source(page: &mut Page, plan: &Plan, backup: &RestoreSource) {
     for (label, text) in source_rows(plan, backup) {

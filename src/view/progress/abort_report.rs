@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use crate::plan::model::Operation;
-use crate::view::plans::phrases::{effect, title};
+use crate::view::plans::actions::describe;
+use crate::view::plans::phrases::effect;
 use crate::view::plans::refusal::error_text;
 use crate::view::prelude::*;
 
@@ -42,7 +43,8 @@ impl AbortReport {
             Entry::Intent { step, effect: begun } => {
                 let action = self.plan.step(*step).map(|step| &step.action);
                 let (member, what) = effect(begun, action);
-                let subject = member.map_or_else(|| action.map(title).unwrap_or_default(), ToString::to_string);
+                let title = || action.map(|action| describe(&self.plan, action).title()).unwrap_or_default();
+                let subject = member.map_or_else(title, ToString::to_string);
                 self.begun = Some(format!("{subject}: {what}"));
                 let members = touched(begun, action);
                 self.set_state(members, state_when_begun(begun));

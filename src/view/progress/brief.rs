@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::view::plans::diff::describe;
+use crate::view::plans::actions::describe;
 use crate::view::prelude::*;
 use crate::view::progress::narrate::ProgressLine;
 use crate::view::terminal::words::milliseconds;
@@ -13,7 +13,7 @@ pub(super) struct Brief {
 
 impl Brief {
     pub(super) fn new(plan: &Plan) -> Self {
-        Self { descriptions: plan.steps().map(|step| (step.id, describe(plan, &step.action))).collect() }
+        Self { descriptions: plan.steps().map(|step| (step.id, describe(plan, &step.action).summary)).collect() }
     }
 
     /// Edits the narration of `event`. `summary` must include the event already.

@@ -8,8 +8,8 @@ use crate::execute::event::{Event, UnexpectedLines};
 use crate::journal::{Detail, Effect, EffectResult, Entry, GateStage, KeysCompared, Line};
 use crate::plan::model::{Action, FIRST_KEY, Operation, Plan, StepId};
 use crate::units::{Bytes, MemberName};
-use crate::view::plans::phrases::{effect, effect_name, joined, title};
-use crate::view::plans::step::subject;
+use crate::view::plans::actions::titles;
+use crate::view::plans::phrases::{effect, effect_name, joined};
 use crate::view::progress::availability;
 use crate::view::progress::logs::{not_read, unexpected_count};
 use crate::view::terminal::page::Tone;
@@ -57,7 +57,7 @@ impl Narrator {
     pub fn new(plan: Option<&Plan>) -> Self {
         let steps = || plan.into_iter().flat_map(Plan::steps);
         Self {
-            titles: steps().map(|step| (step.id, title(&step.action))).collect(),
+            titles: plan.map(titles).unwrap_or_default(),
             actions: steps().map(|step| (step.id, step.action.clone())).collect(),
             transfers: BTreeMap::new(),
             uses_images: plan.is_some_and(|plan| plan.declared.runtime.uses_images()),
@@ -213,7 +213,7 @@ impl Narrator {
 
     /// Reports a step's availability only if it was unusual.
     fn availability(&self, step: StepId, answers: &Answers) -> Vec<ProgressLine> {
-        let current = self.actions.get(&step).and_then(subject);
+        let current = self.actions.get(&step).and_then(Action::subject);
         let message = availability::unusual(answers, current);
         message.map(|message| said(Tone::Warn, format!("{}clients: {message}", self.tag(step)))).into_iter().collect()
     }

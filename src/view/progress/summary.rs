@@ -12,7 +12,8 @@ use crate::journal::{Detail, Ending};
 use crate::plan::model::Kind;
 use crate::plan::model::{MembershipOperation, Operation};
 use crate::units::{Bytes, RaftIndex, Revision};
-use crate::view::plans::phrases::{effect, effect_name, title};
+use crate::view::plans::actions::describe;
+use crate::view::plans::phrases::{effect, effect_name};
 use crate::view::prelude::*;
 use crate::view::progress::availability::{answers_sentence, stall_sentence};
 use crate::view::progress::logs;
@@ -119,7 +120,7 @@ impl RunSummary {
     pub fn new(plan: &Plan, again: Again) -> Self {
         let step = |step: &crate::plan::model::Step| StepSummary {
             step: step.id,
-            title: title(&step.action),
+            title: describe(plan, &step.action).title(),
             done: false,
             took_ms: 0,
             availability: None,

@@ -10,8 +10,8 @@ use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
 use crate::journal::GateStage;
-use crate::view::plans::phrases::{effect_name, title};
-use crate::view::plans::step::subject;
+use crate::view::plans::actions::titles;
+use crate::view::plans::phrases::effect_name;
 use crate::view::prelude::*;
 use crate::view::terminal::words::milliseconds;
 
@@ -41,8 +41,7 @@ pub fn timeline(plan: Option<&Plan>, lines: &[Line], took_ms: u64) -> Value {
     };
     let end = end.max(took_ms);
     let percent = |ms: u64| (ms.min(end) as f64) * 100.0 / (end as f64);
-    let titles: BTreeMap<StepId, String> =
-        plan.into_iter().flat_map(Plan::steps).map(|step| (step.id, title(&step.action))).collect();
+    let titles: BTreeMap<StepId, String> = plan.map(titles).unwrap_or_default();
     let to_json = |bar: &Bar| {
         let left = percent(bar.begin_ms).min(100.0 - MIN_WIDTH);
         let width = percent(bar.took_ms).max(MIN_WIDTH).min(100.0 - left);
@@ -79,7 +78,7 @@ pub fn timeline(plan: Option<&Plan>, lines: &[Line], took_ms: u64) -> Value {
 fn bars(plan: Option<&Plan>, lines: &[Line]) -> Vec<Bar> {
     let at = |line: &Line| OffsetDateTime::parse(&line.at, &Rfc3339).ok();
     let Some(first) = lines.iter().find_map(at) else { return Vec::new() };
-    let about = |step: &StepId| plan.and_then(|plan| plan.step(*step)).and_then(|step| subject(&step.action)).cloned();
+    let about = |step: &StepId| plan.and_then(|plan| plan.step(*step)).and_then(|step| step.action.subject()).cloned();
     let mut bars = Vec::new();
     for line in lines {
         let (lane, step, what, kind, took_ms) = match &line.entry {

@@ -68,11 +68,11 @@ impl Output {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Terminal {
     pub style: Style,
-    pub kind: Kind,
+    pub kind: TerminalKind,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Kind {
+pub enum TerminalKind {
     /// A terminal that supports redrawing lines.
     Live,
     /// A pipe, a file, or a dumb terminal.
@@ -97,8 +97,8 @@ impl Terminal {
     /// Returns the code that erases any live lines below the cursor, to be written before other text.
     pub fn without_live_lines(&self) -> &'static str {
         match self.kind {
-            Kind::Live => ERASE_BELOW,
-            Kind::Lines => "",
+            TerminalKind::Live => ERASE_BELOW,
+            TerminalKind::Lines => "",
         }
     }
 
@@ -121,7 +121,7 @@ impl Terminal {
         let width = columns.filter(|&columns| columns > 0).or_else(from_env).unwrap_or(USUAL_WIDTH);
         Self {
             style: Style { width: width.clamp(NARROWEST, WIDEST), color: wanted.unwrap_or(by_environment) },
-            kind: if columns.is_some() && !dumb { Kind::Live } else { Kind::Lines },
+            kind: if columns.is_some() && !dumb { TerminalKind::Live } else { TerminalKind::Lines },
         }
     }
 }
@@ -155,7 +155,7 @@ mod tests {
         assert_eq!(*attempts.lock().unwrap(), 1);
     }
 
-    fn decided(columns: Option<usize>, wanted: Option<Color>, env: &[(&str, &str)]) -> (usize, Color, Kind) {
+    fn decided(columns: Option<usize>, wanted: Option<Color>, env: &[(&str, &str)]) -> (usize, Color, TerminalKind) {
         let terminal = Terminal::decide(columns, wanted, |name| {
             env.iter().find(|(known, _)| *known == name).map(|(_, value)| (*value).to_owned())
         });
@@ -165,7 +165,7 @@ mod tests {
     #[test]
     fn follows_terminal_conventions() {
         use Color::{Off, On};
-        use Kind::{Lines, Live};
+        use TerminalKind::{Lines, Live};
         assert_eq!(decided(Some(120), None, &[]), (120, On, Live));
         assert_eq!(decided(None, None, &[]), (100, Off, Lines));
         assert_eq!(decided(Some(120), None, &[("NO_COLOR", "1")]), (120, Off, Live));

@@ -103,7 +103,7 @@ impl Store {
     async fn restore(&self, route: &Route) -> Result<u64, BackupError> {
         let (backups, identities, scratch) = (&self.log.backups, Identities::default(), self.scratch.path());
         let base = backups.open(backups.get(&route.base.backup)?, &identities, scratch, &|_| ()).await?;
-        let restored = self.log.restore((route, base), &identities, scratch, &|_| ()).await?;
+        let restored = self.log.restore(route, base, &identities, scratch, &|_| ()).await?;
         Ok(keys(&restored).await.pop().map_or(1, |record| String::from_utf8(record.value).unwrap().parse().unwrap()))
     }
 }

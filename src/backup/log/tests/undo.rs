@@ -37,7 +37,7 @@ fn undos(filter: KeyFilter, limit: usize, writes: &[(u64, &str, Write)]) -> Vec<
             break;
         }
     }
-    matches.finish().1.into_iter().map(|undo| undo.obstacle.map_or(Ok(undo.arguments.join(" ")), Err)).collect()
+    matches.finish().undos.into_iter().map(|undo| undo.obstacle.map_or(Ok(undo.arguments.join(" ")), Err)).collect()
 }
 
 fn prefix(prefix: &str) -> KeyFilter {

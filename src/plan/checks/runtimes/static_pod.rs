@@ -26,7 +26,7 @@ impl RuntimePlanner for StaticPod {
         let changes_version = facts.binary.version.as_ref() != Some(&cluster.version);
         let changes_options = settings::differ(cluster, facts, knowledge);
         if changes_version || changes_options {
-            check_probes(cluster, (member, facts), knowledge, findings);
+            check_probes(cluster, member, facts, knowledge, findings);
             if pod.by_kubeadm {
                 warn_of_kubeadm(cluster, pod, facts, findings);
             }
@@ -80,7 +80,8 @@ pub(in crate::plan) fn check_strays(member: &SurveyedMember<'_>, findings: &mut 
 
 fn check_probes(
     cluster: &Cluster,
-    (member, facts): (&SurveyedMember<'_>, &MemberFacts),
+    member: &SurveyedMember<'_>,
+    facts: &MemberFacts,
     knowledge: &Knowledge,
     findings: &mut Findings,
 ) {

@@ -164,7 +164,7 @@ fn every_plan_is_a_graph_of_its_steps() {
         let undone = plan.steps().filter(|step| step.undo != Undo::NothingToUndo).count();
         assert_eq!(read.undos.len(), undone);
         for (step, (_, label)) in plan.steps().zip(read.nodes.iter().filter(|node| node.0.contains('s'))) {
-            assert!(label.starts_with(&format!("{} {}", step.id.0, verb(&step.action))), "{label}");
+            assert!(label.starts_with(&format!("{} {}", step.id.0, describe(&plan, &step.action).verb)), "{label}");
         }
     }
 }

@@ -94,7 +94,7 @@ fn every_plan_is_well_formed_and_lists_its_steps_in_order() {
         let shown = check(&plan_markdown(&plan));
         let mut rest = shown.as_str();
         for step in plan.steps() {
-            let head = headline(&plan, &step.action);
+            let head = describe(&plan, &step.action).headline;
             let (_, after) = rest.split_once(&head).unwrap_or_else(|| panic!("{head}\nis not in\n{rest}"));
             rest = after;
         }

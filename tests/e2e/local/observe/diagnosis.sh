@@ -66,7 +66,7 @@ log "a lost quorum"
 lose_data m1 m3
 wait_for 30 "m2 has lost its leader" bash -c "curl -fsS $(endpoint m2)/metrics | grep -x 'etcd_server_has_leader 0'"
 as_user 2 status
-assert_contains "$OUT" "to be mounted, run quorate recover"
+assert_contains "$OUT" "mount it. Otherwise, run quorate recover"
 run_expect 1 quorate plan
 assert_not_contains "$ERR" -replace
 run_expect 0 quorate recover -auto-approve

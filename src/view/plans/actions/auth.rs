@@ -1,10 +1,11 @@
 //! The texts for changes to users and roles.
 
+use super::{Description, Marker};
 use crate::plan::model::{Action, AuthAction, AuthChange, Step};
 use crate::view::terminal::words::count;
 
 /// Returns the marker and the text of each change.
-pub(super) fn changes<'a>(steps: impl Iterator<Item = &'a Step>) -> Vec<(&'static str, String)> {
+pub fn changes<'a>(steps: impl Iterator<Item = &'a Step>) -> Vec<(&'static str, String)> {
     let all = steps.flat_map(|step| match &step.action {
         Action::Auth(action) => &action.changes[..],
         _ => &[],
@@ -26,9 +27,19 @@ fn marker(change: &AuthChange) -> &'static str {
     }
 }
 
-pub(super) fn describe(action: &AuthAction) -> String {
-    match &action.changes[..] {
+pub(super) fn describe(action: &AuthAction) -> Description {
+    let summary = match &action.changes[..] {
         [only] => only.to_string(),
         all => format!("make {} to users and roles", count(all.len(), "change", "changes")),
+    };
+    Description {
+        verb: "change",
+        object: "users".to_owned(),
+        summary: summary.clone(),
+        headline: summary,
+        details: action.changes.iter().map(|change| ("does", change.to_string())).collect(),
+        marker: Some(Marker::Changes),
+        undo: Some("declare the previous users and roles, and apply"),
+        ..Description::default()
     }
 }

@@ -1,5 +1,6 @@
 //! Describes the restore of chosen keys. It shows their names, and never a value.
 
+use super::{Description, Marker};
 use crate::plan::model::{KeyDiff, KeyRestore, KeySource};
 use crate::view::prelude::*;
 
@@ -7,12 +8,22 @@ fn keys(number: usize) -> String {
     count(number, "key", "keys")
 }
 
-pub(super) fn describe(KeyRestore { diff, through, .. }: &KeyRestore) -> String {
-    format!("write {} through {through}", keys(diff.create.count + diff.overwrite.count))
+pub(super) fn describe(restore: &KeyRestore) -> Description {
+    let KeyRestore { diff, through, .. } = restore;
+    let summary = format!("write {} through {through}", keys(diff.create.count + diff.overwrite.count));
+    Description {
+        verb: "restore",
+        object: "keys".to_owned(),
+        summary: summary.clone(),
+        headline: summary,
+        details: changes(restore).into_iter().map(|(_, name, text)| (name, text)).collect(),
+        marker: Some(Marker::Adds),
+        ..Description::default()
+    }
 }
 
 /// Returns the marker, the name and the text of each line of the diff.
-pub(super) fn changes(KeyRestore { source, diff, .. }: &KeyRestore) -> Vec<(&'static str, &'static str, String)> {
+pub fn changes(KeyRestore { source, diff, .. }: &KeyRestore) -> Vec<(&'static str, &'static str, String)> {
     let KeySource { backup, revision, taken_at } = source;
     let taken_at = taken_at.as_ref().map(|time| format!(", {time}")).unwrap_or_default();
     let from =
@@ -36,6 +47,6 @@ pub(super) fn changes(KeyRestore { source, diff, .. }: &KeyRestore) -> Vec<(&'st
     lines
 }
 
-pub(super) fn totals(KeyDiff { create, overwrite, .. }: &KeyDiff) -> String {
+pub fn totals(KeyDiff { create, overwrite, .. }: &KeyDiff) -> String {
     format!("{} to create, {} to overwrite", keys(create.count), grouped(overwrite.count as u64))
 }

@@ -2,30 +2,40 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::{Description, Marker};
 use crate::plan::model::{ToolChange, ToolSource};
 use crate::view::prelude::*;
 use crate::view::terminal::words::listed;
 
-pub(super) const UNDO: &str = "the tools follow the version: `quorate rollback` restores the previous ones with it";
+const UNDO: &str = "the tools follow the version: `quorate rollback` restores the previous ones with it";
 
-pub(super) fn of_action(action: &Action) -> &[ToolChange] {
+pub fn of_action(action: &Action) -> &[ToolChange] {
     match action {
         Action::ReplaceTools { tools } => tools,
         _ => &[],
     }
 }
 
-pub(super) fn members(tools: &[ToolChange]) -> Vec<&str> {
+pub fn members(tools: &[ToolChange]) -> Vec<&str> {
     tools.iter().map(|tool| tool.member.as_str()).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
-pub(super) fn describe(tools: &[ToolChange]) -> String {
+pub(super) fn describe(tools: &[ToolChange]) -> Description {
     let restores = tools.iter().all(|tool| tool.source == ToolSource::Previous);
-    format!("{} tools of {}", if restores { "restore the previous" } else { "update the" }, listed(&members(tools)))
+    let work = if restores { "restore the previous" } else { "update the" };
+    Description {
+        verb: "replace",
+        object: "tools".to_owned(),
+        summary: format!("{work} tools of {}", listed(&members(tools))),
+        headline: changes(tools).join("; "),
+        marker: Some(Marker::Changes),
+        undo: Some(UNDO),
+        ..Description::default()
+    }
 }
 
 /// Returns a line for each change. Members with the same change share it.
-pub(super) fn changes(tools: &[ToolChange]) -> Vec<String> {
+pub fn changes(tools: &[ToolChange]) -> Vec<String> {
     let mut members_by_change: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     for tool in tools {
         let from = tool.from.as_ref().map_or_else(|| "none".to_owned(), Version::to_string);

@@ -1,43 +1,45 @@
 //! Describes the steps that change or check certificate files.
 
+use super::{Description, Marker, member_list, names_or_count};
 use crate::plan::model::{Action, CertificateAction, CertificateChange, Plan};
 use crate::units::MemberName;
-use crate::view::plans::step::member_list;
 use crate::view::terminal::words::names;
 
-pub(super) fn writes(action: &CertificateAction) -> bool {
+pub fn writes(action: &CertificateAction) -> bool {
     !matches!(action.change, CertificateChange::CheckTrust | CertificateChange::CheckServed)
 }
 
-pub(super) fn verb(action: &CertificateAction) -> &'static str {
-    match action.change {
-        CertificateChange::Trust => "trust",
-        CertificateChange::Renew | CertificateChange::RenewClients => "renew",
-        CertificateChange::InstallKey => "install",
-        CertificateChange::CheckTrust | CertificateChange::CheckServed => "check",
-    }
-}
-
-pub(super) fn describe(plan: &Plan, action: &CertificateAction) -> String {
+pub(super) fn describe(plan: &Plan, action: &CertificateAction) -> Description {
     let members = member_list(plan, &action.members());
-    match action.change {
-        CertificateChange::Trust => format!("write the trusted CAs on {members}"),
-        CertificateChange::CheckTrust => format!("check the CAs loaded by {members}"),
-        CertificateChange::Renew => format!("renew the certificates of {members}"),
-        CertificateChange::InstallKey => format!("install the CA's private key for kubeadm on {members}"),
-        CertificateChange::RenewClients => format!("renew kubeadm's etcd client certificates on {members}"),
-        CertificateChange::CheckServed => format!("check the certificates served by {members}"),
+    let (verb, summary) = match action.change {
+        CertificateChange::Trust => ("trust", format!("write the trusted CAs on {members}")),
+        CertificateChange::CheckTrust => ("check", format!("check the CAs loaded by {members}")),
+        CertificateChange::Renew => ("renew", format!("renew the certificates of {members}")),
+        CertificateChange::InstallKey => ("install", format!("install the CA's private key for kubeadm on {members}")),
+        CertificateChange::RenewClients => ("renew", format!("renew kubeadm's etcd client certificates on {members}")),
+        CertificateChange::CheckServed => ("check", format!("check the certificates served by {members}")),
+    };
+    let undo = "declare the previous CAs and apply; each old file is also kept as FILE.quorate-RUN";
+    Description {
+        verb,
+        object: names_or_count(&action.members()),
+        summary: summary.clone(),
+        headline: summary,
+        details: details(action),
+        marker: writes(action).then_some(Marker::Changes),
+        undo: writes(action).then_some(undo),
+        ..Description::default()
     }
 }
 
-pub(super) fn details(action: &CertificateAction) -> Vec<(&'static str, String)> {
+fn details(action: &CertificateAction) -> Vec<(&'static str, String)> {
     let files = action.files.iter().filter(|_| writes(action));
     let files = files.map(|file| ("file", format!("{} on {}: {}", file.path, file.member, file.why)));
     files.chain(action.pauses.then(|| ("hold", "the run pauses before this step".to_owned()))).collect()
 }
 
 /// Returns the name and text of each line of the diff. Members with the same change share a line.
-pub(super) fn changes(plan: &Plan) -> Vec<(&'static str, String)> {
+pub fn changes(plan: &Plan) -> Vec<(&'static str, String)> {
     let mut lines: Vec<((&'static str, String), Vec<MemberName>)> = Vec::new();
     for step in plan.steps() {
         let Action::Certificates(action) = &step.action else { continue };
@@ -61,6 +63,6 @@ pub(super) fn changes(plan: &Plan) -> Vec<(&'static str, String)> {
 }
 
 /// The number of members whose certificates the action renews.
-pub(super) fn renewed(action: &Action) -> usize {
+pub fn renewed(action: &Action) -> usize {
     usize::from(matches!(action, Action::Certificates(action) if action.change == CertificateChange::Renew))
 }

@@ -1,0 +1,126 @@
+//! Describes the actions that create, stop, start or restart members.
+
+use super::{Description, Marker, member_list, names_or_count, role_name};
+use crate::plan::model::{CreateAction, Kind, MemberAction, Operation, Role};
+use crate::units::Span;
+use crate::view::plans::phrases::{joined, operation};
+use crate::view::prelude::*;
+use crate::view::terminal::words::span;
+
+pub(super) fn change(plan: &Plan, action: &MemberAction) -> Description {
+    let verb = if action.reboot().is_some() {
+        "reboot"
+    } else if action.only_starts() {
+        "start"
+    } else if action.from == action.to {
+        "restart"
+    } else if action.from < action.to {
+        "upgrade"
+    } else {
+        "downgrade"
+    };
+    Description {
+        verb,
+        object: action.member.to_string(),
+        summary: summary(plan, action),
+        headline: headline(plan, action),
+        details: vec![("does", operations(plan, action))],
+        marker: Some(Marker::Changes),
+        role: Some(action.role),
+        ..Description::default()
+    }
+}
+
+fn summary(plan: &Plan, action: &MemberAction) -> String {
+    let member = &action.member;
+    if action.readds().is_some() {
+        format!("remove {member} and add it again, empty, on {}", action.to)
+    } else if action.reboot().is_some() {
+        format!("reboot the host of {member}")
+    } else if action.only_starts() && action.role != Role::Down && plan.kind == Kind::Reboot {
+        format!("run the after_start hooks of {member}")
+    } else if action.only_starts() {
+        format!("start {member} on {}", action.to)
+    } else if action.from < action.to {
+        format!("upgrade {member}")
+    } else if action.from == action.to {
+        format!("restart {member}")
+    } else if plan.kind.downgrades() {
+        format!("downgrade {member}")
+    } else {
+        format!("roll back {member}")
+    }
+}
+
+fn headline(plan: &Plan, action: &MemberAction) -> String {
+    let role = role_name(action.role);
+    if plan.replacement().is_some() {
+        format!("{}: on its own, on {}", action.member, action.to)
+    } else if action.only_starts() {
+        format!("{}: {role}, on {}", action.member, action.to)
+    } else if action.reboot().is_some() {
+        format!("{}: {role}, reboot its host", action.member)
+    } else if action.keeps_its_binary() {
+        let with = if action.settings.is_some() { " with new options" } else { "" };
+        format!("{}: {role}, restart on {}{with}", action.member, action.to)
+    } else if action.from == action.to {
+        format!("{}: {role}, {} is installed but not running yet", action.member, action.to)
+    } else {
+        format!("{}: {role}, {} -> {}", action.member, action.from, action.to)
+    }
+}
+
+fn operations(plan: &Plan, action: &MemberAction) -> String {
+    joined(action.operations.iter().map(|planned| match planned {
+        Operation::SwapBinary if plan.declared.runtime.uses_images() => {
+            format!("name the image of {} in {}", action.to, action.binary.path)
+        }
+        Operation::RewriteSettings if action.settings.is_some() => {
+            format!("{}, as shown below", operation(planned, Some(action)))
+        }
+        _ => operation(planned, Some(action)),
+    }))
+}
+
+pub(super) fn create(action: &CreateAction) -> Description {
+    let CreateAction { member, data_dir, binary_path, staged_dir, .. } = action;
+    let user = action.user.as_ref().map(|user| format!(", as user {user}")).unwrap_or_default();
+    Description {
+        verb: "create",
+        object: member.to_string(),
+        summary: format!("create {member} with data in {data_dir}"),
+        headline: format!("{member}: a new member, etcd {}", action.spec.version),
+        details: vec![
+            ("binary", format!("{binary_path} from {staged_dir}{user}")),
+            ("data", format!("{data_dir}: must be empty or absent")),
+        ],
+        marker: Some(Marker::Adds),
+        ..Description::default()
+    }
+}
+
+pub(super) fn start_together(plan: &Plan, members: &[MemberName]) -> Description {
+    let list = member_list(plan, members);
+    let together = if members.len() == 1 { "" } else { " together" };
+    Description {
+        verb: "start",
+        object: names_or_count(members),
+        summary: format!("start {list}{together}"),
+        headline: format!("{list}: all at once, because none has quorum alone"),
+        marker: Some(Marker::Changes),
+        ..Description::default()
+    }
+}
+
+pub(super) fn stop_all(plan: &Plan, members: &[MemberName], timeout: Span) -> Description {
+    let list = member_list(plan, members);
+    let downtime = if plan.kind == Kind::Urls { "" } else { " (downtime begins)" };
+    Description {
+        verb: "stop all",
+        object: names_or_count(members),
+        summary: format!("stop {list}{downtime}"),
+        headline: format!("{list}: all at once, within {}; downtime begins", span(timeout)),
+        marker: Some(Marker::Changes),
+        ..Description::default()
+    }
+}

@@ -1,0 +1,123 @@
+//! Describes the actions that replace the data of all members with a backup or with their rollback points.
+
+use std::collections::BTreeMap;
+
+use super::{Description, Marker, member_list, names_or_count};
+use crate::plan::model::{
+    MemberReplacement, ReplaceAction, Replacement, ReplacementPhase, RestoreAction, RestoreSource,
+};
+use crate::view::plans::phrases::joined;
+use crate::view::plans::restore::{RUN_ID_PLACEHOLDER, expected, staging_rows};
+use crate::view::prelude::*;
+use crate::view::terminal::words::names;
+
+pub(super) fn stage_rollback_points(
+    plan: &Plan,
+    id: Option<&str>,
+    members: &BTreeMap<MemberName, MemberReplacement>,
+) -> Description {
+    let list = member_list(plan, members.keys());
+    Description {
+        verb: "stage data",
+        object: names_or_count(members.keys()),
+        summary: "stage a copy of each rollback point".to_owned(),
+        headline: format!("{list}: a copy of each rollback point, next to the data directory"),
+        details: vec![("does", joined(staged_copies(id, members)))],
+        ..Description::default()
+    }
+}
+
+fn staged_copies(id: Option<&str>, members: &BTreeMap<MemberName, MemberReplacement>) -> Vec<String> {
+    let id = id.unwrap_or(RUN_ID_PLACEHOLDER);
+    let copy = |(name, member): (&MemberName, &MemberReplacement)| {
+        let from = member.copy_of.as_ref()?;
+        Some(format!("{name}: {} to {}.quorate-in-{id}", from.data, member.data_dir))
+    };
+    members.iter().filter_map(copy).collect()
+}
+
+pub(super) fn stage_backup(plan: &Plan, action: &RestoreAction) -> Description {
+    let members = member_list(plan, action.members.keys());
+    Description {
+        verb: "restore",
+        object: action.backup.clone(),
+        summary: "stage the restored data on each host".to_owned(),
+        headline: format!("{members}: backup {}, next to each data directory", action.backup),
+        details: staging_rows(action),
+        ..Description::default()
+    }
+}
+
+pub(super) fn mark(replacement: &Replacement) -> Description {
+    let members: Vec<MemberName> = replacement.members.keys().cloned().collect();
+    let (summary, work) = match replacement.phase {
+        ReplacementPhase::Replacing => {
+            ("write a marker file on each host", "write a marker file with the replacement data and the start order")
+        }
+        ReplacementPhase::Starting => (
+            "record that all data is replaced",
+            "record in the marker files that all data is replaced and members may start",
+        ),
+        ReplacementPhase::Joining => {
+            ("record that the cluster has quorum", "record in the marker files that the cluster has had quorum")
+        }
+    };
+    Description {
+        verb: "mark",
+        object: names_or_count(&members),
+        summary: summary.to_owned(),
+        headline: format!("{}: {work}", names(&members)),
+        ..Description::default()
+    }
+}
+
+pub(super) fn replace_data(action: &ReplaceAction) -> Description {
+    let ReplaceAction { member, from, to, .. } = action;
+    Description {
+        verb: "replace",
+        object: member.to_string(),
+        summary: format!("replace the data of {member}, keeping the old data"),
+        headline: if from == to { format!("{member}, at {to}") } else { format!("{member}: {from} -> {to}") },
+        details: vec![("does", joined(replaced(action)))],
+        marker: Some(Marker::Changes),
+        ..Description::default()
+    }
+}
+
+fn replaced(replace: &ReplaceAction) -> Vec<String> {
+    let MemberReplacement { data_dir, wal_dir, binary, .. } = &replace.replacement;
+    let id = replace.id.as_deref().unwrap_or(RUN_ID_PLACEHOLDER);
+    let mut parts: Vec<String> = [Some(data_dir), wal_dir.as_ref()]
+        .into_iter()
+        .flatten()
+        .map(|dir| format!("move {dir} to {dir}.quorate-replaced-{id} and replace it with {dir}.quorate-in-{id}"))
+        .collect();
+    parts.extend(
+        binary
+            .as_ref()
+            .map(|binary| format!("install {} at {} (sha256 {})", replace.to, binary.path, binary.new_sha256.short())),
+    );
+    let files = replace.replacement.settings.iter().flat_map(|change| &change.files);
+    parts.extend(files.map(|file| format!("revert {} as shown below", file.path)));
+    parts
+}
+
+pub(super) fn compare(backup: &RestoreSource) -> Description {
+    Description {
+        verb: "compare",
+        object: format!("with {}", backup.id),
+        summary: "compare each member with the backup".to_owned(),
+        headline: format!("all members: {}", expected(backup)),
+        ..Description::default()
+    }
+}
+
+pub(super) fn unmark(plan: &Plan, members: &BTreeMap<MemberName, MemberReplacement>) -> Description {
+    Description {
+        verb: "unmark",
+        object: names_or_count(members.keys()),
+        summary: "remove the marker files".to_owned(),
+        headline: format!("{}: remove the marker files", member_list(plan, members.keys())),
+        ..Description::default()
+    }
+}

@@ -1,0 +1,139 @@
+//! Describes the actions that prepare or complete a change of version.
+
+use super::{Description, Marker, member_list, names_or_count};
+use crate::plan::model::{BinaryRepair, DowngradeOrder, ReleasePin};
+use crate::units::Minor;
+use crate::view::prelude::*;
+use crate::view::terminal::words::{listed, span};
+
+pub(super) fn stage(
+    plan: &Plan,
+    version: &Version,
+    members: &[MemberName],
+    folder: &str,
+    programs: &[String],
+) -> Description {
+    let members = member_list(plan, members);
+    let pins = plan.releases.iter().filter(|pin| pin.version == *version);
+    Description {
+        verb: "stage",
+        object: version.to_string(),
+        summary: format!("stage etcd {version} on {members}"),
+        headline: format!("{members}: {} {version} into {folder}", listed(programs)),
+        details: pins.map(|pin| ("from", release(pin))).collect(),
+        ..Description::default()
+    }
+}
+
+fn release(pin: &ReleasePin) -> String {
+    let archive = pin.archive_sha256.map(|sha| format!(", archive sha256 {}", sha.short()));
+    let archive = archive.unwrap_or_else(|| ", a directory".to_owned());
+    let binaries = pin.binaries.iter().map(|(name, file)| format!("{name} {} ({})", file.sha256.short(), file.size));
+    let binaries = binaries.collect::<Vec<_>>().join(", ");
+    if let Some((image, digest)) = pin.image().zip(pin.archive_sha256) {
+        return format!("{image}, {}, image sha256:{digest}; sha256 of {binaries}", pin.arch);
+    }
+    let checked = match (pin.checked.as_str(), pin.archive_sha256) {
+        ("pinned", _) => "(pinned in the spec)".to_owned(),
+        ("sums", _) => "(matches SHA256SUMS)".to_owned(),
+        (_, Some(digest)) => {
+            format!("(unverified; pin it with sha256 = {{ \"{}-{}\" = \"{digest}\" }})", pin.version, pin.arch)
+        }
+        (_, None) => "(unverified)".to_owned(),
+    };
+    format!("{}, {}{archive} {checked}; sha256 of {binaries}", pin.source, pin.arch)
+}
+
+pub(super) fn preflight(plan: &Plan, version: &Version, members: &[MemberName]) -> Description {
+    let parser = if plan.kind.rolls_back() {
+        format!("the saved etcd {version} binary")
+    } else {
+        format!("the flag parser of etcd {version}")
+    };
+    Description {
+        verb: "preflight",
+        object: version.to_string(),
+        summary: format!("check that etcd {version} accepts each member's options"),
+        headline: format!("{}: check each member's options with {parser}", member_list(plan, members)),
+        ..Description::default()
+    }
+}
+
+pub(super) fn prepare(plan: &Plan, members: &[MemberName]) -> Description {
+    let work = if plan.kind.rolls_back() {
+        "verify the saved binary and stage it next to the running one".to_owned()
+    } else if plan.declared.runtime.uses_images() {
+        "record the current image, and check that the host has both".to_owned()
+    } else if plan.kind.downgrades() {
+        format!("save the running binary and stage {} next to it", plan.summary.to)
+    } else {
+        "save the old binary and stage the new one next to it".to_owned()
+    };
+    Description {
+        verb: "prepare",
+        object: names_or_count(members),
+        summary: "save the current binaries and prepare the swap".to_owned(),
+        headline: format!("{}: {work}", member_list(plan, members)),
+        ..Description::default()
+    }
+}
+
+pub(super) fn repair_binary(repair: &BinaryRepair) -> Description {
+    let BinaryRepair { member, path, from, to, .. } = repair;
+    let restart = if repair.is_down { "" } else { ", without a restart" };
+    Description {
+        verb: "repair",
+        object: member.to_string(),
+        summary: format!("repair the binary of {member}: {from} -> {to}"),
+        headline: format!("{member}: {path} {from} -> {to}{restart}"),
+        marker: Some(Marker::Changes),
+        ..Description::default()
+    }
+}
+
+pub(super) fn enable_downgrade(order: &DowngradeOrder) -> Description {
+    let to = &order.to;
+    Description {
+        verb: "downgrade",
+        object: format!("to {to}"),
+        summary: format!("enable the downgrade to {to}"),
+        headline: format!(
+            "all members: enable the downgrade to {to} (`downgrade validate`, `enable`); no member is stopped"
+        ),
+        details: downgrade_details(order),
+        marker: Some(Marker::Changes),
+        ..Description::default()
+    }
+}
+
+pub(super) fn cancel_downgrade(order: &DowngradeOrder) -> Description {
+    let to = &order.to;
+    Description {
+        verb: "cancel",
+        object: format!("downgrade to {to}"),
+        summary: format!("cancel the downgrade to {to}"),
+        headline: format!("all members: cancel the downgrade to {to} (`downgrade cancel`); no member is stopped"),
+        details: downgrade_details(order),
+        marker: Some(Marker::Changes),
+        ..Description::default()
+    }
+}
+
+fn downgrade_details(order: &DowngradeOrder) -> Vec<(&'static str, String)> {
+    let mut rows = Vec::new();
+    if !order.fact.is_empty() {
+        rows.push(("details", format!("quorate explain {}", order.fact)));
+    }
+    rows.push(("timeout", span(order.within)));
+    rows
+}
+
+pub(super) fn finish(version: &Version, minor: Minor) -> Description {
+    Description {
+        verb: "finish",
+        object: minor.to_string(),
+        summary: format!("check that the cluster version is {minor}"),
+        headline: format!("all members at {version}: wait until every member reports cluster version {minor}"),
+        ..Description::default()
+    }
+}
