@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Measures a follower under the highest write rate, and the replay of its log beside one transaction for each revision.
+# Measures a recorder under the highest write rate, and the replay of its log beside one transaction for each revision.
 #
 #   tests/bench/log.sh [CHANGES [RUNS]]      defaults: 1000000, and 3
 #
@@ -27,7 +27,7 @@ declare_members m1
 run_expect 0 quorate apply -auto-approve
 ctl m1 put /key value >/dev/null
 port=$("$TESTS/tools/free-ports" 1)
-start_service follower -follow "-listen=127.0.0.1:$port"
+start_service recorder -follow "-listen=127.0.0.1:$port"
 log_reaches 2
 
 "$LOAD" fill "$(endpoint m1)" --prefix=/fast/ "--keys=$changes" --batch=1 --workers=64 >/dev/null &
@@ -38,7 +38,7 @@ while (($(revision) < changes + 2)); do
   until=$(curl -fsS "http://127.0.0.1:$port/metrics" | sed -n 's/^quorate_backup_log_until_seconds.* //p')
   lag=$(($(date +%s) - until > lag ? $(date +%s) - until : lag))
 done
-echo "follower: $((changes / (SECONDS - started))) writes per second, at most $lag s behind, $(awk '/VmHWM/ { print $2 }' "/proc/$SERVICE/status") KB"
+echo "recorder: $((changes / (SECONDS - started))) writes per second, at most $lag s behind, $(awk '/VmHWM/ { print $2 }' "/proc/$SERVICE/status") KB"
 log_reaches "$(revision)"
 stop_service
 base=$(ranges '.[0].bases[0]')

@@ -51,11 +51,11 @@ measure() {
 save() { ctl m1 snapshot save "$WORK/snapshot.db" && rm "$WORK/snapshot.db"; }
 # Its base, and then a minute of recording, in which the first checkpoints are due.
 follow() {
-  start_service follower -follow
-  until grep -q 'is verified' "$WORK/follower.log"; do sleep 1; done
+  start_service recorder -follow
+  until grep -q 'is verified' "$WORK/recorder.log"; do sleep 1; done
   sleep 60
   stop_service
-  : >"$WORK/follower.log"
+  : >"$WORK/recorder.log"
   rm -r "$SPEC/.quorate/backups/_log"
 }
 

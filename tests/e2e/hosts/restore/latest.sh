@@ -21,7 +21,7 @@ SPEC=$WORK/spec
 mkdir "$SPEC"
 run_expect 0 quorate import "-ssh-config=$LAB_DIR/ssh_config" -etcd-user=root \
   "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz" 10.77.0.11
-start_service follower -follow
+start_service recorder -follow
 log_reaches 1
 
 log "all members are destroyed"

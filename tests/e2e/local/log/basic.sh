@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Follows a cluster through a crash, a restart of its members and a second follower. Then restores deleted keys and the
+# Records a cluster through a crash, a restart of its members and a second recorder. Then restores deleted keys and the
 # whole cluster, as docs/how-to/continuous-backup.md and deleted-keys.md show.
 # runs: first
 # shellcheck source=tests/lib.sh
@@ -40,7 +40,7 @@ assert_contains "$ERR" "no key matches -prefix=/ap/"
 run_expect 1 quorate restore -to-time=latest -auto-approve
 assert_contains "$ERR" "there is no change log"
 
-log "the log continues through kill -9, a second follower and a restart"
+log "the log continues through kill -9, a second recorder and a restart"
 port=$("$TESTS/tools/free-ports" 1)
 start_service first -follow
 log_reaches 4

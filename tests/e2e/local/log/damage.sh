@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Damages the store of a change log, with and without a follower. `backup list`, `drift`, the metrics, `verify` and `restore`
+# Damages the store of a change log, with and without a recorder. `backup list`, `drift`, the metrics, `verify` and `restore`
 # must agree on what is left. src/backup/log/tests/damage.rs tries every file.
 # runs: first
 # shellcheck source=tests/lib.sh
@@ -29,7 +29,7 @@ restores() {
 
 one_member damage 3.5.37 'verify = "hash"'
 STORE=$SPEC/.quorate/backups port=$("$TESTS/tools/free-ports" 1)
-start_service follower -follow
+start_service recorder -follow
 log_reaches 1
 write one
 
@@ -47,8 +47,8 @@ assert_contains "$OUT" "backup $newer is missing or damaged"
 cp "$WORK/copy" "$STORE/$newer/snapshot.db"
 assert_eq "$(ranges '.[0].bases | length')" 2 "bases after the file is back"
 
-log "a follower finds a damaged segment, reports it, and takes a new base"
-start_service follower -follow "-listen=127.0.0.1:$port"
+log "a recorder finds a damaged segment, reports it, and takes a new base"
+start_service recorder -follow "-listen=127.0.0.1:$port"
 write three
 good=$(revision)
 write lost
@@ -59,7 +59,7 @@ corrupt "$(segment_of $((good + 1)))"
 wait_for 60 "the metric" metric_is damaged 1
 write four 2
 assert_eq "$(ranges '.[0] | [.last_revision, .ends_at_hole] | @csv')" "$good,true" "the end of the first range"
-assert_contains "$(<"$WORK/follower.log")" "the segment after revision $good is missing or damaged"
+assert_contains "$(<"$WORK/recorder.log")" "the segment after revision $good is missing or damaged"
 assert_eq "$(findings)" log-intact "findings"
 wait_for 30 "the metric" metric_is revision "$(revision)"
 run_expect 1 quorate backup verify -all

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A property test: writes a random history to real etcd under a follower, restores random revisions of it, and compares
+# A property test: writes a random history to real etcd under a recorder, restores random revisions of it, and compares
 # their HashKV and leases with those that the source had. QUORATE_TEST_SEED repeats a history.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

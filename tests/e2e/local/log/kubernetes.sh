@@ -62,7 +62,7 @@ has_pod() { [[ -n $(k -n shop get pods -o name) ]]; }
 is_gone() { [[ -z $(k get "$@" --ignore-not-found -o name) ]]; }
 
 one_member kubernetes 3.5.37 'verify = "hash"'
-start_service follower -follow
+start_service recorder -follow
 log_reaches 1
 start_kubernetes
 {

@@ -52,7 +52,7 @@ assert_contains "$ERR" "-identity=FILE"
 run_expect 0 quorate backup log -key=/password "-identity=$WORK/key" -json
 assert_eq "$(json "$WORK/OUT" '.revisions[].revision')" "$(revision)" "the revision of the key"
 
-log "compaction overtakes a stopped follower"
+log "compaction overtakes a stopped recorder"
 stop_service
 for _ in 1 2 3; do ctl m1 put /missed yes >/dev/null; done
 ctl m1 compact "$(revision)" >/dev/null

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# A follower records one large deletion, and catches up with a long backlog while clients write. The result has the
+# A recorder records one large deletion, and catches up with a long backlog while clients write. The result has the
 # cluster's HashKV. The full suite uses production sizes on every version, and passes the limit of one revision.
 # runs: first
 # shellcheck source=tests/lib.sh

@@ -57,7 +57,7 @@ brought_up() {
   "$TESTS/cluster/stop" "$SPEC"
 }
 
-# A rung starts only after the members are up again.
+# An upgrade starts only after the members are up again.
 upgraded() {
   log "$1 -> $2: refused, restarted, then upgraded"
   use_process_spec "rung-$1" 'verify = "hash"'
