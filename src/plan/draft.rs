@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
 use crate::plan::basis;
 use crate::plan::estimate;
@@ -114,4 +115,10 @@ pub(super) fn edit_steps(plan: &mut Plan, mut edit: impl FnMut(&mut Step) -> boo
     }
     number_steps(&mut plan.rungs);
     plan.summary.estimate = estimate::total(plan.steps());
+}
+
+/// A plan, and what is predicted to hold once it has run.
+pub(crate) struct Projected<Facts = Inventory> {
+    pub plan: Plan,
+    pub after: Facts,
 }

@@ -4,12 +4,11 @@ pub(super) use crate::facts::inventory::{EtcdFacts, HostFacts, Inventory, Member
 pub(super) use crate::facts::settings::SettingsChange;
 pub(super) use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 pub(super) use crate::knowledge::{Feature, Knowledge};
-pub(super) use crate::plan::draft::Draft;
+pub(super) use crate::plan::draft::{Draft, Projected};
 pub(super) use crate::plan::estimate;
 pub(super) use crate::plan::findings::{Finding, Findings};
 pub(super) use crate::plan::input::Input;
 pub(super) use crate::plan::model::{Action, BinaryChange, Gate, Kind, Plan, Refusal, ReleasePin, Step, Undo};
-pub(super) use crate::plan::projection::Projected;
 pub(super) use crate::plan::rules::PlanRule;
 pub(super) use crate::plan::transition::Transition;
 pub(super) use crate::plan::{releases, transition};

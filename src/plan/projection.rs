@@ -4,12 +4,6 @@ use crate::facts::inventory::{EtcdProcess, Failure, Observed};
 use crate::plan::model::Operation;
 use crate::plan::prelude::*;
 
-/// A plan, and what is predicted to hold once it has run.
-pub(crate) struct Projected<Facts = Inventory> {
-    pub plan: Plan,
-    pub after: Facts,
-}
-
 /// Returns the members that the plan starts or restarts.
 pub(super) fn started_by(plan: &Plan) -> Vec<MemberName> {
     let is_start = |operation: &Operation| matches!(operation, Operation::Start { .. });

@@ -51,7 +51,8 @@ pub struct Changes<'a> {
     pub leader_id: Option<MemberId>,
     /// The leader, if it is a member that responds.
     pub leader: Option<&'a MemberName>,
-    /// The oldest running version, which new members get, so that the cluster version stays as it is.
+    /// The oldest running version, which new members get, so that the cluster version stays as it is. If no kept member
+    /// is on that minor, the cluster version rises before they join, and they get the oldest version of the kept ones.
     pub version: Version,
     /// The members with a CORRUPT alarm that are removed, or are no longer listed. etcd uses 0 if it cannot tell which
     /// member differs.
@@ -95,7 +96,9 @@ impl<'a> Changes<'a> {
         // left. The leader goes last within its group, so that leadership moves at most once.
         let is_leader = |change: &MemberChange<'_>| change.entry.map(|entry| entry.id) == newest.leader;
         all.sort_by_key(|change| (change.is_up(), change.is_voting(), !change.joins, is_leader(change)));
-        let version = survey.serving_in_cluster().map(|(_, etcd)| &etcd.server_version).min()?.clone();
+        let oldest = survey.serving_in_cluster().map(|(_, etcd)| &etcd.server_version).min()?;
+        let oldest_kept = kept.iter().filter_map(|member| Some(&member.etcd()?.server_version)).min();
+        let version = oldest_kept.filter(|version| version.minor() > oldest.minor()).unwrap_or(oldest).clone();
         let stays = |id: MemberId| {
             let is_removed = all.iter().any(|change| change.entry.is_some_and(|entry| entry.id == id));
             !is_removed && newest.members.iter().any(|listed| listed.id == id)

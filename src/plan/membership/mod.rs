@@ -18,6 +18,7 @@ mod projection;
 mod steps;
 pub(super) mod trial;
 pub(crate) mod unlisted;
+mod version_rise;
 
 use crate::facts::inventory::ListedMember;
 use crate::plan::checks::{disk_space, quota, safe_start};
@@ -113,7 +114,10 @@ pub(super) fn plan_changes(
     // A stopped survivor may have an alarm that nobody can report.
     let no_space = purpose != Purpose::Apply || quota::is_exhausted(&kept, input.knowledge);
     let prepared = steps::Prepared { backup, pins: &pins, joiners, edits };
-    let steps = steps::build(input, changes, &kept, prepared, no_space);
+    let mut steps = steps::build(input, changes, &kept, prepared, no_space);
+    if let Some(old) = version_rise::minor_left_behind(changes, purpose, input.knowledge) {
+        version_rise::announce(input, old, changes.version.minor(), &mut steps, &mut findings);
+    }
     let kind = if purpose == Purpose::Apply { Kind::Membership } else { Kind::Recover };
     let clients = vec!["update the endpoints of clients: a removed member stops serving at once".to_owned()];
     let draft = Draft::at(kind, &changes.version).steps(steps, clients).releases(pins.into_values());

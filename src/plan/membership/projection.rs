@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use super::changes::Changes;
 use super::derive::replace_word;
+use super::{Purpose, version_rise};
 use crate::diff::url_list::{self, ADVERTISE_CLIENT, ADVERTISE_PEER};
 use crate::facts::inventory::{Alarm, DataDirFacts, ListedMember, Observed, OptionFact, OptionSource};
 use crate::formats::options::Sources;
@@ -78,8 +79,13 @@ pub fn afterwards(input: &Input<'_>, changes: &Changes<'_>, plan: &Plan) -> Inve
         }
         inventory.members.push(view);
     }
+    let does_version_rise = version_rise::minor_left_behind(changes, Purpose::Apply, input.knowledge).is_some();
+    let minor = changes.version.minor();
     for view in &mut inventory.members {
         if let Observed::Known(etcd) = &mut view.etcd {
+            if does_version_rise {
+                etcd.cluster_version = Some(Version::new(minor.major(), minor.number(), 0));
+            }
             etcd.members.extend(added.iter().cloned());
             etcd.members.sort();
         }

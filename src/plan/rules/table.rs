@@ -711,6 +711,11 @@ plan_rules! {
         "A removed member is stopped and disabled, and its data is moved aside, if its host can be reached.",
         "The cluster rejects a removed member, but its service would keep trying to start.",
         "If the host returns, apply again while the member is declared absent, or stop and disable etcd there.";
+    RemovalEndsUpgrade: "removal-ends-upgrade",
+        "Removing or replacing the last member on the older minor version completes an upgrade.",
+        "The cluster version rises as soon as every listed member runs the newer minor version.",
+        "To undo the upgrade instead, run `quorate rollback` first, which needs the data of every member. Otherwise \
+         going back takes a downgrade or a restore.";
     ReplacedOnce: "replaced-once",
         "An apply that stopped after its replacements does not repeat them when it is run again.",
         "Members are changed only while all others are healthy, and an interrupted upgrade may have left one down.",

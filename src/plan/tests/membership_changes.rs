@@ -472,3 +472,20 @@ fn the_run_pauses_once_between_the_additions_and_the_removals() {
     assert!(outline(&added.changed(&[])).contains("pause"), "an interrupted run has not paused");
     assert!(!outline(&added.membership_after(Some(&held), &[]).unwrap().unwrap()).contains("pause"));
 }
+
+#[test]
+fn removing_the_last_member_on_the_old_minor_is_a_point_of_no_return() {
+    let mixed = || healthy("3.4.45").managed().to("3.5.37").by(&["3.4.45"]).runs("m2", "3.5.37").runs("m3", "3.5.37");
+    let ends_upgrade = |plan: &Plan| plan.warnings.iter().any(|note| note.rule == "removal-ends-upgrade");
+    let joins_on = |plan: &Plan, member| plan.creation_of(&name(member)).unwrap().version.to_string();
+
+    let replacement = mixed().changed(&["m1"]);
+    assert!(ends_upgrade(&replacement));
+    assert_eq!(joins_on(&replacement, "m1"), "3.5.37");
+    assert!(ends_upgrade(&mixed().absent("m1").changed(&[])));
+    assert!(mixed().apply(&["m1"]).0.unwrap().later.is_empty(), "no upgrade is left");
+
+    let replacement = mixed().changed(&["m2"]);
+    assert!(!ends_upgrade(&replacement));
+    assert_eq!(joins_on(&replacement, "m2"), "3.4.45");
+}

@@ -88,8 +88,8 @@ fn render(plan: &Plan, verdict: Option<&RehearsalVerdict>, detail: Detail) -> St
     page.rule();
     if detail < Detail::All {
         page.paragraph(&format!(
-            "Later stages are shortened to fit GitHub's limit of {} characters. Run `quorate show -verbose FILE` to \
-             see everything.",
+            "The whole plan exceeds GitHub's limit of {} characters, so any later stages are shortened. Run \
+             `quorate show -verbose FILE` to see everything.",
             grouped(MAX_CHARACTERS as u64)
         ));
     }

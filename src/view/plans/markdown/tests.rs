@@ -127,7 +127,7 @@ fn a_long_upgrade_path_is_shortened_to_fit() {
         let text = plan_markdown(&plan);
         let (now, later) = text.split_once("\n### ").unwrap();
         assert!(fits(&text) && now.contains("Step details"), "{}", text.chars().count());
-        assert!(text.contains("Later stages are shortened to fit GitHub's limit of 65,536 characters"));
+        assert!(text.contains("GitHub's limit of 65,536 characters, so any later stages are shortened"));
         assert!(times == 5 || (later.contains(kept) && !later.contains(left_out)), "{later}");
         check(&text);
     }
