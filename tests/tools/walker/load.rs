@@ -74,8 +74,9 @@ impl Ledger {
             .for_each(|write| write.is_given_up = true);
     }
 
-    /// Reads every write back from each member that is healthy.
-    pub fn verify(&self, client: Client<'_>) -> Checked {
+    /// Reads every write back from each member that is healthy. Returns how many could be read.
+    pub fn verify(&self, client: Client<'_>) -> Checked<usize> {
+        let mut readers = 0;
         let expected: Vec<String> = self
             .writes
             .lock()
@@ -91,6 +92,7 @@ impl Ledger {
             else {
                 continue;
             };
+            readers += 1;
             let found: BTreeSet<&str> = listing.lines().collect();
             let lost: Vec<&String> = expected.iter().filter(|key| !found.contains(key.as_str())).collect();
             if let Some(first) = lost.first() {
@@ -99,7 +101,7 @@ impl Ledger {
                 );
             }
         }
-        Ok(())
+        Ok(readers)
     }
 }
 

@@ -6,6 +6,7 @@
 mod advice;
 mod checker;
 mod client;
+mod commands;
 mod faults;
 mod hosts;
 mod load;
@@ -106,9 +107,12 @@ impl From<serde_json::Error> for Failure {
 
 pub type Checked<T = ()> = Result<T, Failure>;
 
-fn parse_seeds(text: &str) -> Result<RangeInclusive<u64>, std::num::ParseIntError> {
+fn parse_seeds(text: &str) -> Result<RangeInclusive<u64>, String> {
     let (first, last) = text.split_once('-').unwrap_or((text, text));
-    Ok(first.parse()?..=last.parse()?)
+    match (first.parse(), last.parse()) {
+        (Ok(first), Ok(last)) if first <= last => Ok(first..=last),
+        _ => Err("expected a number, or an ascending range such as 1-100".to_owned()),
+    }
 }
 
 fn main() -> ExitCode {

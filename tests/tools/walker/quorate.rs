@@ -16,6 +16,7 @@ use crate::{Checked, FailureKind, shell};
 const MAX_TIME: Duration = Duration::from_secs(600);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 const PANIC_STATUS: i32 = 101;
+pub const RUN_STARTED: &str = "started on cluster";
 
 pub struct Quorate<'a> {
     pub binary: &'a Path,
@@ -36,6 +37,19 @@ pub struct Ran {
 impl Ran {
     pub fn succeeded(&self) -> bool {
         self.status == Some(0)
+    }
+
+    /// Returns the line in which a command that ran to its end reports its success.
+    pub fn final_claim(&self) -> Option<&str> {
+        self.output.lines().rfind(|line| line.starts_with("Done in")).filter(|_| self.succeeded() && !self.was_cut)
+    }
+
+    pub fn is_done(&self) -> bool {
+        self.final_claim().is_some()
+    }
+
+    pub fn has_started_run(&self) -> bool {
+        self.says(RUN_STARTED)
     }
 
     /// Whether the output has these words, wherever its lines break.

@@ -14,7 +14,7 @@ use crate::client::Client;
 use crate::faults::Targets;
 use crate::hosts::{Hosts, Slot};
 use crate::load::Ledger;
-use crate::quorate::{Quorate, Ran};
+use crate::quorate::{Quorate, RUN_STARTED, Ran};
 use crate::spec::{Spec, VERSIONS};
 use crate::steps::{Cut, Route, Step};
 use crate::{Checked, Failure, FailureKind, pki, shell};
@@ -22,7 +22,7 @@ use crate::{Checked, Failure, FailureKind, pki, shell};
 const MAX_STALL: Duration = Duration::from_secs(5);
 
 /// A claim is false only if it stays so for this many seconds, because the checker may meet an election.
-const SECONDS_TO_CONFIRM: u64 = 6;
+pub const SECONDS_TO_CONFIRM: u64 = 6;
 
 /// With any of these words, a successful apply does not claim to have reached the spec.
 const LEAVES_DIFFERENCES: [&str; 5] =
@@ -78,8 +78,9 @@ pub struct Walk<'a> {
     broken_since: SystemTime,
     /// When the version first changed. No rollback point is older.
     first_upgrade: Option<SystemTime>,
-    /// An approved plan has said, during the current step, that clients would have to wait.
-    is_downtime_approved: bool,
+    /// Clients may wait during the current step, because an approved plan has said so or the walker has broken something. A
+    /// run that fails by itself is no excuse.
+    is_stall_excused: bool,
     /// The last `Apply` step was refused.
     was_refused: bool,
     pub counts: Counts,
@@ -109,7 +110,7 @@ impl Walk<'_> {
                 faults: 0,
                 broken_since: SystemTime::now(),
                 first_upgrade: None,
-                is_downtime_approved: false,
+                is_stall_excused: false,
                 was_refused: false,
                 counts: Counts::default(),
             };
@@ -124,7 +125,10 @@ impl Walk<'_> {
 
     fn take_all(&mut self, steps: &[Step], taken: &mut usize) -> Checked {
         self.declare(self.spec.clone())?;
-        if !self.change(&["apply"], None)?.succeeded() {
+        let first = self.change(&["apply"], None)?;
+        // Claims are recognized by their words, so new wording must not pass unnoticed.
+        let is_created = first.has_started_run() && first.is_done();
+        if !(is_created || self.client.hosts.is_adopted() && first.succeeded()) {
             return Err(FailureKind::Setup.because("the first apply has failed"));
         }
         let (ledger, client) = (self.ledger, self.client);
@@ -146,15 +150,18 @@ impl Walk<'_> {
 
     /// Checks afterwards that the writing client has lost nothing, and has not waited without a reason.
     fn watching_clients(&mut self, act: impl FnOnce(&mut Self) -> Checked) -> Checked {
-        let (started, faults_before) = (SystemTime::now(), self.faults);
-        self.is_downtime_approved = false;
+        let started = SystemTime::now();
+        self.is_stall_excused = self.faults > 0;
         act(self)?;
         let stall = self.ledger.longest_stall(started);
-        let has_fault = faults_before > 0 || self.broken_since > started;
-        if stall > MAX_STALL && !has_fault && !self.is_downtime_approved {
+        if stall > MAX_STALL && !self.is_stall_excused {
             return Err(FailureKind::Stall.because(format!("no write was acknowledged for {stall:.1?}")));
         }
-        self.ledger.verify(self.client)
+        let readers = self.ledger.verify(self.client)?;
+        if readers == 0 && self.faults == 0 {
+            return Err(FailureKind::LostWrite.because("no member returns the writes"));
+        }
+        Ok(())
     }
 
     fn take(&mut self, step: &Step) -> Checked {
@@ -185,6 +192,7 @@ impl Walk<'_> {
                 let began = SystemTime::now();
                 if Targets::find(self.client).change(self.client, *change, *number)? {
                     self.record_fault(began);
+                    self.is_stall_excused = true;
                 }
             }
             Step::Break { faults, is_repaired } => {
@@ -192,60 +200,22 @@ impl Walk<'_> {
                 for (fault, number) in faults {
                     if targets.inject(self.client, *fault, *number)? {
                         self.record_fault(began);
+                        self.is_stall_excused = true;
                     }
                 }
                 self.check_claims()?;
                 return if *is_repaired { self.follow_advice() } else { Ok(()) };
             }
-            Step::Rollback { by_points: true } => drop(self.change(&["rollback", "-points"], None)?),
-            Step::Rollback { by_points: false } => drop(self.change(&["rollback"], None)?),
+            Step::Rollback { by_points } => self.roll_back(*by_points)?,
             Step::Restore(age) => self.restore(*age)?,
             Step::Maintain(cut) => self.maintain(*cut)?,
             Step::PrepareStop(number) => self.stop_if_allowed(*number)?,
             // Plain processes run on this machine, which must not depend on a refusal to stay up.
-            Step::Reboot(cut) if self.client.hosts.is_adopted() => {
-                self.change(&["reboot"], *cut)?;
-                self.client.hosts.await_boots()?;
-            }
-            Step::Restart | Step::Reboot(_) => drop(self.change(&["restart"], None)?),
-            Step::Defrag => drop(self.change(&["defrag"], None)?),
+            Step::Reboot(cut) if self.client.hosts.is_adopted() => self.reboot(*cut)?,
+            Step::Restart | Step::Reboot(_) => self.restart()?,
+            Step::Defrag => self.defrag()?,
         }
         self.check_claims()
-    }
-
-    /// Whatever the spec has pending, `maintain` must leave each member's version alone.
-    fn maintain(&mut self, cut: Option<Cut>) -> Checked {
-        let client = self.client;
-        let version_of = |slot| {
-            let versions = client.get(&client.healthy_endpoint(slot)?, "/version").ok()?;
-            Some(serde_json::from_str::<serde_json::Value>(&versions).ok()?["etcdserver"].clone())
-        };
-        let before: Vec<_> = Slot::all().map(version_of).collect();
-        self.change(&["maintain"], cut)?;
-        for (slot, before) in Slot::all().zip(before) {
-            if before.zip(version_of(slot)).is_some_and(|(before, after)| before != after) {
-                return Err(FailureKind::FalseClaim.because(format!("maintain changed the version of {slot}")));
-            }
-        }
-        Ok(())
-    }
-
-    /// The stop counts as no fault, so the writing client must not notice it.
-    fn stop_if_allowed(&mut self, number: usize) -> Checked {
-        let serving: Vec<Slot> = Slot::all().filter(|slot| self.client.healthy_endpoint(*slot).is_some()).collect();
-        let Some(&slot) = serving.get(number % serving.len().max(1)) else { return Ok(()) };
-        if !self.quorate.run(&["prepare-stop", &slot.to_string()])?.succeeded() {
-            return Ok(());
-        }
-        self.client.hosts.kill(slot)?;
-        if self.client.any_healthy_endpoint().is_err() {
-            return Err(FailureKind::FalseClaim
-                .because(format!("{slot} could stop, but the others are not healthy without it")));
-        }
-        self.client.hosts.start_member(slot)?;
-        let is_back =
-            || self.client.healthy_endpoint(slot).map(drop).ok_or(format!("{slot} could stop, but does not come back"));
-        shell::retry(SECONDS_TO_CONFIRM, is_back).map_err(|why| FailureKind::FalseClaim.because(why))
     }
 
     fn record_fault(&mut self, at: SystemTime) {
@@ -262,18 +232,8 @@ impl Walk<'_> {
         Ok(std::fs::write(self.quorate.spec_dir.join("cluster.hcl"), text)?)
     }
 
-    /// Takes a backup, and restores that or an older one.
-    fn restore(&mut self, age: usize) -> Checked {
-        self.quorate.run(&["backup"])?;
-        let backups = self.backups()?;
-        match backups.iter().rev().nth(age).or(backups.first()) {
-            Some((_, id)) => self.change(&["restore", id], None).map(drop),
-            None => Ok(()),
-        }
-    }
-
     /// Returns the time and the ID of each backup, oldest first.
-    fn backups(&self) -> Checked<Vec<(SystemTime, String)>> {
+    pub fn backups(&self) -> Checked<Vec<(SystemTime, String)>> {
         let listing = self.quorate.run(&["backup", "list", "-json"])?.json();
         let describe = |backup: &serde_json::Value| {
             let taken_at = OffsetDateTime::parse(backup["taken_at"].as_str()?, &Rfc3339).ok()?;
@@ -293,7 +253,7 @@ impl Walk<'_> {
         if ran.says("~ version") {
             self.first_upgrade.get_or_insert(started);
         }
-        if ran.says("started on cluster") {
+        if ran.has_started_run() {
             self.accept_losses(args, &ran)?;
             if !ran.succeeded() {
                 self.record_fault(started);
@@ -303,14 +263,16 @@ impl Walk<'_> {
             return Ok(ran);
         }
         // Whatever has been approved must have been shown before the first stage.
-        let approved = ran.output.split("started on cluster").next().unwrap_or_default();
+        let approved = ran.output.split(RUN_STARTED).next().unwrap_or_default();
         let is_upgraded = minor_before.zip(self.cluster_version()).is_some_and(|(before, after)| before < after);
-        if args[0] == "apply" && self.faults == 0 && is_upgraded && !approved.contains("no return") {
+        // After an interruption the version may rise by itself, but not while a member has to be replaced.
+        let is_cause = self.faults == 0 || args.iter().any(|arg| arg.starts_with("-replace"));
+        if args[0] == "apply" && is_cause && is_upgraded && !approved.contains("no return") {
             return Err(FailureKind::FalseClaim.because("the approved plan did not show the point of no return"));
         }
         if args[0] == "apply" && !LEAVES_DIFFERENCES.iter().any(|words| ran.says(words)) {
             self.confirm("a successful apply", |checker| checker.matches_spec())?;
-        } else if args[0] != "apply" && ran.says("Done in") {
+        } else if args[0] != "apply" && ran.is_done() {
             self.confirm("Done", |checker| checker.is_healthy())?;
         }
         Ok(ran)
@@ -325,7 +287,7 @@ impl Walk<'_> {
 
     /// Takes a plan at its word if it has announced downtime or the loss of writes.
     fn accept_losses(&mut self, args: &[&str], ran: &Ran) -> Checked {
-        self.is_downtime_approved |= ran.says("downtime");
+        self.is_stall_excused |= ran.was_cut || ran.says("downtime");
         let lost_since = match args {
             ["restore", id, ..] => self.backups()?.into_iter().find(|(_, own)| own == id).map(|(taken_at, _)| taken_at),
             ["rollback", "-points"] => self.first_upgrade,
@@ -349,8 +311,10 @@ impl Walk<'_> {
 
     /// Asks the commands that only read, and checks every all-clear.
     pub fn check_claims(&mut self) -> Checked {
-        let has_no_changes = self.quorate.run(&["plan"])?.says("No changes.");
-        let has_no_drift = self.quorate.run(&["drift"])?.says("has no drift");
+        let plan = self.quorate.run(&["plan", "-detailed-exitcode"])?;
+        let has_no_changes = plan.succeeded() || plan.says("No changes.");
+        let drift = self.quorate.run(&["drift"])?;
+        let has_no_drift = drift.succeeded() || drift.says("has no drift");
         let is_healthy = self.quorate.run(&["status"])?.says("walk is healthy");
         match (has_no_changes, has_no_drift) {
             (true, _) => self.confirm("\"No changes\"", |checker| checker.matches_spec())?,
@@ -359,6 +323,9 @@ impl Walk<'_> {
             _ => {}
         }
         if has_no_changes && is_healthy {
+            if drift.status == Some(1) {
+                return Err(FailureKind::Crash.because("drift cannot check a healthy cluster"));
+            }
             self.faults = 0;
         }
         Ok(())

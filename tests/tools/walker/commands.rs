@@ -1,0 +1,110 @@
+//! The steps that run a command other than `apply`. Each checks that the command has done its own job.
+
+use std::collections::BTreeMap;
+
+use crate::hosts::Slot;
+use crate::quorate::Ran;
+use crate::steps::Cut;
+use crate::walk::{SECONDS_TO_CONFIRM, Walk};
+use crate::{Checked, FailureKind, shell};
+
+const WRITTEN_AFTER_BACKUP: &str = "/written-after-the-backup";
+
+impl Walk<'_> {
+    pub fn restart(&mut self) -> Checked {
+        self.renew_on_each_member("restart", "echo $pid")
+    }
+
+    pub fn reboot(&mut self, cut: Option<Cut>) -> Checked {
+        self.change(&["reboot"], cut)?;
+        self.client.hosts.await_boots()
+    }
+
+    /// A defragmentation writes a new file, and renames it over the old one.
+    pub fn defrag(&mut self) -> Checked {
+        self.renew_on_each_member("defrag", "stat -c '%i %w' \"$data/member/snap/db\"")
+    }
+
+    /// Runs a command after which `probe` must print something new on the host of each member that was healthy.
+    fn renew_on_each_member(&mut self, command: &str, probe: &str) -> Checked {
+        let hosts = self.client.hosts;
+        let before: Vec<_> = self.versions().into_keys().map(|slot| (slot, hosts.run(slot, probe).ok())).collect();
+        if !self.change(&[command], None)?.is_done() {
+            return Ok(());
+        }
+        match before.into_iter().find(|(slot, before)| hosts.run(*slot, probe).ok() == *before) {
+            Some((slot, _)) => Err(FailureKind::FalseClaim.because(format!("{command} is done, but left out {slot}"))),
+            None => Ok(()),
+        }
+    }
+
+    pub fn roll_back(&mut self, by_points: bool) -> Checked {
+        let args: &[&str] = if by_points { &["rollback", "-points"] } else { &["rollback"] };
+        let ran = self.change(args, None)?;
+        self.check_named_version(&ran)
+    }
+
+    /// Takes a backup, and restores that or an older one.
+    pub fn restore(&mut self, age: usize) -> Checked {
+        self.quorate.run(&["backup"])?;
+        let backups = self.backups()?;
+        let Some((_, id)) = backups.iter().rev().nth(age).or(backups.first()) else { return Ok(()) };
+        let client = self.client;
+        let etcdctl = |args: &[&str]| client.etcdctl(&client.any_healthy_endpoint()?, args);
+        let key = format!("{WRITTEN_AFTER_BACKUP}/{}", self.counts.changes);
+        let is_written = etcdctl(&["put", &key, "value"]).is_ok();
+        let ran = self.change(&["restore", id], None)?;
+        if is_written && ran.is_done() && shell::retry(SECONDS_TO_CONFIRM, || etcdctl(&["get", &key]))?.contains(&key) {
+            return Err(FailureKind::FalseClaim.because("the restored cluster has a key that is newer than the backup"));
+        }
+        self.check_named_version(&ran)
+    }
+
+    /// Every member must run the version that the command has named in the end.
+    fn check_named_version(&self, ran: &Ran) -> Checked {
+        let Some(claim) = ran.final_claim() else { return Ok(()) };
+        match self.versions().into_iter().find(|(_, version)| !claim.contains(version.as_str())) {
+            Some((slot, version)) => Err(FailureKind::FalseClaim.because(format!("{claim} But {slot} runs {version}"))),
+            None => Ok(()),
+        }
+    }
+
+    /// Whatever the spec has pending, `maintain` must leave each member's version alone.
+    pub fn maintain(&mut self, cut: Option<Cut>) -> Checked {
+        let before = self.versions();
+        self.change(&["maintain"], cut)?;
+        for (slot, after) in self.versions() {
+            if before.get(&slot).is_some_and(|before| *before != after) {
+                return Err(FailureKind::FalseClaim.because(format!("maintain changed the version of {slot}")));
+            }
+        }
+        Ok(())
+    }
+
+    /// The stop counts as no fault, so the writing client must not notice it.
+    pub fn stop_if_allowed(&mut self, number: usize) -> Checked {
+        let serving: Vec<Slot> = Slot::all().filter(|slot| self.client.healthy_endpoint(*slot).is_some()).collect();
+        let Some(&slot) = serving.get(number % serving.len().max(1)) else { return Ok(()) };
+        if !self.quorate.run(&["prepare-stop", &slot.to_string()])?.succeeded() {
+            return Ok(());
+        }
+        self.client.hosts.kill(slot)?;
+        if self.client.any_healthy_endpoint().is_err() {
+            return Err(FailureKind::FalseClaim
+                .because(format!("{slot} could stop, but the others are not healthy without it")));
+        }
+        self.client.hosts.start_member(slot)?;
+        let is_back =
+            || self.client.healthy_endpoint(slot).map(drop).ok_or(format!("{slot} could stop, but does not come back"));
+        shell::retry(SECONDS_TO_CONFIRM, is_back).map_err(|why| FailureKind::FalseClaim.because(why))
+    }
+
+    /// Returns the version of each healthy member.
+    fn versions(&self) -> BTreeMap<Slot, String> {
+        let version_of = |slot| {
+            let versions = self.client.get(&self.client.healthy_endpoint(slot)?, "/version").ok()?;
+            Some(serde_json::from_str::<serde_json::Value>(&versions).ok()?["etcdserver"].as_str()?.to_owned())
+        };
+        Slot::all().filter_map(|slot| Some((slot, version_of(slot)?))).collect()
+    }
+}
