@@ -97,7 +97,11 @@ impl<'a> ActiveRun<'a> {
         let all_healthy = step.before.iter().any(|gate| matches!(gate, Gate::AllHealthy { .. }));
         let is_rollback = self.hand.command != Command::Apply;
         let others = if is_rollback && !all_healthy { Others::HaveQuorum } else { Others::Healthy };
-        let truth = self.judged_on(&step.before);
+        let mut truth = self.judged_on(&step.before);
+        // Making room needs every member, so a move that was planned under NOSPACE goes ahead.
+        if self.plan.kind == Kind::Urls && step.before.iter().any(|gate| matches!(gate, Gate::AllServe { .. })) {
+            truth.alarm.take_if(|(_, kind)| *kind == "NOSPACE");
+        }
         self.sim.world.record_ready(no, &truth, &self.hand, others);
     }
 
