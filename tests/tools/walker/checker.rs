@@ -84,7 +84,8 @@ impl Checker<'_> {
         let expected = match self.spec.tls {
             // The spec of an adopted cluster that is silent about TLS leaves it as it is.
             None if self.client.hosts.is_adopted() => schemes,
-            None => Schemes { plain_clients: true, tls_clients: false, tls_peers: false },
+            // It declares HTTP URLs. An HTTPS listener that an earlier spec has added stays, like any undeclared option.
+            None => Schemes { plain_clients: true, tls_peers: false, ..schemes },
             Some(tls) => Schemes { plain_clients: tls == Tls::Optional, tls_clients: true, tls_peers: true },
         };
         require(schemes == expected, || format!("serves {schemes:?} at {}, not {expected:?}", place.address))?;

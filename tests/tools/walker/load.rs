@@ -116,6 +116,11 @@ fn put(client: Client<'_>, endpoint: &Endpoint, key: &str, token: &mut Option<St
         Ok(_) => return true,
         // Only a member that has responded is worth a login.
         Err(failure) if failure.detail.contains("returned error") => {}
+        // A token names a raft index, and etcd waits for it. After a restore, that index may lie in the future.
+        Err(failure) if failure.detail.contains("timed out") => {
+            *token = None;
+            return false;
+        }
         Err(_) => return false,
     }
     let login = post("/v3/auth/authenticate", json!({ "name": ADMIN, "password": ADMIN_PASSWORD }), None);
