@@ -110,6 +110,22 @@ impl Session {
         Err(unusable_ca(format!("no reachable host has a readable PEM file at {path}")))
     }
 
+    /// Refuses a restore or a recovery that would create a member under a CA that the others do not trust yet.
+    pub(super) async fn check_ca_of_new_members(
+        &self,
+        plan: &Plan,
+        live: &mut Live,
+        events: Events<'_>,
+    ) -> Result<(), SessionError> {
+        let names = self.cluster.members.iter().map(|member| &member.name);
+        let created: Vec<MemberName> = names.filter(|name| plan.creation_of(name).is_some()).cloned().collect();
+        if created.is_empty() {
+            return Ok(());
+        }
+        let Some(observed) = self.observe_certificates(live, &created).await? else { return Ok(()) };
+        self.decide(live, events, |input, _| Ok(certificates::check_new_member(input, &observed)?)).await
+    }
+
     /// Gives a run the CA, and clients that will be accepted once the run has changed the members' certificates.
     pub(super) async fn add_authority(&self, world: &mut World, plan: &Plan, live: &Live) -> Result<(), SessionError> {
         let Some(policy) = &self.cluster.certificates else { return Ok(()) };

@@ -59,6 +59,7 @@ impl Session {
         let log_end = newest.map(|range| (range.timeline.cluster_id, range.last, range.until));
         let request = RecoveryRequest { from, lost, logs, forced, verdicts, retired, has_moved_back, log_end };
         let plan = self.decide(&mut live, events, |input, gathered| recover::decide(input, &request, gathered)).await?;
+        Box::pin(self.check_ca_of_new_members(&plan, &mut live, events)).await?;
         Ok(Planned { plan, live })
     }
 

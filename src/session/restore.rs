@@ -138,10 +138,13 @@ impl Session {
         let dir = self.state.restores_dir(&self.cluster.name).ok();
         let packed =
             |run: &str| dir.as_ref().is_some_and(|dir| packed_set::load(dir, run).is_ok_and(|set| set.is_some()));
-        self.decide(live, events, |input, gathered| {
-            restore::decide(&RestoreInput { input: *input, backup, begin, packed: &packed }, gathered)
-        })
-        .await
+        let plan = self
+            .decide(live, events, |input, gathered| {
+                restore::decide(&RestoreInput { input: *input, backup, begin, packed: &packed }, gathered)
+            })
+            .await?;
+        Box::pin(self.check_ca_of_new_members(&plan, live, events)).await?;
+        Ok(plan)
     }
 
     async fn examine(&self, opened: &Opened, live: &Live) -> Result<Examined, SessionError> {

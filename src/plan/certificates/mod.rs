@@ -45,7 +45,8 @@ pub(crate) fn check_new_member(input: &Input<'_>, observed: &Observed) -> Result
         findings.rule(PlanRule::CaRotation).refuse(Finding {
             observed: "a member is to be added, but the others do not trust ca_cert yet",
             expected: "the members must accept the new member's certificate",
-            hint: "change the members and the CA in separate applies",
+            hint: "change the members and the CA in separate applies. For a repair, declare the previous CA until \
+                   it is done",
         });
     }
     findings.stop_if_refused()

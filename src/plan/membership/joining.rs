@@ -10,6 +10,7 @@ use crate::facts::inventory::OptionSource;
 use crate::facts::urls::address_of;
 use crate::health::traces;
 use crate::plan::checks::hosts::check_certificate_files;
+use crate::plan::checks::peer_tls;
 use crate::plan::checks::{disk_space, safe_start};
 use crate::plan::create;
 use crate::plan::model::{CreateAction, Retirement};
@@ -100,6 +101,12 @@ fn created(
     pins: &BTreeMap<String, &ReleasePin>,
     findings: &mut Findings,
 ) -> Option<Joiner> {
+    // A member of an adopted cluster gets its TLS from its model, not from the spec.
+    if input.cluster.runtime.is_managed()
+        && !peer_tls::check_not_dropped(input.cluster, change.declared, &changes.kept, findings)
+    {
+        return None;
+    }
     let derived = derived_cluster(input.cluster, input.inventory, change.declared, input.knowledge);
     let mut cluster = if let Some(derived) = derived {
         derived
@@ -221,7 +228,10 @@ fn check_host(cluster: &Cluster, change: &MemberChange<'_>, host: &HostFacts, fi
             |url: &str| url == declared || (cluster.tls().is_some() && address_of(url) == address_of(&declared));
         if let Some(old) = advertised.filter(|old| !is_set && !old.value.split(',').any(is_declared)) {
             let seen = format!("its client URL would change from {} to {declared} on the same host", old.value);
-            refuse(change, seen, "keep the URL, or remove the member and add one with another name", findings);
+            let url = old.value.split(',').next().unwrap_or_default();
+            let hint =
+                format!("set client_url = \"{url}\" in its block, or remove it and add a member of another name");
+            refuse(change, seen, &hint, findings);
         }
         return;
     }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::facts::inventory::ListedMember;
 use crate::health::traces;
+use crate::plan::checks::peer_tls;
 use crate::plan::model::{CreateAction, RestoreMember};
 use crate::plan::prelude::*;
 use crate::plan::restore::RestoreInput;
@@ -48,6 +49,10 @@ pub(super) fn to_create(input: &Input<'_>, survey: &Survey<'_>, findings: &mut F
     }
     if absent.is_empty() {
         return Vec::new();
+    }
+    for new in input.cluster.members.iter().filter(|member| absent.contains(&&member.name)) {
+        peer_tls::check_not_dropped(input.cluster, new, &survey.members, findings);
+        peer_tls::check_not_pending(input.cluster, new, &survey.members, findings);
     }
     let actions = create::actions(input, survey, findings);
     actions.into_iter().filter(|action| absent.contains(&&action.member)).collect()

@@ -489,3 +489,17 @@ fn removing_the_last_member_on_the_old_minor_is_a_point_of_no_return() {
     assert!(!ends_upgrade(&replacement));
     assert_eq!(joins_on(&replacement, "m2"), "3.4.45");
 }
+
+#[test]
+fn a_spec_from_before_tls_creates_no_member_beside_peers_that_use_it() {
+    let secured = || {
+        healthy("3.5.37").managed().every_facts(|facts| {
+            facts.options.retain(|option| option.name != "initial-advertise-peer-urls");
+            facts.options.push(argument("initial-advertise-peer-urls", "https://10.0.0.11:2380"));
+        })
+    };
+    for refused in [secured().membership(&["m2"]), secured().not_created("m3").membership(&[])] {
+        let refusals = refused.unwrap().unwrap_err();
+        assert!(refusals.iter().any(|refusal| refusal.fix.contains("`certificates` block")), "{refusals:?}");
+    }
+}

@@ -178,6 +178,14 @@ fn one_host_is_new() {
 }
 
 #[test]
+fn a_new_member_cannot_have_tls_that_the_others_lack() {
+    let situation = absent(healthy("3.5.37").managed(), "m3")
+        .declared(|cluster| cluster.members[2].peer_url = Some("https://10.0.0.13:2380".to_owned()));
+    let refusals = restore(situation, backup("3.5.37")).plan().unwrap_err();
+    assert!(refusals.iter().any(|refusal| refusal.fix.contains("the spec from before TLS")), "{refusals:?}");
+}
+
+#[test]
 fn empty_host_with_adopted_members() {
     assert_snapshot!(restore(absent(healthy("3.5.37"), "m3"), backup("3.5.37")).refused("member-found"));
 }

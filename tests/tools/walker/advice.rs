@@ -75,6 +75,10 @@ impl Walk<'_> {
                         // Only `apply` has a refusal that `plan` repeats as data.
                         return if args[0] == "apply" {
                             self.follow_refusal(&plan.json())
+                        } else if ran.says("declare the previous CA") {
+                            self.declare(Spec { ca: 1 - self.spec.ca, trusts_other_ca: false, ..self.spec.clone() })
+                        } else if ran.says("`certificates` block with") {
+                            self.declare(Spec { tls: Some(Tls::Optional), ..self.spec.clone() })
                         } else {
                             Err(cannot_follow(step))
                         };
@@ -156,6 +160,8 @@ impl Walk<'_> {
             self.change(&["apply"], None)?;
         } else if said.contains("add it to `trust`") {
             spec.trusts_other_ca = true;
+        } else if said.contains("users = \"frozen\"") {
+            spec.are_users_frozen = true;
         } else if said.contains("Remove client-cert-auth from `settings`") {
             spec.has_lenient_clients = false;
         } else if said.contains("`certificates` block with") && spec.tls.is_none() {

@@ -70,6 +70,7 @@ pub struct Spec {
     pub version: usize,
     pub quota: u64,
     pub has_lenient_clients: bool,
+    pub are_users_frozen: bool,
     pub members: [Member; SLOTS],
     pub strays: Vec<Stray>,
     pub tls: Option<Tls>,
@@ -89,6 +90,7 @@ impl Spec {
             version,
             quota: FIRST_QUOTA,
             has_lenient_clients: false,
+            are_users_frozen: false,
             members: std::array::from_fn(member),
             strays: Vec::new(),
             tls: None,
@@ -140,6 +142,7 @@ impl Spec {
     pub fn text(&self, hosts: &Hosts, releases: &Path) -> String {
         let (version, quota, releases) = (VERSIONS[self.version], self.quota, releases.display());
         let lenient = if self.has_lenient_clients { ", client-cert-auth = false" } else { "" };
+        let users_policy = if self.are_users_frozen { "frozen" } else { "may-change" };
         let mut text = format!(
             r#"cluster "walk" {{
   version  = "{version}"
@@ -150,6 +153,7 @@ impl Spec {
     sha256sums = "file://{releases}/SHA256SUMS"
   }}
   rollout {{
+    users = "{users_policy}"
     settings      = "rewrite"
     soak          = "0s"
     v2_settle     = "0s"

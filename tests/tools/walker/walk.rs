@@ -25,8 +25,14 @@ const MAX_STALL: Duration = Duration::from_secs(5);
 pub const SECONDS_TO_CONFIRM: u64 = 6;
 
 /// With any of these words, a successful apply does not claim to have reached the spec.
-const LEAVES_DIFFERENCES: [&str; 5] =
-    ["would be refused", "apply again", "apply` again", "does not match the spec", "no user changes in this run"];
+const LEAVES_DIFFERENCES: [&str; 6] = [
+    "would be refused",
+    "apply again",
+    "apply` again",
+    "does not match the spec",
+    "no user changes in this run",
+    "quorate cannot turn TLS off",
+];
 
 /// What all walks share.
 pub struct Tools {
