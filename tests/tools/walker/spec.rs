@@ -153,7 +153,7 @@ impl Spec {
     sha256sums = "file://{releases}/SHA256SUMS"
   }}
   rollout {{
-    users = "{users_policy}"
+    users         = "{users_policy}"
     settings      = "rewrite"
     soak          = "0s"
     v2_settle     = "0s"
