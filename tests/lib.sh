@@ -56,9 +56,12 @@ skip_for_now() {
 rest_only_in_full_suite() { [[ -n ${QUORATE_TEST_FULL:-} ]] || exit 0; }
 
 # sample WORD...: prints the one that QUORATE_TEST_SEED chooses, or all of them in the exhaustive suite.
-sample() {
-  [[ -n ${QUORATE_TEST_EXHAUSTIVE:-} ]] || set -- "${@:${QUORATE_TEST_SEED:-0} % $# + 1:1}"
-  printf '%s\n' "$@"
+sample() { sample_every $# "$@"; }
+# sample_every N WORD...: the same for every Nth word.
+sample_every() {
+  local step=$1 words=("${@:2}") index
+  [[ -z ${QUORATE_TEST_EXHAUSTIVE:-} ]] || step=1
+  for ((index = ${QUORATE_TEST_SEED:-0} % step; index < ${#words[@]}; index += step)); do echo "${words[index]}"; done
 }
 
 need_root() { [[ $(id -u) == 0 ]] || skip "needs root"; }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Upgrades, rolls back and replaces members that only `docker run` or `podman run` has started. The full suite adds the other commands.
+# Runs every command on members that only `docker run` or `podman run` has started.
 # suite: full
 # runs: first
 # shellcheck source=tests/lib.sh
@@ -34,7 +34,6 @@ for host in h1 h2 h3; do
   assert_eq "$(engine "$host" inspect etcd.quorate-3.5.37-0 | jq -r '.[0] | "\(.State.Running) \(.HostConfig.RestartPolicy.Name)"')" "false no" "the old container"
 done
 run_expect 0 quorate drift
-rest_only_in_full_suite
 
 rolls_back
 assert_eq "$(each_lab_host configuration)" "$before" "the configurations"

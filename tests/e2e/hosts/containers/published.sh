@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Takes Compose files as projects publish them through import, backup, restore and upgrade, unchanged. Three members on one host have no
-# published port and share their image through an anchor. The full suite adds a member next to its application, and a start script.
+# published port and share their image through an anchor. Other files have a member next to its application, and a start script.
 # suite: full
 # runs: first
 # shellcheck source=tests/lib.sh
@@ -53,7 +53,6 @@ start_project three < <(
 change_version 3.6.18
 assert_runs 3 3.6.18 --cluster
 assert_eq "$(changes)" "image: $IMAGE:\${TAG:-3.6.18-0}" "changed lines"
-rest_only_in_full_suite
 restores
 run_expect 0 quorate apply -auto-approve -replace=second
 run_expect 0 quorate drift

@@ -39,7 +39,6 @@ before_each_start "cat /root/other.crt >$pki/peer.crt; cat /root/other.key >$pki
 run_expect 1 quorate restart -auto-approve
 assert_contains "$OUT$ERR" "logs: prober detected unhealthy status"
 assert_contains "$OUT$ERR" "a peer certificate keeps being rejected"
-rest_only_in_full_suite
 
 log SIGTERM
 before_each_start true

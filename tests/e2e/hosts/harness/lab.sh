@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Tests the lab itself: hosts boot, etcd becomes healthy with every installation style, a hand-written rolling upgrade
 # loses no writes, hosts survive power cuts and reboots, and the lab leaves nothing behind.
-# suite: full
+# The other scripts depend on the same things.
+# suite: exhaustive
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

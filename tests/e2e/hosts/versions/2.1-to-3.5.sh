@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Upgrades an adopted cluster on lab hosts from 2.1.1 to 3.5.37 in one apply over SSH. Clients write v2 keys from the
 # start and v3 keys as soon as 3.0 serves them, and lose nothing.
-# suite: full
+# The full suite does this on plain processes.
+# suite: exhaustive
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

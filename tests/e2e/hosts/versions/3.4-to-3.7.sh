@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Covers the newest versions on lab hosts over SSH. An adopted 3.4.23 cluster is upgraded to 3.7.5, downgraded to 3.5.37
-# and upgraded again, each in one apply. A client writes throughout and loses nothing.
+# and in the full suite upgraded again, each in one apply. A client writes throughout and loses nothing.
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
@@ -29,5 +29,5 @@ use_lab_spec rungs adopt 'soak = "0s"' 'verify = "hash"'
 start_writer rungs "$ENDPOINTS" --api v3
 reach_version 3.7.5 3
 reach_version 3.5.37 2
-reach_version 3.7.5 2
+[[ -z ${QUORATE_TEST_FULL:-} ]] || reach_version 3.7.5 2
 stop_writer rungs

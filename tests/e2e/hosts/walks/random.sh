@@ -8,4 +8,4 @@
 . "$TESTS/support/walks.sh"
 
 need_root
-walker run --layouts flags,env,file,file-vars,non-root "$(seeds 2 20)"
+walker run --layouts flags,env,file,file-vars,non-root "$(seeds 1 20)"

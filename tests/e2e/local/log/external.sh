@@ -15,8 +15,7 @@
 # shellcheck source=tests/support/s3.sh
 . "$TESTS/support/s3.sh"
 
-versions=(3.6.18)
-[[ -z ${QUORATE_TEST_FULL:-} ]] || versions=(3.5.16 3.5.37 3.6.18 3.7.5)
+mapfile -t versions < <(sample 3.6.18 3.7.5 3.5.16 3.5.37)
 "$TESTS/tools/pki" "$WORK/pki" m:127.0.0.1
 tls=(--cacert "$WORK/pki/ca.crt" --cert "$WORK/pki/client.crt" --key "$WORK/pki/client.key")
 mapfile -t ports < <("$TESTS/tools/free-ports" 6)

@@ -15,7 +15,10 @@
 . "$TESTS/support/s3.sh"
 
 versions=(3.6.18) steps=80 seed=${QUORATE_TEST_SEED:-1}
-[[ -z ${QUORATE_TEST_FULL:-} ]] || versions=(3.4.23 3.5.37 3.6.18 3.7.5) steps=160 seed=${QUORATE_TEST_SEED:-$RANDOM}
+if [[ -n ${QUORATE_TEST_FULL:-} ]]; then
+  mapfile -t versions < <(sample 3.4.23 3.5.37 3.6.18 3.7.5)
+  steps=160 seed=${QUORATE_TEST_SEED:-$RANDOM}
+fi
 echo "note: seed $seed"
 RANDOM=$seed
 

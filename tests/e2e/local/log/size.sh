@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A recorder records one large deletion, and catches up with a long backlog while clients write. The result has the
-# cluster's HashKV. The full suite uses production sizes on every version, and passes the limit of one revision.
+# cluster's HashKV. The full suite passes the limit of one revision. The exhaustive one uses production sizes on every version.
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
@@ -16,10 +16,7 @@
 . "$TESTS/support/s3.sh"
 
 versions=(3.7.5) deleted=50000 writes=12000
-if [[ -n ${QUORATE_TEST_FULL:-} ]]; then
-  mapfile -t versions < <(sample 3.6.18 3.7.5 3.4.23 3.5.37)
-  deleted=500000 writes=1000000
-fi
+[[ -z ${QUORATE_TEST_EXHAUSTIVE:-} ]] || versions=(3.4.23 3.5.37 3.6.18 3.7.5) deleted=500000 writes=1000000
 fill() { "$LOAD" fill "$(endpoint m1)" "$@" >/dev/null; }
 slow_ctl() { ctl m1 --command-timeout=120s "$@"; }
 hash_at() { slow_ctl endpoint hashkv "--rev=$1" -w json | jq '.[0].HashKV.hash'; }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Clears NOSPACE on each supported minor version, by raising the quota and by compacting, with a crash in each run.
+# Clears NOSPACE on a sample of the minor versions, by raising the quota and by compacting, with a crash in each run.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
@@ -8,7 +8,7 @@
 # shellcheck source=tests/support/maintenance.sh
 . "$TESTS/support/maintenance.sh"
 
-for release in ${QUORATE_TEST_RELEASES:-3.3.27 3.4.23 3.5.37 3.7.5}; do
+for release in ${QUORATE_TEST_RELEASES:-$(sample 3.5.37 3.7.5 3.3.27 3.4.23)}; do
   log "$release"
   "$TESTS/fixtures/release-dir" "$RELEASES" "$release"
   use_process_spec "v$release" "release = \"$release\"" 'settings_policy = "rewrite"' 'soak = "300ms"'

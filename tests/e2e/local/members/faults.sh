@@ -22,7 +22,7 @@ has_voters m1 m2 m3
 
 # The first rerun repeats -replace, and the others show that a plain apply finishes too.
 again=(-replace=m2)
-for operation in retire add start promote; do
+for operation in $(sample_every 2 retire add start promote); do
   log "killed at $operation"
   in_background apply -auto-approve -replace=m2
   journal_reaches "$RUN" 1 "\"entry\":\"intent\".*\"operation\":\"$operation\""

@@ -14,7 +14,7 @@
 use_members_spec killed 3.5.37 'verify = "hash"'
 run_expect 0 quorate apply -auto-approve
 
-for operation in ${RECOVER_KILL_AT:-copy-data retire force restart add start promote}; do
+for operation in ${RECOVER_KILL_AT:-$(sample_every 3 copy-data retire force restart add start promote)}; do
   log "killed at $operation"
   ctl m2 put key "$operation"
   ctl m2 get key

@@ -55,7 +55,6 @@ assert_contains "$OUT" "recover from m2"
 is_recovered key first
 assert_eq "$(find "$SPEC/members" -name '*.quorate-trial-*')" "" "what the trial starts left"
 
-rest_only_in_full_suite
 
 log "without a network namespace, the data is checked in place"
 put_everywhere second

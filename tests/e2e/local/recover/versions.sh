@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Recovers from a running survivor on each minor version, with authentication.
+# Recovers from a running survivor on a sample of the minor versions, with authentication.
 # suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
@@ -10,7 +10,7 @@
 # shellcheck source=tests/support/recover.sh
 . "$TESTS/support/recover.sh"
 
-for release in ${RECOVER_RELEASES-3.4.23 3.5.37 3.6.18 3.7.5}; do
+for release in ${RECOVER_RELEASES-$(sample 3.7.5 3.4.23 3.5.37 3.6.18)}; do
   log "$release"
   "$TESTS/fixtures/release-dir" "$RELEASES" "$release"
   use_members_spec "v$release" "$release"

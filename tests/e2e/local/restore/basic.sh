@@ -118,7 +118,7 @@ for case in "${@:-all}"; do
       log "2.2.5"
       v2_of 2.2.5 2.3.8
       "$TESTS/cluster/stop" "$SPEC"
-      for version in 3.2.32 3.5.37 3.6.18; do
+      for version in $(sample 3.6.18 3.2.32 3.5.37); do
         log "$version, while a client writes"
         v3_of "$version"
         "$TESTS/cluster/stop" "$SPEC"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Kills the controller at points throughout the restore, and runs the command again.
-# suite: full
+# killed.sh tries a sample of them.
+# suite: exhaustive
 # runs: first
 exec "$(dirname "${BASH_SOURCE[0]}")/../../../bench/crash-points.sh" restore sample

@@ -50,7 +50,8 @@ observed() {
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.0.17 3.1.20 3.2.32 3.3.27 3.4.23 3.5.37 3.6.18
-for rung in "3.4.23 3.5.37 2" "3.5.37 3.6.18 2" "3.3.27 3.4.23 2" "3.0.17 3.1.20 2" "3.1.20 3.2.32 2" "3.2.32 3.3.27 2"; do
+mapfile -t others < <(sample "3.5.37 3.6.18 2" "3.3.27 3.4.23 2" "3.0.17 3.1.20 2" "3.1.20 3.2.32 2" "3.2.32 3.3.27 2")
+for rung in "3.4.23 3.5.37 2" "${others[@]}"; do
   read -r old new status <<<"$rung"
   log "$old and $new"
   mixed "at-$old" "$old" "$new"

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
-# Runs tls.sh and tests/e2e/local/security/users.sh on the other minor versions.
+# Runs tls.sh and tests/e2e/local/security/users.sh on a sample of the other minor versions.
 # suite: full
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 
-for version in 3.7.5 3.6.18 3.4.23; do
+for version in $(sample 3.7.5 3.6.18 3.4.23); do
   log "$version"
   # shared-port.sh covers TLS on 3.4.23.
   [[ $version == 3.4.23 ]] || "$TESTS/e2e/local/urls/tls.sh" "$version"

@@ -1,7 +1,8 @@
 #!/usr/bin/env bash
 # Three rungs in one apply, from 3.4.23 to 3.7.5, on an idle cluster that was created on 3.4 and has received health
 # requests. Each request left a log entry that makes 3.6 and 3.7 exit.
-# suite: full
+# The default suite does this on lab hosts.
+# suite: exhaustive
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests each rung separately, under a writing client: upgrade one member and roll back, upgrade two and roll back from
-# the pause, then upgrade all. Covers the rungs up to 3.3, or the later ones with the argument from-3.3.
+# the pause, then upgrade all. The full suite takes every third rung, because other scripts cross them all up to 3.7.
 #
 # 2.3 -> 3.0 has its own test, because it has no binary rollback. The knowledge tests (e2e/local/harness/rust-tests.sh) check
 # that an old binary rejects data that the new one wrote.
@@ -121,9 +121,8 @@ marked_as_removed() {
   "$TESTS/cluster/stop" "$SPEC"
 }
 
-rungs=("3.3.27 3.4.23 v3" "3.4.23 3.5.37 v3" "3.5.37 3.6.18 v3" "3.6.18 3.7.5 v3" "3.7.5 3.8.0-alpha.0 v3")
-[[ ${1:-} == from-3.3 ]] ||
-  rungs=("2.1.1 2.2.5 v2" "2.2.5 2.3.8 v2" "3.0.17 3.1.20 v3" "3.1.20 3.2.32 v3" "3.2.32 3.3.27 v3")
+mapfile -t rungs < <(sample_every 3 "2.1.1 2.2.5 v2" "2.2.5 2.3.8 v2" "3.0.17 3.1.20 v3" "3.1.20 3.2.32 v3" "3.2.32 3.3.27 v3" \
+  "3.3.27 3.4.23 v3" "3.4.23 3.5.37 v3" "3.5.37 3.6.18 v3" "3.6.18 3.7.5 v3" "3.7.5 3.8.0-alpha.0 v3")
 versions=(3.0.17 3.1.20 3.4.23 3.5.37 3.6.18)
 for rung in "${rungs[@]}"; do
   read -r from to api <<<"$rung"
@@ -135,7 +134,5 @@ for rung in "${rungs[@]}"; do
   read -r from to api <<<"$rung"
   rung "$from" "$to" "$api"
 done
-if [[ ${1:-} != from-3.3 ]]; then
-  nothing_written
-  marked_as_removed
-fi
+nothing_written
+marked_as_removed

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Replays the routes that have found a fault.
+# Replays the routes that have found a fault: every fourth, or with --exhaustive all.
 # suite: full
 # runs: first
 # shellcheck source=tests/lib.sh
@@ -7,4 +7,5 @@
 # shellcheck source=tests/support/walks.sh
 . "$TESTS/support/walks.sh"
 
-walker replay "$TESTS"/tools/walker/routes/processes-*.json
+mapfile -t routes < <(sample_every 4 "$TESTS"/tools/walker/routes/processes-*.json)
+walker replay "${routes[@]}"

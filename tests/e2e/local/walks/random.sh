@@ -7,4 +7,4 @@
 # shellcheck source=tests/support/walks.sh
 . "$TESTS/support/walks.sh"
 
-walker run "$(seeds 3 80)"
+walker run "$(seeds 1 80)"
