@@ -60,7 +60,8 @@ impl Session {
         let request =
             ApplyRequest { replace, history: &history, is_partly_destroyed, certificates: certificates.as_ref(), past };
         let plan = self.decide(&mut live, events, |input, gathered| apply::plan(input, &request, gathered)).await;
-        let plan = plan.map_err(|error| self.with_diagnosis(error, &live))?;
+        // The diagnosis would advise repairing the members that `destroy` has retired.
+        let plan = if is_partly_destroyed { plan? } else { plan.map_err(|error| self.with_diagnosis(error, &live))? };
         if !plan.kind.changes_members() {
             self.drop_absent(&mut live);
         }
