@@ -26,6 +26,10 @@ use super::grpc::{Channel, pb};
 use super::stream::Fault;
 use super::v3::origin;
 use super::{AuthState, Endpoint};
+use crate::units::Minor;
+
+/// The first version that looks at a client's token although it has a certificate.
+const TOKEN_BEFORE_CERTIFICATE: Minor = Minor::new(3, 3);
 
 /// etcd's response to a login while authentication is disabled.
 const NOT_ENABLED: &str = "authentication is not enabled";
@@ -203,6 +207,8 @@ impl Client {
         // A token counts before a certificate. Since 3.4.28 and 3.5.10, a member ignores it if authentication is
         // disabled. Before, it rejects a wrong one either way.
         match self.read_with_token(Some(HeaderValue::from_static(NO_SUCH_TOKEN))).await {
+            // 3.2 goes by the certificate alone, so it accepts any token.
+            Ok(()) if self.version().await?.server.minor() < TOKEN_BEFORE_CERTIFICATE => Ok(AuthState::Unknown),
             Ok(()) => Ok(AuthState::Off),
             Err(EtcdError::Denied { .. } | EtcdError::Refused { .. }) => Ok(AuthState::Unknown),
             Err(error) => Err(error),
