@@ -27,8 +27,29 @@ pub fn urls(facts: &MemberFacts, option: &str) -> Vec<String> {
         ADVERTISE_CLIENT | LISTEN_CLIENT => "http://localhost:2379",
         _ => "",
     };
-    let each = value(facts, option).unwrap_or(default).split(',').map(|url| url.trim().trim_end_matches('/'));
+    let from_address = url_from_address(facts, option);
+    let list = value(facts, option).or(from_address.as_deref()).unwrap_or(default);
+    let each = list.split(',').map(|url| url.trim().trim_end_matches('/'));
     each.filter(|url| !url.is_empty()).map(str::to_owned).collect()
+}
+
+/// Up to 2.3, etcd also takes a URL from the `HOST:PORT` options of 0.4.
+fn url_from_address(facts: &MemberFacts, option: &str) -> Option<String> {
+    // Later versions ignore a leftover variable such as `ETCD_ADDR`.
+    if facts.binary.version.as_ref().is_some_and(|version| version.minor().major() > 2) {
+        return None;
+    }
+    let (advertised, bound, certificate) = match option {
+        ADVERTISE_PEER | LISTEN_PEER => ("peer-addr", "peer-bind-addr", "peer-cert-file"),
+        ADVERTISE_CLIENT | LISTEN_CLIENT => ("addr", "bind-addr", "cert-file"),
+        _ => return None,
+    };
+    let scheme = if value(facts, certificate).is_some() { "https" } else { "http" };
+    let url_of = |name| value(facts, name).map(|address| format!("{scheme}://{address}"));
+    match option {
+        ADVERTISE_PEER | ADVERTISE_CLIENT => url_of(advertised),
+        _ => url_of(bound).or_else(|| with_host(&url_of(advertised)?, ANY_ADDRESS)),
+    }
 }
 
 /// Adds the option with each URL replaced by those that `change` returns, unless that leaves it as it is.

@@ -28,7 +28,7 @@ pub(super) fn review(plan: &mut Plan, input: &Input<'_>) -> Result<(), Vec<Refus
         let Some(then) = after_change(&now, change, to, input.knowledge) else { continue };
         let reverted = Reverted { member, now: &now, then: &then };
         reverted.warn(to, input.knowledge, &mut findings);
-        reverted.check_peer_urls(replaces_data, &mut findings);
+        reverted.check_peer_urls(to, replaces_data, &mut findings);
     }
     findings.stop_if_refused()?;
     plan.warnings.extend(findings.warnings);
@@ -106,8 +106,14 @@ impl Reverted<'_> {
     }
 
     /// The member list is part of the data. It goes back with the options only if the data does.
-    fn check_peer_urls(&self, replaces_data: bool, findings: &mut Findings) {
-        let (now, then) = (url_list::urls(self.now, ADVERTISE_PEER), url_list::urls(self.then, ADVERTISE_PEER));
+    fn check_peer_urls(&self, to: &Version, replaces_data: bool, findings: &mut Findings) {
+        // Read both as the old version does, because an interrupted run may have put its options back already.
+        let peer_urls = |facts: &MemberFacts| {
+            let mut facts = facts.clone();
+            facts.binary.version = Some(to.clone());
+            url_list::urls(&facts, ADVERTISE_PEER)
+        };
+        let (now, then) = (peer_urls(self.now), peer_urls(self.then));
         let (name, old) = (&self.member.view.name, then.join(", "));
         let hosts = then.iter().filter_map(|url| crate::facts::urls::host_of(url));
         let has_moved = hosts.into_iter().any(|host| !url_list::has_host(&now, host));
