@@ -123,6 +123,8 @@ impl Session {
             return Ok(());
         }
         let Some(observed) = self.observe_certificates(live, &created).await? else { return Ok(()) };
+        // A block that does not suit the members would otherwise look like a pending rotation.
+        certificates::check_block(&self.cluster, &observed).map_err(SessionError::Refused)?;
         self.decide(live, events, |input, _| Ok(certificates::check_new_member(input, &observed)?)).await
     }
 
