@@ -103,9 +103,9 @@ crash_for_good() {
 }
 
 changes_members() {
-  log "each member is replaced"
   local host id
-  for host in h1 h2 h3; do
+  for host in $(sample h1 h2 h3); do
+    log "$host is replaced"
     id=$(member_id "$host")
     run_expect 0 quorate apply -auto-approve "-replace=$host"
     [[ $(member_id "$host") != "$id" ]] || fail "$host has kept its ID"
@@ -133,16 +133,24 @@ removes_a_member() {
   assert_eq "$(member_id h3)" "" "the ID of h3"
 }
 
+repairs() {
+  restores
+  changes_members
+}
+
+# container_life PART...: upgrades and rolls back, and adds a sample of the parts bad-image, maintains and repairs. Each
+# script lists them in another order, so that they take different ones.
 container_life() {
+  local parts
+  parts=$(sample "$@")
   each_lab_host save_definitions
   run_expect 0 quorate status
   refuses_early
   start_writer life "$ENDPOINTS" "${WRITER_TLS[@]}"
-  rolls_back_a_bad_image
+  [[ $parts != *bad-image* ]] || rolls_back_a_bad_image
   resumes_an_upgrade
   stop_writer life
   rolls_back
-  maintains
-  restores
-  changes_members
+  [[ $parts != *maintains* ]] || maintains
+  [[ $parts != *repairs* ]] || repairs
 }

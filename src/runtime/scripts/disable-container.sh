@@ -7,8 +7,16 @@ main() {
             *) output=$(systemctl disable --no-reload -- "$unit" 2>&1) || refuse failed "disabling $unit: $output" ;;
         esac
     fi
-    if [ "$engine" = docker ] && find_container && ! never_restarts; then
-        output=$(docker update --restart=no -- "$container" 2>&1) || refuse failed "docker update: $output"
-    fi
+    if [ "$engine" = docker ]; then remove_restart_policy; fi
     finish ok
+}
+
+# Docker fails to update a container that is just exiting or being replaced, as one in a crash loop often is.
+remove_restart_policy() {
+    for _ in 1 2 3 4 5; do
+        if ! find_container || never_restarts; then return; fi
+        if output=$(docker update --restart=no -- "$container" 2>&1); then return; fi
+        sleep 1
+    done
+    refuse failed "docker update: $output"
 }

@@ -37,9 +37,7 @@ run_expect 0 quorate drift
 
 rolls_back
 assert_eq "$(each_lab_host configuration)" "$before" "the configurations"
-maintains
-restores
-changes_members
+for part in $(sample repairs maintains); do "$part"; done
 assert_eq "$(each_lab_host configuration)" "$before" "the configurations"
 
 log "a reboot starts the container, and not the old one"

@@ -22,7 +22,15 @@ wait_for 20 "the cluster is healthy again" lab_etcdctl endpoint health
 import_lab compose
 assert_contains "$(cat "$SPEC/cluster.hcl")" 'compose_file = "/opt/etcd/compose.yaml" service = "etcd"'
 
-container_life
+container_life maintains repairs bad-image
 assert_eq "$(on_host h3 pgrep -x pause)" "$other_pid" "the process of the other service"
 assert_eq "$(on_host h3 "docker ps -a --format '{{.Names}}'" | sort | xargs)" "custom-etcd-1 custom-other-1" "the containers of h3"
+
+# The first update fails, as it does if the container exits at that moment.
+on_host h3 'cat >/usr/local/sbin/docker && chmod +x /usr/local/sbin/docker' <<'SCRIPT'
+#!/bin/sh
+if [ "$1" = update ] && mkdir /root/update-failed; then exit 1; fi
+exec /usr/bin/docker "$@"
+SCRIPT
 removes_a_member
+run_expect 0 on_host h3 test -d /root/update-failed

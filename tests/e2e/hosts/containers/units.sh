@@ -34,5 +34,5 @@ refused_after_edit /usr/local/bin/etcd '/-v .var.lib.etcd/d' "a restart would lo
 # shellcheck disable=SC2016 # for the wrapper script
 refused_after_edit /usr/local/bin/etcd 's/etcd:3.5.37-0/etcd:$TAG/; 1a TAG=3.5.37-0' container-replaceable "without variables"
 
-container_life
+container_life bad-image maintains repairs
 removes_a_member
