@@ -211,6 +211,10 @@ stop_writer() {
 }
 
 # Kills a process only if it is a child of this script, because the pid of an exited process may have been reused.
+# Then gives it time to exit, because a service first ends what it is doing.
 stop_child() {
-  [[ $(sed -n 's/^PPid:\t//p' "/proc/$1/status" 2>/dev/null) != "$$" ]] || kill "$1" 2>/dev/null || true
+  [[ $(sed -n 's/^PPid:\t//p' "/proc/$1/status" 2>/dev/null) == "$$" ]] || return 0
+  kill "$1" 2>/dev/null || true
+  local deadline=$((SECONDS + 30))
+  while [[ -e /proc/$1/exe ]] && ((SECONDS < deadline)); do sleep 0.05; done
 }

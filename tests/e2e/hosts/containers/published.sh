@@ -28,7 +28,10 @@ start_project() {
   run_expect 0 quorate status
 }
 ctl() { on_host h1 "cd $DIR && docker compose exec -T etcd etcdctl $*"; }
-has_cluster_version() { on_host h1 "cd $DIR && docker compose logs etcd" | grep 'cluster-version":"3.5'; }
+# If a member starts late, the version is 3.0 at first, and a follower logs the update in other words.
+has_cluster_version() {
+  on_host h1 "cd $DIR && docker compose logs etcd" | grep -E '("cluster-version"|updated cluster version.*"to"):"3.5'
+}
 changes() { on_host h1 "diff /root/published.yml $DIR/docker-compose.yml" | sed -n 's/^> *//p' || true; }
 assert_runs() { assert_eq "$(ctl endpoint status "${@:3}" | grep -c ", $2,")" "$1" "members that run $2"; }
 restores() {

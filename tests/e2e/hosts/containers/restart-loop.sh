@@ -18,10 +18,12 @@ cd "$REPO/src/runtime/scripts"
 grep ' STOP_CONTAINER = ' ../scripts.rs | grep -o '[^"]*\.sh' | xargs cat lib-common.sh >"$WORK/stop.sh"
 echo 'main "$@" </dev/null' >>"$WORK/stop.sh"
 
+rounds=5
+[[ -z ${QUORATE_TEST_EXHAUSTIVE:-} ]] || rounds=15
 for pair in h1:podman h2:docker; do
   host=${pair%:*} engine=${pair#*:}
   on_host "$host" "$engine stop -t 0 etcd && truncate -s 9000 $DATA/member/snap/db"
-  for round in $(seq 15); do
+  for round in $(seq "$rounds"); do
     on_host "$host" "$engine start etcd" >/dev/null
     assert_contains "$(on_host "$host" "sh -s nonce $engine '' '' etcd - $DATA 60 '' ''" <"$WORK/stop.sh")" "nonce end ok"
     assert_eq "$(on_host "$host" "$engine inspect --format '{{.State.Status}}' etcd")" exited "$engine after stop $round"

@@ -60,5 +60,5 @@ for key in $(s3_keys quorate | grep sweeps/); do
   if s3 "quorate/$key" | grep -q '"cluster":"one"'; then s3 "quorate/$key" -X DELETE; fi
 done
 run_expect 1 fleet drift -collect
-assert_row one "missing +shard [0-3]/4 is missing: it has stored no result"
+assert_row one "missing +unknown +shard [0-3]/4 is missing: it has stored no result"
 assert_contains "$OUT" "3 of 4 shards reported"

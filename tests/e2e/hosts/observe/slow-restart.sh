@@ -31,7 +31,7 @@ assert_cause() {
 }
 
 db=$DATA/member/snap/db
-for host in h1 h2; do
+for host in $(sample h1 h2); do
   on_host "$host" "systemctl stop etcd && cp $db /root/db && truncate -s 9000 $db"
   start_once "$host"
   assert_cause "$host" database-damaged

@@ -60,6 +60,10 @@ wait_for 20 "the forward works" lab_etcdctl get kept
 mkdir "$SPEC"
 run_expect 0 quorate import "$release" "${CURL_TLS[@]}" "$ENDPOINTS"
 assert_contains "$(<"$SPEC/cluster.hcl")" "endpoint = \"$ENDPOINTS\""
+# The forwarded port has no metrics.
+run_expect 2 quorate drift
+assert_contains "$OUT" "3 checks are unknown"
+add_to_cluster 'drift { ignore_unknown = ["quota-room", "cluster-version-follows", "leader-stable"] }'
 uses_the_api
 
 log "an etcd that a supervisor starts"

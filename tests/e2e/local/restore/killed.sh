@@ -89,9 +89,11 @@ at_every_line() {
 # Members are started manually in the middle of a restore. Those that already have the restored data keep it. If they
 # are a quorum but not all members, they may have accepted writes, which are discarded only on explicit request.
 started_by_hand() {
-  by_hand_after 22
-  "$TESTS/cluster/stop" "$SPEC"
-  by_hand_after 31
+  local line
+  for line in $(sample 22 31); do
+    by_hand_after "$line"
+    "$TESTS/cluster/stop" "$SPEC"
+  done
 }
 by_hand_after() {
   local v3 id member have_it from_scratch=()

@@ -9,7 +9,8 @@
 # shellcheck source=tests/support/s3.sh
 . "$TESTS/support/s3.sh"
 
-files_in() { (cd "$1" && find . -type f ! -name lock -exec sha256sum {} + | sort); }
+# Quorate adds .gitignore to a state directory of a release that wrote none.
+files_in() { (cd "$1" && find . -type f ! -name lock ! -name .gitignore -exec sha256sum {} + | sort); }
 records() { quorate runs -json | jq -cS '[.runs[] | del(.again)]' && quorate backup list -json | jq -cS '[.backups[] | del(.dir)]'; }
 
 migrates_a_released_state() {

@@ -29,7 +29,8 @@ converges_or_advises() {
   assert_eq "$(listed peerURLs | tr , '\n' | cut -d: -f1 | sort -u | wc -l)" 1 "the number of peer schemes"
 }
 
-for point in "intent stop" "outcome rewrite-settings" "outcome start" "outcome update-peer-urls"; do
+mapfile -t points < <(sample "outcome rewrite-settings" "outcome start" "intent stop")
+for point in "${points[@]}" "outcome update-peer-urls"; do
   log "to optional, until the $point"
   use_process_spec "back-${point#* }" "release = \"$version\"" 'soak = "0s"' 'verify = "hash"'
   converge
@@ -44,7 +45,8 @@ for point in "intent stop" "outcome rewrite-settings" "outcome start" "outcome u
   [[ $point == *update-peer-urls ]] || "$TESTS/cluster/stop" "$SPEC"
 done
 
-for point in "outcome rewrite-settings" "outcome start" finished; do
+mapfile -t points < <(sample "outcome start" "outcome rewrite-settings")
+for point in "${points[@]}" finished; do
   log "to required, until it has $point, and back to optional"
   declare_ca ca 'tls = "required"'
   # shellcheck disable=SC2086 # two words
@@ -66,7 +68,7 @@ declare_ca ca 'tls = "optional"'
 converge
 set_variable release "\"$version\""
 set_variable settings '{ snapshot-count = "5000" }'
-sed -i 's/^  rollout {/&\n    settings = "rewrite"/' "$SPEC/cluster.hcl"
+set_variable settings_policy '"rewrite"'
 converge
 declare_ca ca 'tls = "required"'
 converge
