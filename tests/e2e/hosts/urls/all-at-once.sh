@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # One apply removes a member, moves the others, turns on TLS, changes a setting, upgrades and enables authentication. The old
 # addresses are then removed as the run has printed, except for the last, whose early removal `status` must explain.
+# suite: full
+# runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
@@ -59,7 +61,6 @@ for n in 1 2; do
   converge
 done
 stop_writer all
-rest_only_in_full_suite
 
 log "one goes away too early"
 lab_etcdctl move-leader "$(lab_etcdctl member list | awk -F, '/ h1,/ { print $1 }')" >/dev/null

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A property test: writes a random history to real etcd under a recorder, restores random revisions of it, and compares
 # their HashKV and leases with those that the source had. QUORATE_TEST_SEED repeats a history.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
@@ -14,11 +15,8 @@
 # shellcheck source=tests/support/s3.sh
 . "$TESTS/support/s3.sh"
 
-versions=(3.6.18) steps=80 seed=${QUORATE_TEST_SEED:-1}
-if [[ -n ${QUORATE_TEST_FULL:-} ]]; then
-  mapfile -t versions < <(sample 3.4.23 3.5.37 3.6.18 3.7.5)
-  steps=160 seed=${QUORATE_TEST_SEED:-$RANDOM}
-fi
+mapfile -t versions < <(sample 3.4.23 3.5.37 3.6.18 3.7.5)
+steps=160 seed=${QUORATE_TEST_SEED:-$RANDOM}
 echo "note: seed $seed"
 RANDOM=$seed
 

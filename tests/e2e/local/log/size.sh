@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A recorder records one large deletion, and catches up with a long backlog while clients write. The result has the
-# cluster's HashKV. The full suite passes the limit of one revision. The exhaustive one uses production sizes on every version.
+# cluster's HashKV. It also meets the limit of one revision. The exhaustive suite uses production sizes on every version.
+# suite: full
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
@@ -62,7 +63,6 @@ for version in "${versions[@]}"; do
   "$TESTS/cluster/stop" "$SPEC"
   rm -rf "$WORK/$version.db" "$SPEC/members" "$SPEC/.quorate"
 done
-rest_only_in_full_suite
 
 log "a response above the limit is read from a snapshot"
 version=limit

@@ -3,6 +3,7 @@
 # an authorized user, the cluster is upgraded while a client writes, its backup passes a test restore, and the password
 # appears nowhere.
 # shellcheck disable=SC2016 # backticks in expected messages
+# suite: full
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
@@ -290,7 +291,6 @@ printf '%s\n' "$PASSWORD" >"$WORK/password"
 grep -qaF "$PASSWORD" "$WORK/password" || fail "the search does not find the password"
 log "user and password: 3.1.20 -> 3.2.32"
 with_a_user
-rest_only_in_full_suite
 log "3.2.32 -> 3.3.27 -> 3.4.23 -> 3.5.37"
 several_rungs
 log "3.5.37 members"

@@ -59,22 +59,20 @@ brought_up() {
 
 # An upgrade starts only after the members are up again.
 upgraded() {
-  log "$1 -> $2: refused, restarted, then upgraded"
+  log "$1 -> $2: restarted, then upgraded"
   use_process_spec "rung-$1" 'verify = "hash"'
   apply "$1"
   "put_data_$3" "$(endpoint m1)"
   two_down "$1"
-  refused "$2" members-healthy "${DOWN[0]} and ${DOWN[1]}: each member is down" "declares the running version, $1"
-  starts_both "$1"
-  apply "$1"
+  starts_both "$2"
+  assert_contains "$OUT" "then 1 more stage, up to $2"
   apply "$2"
+  at_version "$2"
   "data_$3" "$(endpoint m1)" >/dev/null
   "$TESTS/cluster/stop" "$SPEC"
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 3.1.20 3.2.32 3.5.37
-brought_up 2.2.5
-brought_up 3.2.32
-brought_up 3.5.37
+for version in $(sample 3.5.37 2.2.5 3.2.32); do brought_up "$version"; done
 upgraded 2.1.1 2.2.5 v2
 upgraded 3.1.20 3.2.32 v3

@@ -2,6 +2,7 @@
 # Upgrades from 3.4.23 to 3.7.1 on an idle cluster that was created on 3.4 and has received health requests, so its logs
 # contain entries that 3.6 and 3.7 cannot read. Without clearing them, the first upgraded member exits at startup and is
 # rolled back. With clearing, every rung succeeds under a writing client, which loses nothing.
+# suite: full
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
@@ -215,7 +216,6 @@ created_on_3_5
 log "v2 keys"
 with_v2_keys
 "$TESTS/cluster/stop" "$SPEC"
-rest_only_in_full_suite
 created_on_3_4
 "$TESTS/cluster/stop" "$SPEC"
 with_undetected_v2_keys
