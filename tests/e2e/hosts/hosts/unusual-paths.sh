@@ -24,7 +24,9 @@ move() {
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
 start_lab 3
-lab_etcd 3.1.20 --unit-line "StandardError=append:/var/log/etcd.log" --unit-line "ExecStartPre=/bin/sh -c '$ON_START'" \
+# Without max-snapshots=0, etcd lists its snapshots every 30 seconds, and exits if a mount hides them.
+lab_etcd 3.1.20 --set max-snapshots=0 --unit-line "StandardError=append:/var/log/etcd.log" \
+  --unit-line "ExecStartPre=/bin/sh -c '$ON_START'" \
   --unit-line "ExecStartPre=/bin/sh -c '$UNWANTED'"
 use_lab_spec odd adopt 'soak = "0s"' 'verify = "hash"'
 sed -i 's/runtime "systemd" { adopt = true }/runtime "systemd" {\n    unit  = "etcd2"\n    adopt = true\n  }/' "$SPEC/cluster.hcl"
