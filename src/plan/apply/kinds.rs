@@ -254,8 +254,11 @@ impl<'a> Planner<'_, 'a> {
         let goes_ahead =
             input.inventory.members.iter().all(|view| view.host.known().is_some_and(|host| host.member.is_some()));
         let mut after = input.inventory.clone();
-        projection::start(&mut after, &projection::started_by(&plan));
-        let after = self.facts.with(after).filter(|_| kind == ChangeKind::Certificates);
+        let started = projection::started_by(&plan);
+        projection::start(&mut after, &started);
+        // New files alone leave a stopped cluster as it was observed, so the stage that starts it can follow.
+        let after = self.facts.with(after).or_else(|| started.is_empty().then(|| self.facts.clone()));
+        let after = after.filter(|_| kind == ChangeKind::Certificates);
         Ok(Some(Planned::new(kind, plan, goes_ahead, after.map(|after| Facts { certificates: None, ..after }))))
     }
 
