@@ -1,10 +1,10 @@
 # Keeps a unit or an engine from starting the member at boot.
 main() {
     if [ -n "$unit" ]; then
-        # A unit that Quadlet generates cannot be disabled.
+        # A unit that Quadlet generates cannot be disabled. Without the reload, systemd may go on reporting it as enabled.
         case $(systemctl show --no-pager -p LoadState -p UnitFileState -- "$unit" 2>/dev/null) in
             *not-found* | *generated*) ;;
-            *) output=$(systemctl disable --no-reload -- "$unit" 2>&1) || refuse failed "disabling $unit: $output" ;;
+            *) output=$(systemctl disable -- "$unit" 2>&1) || refuse failed "disabling $unit: $output" ;;
         esac
     fi
     if [ "$engine" = docker ]; then remove_restart_policy; fi
