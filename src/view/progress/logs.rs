@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use crate::execute::event::{KnownCause, UnexpectedLines};
+use crate::execute::event::{KnownCause, LogLine, UnexpectedLines};
 use crate::knowledge::LogLevel;
 use crate::view::prelude::*;
 use crate::view::progress::summary::{LABEL, row};
@@ -55,8 +55,13 @@ pub(super) fn write_lines(page: &mut Page, logs: &[UnexpectedLines]) {
             continue;
         }
         write_warning(page, &format!("{}: {}", log.member, unexpected_count(log.number())));
-        let shown = &log.lines[..log.lines.len().min(MAX_KINDS)];
-        for line in shown {
+        let mut shown: Vec<&LogLine> = log.lines.iter().collect();
+        if shown.len() > MAX_KINDS {
+            // Earlier warnings must not push out the reason why the member exited.
+            shown.sort_by_key(|line| Reverse(severity(&line.text)));
+            shown.truncate(MAX_KINDS);
+        }
+        for line in &shown {
             write_quoted(page, &repeated(line.times, &line.text));
         }
         let hidden = log.number().saturating_sub(shown.iter().map(|line| line.times).sum());
@@ -158,7 +163,6 @@ fn message(line: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::execute::event::LogLine;
     use crate::plan::testing::name;
 
     fn json(level: &str, message: &str) -> String {
@@ -193,6 +197,15 @@ mod tests {
                 "| 7 times: clock drift"
             ]
         );
+    }
+
+    #[test]
+    fn warnings_do_not_hide_a_later_fatal_line() {
+        let warnings = (0..MAX_KINDS).map(|number| json("warn", &format!("slow {number}")));
+        let lines = warnings.chain([json("fatal", "denied")]).map(|text| LogLine { text, times: 1 }).collect();
+        let log = UnexpectedLines { member: name("m1"), lines, left_out: 0, unread: None, causes: Vec::new() };
+        let text = unexpected_text(&[log], Style::plain(200));
+        assert!(text.contains("denied") && text.contains("and 1 more"), "{text}");
     }
 
     #[test]
