@@ -1,5 +1,6 @@
 //! Checks that quorum is really lost and that the survivor can be forced, and states what the recovery may lose.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::RecoveryRequest;
@@ -10,6 +11,7 @@ use crate::health::capacity::DISK_HEADROOM;
 use crate::plan::checks::hosts::check_certificate_files;
 use crate::plan::checks::{health, restart, safe_start};
 use crate::plan::prelude::*;
+use crate::plan::preparation::settings::at_start;
 use crate::spec::listed;
 use crate::spec::model::Member;
 use crate::units::HIDDEN;
@@ -97,7 +99,10 @@ pub fn voters(input: &Input<'_>, witness: Option<&EtcdFacts>, chosen: &Survivor<
         return Voters { urls, quorum: voters().count() / 2 + 1 };
     }
     let mut urls: BTreeMap<String, Vec<String>> = BTreeMap::new();
-    let initial = chosen.facts.option("initial-cluster").map_or("", |option| option.value.as_str());
+    // A managed member gets the new list after each change of members, without a restart. The files of an adopted one may
+    // list members that have yet to join.
+    let facts = if input.cluster.runtime.is_managed() { at_start(chosen.facts) } else { Cow::Borrowed(chosen.facts) };
+    let initial = facts.option("initial-cluster").map_or("", |option| option.value.as_str());
     for (name, url) in initial.split(',').filter_map(|entry| entry.trim().split_once('=')) {
         urls.entry(name.to_owned()).or_default().push(url.to_owned());
     }

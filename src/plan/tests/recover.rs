@@ -2,6 +2,7 @@
 
 use super::builders::*;
 use super::membership_changes::{outline, warns};
+use crate::facts::inventory::NextStart;
 use crate::facts::log_end::LogEnd;
 use crate::plan::model::{Plan, Refusal};
 use crate::plan::needs::{Need, NoPlan, Outcome};
@@ -108,6 +109,28 @@ fn an_old_host_is_not_forgotten_when_the_address_changes() {
     assert_eq!(moved.not_recovered(&RecoveryRequest::default()), "quorum-lost");
     let plan = moved.recovery(&lost(&["m2", "m3"])).unwrap();
     assert_eq!(outline(&plan), "stop m1, copy m1, force m1, backup m1, create m2, join m2, create m3, join m3");
+}
+
+#[test]
+fn a_member_that_joined_since_the_survivor_started_counts_for_the_quorum() {
+    let list = |count: usize| {
+        let entries: Vec<String> =
+            (1..=count).map(|number| format!("m{number}=http://10.0.0.1{number}:2380")).collect();
+        entries.join(",")
+    };
+    let half = || {
+        let half = with_members("3.5.37", 4).managed().silent("m1").silent("m2").down("m3").down("m4");
+        half.option("m1", "initial-cluster", &list(3))
+    };
+    let request = with_logs(&[(1, 90), (2, 80)]);
+    assert_eq!(half().not_recovered(&request), "quorum-lost", "m4 may never have joined");
+
+    let updated = half().facts("m1", |facts| {
+        let mut options = facts.options.clone();
+        options.iter_mut().find(|option| option.name == "initial-cluster").unwrap().value = list(4);
+        facts.next_start = Some(NextStart { args: facts.args.clone(), options });
+    });
+    assert_eq!(updated.recovery(&request).unwrap().survivor(), Some(&name("m1")));
 }
 
 #[test]
