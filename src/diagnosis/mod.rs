@@ -50,7 +50,7 @@ pub(crate) struct Input<'a> {
 pub(crate) fn diagnose(input: &Input<'_>) -> Vec<Cause> {
     let survey = Survey::from_inventory(input.inventory);
     // Members are meant to be down while their data is swapped, and must not be started.
-    if let Some(causes) = unfinished::data_swap(input) {
+    if let Some(causes) = unfinished::data_swap(input, &survey) {
         return causes;
     }
     if survey.any_serving() && survey.cluster_id().is_none() {

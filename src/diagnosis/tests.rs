@@ -13,6 +13,7 @@ use super::{Cause, CauseKind as Kind, Input, advise_refusals, diagnose};
 use crate::drift::status::{Status, from_inventory};
 use crate::facts::inventory::{HashKv, Metrics, Observed};
 use crate::knowledge::Crash;
+use crate::plan::model::ReplacementPhase;
 use crate::plan::tests::builders::*;
 use crate::units::{Bytes, Histogram, MemberId, Revision};
 use crate::view::{Style, status_text};
@@ -376,4 +377,16 @@ fn a_mistyped_data_dir_is_not_lost_data() {
     assert_causes(&mistyped, &[(Kind::WrongDataDir, "FixOptions, apply")]);
     let refusals = mistyped.recovery(&Default::default()).unwrap_err();
     assert!(refusals.iter().all(|refusal| refusal.rule == "data-dir-as-declared"), "{refusals:?}");
+}
+
+#[test]
+fn an_unfinished_restore_gets_a_command_that_is_accepted() {
+    const BACKUP: &str = "20260101T020304Z-5eed5eed";
+    let advice = |situation: Situation| cures(&status(&situation).causes[0]);
+    let starting = || cluster().restoring(ReplacementPhase::Starting);
+    assert_eq!(advice(starting()), format!("restore {BACKUP}"));
+    assert_eq!(advice(starting().to("3.6.18")), format!("SetVersion, restore {BACKUP}"));
+    assert_eq!(advice(starting().emptied("m2")), format!("restore -from-scratch {BACKUP}"));
+    // Between two renames a member has no data, and has lost none.
+    assert_eq!(advice(cluster().restoring(ReplacementPhase::Replacing).emptied("m2")), format!("restore {BACKUP}"));
 }

@@ -1,27 +1,56 @@
 //! Changes that have begun, and that a command finishes.
 
+use super::data::UNLESS_UNMOUNTED;
 use super::{Cause, CauseKind, Cure, Input, SpecEdit, Step};
-use crate::facts::survey::Survey;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::knowledge::Rung;
 use crate::plan::data_swap::{self, Notes};
-use crate::plan::model::ReplacementKind;
+use crate::plan::model::{Replacement, ReplacementKind, ReplacementPhase};
+use crate::units::Version;
+
+const NO_START_BY_HAND: &str = "Until then, do not start any member by hand.";
 
 /// Returns `None` if no host has the marker file of a restore, a rollback or a re-add.
-pub(super) fn data_swap(input: &Input<'_>) -> Option<Vec<Cause>> {
+pub(super) fn data_swap(input: &Input<'_>, survey: &Survey<'_>) -> Option<Vec<Cause>> {
     let note = match data_swap::notes(input.inventory) {
         Notes::None => return None,
         Notes::Wrong(_) => return Some(Vec::new()),
         Notes::One(note) => note,
     };
-    let finish = match note.kind {
-        ReplacementKind::Rollback => Step::command(&["rollback"]),
-        ReplacementKind::Readd => Step::apply([]),
-        ReplacementKind::Restore => Step::command(&["restore", note.backup()]),
+    let cure = match note.kind {
+        ReplacementKind::Rollback => Cure::of([Step::command(&["rollback"])]).risk(NO_START_BY_HAND),
+        ReplacementKind::Readd => Cure::of([Step::apply([])]).risk(NO_START_BY_HAND),
+        ReplacementKind::Restore => finish_restore(input, survey, &note),
     };
     let cause = Cause::new(CauseKind::UnfinishedRun, Vec::new())
         .evidence(data_swap::refusals(input.inventory).into_iter().map(|refusal| refusal.seen))
-        .cure(Cure::of([finish]).risk("Until then, do not start any member by hand."));
+        .cure(cure);
     Some(vec![cause.affecting_others(true)])
+}
+
+/// A restore continues only with the version that it began with, and only while each member has the data that it got.
+fn finish_restore(input: &Input<'_>, survey: &Survey<'_>, note: &Replacement) -> Cure {
+    let mut steps = Vec::new();
+    if input.cluster.version != note.to {
+        steps.push(set_version(&note.to));
+    }
+    let mut facts = survey.members.iter().filter_map(SurveyedMember::facts);
+    if note.phase == ReplacementPhase::Replacing || facts.all(|facts| facts.data_dir.has_member) {
+        steps.push(Step::command(&["restore", note.backup()]));
+        return Cure::of(steps).risk(NO_START_BY_HAND);
+    }
+    let bump = note.bump_revision.map(|bump| format!("-bump-revision={bump}"));
+    let mut words = vec!["restore", "-from-scratch"];
+    words.extend(bump.as_deref());
+    words.push(note.backup());
+    steps.push(Step::command(&words));
+    let risk = "A member has lost its restored data, so all get it again. Writes since the first attempt are lost.";
+    Cure::of(steps).when(UNLESS_UNMOUNTED).risk(risk)
+}
+
+fn set_version(version: &Version) -> Step {
+    let version = version.to_string();
+    Step::edit(SpecEdit::SetVersion, None, &[("version", &version)], format!("set version = \"{version}\""))
 }
 
 pub(super) fn upgrade(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
@@ -35,13 +64,7 @@ pub(super) fn upgrade(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
     // With the older version in the spec, `apply` rolls back or continues a downgrade, but only across one minor version.
     let mut finish = Vec::new();
     if !can_roll_back && declared.minor() < newest.minor() {
-        let version = newest.to_string();
-        finish.push(Step::edit(
-            SpecEdit::SetVersion,
-            None,
-            &[("version", &version)],
-            format!("set version = \"{version}\""),
-        ));
+        finish.push(set_version(newest));
     }
     finish.push(Step::apply([]));
     let purpose = if can_roll_back && declared == oldest {

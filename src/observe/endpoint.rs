@@ -4,13 +4,13 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::etcd::{Dialer, Endpoint, HttpPort, TlsAccess};
-use crate::facts::inventory::{FailureKind, NOT_THERE, Unobserved};
+use crate::etcd::{Client, Dialer, Endpoint, HttpPort, TlsAccess};
+use crate::facts::inventory::{FailureKind, MemberFacts, NOT_THERE, Unobserved};
 use crate::host::{HostError, Privilege, Script};
 use crate::observe::ObserveOptions;
-use crate::observe::access::{Material, Materials, Target};
+use crate::observe::access::{self, Material, Materials, Target};
 use crate::observe::prelude::*;
-use crate::spec::model::Member;
+use crate::spec::model::{Cluster, Member};
 use crate::units::Hinted;
 
 pub(super) fn endpoint(
@@ -55,22 +55,55 @@ pub(super) fn endpoint(
         if let (Some(tls), Ok(Some(peer_ca))) = (&mut tls, pem(&materials.peer_ca)) {
             tls.also_trust(&peer_ca);
         }
-        let (host, own) = (host.clone(), target.clone());
-        let dial: Dialer = Arc::new(move || {
-            let (host, target) = (host.clone(), own.clone());
-            Box::pin(async move {
-                let address = match &target.container_data {
-                    Some(data_dir) => container_address(&host, data_dir, deadline).await?,
-                    None => target.address,
-                };
-                host.dial(&address, target.port, deadline).await.map_err(dial_error)
-            })
-        });
-        Ok::<_, Unobserved>(HttpPort { label: format!("{} ({})", member.name, target.url), dial, tls })
+        Ok::<_, Unobserved>(port_of(host, member, target, tls, deadline))
     };
     let HttpPort { label, dial, tls } = port(target)?;
     let http = http.iter().map(port).collect::<Result<_, _>>()?;
     Ok(Endpoint { label, dial, tls, http, login: None, deadline })
+}
+
+fn port_of(host: &Host, member: &Member, target: &Target, tls: Option<TlsAccess>, deadline: Duration) -> HttpPort {
+    let label = format!("{} ({})", member.name, target.url);
+    let (host, target) = (host.clone(), target.clone());
+    let dial: Dialer = Arc::new(move || {
+        let (host, target) = (host.clone(), target.clone());
+        Box::pin(async move {
+            let address = match &target.container_data {
+                Some(data_dir) => container_address(&host, data_dir, deadline).await?,
+                None => target.address,
+            };
+            host.dial(&address, target.port, deadline).await.map_err(dial_error)
+        })
+    });
+    HttpPort { label, dial, tls }
+}
+
+/// Returns a client for the listeners in `facts`, with the certificates and the login of `client`. Returns `None` if `client`
+/// dials them already, or has no certificates for them.
+pub(crate) fn redirected(
+    client: &Client,
+    host: &Host,
+    cluster: &Cluster,
+    member: &Member,
+    facts: &MemberFacts,
+    knowledge: &Knowledge,
+) -> Option<Client> {
+    let facts = access::as_dialed(cluster, member, facts);
+    let grpc = access::target(Some(&facts), &cluster.client_url(member), member, knowledge).ok()?;
+    let deadline = client.deadline();
+    let port = |target: &Target| {
+        let tls = match &target.tls_server_name {
+            Some(name) => Some(TlsAccess { server_name: name.clone(), ..client.tls()?.clone() }),
+            None => None,
+        };
+        Some(port_of(host, member, target, tls, deadline))
+    };
+    let HttpPort { label, dial, tls } = port(&grpc)?;
+    if label == client.label() {
+        return None;
+    }
+    let http = access::http_targets(Some(&facts), &cluster.settings, &grpc, member).iter().filter_map(port).collect();
+    Some(Client::new(Endpoint { label, dial, tls, http, login: client.login().cloned(), deadline }))
 }
 
 pub(super) fn not_asked(why: String) -> Unobserved {

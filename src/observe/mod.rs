@@ -45,6 +45,7 @@ pub(crate) mod wal;
 pub use access::login;
 pub(crate) use access::tls_files;
 pub use compat::*;
+pub(crate) use endpoint::redirected;
 pub use etcd_query::{QuickOptions, quick, served_as};
 pub use file_cache::FileCache;
 pub use member::declared_data_dir;

@@ -35,6 +35,23 @@ pub(super) fn review(plan: &mut Plan, input: &Input<'_>) -> Result<(), Vec<Refus
     Ok(())
 }
 
+/// Returns the member's facts with the options that it starts with on its new data, or `None` if the plan leaves its data.
+pub(crate) fn after_data_swap(
+    plan: &Plan,
+    name: &MemberName,
+    facts: &MemberFacts,
+    knowledge: &Knowledge,
+) -> Option<MemberFacts> {
+    let swap = plan.steps().find_map(|step| match &step.action {
+        Action::ReplaceData(swap) if swap.member == *name => Some(swap),
+        _ => None,
+    })?;
+    let now = at_start(facts);
+    let reverted =
+        swap.replacement.settings.as_ref().and_then(|change| after_change(&now, change, &swap.to, knowledge));
+    Some(reverted.unwrap_or_else(|| now.into_owned()))
+}
+
 fn uses_authentication(cluster: &Cluster, survey: &Survey<'_>) -> bool {
     cluster.auth.as_ref().is_some_and(|auth| auth.enabled)
         || survey.serving().any(|(_, etcd)| etcd.auth_enabled == Some(true))

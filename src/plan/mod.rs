@@ -20,7 +20,7 @@ pub(crate) mod estimate;
 pub(crate) mod external;
 pub(crate) mod findings;
 pub(crate) mod fleet;
-mod going_back;
+pub(crate) mod going_back;
 pub mod grounds;
 mod hold;
 mod hooks;

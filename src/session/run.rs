@@ -13,8 +13,9 @@ use crate::execute::world::{MemberWorld, World, facts_of, site};
 use crate::execute::{Controller, ExecuteError, StopSignal, execute};
 use crate::facts::survey::Survey;
 use crate::journal::Line;
-use crate::observe::Purpose;
 use crate::observe::addresses::following;
+use crate::observe::{Purpose, redirected};
+use crate::plan::going_back::after_data_swap;
 use crate::plan::membership::unlisted::with_sources;
 use crate::plan::model::{Action, StageSubject, StepId};
 use crate::session::prelude::*;
@@ -145,6 +146,15 @@ impl Session {
             // The paths of a new member may be derived from the others.
             if let Some(create) = plan.creation_of(&declared.name).filter(|create| create.spec.joins) {
                 member.site = create.spec.site().map_err(ExecuteError::from)?;
+            }
+            // A member may listen elsewhere once it has its new data: its old settings come back with an older version, and
+            // one without data was taken for a new member with the declared URL.
+            let knowledge = &self.modules.knowledge;
+            if let Some(facts) = &member.facts
+                && let Some(next) = after_data_swap(plan, &declared.name, facts, knowledge)
+                && let Some(client) = redirected(&member.client, &member.host, &cluster, declared, &next, knowledge)
+            {
+                member.client = client;
             }
             members.insert(declared.name.clone(), member);
         }

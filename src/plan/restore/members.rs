@@ -2,13 +2,17 @@
 
 use std::collections::BTreeMap;
 
+use crate::diff::Locator;
+use crate::diff::url_list::{self, ADVERTISE_PEER};
 use crate::facts::inventory::ListedMember;
 use crate::health::traces;
 use crate::plan::checks::peer_tls;
 use crate::plan::model::{CreateAction, RestoreMember};
 use crate::plan::prelude::*;
+use crate::plan::preparation::settings::{at_start, rollback_change};
 use crate::plan::restore::RestoreInput;
 use crate::plan::{create, layout};
+use crate::settings::after_change;
 use crate::units::is_below;
 
 /// Returns the actions that create the absent members.
@@ -91,7 +95,7 @@ pub(super) fn members(
             RestoreMember {
                 data_dir,
                 wal_dir,
-                peer_urls: peer_urls(cluster, survey, member),
+                peer_urls: peer_urls(&from.input, survey, member),
                 user: cluster.runtime.service_account().filter(|_| facts.is_none()).map(str::to_owned),
             },
         );
@@ -99,8 +103,24 @@ pub(super) fn members(
     members
 }
 
-/// Returns the member's peer URLs from the member list, otherwise from its configuration, otherwise from the spec.
-fn peer_urls(cluster: &Cluster, survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Vec<String> {
+/// Returns the peer URLs of the member's old settings, if the restore goes back to settings with other URLs.
+fn reverted_peer_urls(input: &Input<'_>, member: &SurveyedMember<'_>) -> Option<Vec<String>> {
+    let to = &input.cluster.version;
+    let now = at_start(member.facts()?);
+    let then = after_change(&now, &rollback_change(member, to)?, to, input.knowledge)?;
+    let urls = url_list::urls(&then, ADVERTISE_PEER);
+    (!url_list::are_same(&urls, &url_list::urls(&now, ADVERTISE_PEER))).then_some(urls)
+}
+
+/// Returns the URLs at which the restored member is reached by its peers. The options count first if they go back, or if the
+/// listeners and the spec confirm them. Otherwise the member list does, because etcd ignores the advertised peer URLs after
+/// its first start, so they may be outdated.
+fn peer_urls(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Vec<String> {
+    let cluster = input.cluster;
+    let locator = Locator { cluster, inventory: input.inventory };
+    if let Some(urls) = reverted_peer_urls(input, member).or_else(|| locator.right_urls(member)) {
+        return urls;
+    }
     let name = member.view.name.as_str();
     let listed = survey.serving_in_cluster().flat_map(|(_, etcd)| &etcd.members).find(|listed| listed.name == name);
     if let Some(listed) = listed.filter(|listed| !listed.peer_urls.is_empty()) {

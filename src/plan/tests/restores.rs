@@ -119,6 +119,14 @@ impl RestoreCase {
     }
 }
 
+impl Situation {
+    /// The cluster after a restore into its own version was interrupted in `phase`.
+    pub(crate) fn restoring(self, phase: ReplacementPhase) -> Self {
+        let backup = backup(&self.cluster.version.to_string());
+        restore(self, backup).interrupted(phase).situation
+    }
+}
+
 /// Returns the steps' action types, as named in a saved plan.
 fn action_types(plan: &Plan) -> Vec<String> {
     let kind = |action: &Action| serde_json::to_value(action).unwrap()["type"].as_str().unwrap().to_owned();
@@ -183,6 +191,24 @@ fn a_new_member_cannot_have_tls_that_the_others_lack() {
         .declared(|cluster| cluster.members[2].peer_url = Some("https://10.0.0.13:2380".to_owned()));
     let refusals = restore(situation, backup("3.5.37")).plan().unwrap_err();
     assert!(refusals.iter().any(|refusal| refusal.fix.contains("the spec from before TLS")), "{refusals:?}");
+}
+
+#[test]
+fn the_member_list_gets_the_peer_url_at_which_a_member_listens() {
+    let (advertised, listed) = ("http://10.0.0.11:2380", "http://10.0.0.11:12380");
+    for listener in [advertised, listed] {
+        let situation = healthy("3.5.37")
+            .option("m1", "name", "m1")
+            .option("m1", "initial-advertise-peer-urls", advertised)
+            .option("m1", "listen-peer-urls", listener)
+            .every_etcd(|etcd| etcd.members[0].peer_urls = vec![listed.to_owned()]);
+        let plan = restore(situation, backup("3.5.37")).plan().unwrap();
+        let restored = plan.steps().find_map(|step| match &step.action {
+            Action::LayRestored(action) => action.members.get(&name("m1")),
+            _ => None,
+        });
+        assert_eq!(restored.unwrap().peer_urls, [listener]);
+    }
 }
 
 #[test]

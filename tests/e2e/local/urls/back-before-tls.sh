@@ -1,0 +1,47 @@
+#!/usr/bin/env bash
+# An upgrade is undone after TLS was enabled. The old settings come back with the old version, and so do the HTTP URLs.
+# suite: full
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/maintenance.sh
+. "$TESTS/support/maintenance.sh"
+# shellcheck source=tests/support/certificates.sh
+. "$TESTS/support/certificates.sh"
+# shellcheck source=tests/support/containers.sh
+. "$TESTS/support/containers.sh"
+# shellcheck source=tests/support/urls.sh
+. "$TESTS/support/urls.sh"
+
+old=3.5.37 new=3.6.18
+"$TESTS/fixtures/release-dir" "$RELEASES" "$old" "$new"
+
+for way in $(sample rollback restore); do
+  log "back by a $way"
+  use_process_spec "$way" "release = \"$old\"" 'soak = "0s"' 'verify = "hash"' 'settings_policy = "rewrite"'
+  converge
+  ENDPOINTS=$(endpoints)
+  lab_etcdctl put before upgrade >/dev/null
+  run_expect 0 quorate backup
+  backup=$(quorate backup list -json | jq -r '.backups[0].id')
+  set_variable release "\"$new\""
+  set_variable settings '{ snapshot-count = "5000" }'
+  converge
+  run_expect 0 quorate cert init
+  declare_ca ca 'tls = "optional"'
+  converge
+  assert_contains "$(listed peerURLs)" https://
+
+  if [[ $way == rollback ]]; then
+    run_expect 0 quorate rollback -points -auto-approve
+  else
+    set_variable release "\"$old\""
+    run_expect 0 quorate restore -auto-approve "$backup"
+  fi
+  assert_contains "$OUT" "(goes-back)"
+  run_expect 0 lab_etcdctl endpoint health
+  assert_eq "$(listed peerURLs | tr , '\n' | cut -d: -f1 | sort -u)" http "the scheme of the peers"
+  assert_eq "$(lab_etcdctl get before --print-value-only)" upgrade "the key from before the upgrade"
+  "$TESTS/cluster/stop" "$SPEC"
+done
