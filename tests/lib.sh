@@ -54,6 +54,8 @@ skip_for_now() {
 
 # Ends the script here, unless it runs under tests/run --full.
 rest_only_in_full_suite() { [[ -n ${QUORATE_TEST_FULL:-} ]] || exit 0; }
+# The same for a part that repeats the script on another version.
+rest_only_in_exhaustive_suite() { [[ -n ${QUORATE_TEST_EXHAUSTIVE:-} ]] || exit 0; }
 
 # sample WORD...: prints the one that QUORATE_TEST_SEED chooses, or all of them in the exhaustive suite.
 sample() { sample_every $# "$@"; }
@@ -179,19 +181,20 @@ lab_cluster_version_is() {
 }
 
 # start_writer NAME ENDPOINTS [OPTION...]: starts the writer and returns when its first write is acknowledged. The
-# IN_NET array is prepended, to run it in a lab's network. Each worker waits 160 ms between writes and 320 ms between
-# reads, because full speed would starve the other scripts of CPU.
+# IN_NET array is prepended, to run it in a lab's network. Two workers wait 160 ms between writes and one reader 320 ms
+# between reads, because full speed would starve the other scripts of CPU. Benchmarks keep the writer's own numbers of them.
 start_writer() {
   launch_writer "$@"
   wait_for 60 "the writer's first write" test -e "$WORK/$1/ready"
 }
 # launch_writer NAME ENDPOINTS [OPTION...]: the same without the wait, for a cluster that has no quorum yet.
 launch_writer() {
-  local name=$1 endpoints=$2
+  local name=$1 endpoints=$2 clients=(--workers 2 --readers 1)
   shift 2
+  [[ ${QUORATE_PROFILE:-} != release ]] || clients=()
   mkdir -p "$WORK/$name"
   rm -f "$WORK/$name"/{ready,stop,verdict}
-  "${IN_NET[@]}" "$WRITER" --endpoints "$endpoints" --out "$WORK/$name/verdict" \
+  "${IN_NET[@]}" "$WRITER" --endpoints "$endpoints" --out "$WORK/$name/verdict" "${clients[@]}" \
     --ready-file "$WORK/$name/ready" --stop-file "$WORK/$name/stop" --interval-ms 160 --read-interval-ms 320 "$@" \
     >"$WORK/$name/stdout" 2>"$WORK/$name/stderr" </dev/null &
   eval "writer_$name=$!"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Creates a cluster of systemd units on empty hosts and upgrades it by one minor version. Also checks that creation is
-# refused on hosts with traces of an existing member.
+# Creates a cluster of systemd units on empty hosts and upgrades it by one minor version. The full suite also checks that
+# creation is refused on hosts with traces of an existing member.
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
@@ -143,10 +143,11 @@ fixed_creation() {
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32 3.5.37
 start_lab 3
 use_lab_spec created create
-existing_traces
+[[ -z ${QUORATE_TEST_FULL:-} ]] || existing_traces
 log "keys that only root can read"
 keys_of_root
 created
+rest_only_in_full_suite
 log "a creation with a mistake in the spec"
 each_lab_host clear_host
 use_lab_spec fixed create

@@ -1,4 +1,4 @@
 #!/usr/bin/env bash
-# Runs two cases of the fault matrix without a spec, by following the advice of `status`.
+# Runs one case of the fault matrix without a spec, by following the advice of `status`.
 # runs: first
-exec "$(dirname "${BASH_SOURCE[0]}")/../../../matrix/run" --advice env/db-truncated/3.6 mount/host-gone-majority/3.5
+exec "$(dirname "${BASH_SOURCE[0]}")/../../../matrix/run" --advice env/db-truncated/3.6

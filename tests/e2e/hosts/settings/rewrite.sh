@@ -60,11 +60,13 @@ for word in "--debug is set as an argument of h1" "--log-output is set as an arg
   assert_contains "$OUT$ERR" "$word"
 done
 
-log "rewritten, then rolled back"
-run_expect 0 quorate apply -auto-approve -var release=3.5.37 -var settings_policy=rewrite -var hold_before=no-return
-assert_contains "$OUT" "the spec sets hold_before"
-run_expect 0 quorate rollback -auto-approve -var release=3.5.37 -var settings_policy=rewrite
-assert_eq "$(files)" "$before" "the files after the rollback"
+if [[ -n ${QUORATE_TEST_FULL:-} ]]; then
+  log "rewritten, then rolled back"
+  run_expect 0 quorate apply -auto-approve -var release=3.5.37 -var settings_policy=rewrite -var hold_before=no-return
+  assert_contains "$OUT" "the spec sets hold_before"
+  run_expect 0 quorate rollback -auto-approve -var release=3.5.37 -var settings_policy=rewrite
+  assert_eq "$(files)" "$before" "the files after the rollback"
+fi
 
 log "rewritten"
 apply 3.5.37 -var settings_policy=rewrite

@@ -92,18 +92,28 @@ deploy='user = "deploy"' sudo='become = "sudo"'
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 3.1.20 3.2.32
 start_lab 3 --tls
-adopted plain 3.1.20 3.2.32 adopt -- --config flags
 adopted env_tls_sudo 3.1.20 3.2.32 adopt-all "$deploy" "$sudo" "$host_client" 'unit = "etcd-main"' -- \
   --config env --tls --user etcd --unit etcd-main.service --binary /opt/etcd/bin/etcd
 rest_only_in_full_suite
-adopted file_tls_root 3.1.20 3.2.32 adopt-all "pki = \"$LAB_DIR/pki\"" 'data_dir = "/srv/etcd data"' -- \
-  --config file --tls --user etcd --data "/srv/etcd data"
-# A binary whose name does not suggest etcd.
-adopted flags_tls_sudo 3.1.20 3.2.32 adopt-all "$deploy" "$sudo" -- --config flags --tls --binary /opt/kv/kvd
-# The CoreOS layout.
-adopted v2_flags_sudo 2.1.1 2.2.5 adopt-all "$deploy" "$sudo" 'unit = "etcd2.service"' -- \
-  --config flags --unit etcd2.service --binary /usr/bin/etcd2 --data /var/lib/etcd2
-adopted v2_env_tls_root 2.1.1 2.2.5 adopt-all "$host_client" -- --config env --tls --user etcd --data "/srv/etcd data"
+for layout in $(sample v2_flags_sudo file_tls_root flags_tls_sudo v2_env_tls_root plain); do
+  case $layout in
+    plain) adopted "$layout" 3.1.20 3.2.32 adopt -- --config flags ;;
+    file_tls_root)
+      adopted "$layout" 3.1.20 3.2.32 adopt-all "pki = \"$LAB_DIR/pki\"" 'data_dir = "/srv/etcd data"' -- \
+        --config file --tls --user etcd --data "/srv/etcd data"
+      ;;
+    # A binary whose name does not suggest etcd.
+    flags_tls_sudo) adopted "$layout" 3.1.20 3.2.32 adopt-all "$deploy" "$sudo" -- --config flags --tls --binary /opt/kv/kvd ;;
+    # The CoreOS layout.
+    v2_flags_sudo)
+      adopted "$layout" 2.1.1 2.2.5 adopt-all "$deploy" "$sudo" 'unit = "etcd2.service"' -- \
+        --config flags --unit etcd2.service --binary /usr/bin/etcd2 --data /var/lib/etcd2
+      ;;
+    v2_env_tls_root)
+      adopted "$layout" 2.1.1 2.2.5 adopt-all "$host_client" -- --config env --tls --user etcd --data "/srv/etcd data"
+      ;;
+  esac
+done
 
 log "data on a dedicated disk, so copies go to the parent file system"
 each_lab_host own_disk

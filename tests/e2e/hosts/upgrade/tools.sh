@@ -39,6 +39,7 @@ for host in h1 h2; do assert_eq "$(versions "$host")" "etcdctl version: 3.6.18 e
 assert_eq "$(versions h3)" wrapper
 assert_eq "$(on_host h1 "stat -c '%U %a' $bin/etcdctl")" "deploy 750"
 
+rest_only_in_full_suite
 log "its rollback"
 run_expect 0 quorate rollback -points -auto-approve -var release=3.6.18
 lab_at_version 3.5.37

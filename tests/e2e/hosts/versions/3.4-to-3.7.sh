@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Covers the newest versions on lab hosts over SSH. An adopted 3.4.23 cluster is upgraded to 3.7.5, downgraded to 3.5.37
-# and in the full suite upgraded again, each in one apply. A client writes throughout and loses nothing.
+# Covers the newest versions on lab hosts over SSH. An adopted 3.4.23 cluster is upgraded to 3.7.5 and downgraded to 3.6.18.
+# The exhaustive suite downgrades it to 3.5.37 and upgrades it again. Each takes one apply.
+# A client writes throughout and loses nothing.
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
@@ -28,6 +29,10 @@ done
 use_lab_spec rungs adopt 'soak = "0s"' 'verify = "hash"'
 start_writer rungs "$ENDPOINTS" --api v3
 reach_version 3.7.5 3
-reach_version 3.5.37 2
-[[ -z ${QUORATE_TEST_FULL:-} ]] || reach_version 3.7.5 2
+if [[ -n ${QUORATE_TEST_EXHAUSTIVE:-} ]]; then
+  reach_version 3.5.37 2
+  reach_version 3.7.5 2
+else
+  reach_version 3.6.18 1
+fi
 stop_writer rungs

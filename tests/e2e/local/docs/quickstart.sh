@@ -24,6 +24,7 @@ sed -n 's/^writer (/&/p' "$WORK/OUT"
 seconds=$(sed -n 's/^== Done in \([0-9]*\) s.*/\1/p' "$WORK/OUT")
 echo "note: quickstart took $seconds s, excluding the build"
 
+rest_only_in_full_suite
 log "interrupted during the upgrade"
 "$quickstart" >"$WORK/stopped" 2>&1 </dev/null &
 pid=$!

@@ -57,6 +57,7 @@ data_v3 >/dev/null
 assert_eq "$(find "$SPEC/.quorate/scratch" -mindepth 1 | wc -l)" 0 "files left in scratch"
 "$TESTS/cluster/stop" "$SPEC"
 
+rest_only_in_full_suite
 log "SIGINT"
 use_process_spec interrupted
 apply 3.1.20

@@ -179,7 +179,10 @@ paused_run() {
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
 use_process_spec drift
 apply 3.2.32
-for part in none binaries versions settings by_hand members backups_and_certificates paused_run; do
+for part in none binaries versions settings by_hand members backups_and_certificates; do
   log "$part"
   "$part"
 done
+rest_only_in_full_suite
+log "a paused run"
+paused_run

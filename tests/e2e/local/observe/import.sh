@@ -114,7 +114,10 @@ upgraded() {
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32 3.5.37 3.6.18
 use_process_spec import
 apply 3.2.32
-for part in imported by_ssh refuses upgraded; do
+for part in imported by_ssh refuses; do
   log "$part"
   "$part"
 done
+rest_only_in_full_suite
+log "an upgrade from the imported spec"
+upgraded

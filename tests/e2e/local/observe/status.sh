@@ -124,5 +124,6 @@ log "unhealthy"
 unhealthy_cluster
 log "exit reasons"
 exit_reasons
+rest_only_in_full_suite
 log "two versions"
 mixed

@@ -274,6 +274,7 @@ use_process_spec upgrade 'verify = "hash"' 'soak = "3s"'
 apply 3.1.20
 log "an upgrade in four window sizes"
 an_upgrade_is_watched
+rest_only_in_full_suite
 use_process_spec keys 'verify = "hash"' 'soak = "2s"'
 apply 3.1.20
 log "Ctrl-C as a key press"

@@ -112,12 +112,11 @@ for case in "${@:-all}"; do
       log "3.4.23, v2 and v3 keys"
       both_of_3_4
       "$TESTS/cluster/stop" "$SPEC"
-      log "2.1.1"
-      v2_of 2.1.1 2.2.5
-      "$TESTS/cluster/stop" "$SPEC"
-      log "2.2.5"
-      v2_of 2.2.5 2.3.8
-      "$TESTS/cluster/stop" "$SPEC"
+      for rung in $(sample 2.1.1:2.2.5 2.2.5:2.3.8); do
+        log "${rung%:*}"
+        v2_of "${rung%:*}" "${rung#*:}"
+        "$TESTS/cluster/stop" "$SPEC"
+      done
       for version in $(sample 3.6.18 3.2.32 3.5.37); do
         log "$version, while a client writes"
         v3_of "$version"

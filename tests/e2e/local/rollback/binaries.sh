@@ -66,7 +66,9 @@ saved() {
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 3.1.20 3.2.32
 log "3.1.20 <- 3.2.32"
 back_and_up 3.1.20 3.2.32 v3 v2
-log "2.1.1 <- 2.2.5"
-back_and_up 2.1.1 2.2.5 v2
+rest_only_in_full_suite
 log "a saved plan"
 saved
+rest_only_in_exhaustive_suite
+log "2.1.1 <- 2.2.5"
+back_and_up 2.1.1 2.2.5 v2

@@ -126,6 +126,8 @@ another_order() {
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 3.1.20 3.2.32
 cycles 3.1.20 3.2.32 v3
-cycles 2.1.1 2.2.5 v2
+rest_only_in_full_suite
 log "another order"
 another_order
+rest_only_in_exhaustive_suite
+cycles 2.1.1 2.2.5 v2

@@ -141,6 +141,7 @@ log "after kill -9"
 after_kill
 stop_writer locks
 
+rest_only_in_full_suite
 log "SIGHUP, a lost lock, and lock records from other machines"
 "$TESTS/cluster/stop" "$SPEC"
 use_process_spec lost 'verify = "hash"'

@@ -221,6 +221,7 @@ log "clean"
 leftovers_are_removed
 all_is_private
 "$TESTS/cluster/stop" "$SPEC"
+rest_only_in_full_suite
 if [[ $(id -u) == 0 ]]; then
   log "a full disk"
   full_disk

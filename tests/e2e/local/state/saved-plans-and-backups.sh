@@ -110,6 +110,7 @@ put_data_v3
 put_data_v2 "$(endpoint m1)"
 backups_of_3_1
 by_saved_plan v31 3.2.32
+rest_only_in_full_suite
 log "a hidden v2 key that is only in the WAL gets a v2 backup"
 use_process_spec hidden 'settings = { snapshot-count = "20" }' 'verify = "hash"'
 apply 3.2.32
@@ -119,6 +120,7 @@ curl -fsS -m 5 -o /dev/null -X PUT -d value=x "$(endpoint m1)/v2/keys/_coreos.co
 run_expect 0 quorate backup -var release=3.2.32
 assert_eq "$(jq '.v2 != null' "$SPEC"/.quorate/backups/*/manifest.json)" true "the backup has the v2 store"
 "$TESTS/cluster/stop" "$SPEC"
+rest_only_in_exhaustive_suite
 log "2.1.1: a backup, then a saved plan"
 use_process_spec v21
 apply 2.1.1

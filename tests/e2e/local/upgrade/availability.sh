@@ -128,6 +128,7 @@ the_run_has_its_figures
 log "3.2.32 -> 3.3.27 with frozen members, then with write probes"
 a_long_stall_ends_the_run_with_no_member_down
 write_probes_leave_no_key
+rest_only_in_full_suite
 log "2.1.1 -> 2.2.5 with a stall limit"
 use_process_spec elections 'verify = "hash"'
 apply 2.1.1

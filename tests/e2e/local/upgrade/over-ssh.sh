@@ -37,5 +37,6 @@ no_masters() { ! pgrep -u "$(id -u)" -f "ssh.*$SPEC/.quorate"; }
 start_sshd sshd m1 m2 m3
 log "3.1.20 -> 3.2.32"
 roll ssh31 3.1.20 3.2.32
+rest_only_in_exhaustive_suite
 log "2.1.1 -> 2.2.5"
 roll ssh21 2.1.1 2.2.5

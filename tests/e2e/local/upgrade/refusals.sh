@@ -168,5 +168,6 @@ unhealthy_members
 a_member_that_is_down
 log "saved plans"
 saved_plans
+rest_only_in_full_suite
 log "listen URLs by name"
 listens_on_a_name

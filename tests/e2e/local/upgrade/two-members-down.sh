@@ -74,5 +74,6 @@ upgraded() {
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 3.1.20 3.2.32 3.5.37
 for version in $(sample 3.5.37 2.2.5 3.2.32); do brought_up "$version"; done
-upgraded 2.1.1 2.2.5 v2
 upgraded 3.1.20 3.2.32 v3
+rest_only_in_exhaustive_suite
+upgraded 2.1.1 2.2.5 v2

@@ -137,12 +137,14 @@ V2=$(data_v2 "$(endpoint m2)")
 start_writer w "$(endpoints)" --api v2
 log "3.0 fails to start"
 a_new_binary_does_not_come_up
-log "upgrade two members, then roll back"
-two_up_and_back
-log "upgrade one member, and kill its rollback after the removal and before the start"
-killed_twice
-log "the last member fails to start"
-the_last_one_does_not_come_up
+if [[ -n ${QUORATE_TEST_FULL:-} ]]; then
+  log "upgrade two members, then roll back"
+  two_up_and_back
+  log "upgrade one member, and kill its rollback after the removal and before the start"
+  killed_twice
+  log "the last member fails to start"
+  the_last_one_does_not_come_up
+fi
 log "up"
 apply 3.0.17
 at_version 3.0.17
@@ -150,5 +152,6 @@ stop_writer w
 assert_eq "$(data_v2 "$(endpoint m2)")" "$V2" "v2 data"
 run_expect 1 quorate rollback -auto-approve -var release=3.0.17
 assert_contains "$OUT$ERR" "-points"
+rest_only_in_full_suite
 log "roll back a completed upgrade to the rollback points"
 points_of_all
