@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Rotates the etcd CA of a one-node Kubernetes, and checks that the API server and `kubeadm upgrade` still work.
-# suite: full
+# suite: sampled
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

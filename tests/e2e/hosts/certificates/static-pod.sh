@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Renews the certificates of kubeadm static pods with the CA on their hosts, and rotates that CA, under the writer.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Renews certificates and rotates the CA of adopted systemd members under the writer. Then adds a member, and creates a
 # cluster, with issued certificates.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs every command on members that only `docker run` or `podman run` has started.
-# suite: full
+# suite: sampled
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

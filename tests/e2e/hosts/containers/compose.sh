@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs every command on a cluster under Docker Compose, with named volumes and published ports on two hosts, and the
 # host's network and an environment map on the third. One host has its own project name and another service.
-# suite: full
+# suite: sampled
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Takes Compose files as projects publish them through import, backup, restore and upgrade, unchanged. Three members on one host have no
 # published port and share their image through an anchor. Other files have a member next to its application, and a start script.
-# suite: full
+# suite: sampled
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Imports, upgrades and restarts a member whose unit Quadlet generates.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

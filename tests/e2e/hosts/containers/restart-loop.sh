@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A container whose etcd crashes at every start stays down after Quorate's stop, whenever in the loop that stop arrives.
 # `status` names the cause at any moment of the loop, however long the log has grown.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs every command on a TLS cluster whose units start etcd in three ways: by a wrapper script, with `docker run` and
 # other paths in the container, and with podman.
-# suite: full
+# suite: sampled
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

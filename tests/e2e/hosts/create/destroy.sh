@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Destroys a systemd cluster, one of whose data directories is a mount point. Then creates it again, restores and cleans it.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

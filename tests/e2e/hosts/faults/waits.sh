@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A run says what it waits for, gives up on a member whose peer certificate is rejected, and ends its wait on SIGTERM.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Clusters on different hosts are changed at the same time. Two that reach one host under different names are not.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -2,7 +2,7 @@
 # Runs examples/fleet on a one-node Kubernetes: the Indexed Job sweeps two real clusters and one that is down, stores its
 # results in S3, and `drift -collect` merges them. The image comes from the Containerfile's last stage, with this build
 # of quorate and the lab's Debian in place of the two images that it would download.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

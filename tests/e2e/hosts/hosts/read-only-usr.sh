@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Hosts like CoreOS and Flatcar, with a read-only /usr and etcd in /opt. The plan suggests another place for releases,
 # and the upgrade then runs normally.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

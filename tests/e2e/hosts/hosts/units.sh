@@ -2,7 +2,7 @@
 # Hosts with varied setups: a binary that is a link, belongs to a package, or has another owner and mode; units with
 # drop-ins, wrappers and Restart=always; read-only and noexec file systems; a memory limit; and a second etcd. Each
 # setup is preserved, refused or rolled back, and the second etcd is never touched.
-# suite: full
+# suite: sampled
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

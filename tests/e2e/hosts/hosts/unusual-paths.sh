@@ -2,7 +2,7 @@
 # Hosts with unusual paths: the unit is named by its alias and logs to a file, the data directory is a link, and the WAL
 # has its own small disk. The plan detects what will not fit, and the reason for a failed start is read from the log
 # file.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

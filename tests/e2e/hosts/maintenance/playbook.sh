@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the playbook of docs/how-to/prepare-stop.md with Ansible, which reboots the lab's hosts under a writing client.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs restart, defrag and allow_downtime on adopted systemd members with TLS and authentication.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Takes an adopted cluster from 3 to 5 to 3 members and replaces one, under a writing client. New members get the
 # layout of the existing ones.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Repairs and grows an adopted cluster with TLS, a template unit, a separate WAL directory and a log file.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Adds, replaces and removes systemd members: in a cluster that quorate created, and in adopted ones.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A trial start gets the unit's runtime directory and credentials, and never runs a copy of a member on the host's network.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

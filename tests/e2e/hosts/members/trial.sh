@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Repairs adopted systemd members whose start would fail, or fails although its trial passed.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

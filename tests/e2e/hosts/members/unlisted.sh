@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # With unlisted_members = "remove", a name of an adopted cluster moves to another host, through a kill and a saved plan.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

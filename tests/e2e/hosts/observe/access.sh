@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Cuts off each thing that quorate reads, in turn, from a cluster that stays healthy. No check of `drift` disappears, those
 # that depend on it are unknown, and no advice touches a member.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

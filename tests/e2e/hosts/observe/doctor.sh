@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # On booted hosts, `status` names a broken link and the member that causes elections, and `doctor` names a slow disk, a
 # delayed link and a busy key.
-# suite: full
+# suite: sampled
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

@@ -2,7 +2,7 @@
 # Imports clusters that quorate did not install, on lab hosts. The generated spec must plan no changes, whether it is
 # imported from one host or all, with a shared or per-host unit name, with or without TLS, and as root or through sudo.
 # Nothing on the hosts changes.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

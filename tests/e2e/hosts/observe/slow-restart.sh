@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `status` names the cause of a crash while systemd is already restarting the unit, and has forgotten its exit status.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -2,7 +2,7 @@
 # Upgrades a three-host kubeadm cluster from 3.5 to 3.6 under a real kube-apiserver, which uses only its own host's
 # member, as kubeadm sets it up. A client creates ConfigMaps and watches them throughout. No acknowledged write is lost,
 # and the watch delivers every stored one exactly once, in order.
-# suite: full
+# suite: sampled
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

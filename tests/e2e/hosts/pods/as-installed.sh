@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Upgrades and restores a kubeadm node whose ctr and crictl are in /usr/local/bin, through a sudo whose path omits that directory. crictl
 # pulls the new image, which has no etcdutl.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

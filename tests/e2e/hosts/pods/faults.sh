@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Upgrades three static pods from a registry, through unusable images, an image that does not start, a killed run and a rollback.
-# suite: full
+# suite: sampled
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Adds, replaces and removes static pods, and recovers them from a lost quorum.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

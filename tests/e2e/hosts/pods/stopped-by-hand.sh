@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Restores a static pod whose manifest was moved away by hand, and whose first start fails.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

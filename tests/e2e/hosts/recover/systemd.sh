@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Recovers systemd members: a created cluster whose controller is killed, and an adopted one with TLS whose hosts are gone.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -2,7 +2,7 @@
 # Restores systemd members on lab hosts: an adopted 3.1 cluster with v2 and v3 keys, using sudo, TLS, a dedicated
 # account and a custom data directory; an adopted 2.2 cluster; and a created 3.5 cluster with one replaced host. Units,
 # binaries and owners must not change.
-# suite: full
+# suite: sampled
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Destroys all three members of a cluster with TLS under the writing client, and restores all that the change log has.
 # Only the writes of the last two seconds may be missing. Then follows and restores keys with authentication.
-# suite: full
+# suite: sampled
 # runs: alone
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A value in a unit's environment file that 3.2 ignores but 3.3 exits on must be detected before any member is stopped.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

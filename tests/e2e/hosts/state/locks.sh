@@ -2,7 +2,7 @@
 # Host locks over a real sshd, from two state directories. A second apply is refused and names the holder, and works
 # immediately once the first is killed. A suspended controller loses its locks after about a minute, and notices that
 # before it changes anything else. Tested through sudo and as root.
-# suite: full
+# suite: sampled
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Certificates that would stop a member from restarting, and labels that are not the etcd member names, are refused
 # before anything changes, also when applying a saved plan.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

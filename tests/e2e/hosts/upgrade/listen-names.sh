@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Members that listen on a host name, which 3.1 allows and 3.2 does not, are refused before anything changes.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

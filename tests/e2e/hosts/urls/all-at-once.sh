@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # One apply removes a member, moves the others, turns on TLS, changes a setting, upgrades and enables authentication. The old
 # addresses are then removed as the run has printed, except for the last, whose early removal `status` must explain.
-# suite: full
+# suite: sampled
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Hosts come back at other addresses: one of three, and then the other two.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

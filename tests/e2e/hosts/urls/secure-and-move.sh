@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Takes an adopted cluster from plain HTTP to required TLS with authentication in one apply, and then moves all three addresses. One
 # writer runs throughout.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

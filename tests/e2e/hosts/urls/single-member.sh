@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The host of a single member with TLS comes back at another address.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Repairs expired certificates, and an expired CA, after the members have lost contact.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

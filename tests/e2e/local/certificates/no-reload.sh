@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Renews and rotates on an etcd that reads its certificates only at startup, and upgrades after a renewal.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

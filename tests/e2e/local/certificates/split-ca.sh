@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Gives the peers of a running cluster their own CA, by the steps in the docs.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # No member is serving. A creation that failed on a mistake in the spec resumes once that is fixed, and members on two
 # patch versions are started unchanged. Also, an endpoint with no listener is not confused with another one.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

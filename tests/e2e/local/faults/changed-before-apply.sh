@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Changes between a plan and its apply, during the approval prompt, and between two runs. Quorate never acts on stale
 # facts.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

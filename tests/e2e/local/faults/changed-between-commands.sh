@@ -3,7 +3,7 @@
 # rollback plan is applied twice; the spec changes and all members go down; a member is renamed before a restore.
 # Nothing is lost without approval, and each case can be recovered. Also checks that rollback points of plain processes
 # include a separate WAL directory.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Failures on the controller: the terminal is closed, a second signal arrives, the wall clock jumps, or disks fill up.
 # Also covers a member that is slow to start. No member is left down, and a later apply finishes.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -2,7 +2,7 @@
 # The host drops the SSH connections while a bad binary is being rolled back, and right after a stop. Quorate reconnects
 # and starts the member. The lock was lost with the connection, so the run ends there and the next apply continues. A
 # host that stays unreachable is given up after a timeout.
-# suite: full
+# suite: sampled
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

@@ -2,7 +2,7 @@
 # Upgrades over SSH on a slow link, with a 100 ms round trip and 20 Mbit/s. The run is slower but succeeds, and a
 # connection that drops during a transfer leaves no partial file. For a slower link, set QUORATE_LATENCY (milliseconds,
 # one way) and QUORATE_LINE (bytes per second; 125000 is 1 Mbit/s).
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

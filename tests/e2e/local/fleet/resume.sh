@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A one-member cluster that is down after an unfinished run is started unchanged, and holds back later waves until its
 # changes are made.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

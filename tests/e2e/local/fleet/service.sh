@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `drift -every` on several clusters: metrics and a page for all, a notification for each, and a spec that changes.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

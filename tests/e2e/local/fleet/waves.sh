@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Whatever keeps a wave from finishing keeps later waves from starting: no approval, a failed run, a change after the
 # approval, or a signal.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests the writer, which the other tests rely on. It must report no loss when a member dies, with either API, and must
 # detect a real loss.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 

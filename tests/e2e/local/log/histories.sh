@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A property test: writes a random history to real etcd under a recorder, restores random revisions of it, and compares
 # their HashKV and leases with those that the source had. QUORATE_TEST_SEED repeats a history.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # An encrypted log in S3 continues through an outage of the store and an upgrade. A change of users and a compaction that
 # overtakes it bring a new base. `drift` reports a stopped log, and `recover` one that is newer than its survivor.
-# suite: full
+# suite: sampled
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A recorder records one large deletion, and catches up with a long backlog while clients write. The result has the
 # cluster's HashKV. It also meets the limit of one revision. The exhaustive suite uses production sizes on every version.
-# suite: full
+# suite: sampled
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Clears NOSPACE on a sample of the minor versions, by raising the quota and by compacting, with a crash in each run.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

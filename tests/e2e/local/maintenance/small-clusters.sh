@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Upgrades, reconfigures and rolls back clusters of one and two members.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

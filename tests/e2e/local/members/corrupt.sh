@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Replacing a member clears its CORRUPT alarm, and a member that loses its data after the cluster has grown starts no
 # cluster of its own.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

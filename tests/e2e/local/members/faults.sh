@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A new member that cannot start is removed again, and a replacement finishes wherever its controller is killed.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Replacing the last member on the old minor version completes the upgrade, and the plan says so beforehand.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A full cluster can replace members and recover, because making room needs all of them.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # After a replacement and an upgrade to 3.6, raft still has the listed voters at every later start.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Changes members on other versions, together with an upgrade, and with authentication.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests the Prometheus and Alertmanager integration with the real tools. promtool checks the metrics and the rules in
 # examples/drift, and an Alertmanager receives the alerts of `drift -every`, forwards them and resolves them.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # `cargo install` works from the packaged crate, which leaves out tests/, and with --exhaustive from a git URL.
-# suite: full
+# suite: sampled
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A recovery finishes wherever its controller is killed, and keeps what clients wrote in between.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Recovers plain processes whose newest member is damaged, or cannot bind its port, or whose data was moved aside.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

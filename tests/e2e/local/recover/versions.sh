@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Recovers from a running survivor on a sample of the minor versions, with authentication.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

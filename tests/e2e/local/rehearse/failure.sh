@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A rehearsal fails if the check needs the v3alpha gateway, which 3.4 removed, and a later plan reports that.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

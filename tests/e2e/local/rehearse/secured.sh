@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Rehearses 3.4 to 3.6 on a cluster with mutual TLS, authentication, and an option that 3.6 renames.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # A rollback or restore never creates the wrong cluster: an empty one, a single-member one, or one whose members cannot
 # find each other.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Restores when one member or all members are gone, and from a plain snapshot file with a revision bump. Also covers
 # what is refused before anything is stopped.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Every restore leaves a cluster that accepts writes: a replay of more history than the quota holds, a backup of a full
 # cluster, and keys that fit only after a compaction.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

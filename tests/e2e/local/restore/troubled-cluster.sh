@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Restores backups of clusters that were in an abnormal state: one that had run out of space, and one in the middle of a
 # downgrade. The restored cluster has left that state.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -2,7 +2,7 @@
 # Kills quorate with SIGKILL at several points of a rollback to rollback points. Whatever state that leaves, only
 # `rollback` may continue, and it finishes without the state directory. All members end up with the same data, never a
 # mix of old and new. Set QUORATE_SEED=N to repeat the same points.
-# suite: full
+# suite: sampled
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Rollback points that cannot form a cluster together are refused before any member is stopped: a point without its WAL,
 # points from before a restore (which created a different cluster), and points that an earlier rollback abandoned.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests runs with a shared state under faults: a killed controller, a store that goes away, a lock that is taken away,
 # and many controllers that race. A client writes throughout. Arguments select scenarios.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

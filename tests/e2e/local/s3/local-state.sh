@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests backups with a local state: encrypted in a directory, and plain in a bucket. Each has v2 and v3 data, and
 # is restored.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

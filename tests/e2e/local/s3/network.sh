@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests runs on a store that accepts only unquoted ETags and requires checksums, over connections that break: parts that
 # fail after the time for retries, and renewals of the lock.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

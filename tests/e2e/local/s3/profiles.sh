@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Tests profiles with the real AWS CLI: keys, credential_process and SSO, with a mock of the SSO portal.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

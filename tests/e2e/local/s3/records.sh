@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Tests what needs no cluster: migrating the state that 28efd354 wrote, managing its backups in a bucket, and stores and
 # credentials that are unusable.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Renames and removes a cluster whose state, encrypted backups and change log are in S3.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -3,7 +3,7 @@
 # an authorized user, the cluster is upgraded while a client writes, its backup passes a test restore, and the password
 # appears nowhere.
 # shellcheck disable=SC2016 # backticks in expected messages
-# suite: full
+# suite: sampled
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

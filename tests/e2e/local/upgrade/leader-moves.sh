@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Leadership moves to the next member just before its turn. That member is postponed, the former leader goes first, and
 # the new leader transfers leadership before it stops.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Halfway through a rung, the first member runs the next version. No request from quorate may crash a member in that
 # state, and quorate can finish the rung.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Runs the upgrades of both etcd guides over real SSH, as the calling user and with an ssh config. Quorate creates
 # clusters of plain processes and upgrades them under a writing client.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

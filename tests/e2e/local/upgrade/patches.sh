@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A patch release is upgraded and rolled back like a rung, and is installed first if the next rung requires it.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Members that respond differently from most: with HTTP on a separate port (listen-client-http-urls), and a learner,
 # which serves few calls. Both are reported as healthy, and the former are upgraded normally.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -2,7 +2,7 @@
 # Options that the new version rejects, on a live member of the last version that accepts them. If the spec keeps
 # settings, the upgrade is refused with a suggested change. If it allows rewrites, they are rewritten in the member's
 # step. They are restored with the old binary, both after a failed start and by a rollback.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Two of three members are down, so one started alone would never get a quorum. Apply starts both at once on their
 # current binaries, and no upgrade starts before that.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # With more than 50 MB of v2 data, the etcd guide requires a wait after each member. The plan shows the wait that the
 # spec sets, and apply honors it.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # An upgrade is undone after TLS was enabled. The old settings come back with the old version, and so do the HTTP URLs.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A move to TLS is interrupted, and the earlier spec is applied. It must bring the cluster back, or name the way forward.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # etcd 3.4.23 never gets a client port with both HTTP and HTTPS, and the refusal's advice leads to TLS.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

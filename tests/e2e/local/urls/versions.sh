@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs tls.sh and tests/e2e/local/security/users.sh on a sample of the other minor versions.
-# suite: full
+# suite: sampled
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

@@ -3,7 +3,7 @@
 # quorate adds with their binary and removes on upgrade. Downgrades from 3.6.18 in one apply under a writing client,
 # upgrades again, and kills a downgrade after one member, once to reverse it and once to finish it. Needs 3.4.32 or
 # later.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -3,7 +3,7 @@
 # killed right after the downgrade is enabled and again after one member, and apply finishes it. The cluster is then
 # upgraded to 3.6.18 again. A downgrade can be reversed halfway, and a member whose older binary fails to start is
 # rolled back. Downgrades that etcd does not support are refused.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -4,7 +4,7 @@
 #
 # 2.3 -> 3.0 has its own test, because it has no binary rollback. The knowledge tests (e2e/local/harness/rust-tests.sh) check
 # that an old binary rejects data that the new one wrote.
-# suite: full
+# suite: sampled
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

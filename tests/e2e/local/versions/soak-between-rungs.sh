@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # A multi-version upgrade waits between rungs if the spec sets rung_soak, and Ctrl-C ends it there.
-# suite: full
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
