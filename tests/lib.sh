@@ -52,7 +52,7 @@ skip_for_now() {
   exit 77
 }
 
-# Ends the script here, unless it runs under tests/run --full.
+# Ends the script here, unless tests/run --full has it in its sample.
 rest_only_in_full_suite() { [[ -n ${QUORATE_TEST_FULL:-} ]] || exit 0; }
 # The same for a part that repeats the script on another version.
 rest_only_in_exhaustive_suite() { [[ -n ${QUORATE_TEST_EXHAUSTIVE:-} ]] || exit 0; }

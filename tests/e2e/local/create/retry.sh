@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # A creation fails on a mistake in the spec. Once that is fixed, the next apply recreates the members and contacts them
 # at their new addresses.
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Fuzzes every parser of external input for a few seconds. The saved corpus also runs as a plain test: `cargo test
 # fuzzing::`.
-# suite: full
+# suite: sampled
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Tests the hosts that need no root: an sshd run by the user, and clusters of plain processes, also with TLS. Both must
 # stop without leaving anything behind.
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # A stopped member is started although a voter that never started keeps everything else from being planned.
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # `import` explains two members that have the same name, which no spec can declare.
+# suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Rolls back from mixed versions, just before the point of no return, under a writing client. The old binaries are
 # restored one at a time, and no acknowledged write is lost. The upgrade then runs to the end.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
@@ -66,7 +67,6 @@ saved() {
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 3.1.20 3.2.32
 log "3.1.20 <- 3.2.32"
 back_and_up 3.1.20 3.2.32 v3 v2
-rest_only_in_full_suite
 log "a saved plan"
 saved
 rest_only_in_exhaustive_suite

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Refusals on real clusters, before anything is changed: unreachable versions, unhealthy members, addresses that the
 # target version rejects, and stale saved plans.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
@@ -168,6 +169,5 @@ unhealthy_members
 a_member_that_is_down
 log "saved plans"
 saved_plans
-rest_only_in_full_suite
 log "listen URLs by name"
 listens_on_a_name

@@ -2,6 +2,7 @@
 # The rung from 2.3 to 3.0, under a writing client. A member that has run 3.0 cannot roll back with its data, so it
 # leaves the cluster and rejoins empty on 2.3. This happens automatically if 3.0 fails to start, and through `rollback`
 # for two members, for one, and when that is killed halfway.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
@@ -137,14 +138,12 @@ V2=$(data_v2 "$(endpoint m2)")
 start_writer w "$(endpoints)" --api v2
 log "3.0 fails to start"
 a_new_binary_does_not_come_up
-if [[ -n ${QUORATE_TEST_FULL:-} ]]; then
-  log "upgrade two members, then roll back"
-  two_up_and_back
-  log "upgrade one member, and kill its rollback after the removal and before the start"
-  killed_twice
-  log "the last member fails to start"
-  the_last_one_does_not_come_up
-fi
+log "upgrade two members, then roll back"
+two_up_and_back
+log "upgrade one member, and kill its rollback after the removal and before the start"
+killed_twice
+log "the last member fails to start"
+the_last_one_does_not_come_up
 log "up"
 apply 3.0.17
 at_version 3.0.17
@@ -152,6 +151,5 @@ stop_writer w
 assert_eq "$(data_v2 "$(endpoint m2)")" "$V2" "v2 data"
 run_expect 1 quorate rollback -auto-approve -var release=3.0.17
 assert_contains "$OUT$ERR" "-points"
-rest_only_in_full_suite
 log "roll back a completed upgrade to the rollback points"
 points_of_all
