@@ -2,6 +2,7 @@
 # A release whose etcd fails to start. The test restore detects it before the first stop if it fails there too.
 # Otherwise the member is rolled back to its old binary and the others are never touched. With a good release, apply
 # then finishes.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
