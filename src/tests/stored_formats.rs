@@ -21,8 +21,8 @@ use crate::view::Again;
 use crate::view::testing::schema::Schema;
 
 /// The releases whose fixtures `record` made, and those whose fixtures `record-shared` made.
-const RELEASES: [&str; 2] = ["28efd354", "fe23b9b6"];
-const RELEASES_WITH_FLEETS: [&str; 2] = ["ed257fed", "fe23b9b6"];
+const RELEASES: [&str; 3] = ["28efd354", "fe23b9b6", "fb0c7155"];
+const RELEASES_WITH_FLEETS: [&str; 3] = ["ed257fed", "fe23b9b6", "fb0c7155"];
 
 fn fixture(release: &str, name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat").join(release).join(name)
