@@ -7,6 +7,7 @@ use time::OffsetDateTime;
 
 use super::Input;
 use crate::diff::prelude::*;
+use crate::diff::url_list;
 use crate::facts::kubeadm::KubeadmPaths;
 use crate::facts::tls_files::{Purpose, Side, TlsFile};
 use crate::facts::urls::host_of;
@@ -14,6 +15,8 @@ use crate::health::member::facts;
 use crate::knowledge::Feature;
 use crate::pki::{Authorities, Authority, Certificate};
 use crate::spec::model::Certificates;
+
+const WILDCARDS: [&str; 3] = ["", "0.0.0.0", "::"];
 
 /// The declared CAs, and the members' files.
 pub(crate) struct Observed {
@@ -249,18 +252,32 @@ fn required_names(
         Side::Client => (declared.and_then(|member| member.client_url.as_deref()), observed.policy.names.as_slice()),
         Side::Peer => (declared.and_then(|member| member.peer_url.as_deref()), [].as_slice()),
     };
-    let advertised = facts.option(file.side.advertise_option()).map(|option| option.value.as_str());
-    let mut names: Vec<String> = advertised.into_iter().chain(url).flat_map(tls_hosts).collect();
+    let mut names = hosts_with_tls(facts, file.side);
+    names.extend(url.into_iter().flat_map(tls_hosts));
     names.extend_from_slice(extra);
     names.sort();
     names.dedup();
     names
 }
 
+/// Returns the advertised hosts at which the member serves TLS. A member that serves both schemes advertises only HTTP.
+pub(crate) fn hosts_with_tls(facts: &MemberFacts, side: Side) -> Vec<String> {
+    let listeners = url_list::urls(facts, side.listen_option());
+    let has_tls_listener = |host: &str| {
+        let tls = listeners.iter().filter(|url| url.starts_with("https://"));
+        tls.filter_map(|url| host_of(url)).any(|own| WILDCARDS.contains(&own) || url_list::is_same_host(own, host))
+    };
+    let host_with_tls = |url: &String| {
+        let host = host_of(url).filter(|host| !WILDCARDS.contains(host))?;
+        (url.starts_with("https://") || has_tls_listener(host)).then(|| host.to_owned())
+    };
+    url_list::urls(facts, side.advertise_option()).iter().filter_map(host_with_tls).collect()
+}
+
 /// Returns the hosts of the `https` URLs in a list, except for wildcard addresses.
 pub(crate) fn tls_hosts(urls: &str) -> Vec<String> {
     let hosts = urls.split(',').map(str::trim).filter(|url| url.starts_with("https://")).filter_map(host_of);
-    hosts.filter(|host| !["", "0.0.0.0", "::"].contains(host)).map(str::to_owned).collect()
+    hosts.filter(|host| !WILDCARDS.contains(host)).map(str::to_owned).collect()
 }
 
 /// kubeadm's files on one member's host.

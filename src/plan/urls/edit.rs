@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::diff::address::can_change_urls;
-use crate::diff::certificates::tls_hosts;
+use crate::diff::certificates::hosts_with_tls;
 use crate::diff::url_list::{self, ADVERTISE_CLIENT, ADVERTISE_PEER, LISTEN_CLIENT, Options};
 use crate::diff::{Locator, may_edit};
 use crate::facts::inventory::{CertificateFacts, Observed};
@@ -239,8 +239,8 @@ impl<'a> Edit<'a> {
             else {
                 continue;
             };
-            let hosts = |facts| tls_hosts(&url_list::urls(facts, side.advertise_option()).join(","));
-            let (old, mut missing) = (hosts(before), hosts(&self.after));
+            let old = hosts_with_tls(before, side);
+            let mut missing = hosts_with_tls(&self.after, side);
             missing.retain(|host| !old.contains(host) && !covers(certificate, host));
             let Some(first) = missing.first() else { continue };
             if cluster.certificates.is_none() {
