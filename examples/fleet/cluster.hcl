@@ -46,6 +46,10 @@ cluster "inventory" {
     adopt = true
   }
 
+  rollout {
+    min_members = 3 # refuses a partial list
+  }
+
   member "inventory" {
     for_each = { for row in each.value : row.member => row }
     address  = each.value.address

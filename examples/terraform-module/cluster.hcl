@@ -14,6 +14,7 @@ cluster "prod" {
 
   rollout {
     unlisted_members = "remove"
+    min_members      = 3 # refuses a partial map
   }
 
   member "all" {

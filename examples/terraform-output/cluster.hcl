@@ -16,6 +16,10 @@ cluster "prod" {
     become = "sudo"
   }
 
+  rollout {
+    min_members = 3 # refuses a partial list
+  }
+
   member "all" {
     for_each = local.terraform.etcd_hosts.value
     address  = each.value

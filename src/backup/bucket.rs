@@ -54,6 +54,12 @@ pub(super) fn list(bucket: &Bucket) -> Result<Listing, BackupError> {
     Ok(listing)
 }
 
+/// Returns a backup's manifest, whatever state its other files are in.
+pub(super) fn read_manifest(bucket: &Bucket, id: &str) -> Option<Manifest> {
+    let object = bucket.child(id).get(FILE, MAX_MANIFEST_SIZE).ok()??;
+    Manifest::parse(&object.bytes, None, &bucket.url(id)).ok()
+}
+
 type Fetched = Result<Option<Object>, S3Error>;
 
 fn read_backup(

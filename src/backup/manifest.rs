@@ -13,6 +13,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use super::damage::{self, Stamp};
 use super::{BackupError, directory};
 use crate::etcd::{KeyDigest, snapshot};
+use crate::facts::identity::IdentityRecord;
 use crate::spec::model::Verify;
 use crate::units::{
     Bytes, ClusterId, ClusterName, Hasher, MemberId, MemberName, Minor, RaftIndex, Revision, Sha256, Version,
@@ -44,6 +45,9 @@ pub struct Manifest {
     /// The cluster's name in the spec.
     pub cluster: ClusterName,
     pub cluster_id: ClusterId,
+    /// What was known of the cluster when the backup was taken. Earlier releases did not record it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) identity: Option<IdentityRecord>,
     /// The member that the backup was taken from.
     pub member: MemberName,
     pub member_id: MemberId,
@@ -512,6 +516,7 @@ mod tests {
             v2: None,
             checks: vec![Check { what: "hash".to_owned(), result: "as sent".to_owned() }],
             encryption: None,
+            identity: None,
         }
     }
 

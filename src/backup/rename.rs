@@ -3,16 +3,15 @@
 use super::copy::{self, Folder, Job};
 use super::log::ChangeLog;
 use super::manifest::{CHECKSUM_FILE, Manifest, StoredBackup};
-use super::{BackupError, Repository, bucket, directory};
+use super::{BackupError, BackupScope, Repository, bucket, directory};
 use crate::atomic_file::{self, WriteMode};
 use crate::s3::Bucket;
 use crate::spec::model::BackupPolicy;
-use crate::units::ClusterName;
 
-/// A cluster's name, and where its backups are under that name.
+/// A cluster with one of its names, and where its backups are under that name.
 #[derive(Clone, Copy)]
 pub(crate) struct Owner<'a> {
-    pub cluster: &'a ClusterName,
+    pub scope: &'a BackupScope,
     pub policy: &'a BackupPolicy,
 }
 
@@ -20,13 +19,13 @@ pub(crate) struct Owner<'a> {
 pub(crate) fn rename(old: Owner<'_>, new: Owner<'_>) -> Result<usize, BackupError> {
     let (from, to) = (Repository::of(old.policy), Repository::of(new.policy));
     let mut backups = from.list()?.complete;
-    backups.retain(|backup| backup.manifest.cluster == *old.cluster);
+    backups.retain(|backup| old.scope.may_own(&backup.manifest));
     let restoring = from.unfinished_restores(&backups)?;
     let buckets = old.policy.s3.as_ref().map(Bucket::at).zip(new.policy.s3.as_ref().map(Bucket::at));
     for StoredBackup { path, manifest } in &backups {
         let renamed = StoredBackup {
             path: path.clone(),
-            manifest: Manifest { cluster: new.cluster.clone(), ..manifest.clone() },
+            manifest: Manifest { cluster: new.scope.cluster.clone(), ..manifest.clone() },
         };
         let Some((source, target)) = &buckets else {
             rewrite_manifest(&renamed)?;

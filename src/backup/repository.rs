@@ -11,14 +11,14 @@ use super::copy::{self, Folder, Job, StoredPart, in_background};
 use super::damage::{self, Stamp};
 use super::directory::{self, PartDir};
 use super::identities::Identities;
-use super::manifest::{self, Listing, Manifest, Part, StoredBackup, decide_pruning};
+use super::manifest::{self, Listing, Manifest, Part, Pruning, StoredBackup, decide_pruning};
 use super::open::{self, BackupFile, Opened, Origin};
 use super::v3_compare::LiveMember;
-use super::{BackupError, Progress, Request, Taken, bucket, take, unfinished};
+use super::{BackupError, BackupScope, Progress, Request, Taken, bucket, take, unfinished};
 use crate::atomic_file::{self, WriteMode};
 use crate::s3::Bucket;
 use crate::spec::model::{BackupPolicy, S3Location};
-use crate::units::{Bytes, ClusterName};
+use crate::units::Bytes;
 
 #[derive(Debug, Clone)]
 pub(crate) struct Repository {
@@ -91,22 +91,26 @@ impl Repository {
         &self,
         request: Request<'_>,
         follower: Option<LiveMember<'_>>,
+        scope: &BackupScope,
         scratch: &Path,
     ) -> Result<(Taken, Option<PlainCopy>), BackupError> {
+        let mut record = scope.record.clone();
         if self.bucket.is_none() && self.recipients.is_empty() {
-            return Ok((take::take_with_follower(&request, follower).await?, None));
+            let stored = take::take_unpruned(&request, follower, record).await?;
+            return Ok((Taken::new(stored, self.prune(scope, request.keep, request.needed)), None));
+        }
+        // The manifest is not encrypted, so it must reveal nothing about single keys.
+        if let Some(position) = record.as_mut().and_then(|record| record.position.as_mut())
+            && !self.recipients.is_empty()
+        {
+            position.keys.clear();
         }
         let scratch = Arc::new(PartDir::temporary(scratch)?);
         let request = Request { dir: scratch.path(), ..request };
-        let Taken { path, manifest, .. } = take::take_with_follower(&request, follower).await?;
-        let of = manifest.size();
-        let plain = StoredBackup { path, manifest };
+        let plain = take::take_unpruned(&request, follower, record).await?;
+        let of = plain.manifest.size();
         let stored = self.store(&plain, &|done| (request.progress)(Progress::Storing { done, of })).await?;
-        let (pruned, prune_problem) = match self.prune(request.cluster, request.keep, request.needed) {
-            Ok(pruned) => (pruned, None),
-            Err(problem) => (Vec::new(), Some(problem)),
-        };
-        let taken = Taken { path: stored.path, manifest: stored.manifest, pruned, prune_problem };
+        let taken = Taken::new(stored, self.prune(scope, request.keep, request.needed));
         Ok((taken, Some(PlainCopy { dir: plain.path, _scratch: scratch.clone() })))
     }
 
@@ -133,21 +137,34 @@ impl Repository {
         .await
     }
 
-    /// Removes the backups that [`decide_pruning`] selects, except those that the store retains, and returns their IDs.
+    /// Decides which of the cluster's own backups to remove.
+    pub fn pruning(
+        &self,
+        scope: &BackupScope,
+        keep: u32,
+        needed: &BTreeMap<String, String>,
+    ) -> Result<Pruning, BackupError> {
+        let own = Listing { complete: scope.own(self.list()?), broken: Vec::new() };
+        Ok(decide_pruning(own, &scope.cluster, keep, needed))
+    }
+
+    /// Removes the backups that [`Self::pruning`] selects, except those that the store retains, and returns their IDs.
     pub fn prune(
         &self,
-        cluster: &ClusterName,
+        scope: &BackupScope,
         keep: u32,
         needed: &BTreeMap<String, String>,
     ) -> Result<Vec<String>, BackupError> {
-        let Some(bucket) = &self.bucket else { return manifest::prune(&self.path, cluster, keep, needed) };
         let mut removed = Vec::new();
-        for backup in decide_pruning(self.list()?, cluster, keep, needed).remove {
-            if bucket::remove(bucket, &backup.manifest.id)? {
-                removed.push(backup.manifest.id);
-            }
+        for backup in self.pruning(scope, keep, needed)?.remove {
+            let is_removed = match &self.bucket {
+                Some(bucket) => bucket::remove(bucket, &backup.manifest.id)?,
+                None => directory::remove(&self.path, &backup.manifest.id).map(|()| true)?,
+            };
+            removed.extend(is_removed.then_some(backup.manifest.id));
         }
-        bucket::sweep(bucket).map(|()| removed)
+        self.bucket.as_ref().map_or(Ok(()), bucket::sweep)?;
+        Ok(removed)
     }
 
     /// Reads a backup and verifies it against its manifest. Without identities, that covers only the ciphertext of an
@@ -198,9 +215,13 @@ impl Repository {
         }
     }
 
-    /// Whether a broken backup is known to be of this cluster. Clusters may share a directory, but not a folder in S3.
-    pub(super) fn is_of_cluster(&self, id: &str, cluster: &ClusterName) -> bool {
-        self.bucket.is_some() || Manifest::read(&self.path.join(id)).is_ok_and(|manifest| manifest.cluster == *cluster)
+    /// Whether a broken backup is taken to be of this cluster. Without a manifest, only a folder in S3 shows the name.
+    pub(super) fn is_of_cluster(&self, id: &str, scope: &BackupScope) -> bool {
+        let manifest = match &self.bucket {
+            Some(bucket) => bucket::read_manifest(bucket, id),
+            None => Manifest::read(&self.path.join(id)).ok(),
+        };
+        manifest.map_or(self.bucket.is_some(), |manifest| scope.owns(&manifest))
     }
 
     /// Verifies a backup, and makes its data available as plain local files.

@@ -4,18 +4,31 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::StoredBackup;
+use crate::facts::identity::{IdentityRecord, KnownBackup};
 use crate::spec::model::Retention;
-use crate::units::{ClusterName, Timestamp};
+use crate::units::Timestamp;
 
 const HOUR: Duration = Duration::from_secs(3600);
 const DAY: Duration = Duration::from_secs(24 * 3600);
 /// The Unix epoch was a Thursday.
 const DAYS_SINCE_MONDAY: u64 = 3;
 
-/// Returns the ID and the time of each backup that is of this cluster.
-pub(crate) fn times_of<'a>(backups: &'a [StoredBackup], cluster: &ClusterName) -> Vec<(&'a str, Timestamp)> {
-    let own = backups.iter().map(|kept| &kept.manifest).filter(|manifest| manifest.cluster == *cluster);
-    own.filter_map(|manifest| Some((manifest.id.as_str(), Timestamp::parse(&manifest.taken_at)?))).collect()
+/// Returns the ID and the time of each backup.
+pub(crate) fn times_of(backups: &[StoredBackup]) -> Vec<(&str, Timestamp)> {
+    let manifests = backups.iter().map(|kept| &kept.manifest);
+    manifests.filter_map(|manifest| Some((manifest.id.as_str(), Timestamp::parse(&manifest.taken_at)?))).collect()
+}
+
+/// Returns the backup with the data that the cluster has lost, if it has lost any. `backups` are its own, oldest first.
+pub(crate) fn before_loss(record: &IdentityRecord, backups: &[StoredBackup]) -> Option<String> {
+    let known: Vec<KnownBackup> = backups.iter().map(|backup| backup.manifest.known()).collect();
+    // A run other than `backup` may not have read the backups before, and then has not noticed the loss.
+    let mut record = record.clone();
+    let observed = record.position.as_ref().and_then(|position| position.revision);
+    known.iter().rev().for_each(|backup| record.merge_backup(backup));
+    let recorded = record.position.as_ref().and_then(|position| position.revision);
+    let best = record.best_backup(known.iter())?;
+    (record.loss.is_some() || (observed.is_some() && recorded > observed)).then(|| best.id.clone())
 }
 
 /// As in restic, keeps the newest backup of each of the last hours, days and weeks that have one, in UTC. Returns the

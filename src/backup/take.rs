@@ -7,11 +7,12 @@ use time::format_description::well_known::Rfc3339;
 use time::{OffsetDateTime, UtcOffset};
 
 use super::directory::PartDir;
-use super::manifest::{self, Check, SNAPSHOT, V2_ARCHIVE, V2Content, V3Content};
+use super::manifest::{self, Check, SNAPSHOT, StoredBackup, V2_ARCHIVE, V2Content, V3Content};
 use super::v3_compare::LiveMember;
 use super::{Request, V2Part, V3Part, v2, v3};
 use crate::backup::prelude::*;
 use crate::etcd::VersionAnswer;
+use crate::facts::identity::IdentityRecord;
 
 /// How many times a backup is attempted if the cluster changes in a way that makes the comparison impossible.
 const ATTEMPTS: u32 = 3;
@@ -50,14 +51,25 @@ struct Parts {
 
 /// Takes one backup. On error, nothing is left behind.
 pub async fn take(request: &Request<'_>) -> Result<Taken, BackupError> {
-    take_with_follower(request, None).await
+    let backup = take_unpruned(request, None, None).await?;
+    Ok(Taken::new(backup, manifest::prune(request.dir, request.cluster, request.keep, request.needed)))
 }
 
-/// Like [`take`], but compares the test restore with `follower`, which spares the source the reads.
-pub(crate) async fn take_with_follower(
+impl Taken {
+    pub(super) fn new(StoredBackup { path, manifest }: StoredBackup, pruned: Result<Vec<String>, BackupError>) -> Self {
+        match pruned {
+            Ok(pruned) => Self { path, manifest, pruned, prune_problem: None },
+            Err(problem) => Self { path, manifest, pruned: Vec::new(), prune_problem: Some(problem) },
+        }
+    }
+}
+
+/// Compares the test restore with `follower`, which spares the source the reads.
+pub(super) async fn take_unpruned(
     request: &Request<'_>,
     follower: Option<LiveMember<'_>>,
-) -> Result<Taken, BackupError> {
+    record: Option<IdentityRecord>,
+) -> Result<StoredBackup, BackupError> {
     let started = Instant::now();
     let part = PartDir::create(request.dir, request.id)?;
     let identity = identify(request).await?;
@@ -71,6 +83,7 @@ pub(crate) async fn take_with_follower(
         id: request.id.to_owned(),
         cluster: request.cluster.clone(),
         cluster_id: request.source.cluster_id,
+        identity: record,
         member: request.source.name.clone(),
         member_id: identity.member_id,
         server_version: identity.version.server,
@@ -87,12 +100,7 @@ pub(crate) async fn take_with_follower(
         encryption: None,
     };
     manifest.write(part.path()).await?;
-    let path = part.keep()?;
-    let (pruned, prune_problem) = match manifest::prune(request.dir, request.cluster, request.keep, request.needed) {
-        Ok(pruned) => (pruned, None),
-        Err(problem) => (Vec::new(), Some(problem)),
-    };
-    Ok(Taken { path, manifest, pruned, prune_problem })
+    Ok(StoredBackup { path: part.keep()?, manifest })
 }
 
 pub(super) fn rfc3339(now: OffsetDateTime) -> String {

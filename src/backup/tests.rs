@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use tokio::task::JoinHandle;
 
-use super::take::take_with_follower;
+use super::take::take_unpruned;
 use super::*;
 use crate::etcd::SnapshotDb;
 use crate::etcd::snapshot::SnapshotFileError;
@@ -98,7 +98,10 @@ impl Fixture {
             progress: &|_| {},
         };
         change(&mut request);
-        let taken = take_with_follower(&request, follower).await?;
+        let taken = match follower {
+            Some(_) => Taken::new(take_unpruned(&request, follower, None).await?, Ok(Vec::new())),
+            None => take(&request).await?,
+        };
         manifest::assert_matches_schema(&taken.path);
         Ok(taken)
     }

@@ -9,6 +9,7 @@ use super::specs;
 use crate::diagnosis::{Cause, Cure};
 use crate::drift::Finding;
 use crate::plan::model::{Plan, StageSubject};
+use crate::plan::rules::PlanRule;
 use crate::session::Records;
 use crate::session::fleet::{alternatives, is_glob};
 use crate::view::Again;
@@ -26,6 +27,8 @@ pub fn perform(context: &Context, plan: &Plan, sensitive: &[String]) -> Again {
 
 fn for_plan(context: &Context, plan: &Plan, mut words: Vec<String>, sensitive: &[String]) -> Again {
     words.extend(until(plan));
+    let is_new_cluster = plan.warnings.iter().any(|note| note.is(PlanRule::ClusterIsNew));
+    words.extend(is_new_cluster.then(|| "-new-cluster".to_owned()));
     let words: Vec<&str> = words.iter().map(String::as_str).collect();
     command(context, &words, sensitive)
 }

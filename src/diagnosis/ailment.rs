@@ -81,6 +81,11 @@ pub(super) fn of<'a>(
             }
         }
     };
+    let elsewhere = super::identity::entry_elsewhere(input, survey, name);
+    let evidence = match elsewhere.map(|entry| format!("the member list has it at {}", entry.peer_urls.join(", "))) {
+        Some(elsewhere) => Some([elsewhere].into_iter().chain(evidence).collect::<Vec<_>>().join("; ")),
+        None => evidence,
+    };
     Some(Ailment {
         member: name,
         kind,

@@ -126,6 +126,10 @@ kinds! {
         "the spec names only empty hosts, and not those where the cluster was last seen";
     UnfinishedRun: DataSwap, "a run that replaces data did not finish", "a run that replaces data did not finish";
     UnfinishedUpgrade: Versions, "a change of version is not finished", "a change of version is not finished";
+    WrongCluster: WrongCluster, "the address of NAMES leads to another cluster", "the addresses of NAMES lead to another cluster";
+    DataLost: DataLost, "the cluster has lost data", "the cluster has lost data";
+    SpecOutdated: Down | HostDown, "the cluster has NAMES at another address than the spec",
+        "the cluster has NAMES at other addresses than the spec";
     ForwardingRefused: NoAccess, "quorate's requests are not forwarded to NAMES",
         "quorate's requests are not forwarded to NAMES";
     ClientFilesUnusable: NoAccess, "quorate lacks a usable certificate or URL for NAMES",

@@ -62,6 +62,7 @@ pub(crate) enum SpecEdit {
     SetSettings,
     SetVersion,
     AddCertificates,
+    SetIdentity,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -95,6 +96,8 @@ pub(crate) enum HostAction {
     Promote,
     /// Make the change with the tool that runs an external cluster.
     UseOwnTool,
+    /// Remove what another cluster has left on the host.
+    RemoveMember,
 }
 
 impl Cure {

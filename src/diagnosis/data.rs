@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Cause, CauseKind, Cure, HostAction, Input, SpecEdit, Step, names};
+use crate::facts::identity::Identification;
 use crate::facts::inventory::Alarm;
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::facts::urls::host_of;
@@ -45,8 +46,23 @@ pub(super) fn nowhere(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
         let mut declared = input.cluster.members.iter();
         declared.any(|it| it.address == host || host_of(&input.cluster.peer_url(it)) == Some(host))
     };
-    let old_hosts = input.last_seen.iter().filter_map(|(name, url)| Some((name, host_of(url)?)));
+    let last_seen = last_seen(input);
+    let old_hosts = last_seen.iter().filter_map(|(name, url)| Some((name, host_of(url)?)));
     let old_hosts: Vec<(&MemberName, &str)> = old_hosts.collect();
+    let restore = || super::identity::restore(input);
+    let backup = input.inventory.identity.as_deref().and_then(Identification::best_backup);
+    if old_hosts.is_empty() && (backup.is_some() || input.cluster.identity.is_some()) {
+        let evidence =
+            backup.map(|backup| format!("the store has backups of a cluster with this name, such as {}", backup.id));
+        let cause =
+            Cause::new(CauseKind::AllDataLost, members).evidence(evidence).cure(restore().when(UNLESS_UNMOUNTED));
+        return Some(match input.cluster.identity {
+            Some(_) => cause,
+            None => {
+                cause.cure(Cure::of([Step::command(&["apply", "-new-cluster"])]).when("to create a new, empty cluster"))
+            }
+        });
+    }
     if old_hosts.is_empty() {
         let create = Cure::of([Step::apply([])]).when("to create a new cluster");
         return Some(Cause::new(CauseKind::NotCreated, members).cure(create).cure(restore().when("if it had data")));
@@ -64,6 +80,15 @@ pub(super) fn nowhere(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
         .cure(back.when("the old members may still be serving: to move them a few at a time"))
         .cure(restore().when("if the old hosts are gone"));
     Some(cause)
+}
+
+/// The hosts and the backups may know of a later move than the baseline.
+fn last_seen(input: &Input<'_>) -> Vec<(MemberName, String)> {
+    let record = input.inventory.identity.as_ref().and_then(|found| found.record.as_ref());
+    let members = record.iter().flat_map(|record| &record.members);
+    let known: Vec<_> =
+        members.filter_map(|member| Some((member.name.parse().ok()?, member.peer_url.clone()))).collect();
+    if known.is_empty() { input.last_seen.to_vec() } else { known }
 }
 
 /// Most members serve another cluster than the one on record, whose data a minority still has. Replacing that minority, as

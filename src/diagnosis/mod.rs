@@ -11,6 +11,7 @@ pub(crate) mod crash_loop;
 mod cure;
 mod data;
 pub(crate) mod external;
+mod identity;
 mod member_list;
 mod network;
 mod outage;
@@ -48,6 +49,9 @@ pub(crate) struct Input<'a> {
 
 /// Returns the causes in the order in which to cure them.
 pub(crate) fn diagnose(input: &Input<'_>) -> Vec<Cause> {
+    if let Some(cause) = identity::wrong_cluster(input) {
+        return vec![cause];
+    }
     let survey = Survey::from_inventory(input.inventory);
     // Members are meant to be down while their data is swapped, and must not be started.
     if let Some(causes) = unfinished::data_swap(input, &survey) {
@@ -56,16 +60,21 @@ pub(crate) fn diagnose(input: &Input<'_>) -> Vec<Cause> {
     if survey.any_serving() && survey.cluster_id().is_none() {
         return Vec::new();
     }
-    let faults = match input.cluster.runtime.is_external() {
+    let mut faults = match input.cluster.runtime.is_external() {
         true => external::causes(input, &survey),
         false => faults(input, &survey),
     };
+    // Every other repair is refused until the loss has been restored or accepted.
+    faults.splice(..0, identity::lost_data(input, &survey));
     // Every command that repairs a cluster refuses until it can query the members.
     access::causes(input, &survey, &faults).into_iter().chain(faults).collect()
 }
 
 fn faults(input: &Input<'_>, survey: &Survey<'_>) -> Vec<Cause> {
     if let Some(cause) = data::nowhere(input, survey).or_else(|| data::outvoted(input, survey)) {
+        return vec![cause];
+    }
+    if let Some(cause) = identity::outdated_spec(input, survey) {
         return vec![cause];
     }
     let mut causes = Vec::from_iter(network::expired_certificates(input, survey));

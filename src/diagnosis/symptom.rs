@@ -29,6 +29,8 @@ pub(crate) enum Symptom {
     DataDiffers,
     DataSwap,
     Versions,
+    WrongCluster,
+    DataLost,
 }
 
 /// Returns the cause of a symptom of one member, or of the whole cluster.
@@ -74,6 +76,8 @@ fn symptom_of(rule: PlanRule) -> Option<Symptom> {
         Rule::OneLeader | Rule::MembersHealthy | Rule::MembershipQuorum | Rule::ClusterAnswers => Symptom::NoQuorum,
         Rule::BackupThroughQuorum => Symptom::NoQuorum,
         Rule::OneCluster | Rule::DataOfOneCluster => Symptom::OtherCluster,
+        Rule::ClusterIdentity => Symptom::WrongCluster,
+        Rule::DataKept => Symptom::DataLost,
         Rule::CreatedOnce => Symptom::NoCluster,
         Rule::MemberStarted => Symptom::Unstarted,
         Rule::NoLearner => Symptom::Learner,

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::diff::url_list;
 use crate::drift::prelude::*;
+use crate::facts::identity::{Identification, IdentityRecord};
 use crate::facts::inventory::{Addresses, BOOTSTRAP_OPTIONS, Inventory, MemberFacts, OptionSource};
 use crate::knowledge::Knowledge;
 use crate::spec::model::{Cluster, Connection, Member};
@@ -35,6 +36,11 @@ pub struct Baseline {
     /// The cluster's names before `state mv`.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) former_names: BTreeSet<ClusterName>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) identity: Option<IdentityRecord>,
+    /// False in the baseline of an earlier release, from which the identity has yet to be derived.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) tracks_identity: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -168,6 +174,23 @@ impl Baseline {
     /// Returns whether a member of `cluster` is declared where one of these members was, or `None` if that is unknown.
     pub(crate) fn is_at(&self, cluster: &Cluster) -> Option<bool> {
         (!self.places.is_empty()).then(|| !self.places.is_disjoint(&places(cluster)))
+    }
+
+    /// Adds what an observation has found. Another command may have stored a newer record meanwhile.
+    pub(crate) fn with_identity(mut self, found: &Identification) -> Self {
+        self.tracks_identity |= found.record.is_some();
+        if let Some(mut record) = found.record.clone().filter(|_| found.is_confirmed()) {
+            if let Some(stored) = self.identity.as_ref().filter(|stored| record.is_same_cluster(stored)) {
+                record.merge(stored);
+            }
+            self.identity = Some(record);
+        }
+        self
+    }
+
+    /// Forgets which cluster this is, because a new one takes its name.
+    pub(crate) fn without_identity(self) -> Self {
+        Self { identity: None, tracks_identity: true, cluster_id: None, ..self }
     }
 
     pub(crate) fn claiming(self, claimed_id: Option<ClusterId>) -> Self {

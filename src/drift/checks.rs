@@ -29,6 +29,8 @@ macro_rules! checks {
 
 checks! {
     // Checks of the whole cluster.
+    ClusterIdentity: "cluster-identity", Critical, Unwell;
+    DataKept: "data-kept", Critical, Unwell;
     ClusterCreated: "cluster-created", Critical, Unwell;
     OneCluster: "one-cluster", Critical, Unwell;
     OneLeader: "one-leader", Critical, Unwell;
@@ -151,6 +153,8 @@ impl Check {
     /// Returns what a finding of this check shows, if a diagnosis may explain it.
     pub(crate) fn symptom(self) -> Option<Symptom> {
         Some(match self {
+            Self::ClusterIdentity => Symptom::WrongCluster,
+            Self::DataKept => Symptom::DataLost,
             Self::HostReachable => Symptom::HostDown,
             Self::MemberFound
             | Self::MemberHasData

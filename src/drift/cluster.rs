@@ -4,13 +4,17 @@ use crate::drift::judge::Judge;
 use crate::drift::prelude::*;
 use crate::facts::inventory::{EtcdFacts, Inventory};
 use crate::health::cluster::{self, MAX_CHEAP_HASH, describe_each, require_all_visible, require_serving_member};
-use crate::health::{elections, links, member_list};
+use crate::health::{elections, identity, links, member_list};
 use crate::knowledge::Feature;
 use crate::spec::model::{DriftPolicy, Toggle};
 use crate::units::Minor;
 
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
     let mut record = |check, judged| judge.record(check, None, judged);
+    if let Some(found) = input.inventory.identity.as_deref() {
+        record(Check::ClusterIdentity, identity::checks::identity(input.cluster, survey, found));
+        record(Check::DataKept, identity::checks::data_kept(found));
+    }
     record(Check::ClusterCreated, cluster::created(input.inventory, survey));
     record(Check::OneCluster, cluster::one_cluster(survey));
     record(Check::OneLeader, cluster::one_leader(survey));

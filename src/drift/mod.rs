@@ -38,7 +38,7 @@ pub use compat::*;
 
 pub use crate::facts::log_damage::LogDamage;
 
-use crate::diagnosis::{self, Cause};
+use crate::diagnosis::{self, Cause, CauseKind};
 use crate::diff::certificates::Observed;
 use crate::diff::obsolete;
 use crate::diff::{Aspect, Diff};
@@ -213,7 +213,9 @@ pub struct CertificateEnd {
 
 impl Finding {
     pub(crate) fn cause<'c>(&self, causes: &'c [Cause]) -> Option<&'c Cause> {
-        diagnosis::cause_of(causes, self.check.symptom()?, self.member.as_ref())
+        // Whatever else was found is then about another cluster.
+        let wrong_cluster = causes.iter().find(|cause| cause.kind == CauseKind::WrongCluster);
+        wrong_cluster.or_else(|| diagnosis::cause_of(causes, self.check.symptom()?, self.member.as_ref()))
     }
 }
 

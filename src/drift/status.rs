@@ -11,7 +11,9 @@ use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::health::{capacity, links};
 use crate::knowledge::Knowledge;
 use crate::spec::model::{Cluster, DriftPolicy, Toggle};
-use crate::units::{Bytes, ClusterId, ClusterName, MemberId, MemberName, RaftIndex, RaftTerm, Revision, Version};
+use crate::units::{
+    Bytes, ClusterId, ClusterIdentity, ClusterName, MemberId, MemberName, RaftIndex, RaftTerm, Revision, Version,
+};
 
 /// The current status of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -26,6 +28,9 @@ pub struct Status {
     /// `None` if no member responds, or if the members serve different clusters and it is unclear which is the declared
     /// one.
     pub cluster_id: Option<ClusterId>,
+    /// The declared cluster's identity, which `identity` in the spec pins. Absent if it has never been observed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) identity: Option<ClusterIdentity>,
     /// The cluster version that all members of that cluster report, or `None` if they disagree. The same applies to the
     /// fields below.
     pub cluster_version: Option<Version>,
@@ -182,6 +187,7 @@ pub(crate) fn with_baseline(
         looked_at: inventory.taken_at.clone(),
         under_way: None,
         cluster_id: survey.cluster_id(),
+        identity: inventory.identity.as_ref().and_then(|found| Some(found.record.as_ref()?.identity)),
         cluster_version: survey.agreed(|etcd| etcd.cluster_version.clone()).flatten(),
         storage_version: survey.agreed(|etcd| etcd.storage_version.clone()).flatten(),
         leader: leader(&survey),

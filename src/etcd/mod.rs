@@ -17,6 +17,7 @@ mod compat;
 mod denied;
 mod digest;
 mod error;
+mod first_keys;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzzing;
 mod grpc;

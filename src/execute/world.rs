@@ -26,6 +26,8 @@ pub struct World {
     pub scratch_dir: PathBuf,
     /// The backups that must be kept regardless of retention, with the reason for each.
     pub needed_backups: BTreeMap<String, String>,
+    /// Whose the backups that the run takes and prunes are.
+    pub(crate) backup_scope: crate::backup::BackupScope,
     /// The locks that keep other runs off these hosts.
     pub locks: Locks,
     /// The backup being restored, if any.

@@ -33,6 +33,7 @@ pub(crate) use vitals::{Dial, DialOutcome, Limit, RecentLog, Vitals};
 use crate::etcd::NO_TLS;
 pub use crate::etcd::{Alarm, HashKv, ListedMember};
 pub(crate) use crate::etcd::{KeyUsage, Metrics, Usage};
+use crate::facts::identity::{HostMarker, Identification};
 use crate::units::{Bytes, ClusterName, MemberId, MemberName};
 
 /// A value that was observed, or a human-readable reason why it is unknown.
@@ -102,6 +103,12 @@ pub struct Inventory {
     /// The members that are declared absent and still run. Only looked up if no other member has data.
     #[serde(skip)]
     pub(crate) running_absent: Vec<MemberName>,
+    /// The members that the member list has at another address, and whose data is not at the declared one.
+    #[serde(skip)]
+    pub(crate) listed_elsewhere: BTreeSet<MemberName>,
+    /// `None` unless the observation was compared with the records.
+    #[serde(skip)]
+    pub(crate) identity: Option<Box<Identification>>,
 }
 
 /// An `address` may only be the way to a host. It is the member's own if its peer URL has ever had it.
@@ -185,6 +192,16 @@ impl MemberView {
     /// Whether the host or the member has responded.
     pub(crate) fn is_reached(&self) -> bool {
         self.host.known().is_some() || self.etcd.known().is_some()
+    }
+
+    /// Returns the member's data directory, or the one that it would get.
+    pub(crate) fn data_dir(&self) -> Option<&DataDirFacts> {
+        let host = self.host.known()?;
+        host.member.as_ref().map(|facts| &facts.data_dir).or(host.data_without_member.as_ref())
+    }
+
+    pub(crate) fn marker(&self) -> Option<&HostMarker> {
+        self.data_dir()?.marker.as_deref()
     }
 
     /// Records that etcd's answers are unknown.

@@ -3,6 +3,7 @@
 pub(crate) mod auth;
 pub(crate) mod boot;
 mod compat;
+pub(crate) mod identity;
 pub mod inventory;
 pub(crate) mod keys;
 pub(crate) mod kubeadm;

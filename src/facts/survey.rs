@@ -50,6 +50,7 @@ pub struct Survey<'a> {
     by_name: BTreeMap<&'a MemberName, usize>,
     /// Indexes into `members`, for those serving in the declared cluster.
     by_id: BTreeMap<MemberId, usize>,
+    listed_elsewhere: &'a BTreeSet<MemberName>,
 }
 
 impl<'a> Survey<'a> {
@@ -65,6 +66,7 @@ impl<'a> Survey<'a> {
             agreed_list: None,
             by_name,
             by_id: BTreeMap::new(),
+            listed_elsewhere: &inventory.listed_elsewhere,
         };
         survey.cluster = survey.declared_cluster();
         // If two members report the same ID, the first one wins.
@@ -243,16 +245,25 @@ impl<'a> Survey<'a> {
         hints.cloned().collect::<BTreeSet<_>>().into_iter().collect()
     }
 
-    /// Returns the number of voters that could not be queried: they are undeclared, their host is unreachable, or they
-    /// denied access.
+    /// Returns the number of voters that could not be queried: they are undeclared or at another address, their host is
+    /// unreachable, or they denied access.
     pub fn unobserved_voters(&self) -> usize {
-        let observed = self.members.iter().filter(|member| match member.status {
-            MemberState::HostUnknown { .. } => false,
-            MemberState::Silent { kind, .. } => kind.is_unresponsive(),
-            _ => true,
-        });
+        let observed = || {
+            self.members.iter().filter(|member| match member.status {
+                MemberState::HostUnknown { .. } => false,
+                MemberState::Silent { kind, .. } => kind.is_unresponsive(),
+                _ => !self.listed_elsewhere.contains(&member.view.name),
+            })
+        };
         let learners = self.serving_in_cluster().filter(|(_, etcd)| etcd.is_learner).count();
-        self.voters().saturating_sub(observed.count().saturating_sub(learners))
+        let by_count = self.voters().saturating_sub(observed().count().saturating_sub(learners));
+        let Some(list) = self.agreed_list.filter(|_| !self.has_quorum()) else { return by_count };
+        // A declared member that the cluster does not have says nothing about one that it has.
+        let by_name = |member: &SurveyedMember<'_>| list.iter().find(|entry| entry.name == member.view.name.as_str());
+        let observed_ids: BTreeSet<MemberId> =
+            observed().filter_map(|member| Some(member.entry_in(list).or_else(|| by_name(member))?.id)).collect();
+        let started = list.iter().filter(|entry| !entry.is_learner && !entry.name.is_empty());
+        by_count.max(started.filter(|entry| !observed_ids.contains(&entry.id)).count())
     }
 
     /// Returns the members that have data but no process.

@@ -92,6 +92,8 @@ fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Optio
         addresses: Default::default(),
         up_to_date: Default::default(),
         running_absent: Vec::new(),
+        listed_elsewhere: Default::default(),
+        identity: None,
         auth: None,
         cluster: declared.name.clone(),
         taken_at: "2026-11-21T12:00:00Z".to_owned(),

@@ -9,6 +9,7 @@ pub(crate) mod certificates;
 pub(crate) mod cluster;
 pub(crate) mod elections;
 pub(crate) mod exposure;
+pub(crate) mod identity;
 pub(crate) mod links;
 pub(crate) mod member;
 pub(crate) mod member_list;

@@ -14,6 +14,7 @@ mod container;
 mod draft;
 pub(crate) mod external;
 mod listed;
+mod pin;
 mod runner;
 mod settings;
 mod text;
@@ -31,6 +32,7 @@ pub(crate) use auth::with_auth;
 pub use compat::*;
 pub(crate) use draft::next_request;
 pub use draft::{Target, TargetError, draft};
+pub(crate) use pin::with_pin;
 pub(crate) use text::write_spec;
 
 /// How to reach the hosts, as in a `connection` block.

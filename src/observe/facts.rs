@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use time::OffsetDateTime;
 
+use crate::facts::identity::HostMarker;
 use crate::facts::inventory::{
     BinaryFacts, CertificateFacts, DataDirFacts, EtcdProcess, FreeSpace, LaunchFacts, MemberFacts, NextStart,
     RollbackPointFacts, SnapFile, UNKNOWN_FILE_SYSTEM, Vitals,
@@ -52,6 +53,7 @@ pub fn host_facts(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>, 
         hostname: output.hostname.clone(),
         arch: arch(&output.machine),
         os: output.os.clone(),
+        machine_id: output.machine_id.clone(),
         systemd: output.systemd,
         processes: output
             .processes
@@ -330,6 +332,7 @@ fn data_dir_facts(output: &ProbeOutput, path: &str, data: &DataDir) -> DataDirFa
         member_id: owner.map(|owner| owner.0),
         cluster_id: owner.map(|owner| owner.1),
         has_served: data.has_served,
+        marker: HostMarker::parse(&data.marker).map(Into::into),
     }
 }
 

@@ -115,6 +115,8 @@ pub async fn combine_observations(
             addresses: Default::default(),
             up_to_date: Default::default(),
             running_absent: Vec::new(),
+            listed_elsewhere: Default::default(),
+            identity: None,
             auth: None,
             cluster: cluster.name.clone(),
             taken_at: options.now.format(&Rfc3339).unwrap_or_default(),

@@ -14,6 +14,7 @@ pub struct ProbeOutput {
     pub os: String,
     pub machine: String,
     pub hostname: String,
+    pub machine_id: Option<String>,
     pub systemd: bool,
     /// Programs that the probe needs and the host lacks.
     pub lacks: Vec<String>,
@@ -170,6 +171,8 @@ pub struct DataDir {
     pub laid_ready: Vec<String>,
     /// The start of the newest WAL file. Only requested if the member is not running.
     pub log_head: Vec<u8>,
+    /// The marker file that says whose member it is.
+    pub marker: Vec<u8>,
 }
 
 /// A directory next to a data directory that is named like a rollback point.
@@ -338,6 +341,7 @@ impl ProbeOutput {
                 self.machine = rest.to_owned();
             }
             "hostname" => self.hostname = record.text.clone(),
+            "machine-id" => self.machine_id = Some(record.text.clone()),
             "systemd" => self.systemd = true,
             "unprivileged" => self.unprivileged = true,
             "lacks" => self.lacks.push(record.text.clone()),
@@ -500,6 +504,7 @@ impl DataDir {
             "unmounted" => self.unmounted = Some(record.text.clone()),
             "aside" => self.set_aside.push(record.text.clone()),
             "laid-ready" => self.laid_ready.push(record.text.clone()),
+            "marker" => self.marker.clone_from(&record.blob),
             "log-head" => self.log_head.clone_from(&record.blob),
             "replacing" => self.replacing = Some(String::from_utf8_lossy(&record.blob).trim_end().to_owned()),
             _ => return false,

@@ -4,12 +4,15 @@ use std::path::Path;
 
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
+use crate::health::Problem;
+use crate::health::identity::checks::other_name;
 use crate::plan::basis;
 use crate::plan::estimate;
 use crate::plan::findings::Findings;
 use crate::plan::input::Input;
 use crate::plan::model::{CheckOutcome, Foreseen, PLAN_FORMAT, Rung, StepId, Summary};
-use crate::plan::model::{Kind, Plan, ReleasePin, Step};
+use crate::plan::model::{Kind, Note, Plan, ReleasePin, Step};
+use crate::plan::rules::PlanRule;
 use crate::units::Version;
 
 /// The parts of a plan that depend on its kind.
@@ -57,7 +60,9 @@ impl Draft {
     pub fn finish(self, input: &Input<'_>, survey: &Survey<'_>, findings: Findings) -> Plan {
         let Self { kind, from, to, mut rungs, releases, later } = self;
         number_steps(&mut rungs);
-        let Findings { mut checks, warnings, .. } = findings;
+        let Findings { mut checks, mut warnings, .. } = findings;
+        let identification = input.inventory.identity.as_deref();
+        warnings.splice(..0, identification.and_then(|found| other_name(input.cluster, found)).map(other_name_warning));
         checks.sort_by_key(|check| check.outcome != CheckOutcome::Passed);
         let serving = || survey.serving_in_cluster().map(|(_, etcd)| etcd);
         let inaccessible = survey.members.iter().filter(|member| member.is_running_unseen());
@@ -100,6 +105,10 @@ impl Draft {
             notes: Vec::new(),
         }
     }
+}
+
+fn other_name_warning(Problem { observed, hint, .. }: Problem) -> Note {
+    Note::new(PlanRule::ClusterIdentity, format!("{observed}. {}", hint.unwrap_or_default()))
 }
 
 pub(super) fn number_steps(rungs: &mut [Rung]) {

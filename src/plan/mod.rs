@@ -24,6 +24,7 @@ pub(crate) mod going_back;
 pub mod grounds;
 mod hold;
 mod hooks;
+pub(crate) mod identity;
 mod images;
 mod input;
 pub mod layout;

@@ -85,6 +85,7 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
         }
     };
     Cluster {
+        identity: None,
         absent: Vec::new(),
         name: "prod".parse().unwrap(),
         version: version(declared),
@@ -105,6 +106,7 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
         settings: BTreeMap::new(),
         rollout: Rollout {
             allow_downtime: false,
+            min_members: None,
             soak: Span::from_secs(10),
             rung_soak: Span::default(),
             hold_before: None,
@@ -194,6 +196,7 @@ pub fn member_facts(number: usize, running: &str) -> MemberFacts {
 
 pub fn data_dir() -> DataDirFacts {
     DataDirFacts {
+        marker: None,
         path: "/var/lib/etcd".to_owned(),
         has_member: true,
         owner: "etcd:etcd".to_owned(),

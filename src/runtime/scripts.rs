@@ -54,6 +54,7 @@ scripts! {
     GIVE_UP_POINTS = "abandon rollback points", ["abandon-points.sh"];
     STAGE_COPY = "stage a copy", ["lib-data-swap.sh", "stage-point.sh"];
     MARK_REPLACEMENT = "write the marker file", ["lib-data-swap.sh", "mark-replacement.sh"];
+    SET_MARKER = "record the cluster's identity", ["lib-data-swap.sh", "set-marker.sh"];
     REPLACE_DATA = "replace the data", ["lib-data-swap.sh", "swap-data.sh"];
     EMPTY_READY = "inspect the data", ["lib-data-swap.sh", "stage-empty.sh"];
     UNMARK_REPLACEMENT = "remove the marker file", ["lib-data-swap.sh", "unmark-replacement.sh"];

@@ -16,6 +16,7 @@ impl Session {
         frontend.report(Progress::Planned(&planned.plan));
         if planned.plan.is_empty() && planned.plan.later.is_empty() {
             let changed = self.accept_baseline(&planned.live);
+            self.mark_hosts(&planned.live, &|_| ()).await;
             if !changed.is_empty() {
                 frontend.report(Progress::BaselineAccepted(&changed));
             }

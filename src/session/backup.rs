@@ -5,8 +5,10 @@ use std::sync::Mutex;
 use serde::Serialize;
 
 use crate::execute::StopSignal;
+use crate::health::identity::checks::describe_loss;
 use crate::journal::{Detail, EffectResult};
 use crate::plan::backup;
+use crate::plan::identity::Intent;
 use crate::session::change_log;
 use crate::session::prelude::*;
 use crate::units::{Bytes, Revision};
@@ -32,10 +34,17 @@ pub struct BackupSummary {
 impl Session {
     /// Observes the cluster, takes a backup, and verifies it as the spec requires.
     pub async fn backup(&self, stop: StopSignal, events: Events<'_>) -> Result<BackupSummary, SessionError> {
-        let mut live = self.observe(Toggle::Off).await?;
+        let mut live = self.observe_to(Intent::Preserve).await?;
+        // The snapshot costs the member more than that.
+        live.evidence.may_read_many_keys = true;
+        Box::pin(self.consult_backups(&mut live)).await;
         let plan = self.decide(&mut live, events, backup::decide).await;
         let plan = plan.map_err(|error| self.with_diagnosis(error, &live))?;
         let plan = plan.ok_or_else(|| SessionError::NoTools { missing: live.missing_releases() })?;
+        if let Some((recorded, loss)) = live.observation.inventory.identity.as_ref().and_then(|found| found.loss()) {
+            let text = format!("the cluster has lost data: {}. See `quorate status`", describe_loss(recorded, loss));
+            events(Event::Notice { text });
+        }
         let taken = Mutex::new(None);
         let watch = |event: Event| {
             if let Some(summary) = summary(&plan, &event)
@@ -49,7 +58,7 @@ impl Session {
         let taken = taken.into_inner().ok().flatten();
         if let Some(backup) = taken.as_ref().filter(|_| !self.is_for_recorder)
             && let Some(client) = live.observation.clients.get(&backup.member)
-            && let Err(problem) = change_log::add_base(&self.cluster, client, backup).await
+            && let Err(problem) = change_log::add_base(&self.cluster, &self.change_log(), client, backup).await
         {
             events(Event::Notice { text: format!("the backup is not a base of the change log: {}", problem.seen) });
         }

@@ -1,6 +1,10 @@
 //! The drift baseline: the options and units that members had when the user last approved them.
 
+use std::sync::PoisonError;
+
 use crate::drift::Baseline;
+use crate::facts::identity::IdentityRecord;
+use crate::health::identity::Evidence;
 use crate::plan::apply::FormerName;
 use crate::session::prelude::*;
 use crate::session::records::changing_runs;
@@ -26,18 +30,56 @@ impl Session {
     }
 
     /// A member that is observed for the first time has no baseline, so its current options become one.
-    pub(super) fn remember_new_members(&self, inventory: &Inventory) -> Baseline {
+    pub(super) fn remember_new_members(&self, inventory: &Inventory, evidence: &Evidence) -> Baseline {
         let before = self.baseline().unwrap_or_default();
         let declared = inventory
             .only(|name| self.cluster.absent.iter().all(|absent| absent.name != *name || absent.unlisted.is_none()));
         let next = before.with_new_members(&declared, &self.modules.knowledge).with_addresses(&self.cluster, inventory);
         let mut next = self.identified(next, inventory);
-        if next.cluster_id.is_some() && next.claimed_id.is_some() {
+        let found = inventory.identity.as_deref();
+        let is_conflict = found.is_some_and(|found| found.conflict().is_some());
+        if is_conflict || (next.cluster_id.is_some() && next.claimed_id.is_some()) {
             // The baseline is that of another cluster.
             next = Baseline::clone(&before).claiming(next.claimed_id);
+        } else if let Some(found) = found.filter(|_| !evidence.is_run_under_way || !before.tracks_identity) {
+            // Otherwise that run stores the record, and this write could undo its own.
+            next = next.with_identity(found);
         }
         self.save_baseline(&before, &next);
         next
+    }
+
+    /// Stores what an observation has found of the cluster's identity.
+    pub(super) fn save_identity(&self, inventory: &Inventory) {
+        let Some(found) = inventory.identity.as_deref().filter(|found| found.is_confirmed()) else { return };
+        let before = self.baseline().unwrap_or_default();
+        self.save_baseline(&before, &before.clone().with_identity(found));
+    }
+
+    /// Stores this record in the place of the state's, and returns whether that has worked.
+    pub(super) fn replace_identity(&self, record: &IdentityRecord, id: ClusterId) -> bool {
+        let before = self.baseline().unwrap_or_default();
+        let mut next = before.clone().without_identity().identifying(&self.cluster, id);
+        next.identity = Some(record.clone());
+        self.save_baseline(&before, &next);
+        self.baseline().and_then(|stored| stored.identity).is_some_and(|stored| stored.history == record.history)
+    }
+
+    pub(super) fn forget_identity(&self) {
+        *self.identified.lock().unwrap_or_else(PoisonError::into_inner) = None;
+        if let Some(before) = self.baseline() {
+            self.save_baseline(&before, &before.clone().without_identity());
+        }
+    }
+
+    /// Returns the name and the baseline of the observed cluster, if the state has it under a name that the spec has dropped.
+    pub(super) fn baseline_under_former_name(&self, inventory: &Inventory) -> Option<(ClusterName, Baseline)> {
+        let registry = self.registry.as_ref()?;
+        let is_claimed = registry.claim(&self.cluster, agreed_id(inventory)?);
+        let name =
+            registry.claimed_by(&self.cluster.name).filter(|name| is_claimed && !registry.declared.contains(name))?;
+        let baseline = registry.baseline(&name).ok()??;
+        Some((name, baseline))
     }
 
     /// Records the ID that the members agree on, unless the state has it under another name.

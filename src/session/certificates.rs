@@ -206,6 +206,7 @@ impl Session {
         let ca = DeclaredCa { trust: Vec::new(), ..declared.client_ca() };
         let authority = if [&ca.ca_cert, &ca.ca_key].iter().any(|pem| matches!(pem, Pem::OnHost(_))) {
             let live = self.observe(Toggle::Off).await?;
+            self.require_identity(&live, crate::plan::identity::Intent::Preserve)?;
             let authority = self.authority((Side::Client, &ca), validity, &live.hosts).await;
             live.close().await;
             authority?

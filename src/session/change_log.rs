@@ -44,8 +44,8 @@ pub(crate) struct LogListing {
 }
 
 impl LogListing {
-    pub fn add(&mut self, cluster: &Cluster) -> Result<(), BackupError> {
-        let restorable = ChangeLog::of(cluster).restorable()?;
+    pub fn add(&mut self, cluster: &Cluster, log: &ChangeLog) -> Result<(), BackupError> {
+        let restorable = log.restorable()?;
         let damage = restorable.damage(Timestamp::now()).into_iter();
         self.damage.extend(damage.map(|damage| ClusterDamage { cluster: cluster.name.clone(), damage }));
         self.ranges.extend(restorable.ranges.into_iter().map(|range| LogRange {
@@ -65,13 +65,14 @@ impl LogListing {
 /// Verifies the log from a backup to the next base, and marks a damaged segment. Returns `None` if the backup is no base.
 pub(crate) async fn verify(
     cluster: &Cluster,
+    log: &ChangeLog,
     restorable: &Restorable,
     backup: &StoredBackup,
     identities: &Identities,
     scratch: &Path,
 ) -> Result<Option<LogCheck>, BackupError> {
     let Some(route) = restorable.route_to_next_base(&backup.manifest.id) else { return Ok(None) };
-    let (log, repository) = (ChangeLog::of(cluster), Repository::of(&cluster.backup));
+    let repository = Repository::of(&cluster.backup);
     let open = async |backup: StoredBackup| match backup.manifest.encryption {
         Some(_) if identities.is_empty() => Ok(None),
         _ => repository.open(backup, identities, scratch, &|_| ()).await.map(Some),
@@ -88,8 +89,13 @@ pub(crate) async fn verify(
 
 /// Makes a backup a base of the log, if a recorder is recording the history that the backup is of. `client` is of the member
 /// that it was taken from, and the cluster's lock must still be held.
-pub(super) async fn add_base(cluster: &Cluster, client: &Client, backup: &BackupSummary) -> Result<(), Advised> {
-    let (log, now) = (ChangeLog::of(cluster), Timestamp::now());
+pub(super) async fn add_base(
+    cluster: &Cluster,
+    log: &ChangeLog,
+    client: &Client,
+    backup: &BackupSummary,
+) -> Result<(), Advised> {
+    let now = Timestamp::now();
     let catalog = log.catalog().map_err(|error| error.advised())?;
     // The bases of a log that has stopped would be kept for nothing.
     if catalog.until().is_none_or(|until| now.since(until) > cluster.backup.retention.log_timeout()) {

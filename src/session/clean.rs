@@ -56,6 +56,7 @@ impl Session {
     pub async fn find_leftovers(&self, extent: Extent) -> Result<Cleaning, SessionError> {
         self.check_hosts_are_ours(super::HostCommand::Clean)?;
         let live = self.observe(Toggle::Off).await?;
+        self.require_identity(&live, live.intent)?;
         let mut unseen = live.locks.missing.iter().map(ToString::to_string).collect::<Vec<_>>();
         let mut sites = BTreeMap::new();
         for member in &self.cluster.members {

@@ -34,7 +34,8 @@ impl Session {
             Some(backup) => Some(self.keys_of_backup(backup, events).await?),
             None => None,
         };
-        let live = self.observe_in(Purpose::Check, Scope::Present, Toggle::Off).await?;
+        let mut live = self.observe_in(Purpose::Check, Scope::Present, Toggle::Off).await?;
+        Box::pin(self.consult_backups(&mut live)).await;
         let (before, started) = (&live.observation.inventory, Instant::now());
         if from_backup.is_none() && before.members.iter().all(|view| !view.is_reached()) {
             return Err(self.nothing_observed_error(before));
@@ -42,6 +43,8 @@ impl Session {
         events(Event::slow_operation(StepId(0), "sampling the members' metrics", Some(window.duration())));
         tokio::time::sleep(window.duration()).await;
         let mut after = self.observe_again(Purpose::Check, &self.cluster, &live.hosts).await;
+        after.inventory.identity.clone_from(&before.identity);
+        after.inventory.listed_elsewhere.clone_from(&before.listed_elsewhere);
         let (window, clocks) = (started.elapsed(), clocks(&live).await);
         // These load the members, so they follow the sample.
         let policy = DriftPolicy { compare_small: Toggle::On, ..self.drift.clone() };
@@ -61,12 +64,7 @@ impl Session {
             after: &after.inventory,
             window,
             clocks: &clocks,
-            newest_backup: self
-                .newest_backups
-                .clone()
-                .unwrap_or_default()
-                .of(&self.cluster)
-                .map_err(|error| error.seen),
+            newest_backup: super::drift::newest_backup(before).map_err(|error| error.seen),
             now: OffsetDateTime::now_utc(),
         };
         let report = doctor::examine(&input, self.status_of(&after.inventory), keys);

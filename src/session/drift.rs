@@ -5,10 +5,10 @@ use std::time::Duration;
 use time::OffsetDateTime;
 
 use crate::artifact::{Platform, in_cache};
-use crate::backup::log::{ChangeLog, LogError};
+use crate::backup::log::LogError;
 use crate::diagnosis::{Cause, crash_loop};
 use crate::drift::status::{self, Status};
-use crate::drift::{self, Check, Drift, LastRun, Memory, RunOutcome};
+use crate::drift::{self, Check, Drift, LastRun, Memory, NewestBackup, RunOutcome};
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
 use crate::health::cluster::is_without_data;
@@ -23,7 +23,7 @@ use crate::session::{Session, SessionError, run_under_way};
 use crate::spec::model::{Connection, Toggle};
 use crate::state::{Holder, StoredRun};
 use crate::units::Span;
-use crate::units::{Hinted, MemberName, Timestamp};
+use crate::units::{Advised, Hinted, MemberName, Timestamp, whole_second};
 
 /// Long enough for an election, or a member's shutdown, to finish.
 pub(super) const RECHECK_DELAY: Duration = Duration::from_secs(2);
@@ -35,7 +35,7 @@ const STATUS_TIMEOUT: Span = Span::from_secs(2);
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Depth {
     Health,
-    /// Also the users and certificates, if the spec declares them.
+    /// Also the backups, and the users and certificates if the spec declares them.
     Spec,
 }
 
@@ -112,6 +112,9 @@ impl Session {
 
     async fn observe_health(&self, depth: Depth) -> Result<Found, SessionError> {
         let mut live = self.observe_in(Purpose::Check, Scope::Present, Toggle::Off).await?;
+        if depth == Depth::Spec {
+            Box::pin(self.consult_backups(&mut live)).await;
+        }
         if drift::compares_hashes(&self.drift, &live.observation.inventory) {
             live.observation.compare_hashes(&self.modules.knowledge).await;
         }
@@ -154,7 +157,7 @@ impl Session {
 
     async fn drift_of(&self, Found { inventory, certificates }: &Found) -> Result<Drift, SessionError> {
         let releases = self.releases_in_cache(inventory).await?;
-        let memory = self.load_memory();
+        let memory = self.load_memory(inventory);
         let input = drift::Input {
             cluster: &self.cluster,
             policy: &self.drift,
@@ -187,6 +190,8 @@ impl Session {
         }
         let inventory = live.observation.inventory.clone();
         live.close().await;
+        // The next draft may lead to another cluster.
+        self.forget_identity();
         Ok(inventory)
     }
 
@@ -213,14 +218,14 @@ impl Session {
         Ok(found)
     }
 
-    fn load_memory(&self) -> Memory {
-        let newest_backup = self.newest_backups.clone().unwrap_or_default().of(&self.cluster);
+    fn load_memory(&self, inventory: &Inventory) -> Memory {
+        let newest_backup = newest_backup(inventory);
         // First, because only the next read reports a store that has gone away.
         let as_left = self.baseline();
         let last_run = self.last_changing_run().map_err(|error| error.explain().seen);
         // A store that has just failed is not waited for again.
         let log = match &newest_backup {
-            Ok(_) => ChangeLog::of(&self.cluster).restorable().map_err(|error| error.advised()),
+            Ok(_) => self.change_log().restorable().map_err(|error| error.advised()),
             Err(error) => Err(error.clone()),
         };
         let backup_hints = log.as_ref().err().map(|error| error.advice.clone()).unwrap_or_default();
@@ -248,6 +253,17 @@ impl Session {
             LastRun { id, outcome }
         }))
     }
+}
+
+/// Returns the cluster's own newest backup. The observation must have been compared with the backups.
+pub(super) fn newest_backup(inventory: &Inventory) -> Result<Option<NewestBackup>, Advised> {
+    let Some(found) = &inventory.identity else { return Ok(None) };
+    if let Some(Err(error)) = &found.backups {
+        return Err(error.clone());
+    }
+    let newest = found.own_backups().next_back();
+    Ok(newest
+        .map(|backup| NewestBackup { id: backup.id.clone(), taken_at: whole_second(&backup.taken_at.to_string()) }))
 }
 
 /// Returns the run that holds a host lock, such as one that uses a different state directory.

@@ -180,7 +180,7 @@ async fn plan_generated_spec(
     text: String,
     inventory: &Inventory,
 ) -> Result<Imported, SessionError> {
-    let text = crate::import::with_auth(text, inventory);
+    let text = crate::import::with_pin(crate::import::with_auth(text, inventory), inventory);
     let text_with_state = format!("{text}\nquorate {{\n  state \"local\" {{ path = \"{state}\" }}\n}}\n");
     let session = open(scratch, &text_with_state, inputs)?;
     let causes = if session.diagnose(inventory).is_empty() { Vec::new() } else { session.status().await?.causes };

@@ -99,6 +99,7 @@ impl Session {
         chore: Option<Chore>,
     ) -> Result<Inspection, SessionError> {
         let live = Box::pin(self.observe_settled(chore)).await?;
+        self.require_identity(&live, live.intent)?;
         let inventory = &live.observation.inventory;
         let certificates = match policy.renew_certificates || chore == Some(Chore::Replace) {
             true => self.observe_certificates(&live, &[]).await?,

@@ -8,6 +8,7 @@ use serde::Serialize;
 use crate::backup::log::ChangeLog;
 use crate::backup::{BackupError, Repository};
 use crate::session::prelude::*;
+use crate::session::records::stored_scope;
 use crate::session::{Records, this_process};
 use crate::spec::default_backup_dir;
 use crate::state::State;
@@ -44,7 +45,7 @@ impl Records {
                 Migrated { cluster: name.clone(), runs: 0, backups: 0, already_there: 0, skipped: Vec::new() };
             // The backups come first, because other commands refuse to start until the runs are there.
             if let Some(cluster) = declared.get(&name).filter(|cluster| cluster.backup.s3.is_some()) {
-                copy_backups(cluster, &backup_dirs(&local, &ids), &mut migrated).await?;
+                copy_backups(cluster, &local, &backup_dirs(&local, &ids), &mut migrated).await?;
             }
             migrated.runs = shared.copy_from(&local, &name, &ids)?;
             migrated.already_there += ids.len() - migrated.runs;
@@ -61,14 +62,20 @@ fn backup_dirs(local: &State, runs: &[String]) -> BTreeSet<PathBuf> {
     used.chain([default_backup_dir(local.dir())]).filter_map(|dir| dir.canonicalize().ok()).collect()
 }
 
-async fn copy_backups(cluster: &Cluster, dirs: &BTreeSet<PathBuf>, migrated: &mut Migrated) -> Result<(), BackupError> {
+async fn copy_backups(
+    cluster: &Cluster,
+    local: &State,
+    dirs: &BTreeSet<PathBuf>,
+    migrated: &mut Migrated,
+) -> Result<(), BackupError> {
+    let scope = stored_scope(local, cluster);
     let to = Repository::of(&cluster.backup);
     for dir in dirs {
         let from = Repository::in_dir(dir);
         let listing = from.list()?;
         let restoring = from.unfinished_restores(&listing.complete)?;
         migrated.skipped.extend(listing.broken.iter().map(|broken| broken.error.to_string()));
-        for backup in listing.complete.iter().filter(|backup| backup.manifest.cluster == cluster.name) {
+        for backup in listing.complete.iter().filter(|backup| scope.may_own(&backup.manifest)) {
             match to.store(backup, &|_| ()).await {
                 Ok(stored) => {
                     migrated.backups += 1;
@@ -79,7 +86,7 @@ async fn copy_backups(cluster: &Cluster, dirs: &BTreeSet<PathBuf>, migrated: &mu
                 Err(error) => return Err(error),
             }
         }
-        ChangeLog::of(cluster).copy_from(cluster, dir)?;
+        ChangeLog::of(cluster, &scope).copy_from(cluster, dir)?;
     }
     Ok(())
 }

@@ -6,6 +6,7 @@
 
 mod apply;
 mod backup;
+mod backups_by_name;
 mod baseline;
 mod certificates;
 pub(crate) mod change_log;
@@ -23,6 +24,7 @@ pub(crate) mod fleet;
 pub(crate) mod follow;
 pub(crate) mod frontend;
 mod history;
+pub(crate) mod identity;
 mod images;
 mod import;
 pub(crate) mod lock_wait;
@@ -31,7 +33,6 @@ pub(crate) mod maintain;
 mod migrate;
 mod needs;
 mod neighbors;
-mod newest_backups;
 mod observe;
 mod packages;
 mod passwords;
@@ -58,8 +59,9 @@ mod unlisted;
 pub(crate) mod upgrade_path;
 
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
+use crate::facts::identity::IdentityRecord;
 use crate::knowledge::{Knowledge, KnowledgeError};
 use crate::plan::checks::external::{HostCommand, check_command};
 use crate::plan::model::Plan;
@@ -119,13 +121,17 @@ pub struct Session {
     /// The minor version at which a multi-version upgrade stops.
     until: Option<Minor>,
     /// Shared by the sessions of one sweep.
-    newest_backups: Option<Arc<newest_backups::NewestBackups>>,
+    backups_by_name: Option<Arc<backups_by_name::BackupsByName>>,
+    /// The cluster's record as of the latest observation.
+    identified: Mutex<Option<IdentityRecord>>,
     /// The files with the age identities that decrypt a backup.
     pub(crate) identity_files: Vec<PathBuf>,
     /// Its backups are for a recorder, which makes them bases of the change log itself.
     pub(crate) is_for_recorder: bool,
     /// The user has said that the cluster exists, so it must not be created.
     pub(crate) must_exist: bool,
+    /// The user has said that the cluster is new, although the store has backups with its name.
+    pub(crate) is_new_cluster: bool,
 }
 
 /// The etcd knowledge and the templates for new members: built in, optionally overlaid with the user's directory.
@@ -210,10 +216,12 @@ impl Session {
             registry: None,
             etcd_timeout: observe::ETCD_DEADLINE,
             until: None,
-            newest_backups: None,
+            backups_by_name: None,
+            identified: Mutex::default(),
             identity_files: Vec::new(),
             is_for_recorder: false,
             must_exist: false,
+            is_new_cluster: false,
         }
     }
 }

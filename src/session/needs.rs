@@ -8,13 +8,14 @@ use crate::session::{Events, Session, SessionError, packages, releases};
 use crate::state::new_id;
 
 impl Session {
-    /// Returns the planner's decision. The loop ends because a planner never asks for the same thing twice.
+    /// Returns the planner's decision about the declared cluster, and refuses any other. The loop ends because a planner never asks for the same thing twice.
     pub(super) async fn decide<T>(
         &self,
         live: &mut Live,
         events: Events<'_>,
         planner: impl Fn(&Input<'_>, &Gathered) -> Outcome<T>,
     ) -> Result<T, SessionError> {
+        self.require_identity(live, live.intent)?;
         let (creation, held, cut_off) = (self.creation(), self.paused_at(), self.was_interrupted());
         loop {
             tracing::debug!("planning");

@@ -8,11 +8,14 @@ use time::OffsetDateTime;
 
 use crate::artifact::{Platform, Release};
 use crate::diff::Locator;
+use crate::drift::Baseline;
 use crate::execute::world::RestoreWorld;
 use crate::facts::inventory::{Device, Holds, PlaceHere};
 use crate::facts::survey::Survey;
+use crate::health::identity::{Evidence, moved};
 use crate::observe::{FileCache, Observation, ObserveOptions, Purpose, combine_observations, observe_member_for};
 use crate::observe::{addresses, links, silent};
+use crate::plan::identity::Intent;
 use crate::plan::membership;
 use crate::plan::needs::Gathered;
 use crate::session::connect::Hosts;
@@ -39,6 +42,10 @@ pub struct Live {
     pub(super) observation: Observation,
     /// What the planner has asked for.
     pub(super) gathered: Gathered,
+    /// What the observation was compared with.
+    pub(super) evidence: Evidence,
+    /// What the command would do, which decides how sure the cluster's identity must be.
+    pub(super) intent: Intent,
     /// The local copies of the gathered releases.
     pub(super) releases: Vec<Release>,
     /// The backup to restore, if any.
@@ -87,6 +94,11 @@ impl Session {
         self.observe_in(Purpose::Plan, Scope::Present, hashes).await
     }
 
+    /// Like [`Self::observe`] without hashes, for a command that does not simply change members.
+    pub(super) async fn observe_to(&self, intent: Intent) -> Result<Live, SessionError> {
+        Ok(Live { intent, ..Box::pin(self.observe(Toggle::Off)).await? })
+    }
+
     pub(super) async fn observe_in(
         &self,
         purpose: Purpose,
@@ -97,7 +109,8 @@ impl Session {
         let seen_files = FileCache::read(&self.state.seen_files());
         let nonce = new_id();
         let options = || self.observe_options(&seen_files, &nonce, hashes);
-        let last_seen = self.baseline().map(|baseline| baseline.last_seen()).unwrap_or_default();
+        let earlier = self.baseline();
+        let last_seen = earlier.as_ref().map(Baseline::last_seen).unwrap_or_default();
         let peers = links::expected_peers(&self.cluster, &last_seen);
         tracing::debug!("connecting to the hosts and observing each one");
         let (hosts, locks, observations) = self
@@ -119,9 +132,12 @@ impl Session {
         observation.inventory.places_here = self.local_disks();
         tracing::debug!("observed all hosts and members");
         self.remember_files(&seen_files, &observation);
+        observation.inventory.listed_elsewhere = moved::listed_elsewhere(&self.cluster, &observation.inventory);
+        let mut evidence = self.first_evidence(earlier.as_ref(), &observation.inventory);
+        Box::pin(self.identify(&mut observation, &mut evidence)).await;
         self.record_if_serving(&observation.inventory);
         self.ignore_destroyed_data(&mut observation.inventory);
-        let baseline = self.remember_new_members(&observation.inventory);
+        let baseline = self.remember_new_members(&observation.inventory, &evidence);
         if purpose == Purpose::Plan {
             self.check_records_are_its_own(&baseline)?;
         }
@@ -135,6 +151,8 @@ impl Session {
             hosts,
             observation,
             gathered,
+            evidence,
+            intent: Intent::Change,
             releases: Vec::new(),
             restore: None,
             key_writes: None,

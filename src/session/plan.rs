@@ -3,13 +3,17 @@
 use crate::artifact::{Platform, warm_up};
 use crate::observe::Purpose;
 use crate::plan::apply::{self, ApplyRequest, Past};
+use crate::plan::identity::{self, Intent};
 use crate::plan::maintenance::{self, Job};
+use crate::plan::model::{Action, Note};
 use crate::plan::needs::{Gathered, refused_anyway};
+use crate::plan::rules::PlanRule;
 use crate::plan::summary::pace::{self, StepTook};
 use crate::plan::{Input, basis, data_swap, refused_creation};
 use crate::session::observe::Scope;
 use crate::session::prelude::*;
 use crate::session::records::{changing_runs, has_succeeded};
+use crate::session::rollback::rollback_intent;
 use crate::state::StoredRun;
 
 /// The number of past runs of the same kind that are used to estimate step durations.
@@ -51,17 +55,26 @@ impl Session {
         );
         let mut live = live?;
         live.gathered.approved = approved;
+        // The certificates are read from the hosts.
+        self.require_identity(&live, Intent::Change)?;
         let history = self.membership_history();
         let leaving = history.split_done(replace, &live.observation.inventory).left;
         let certificates = self.observe_certificates(&live, &leaving).await?;
         let is_partly_destroyed = self.begun_destruction().is_some();
         let former_name = self.former_name(&live.observation.inventory);
-        let past = &Past { former_name, destroyed: self.last_destruction(), must_exist: self.must_exist };
+        let past = &Past {
+            former_name,
+            destroyed: self.last_destruction(),
+            must_exist: self.must_exist,
+            is_new_cluster: self.is_new_cluster,
+        };
         let request =
             ApplyRequest { replace, history: &history, is_partly_destroyed, certificates: certificates.as_ref(), past };
         let plan = self.decide(&mut live, events, |input, gathered| apply::plan(input, &request, gathered)).await;
         // The diagnosis would advise repairing the members that `destroy` has retired.
-        let plan = if is_partly_destroyed { plan? } else { plan.map_err(|error| self.with_diagnosis(error, &live))? };
+        let mut plan =
+            if is_partly_destroyed { plan? } else { plan.map_err(|error| self.with_diagnosis(error, &live))? };
+        self.warn_of_undone_runs(&mut plan, &live.observation.inventory);
         if !plan.kind.changes_members() {
             self.drop_absent(&mut live);
         }
@@ -111,6 +124,10 @@ impl Session {
         }
         let scope = if saved.kind.changes_members() { Scope::Membership } else { Scope::Present };
         let mut live = self.observe_in(Purpose::Plan, scope, Toggle::Off).await?;
+        if saved.kind.rolls_back() {
+            live.intent = rollback_intent(saved.steps().any(|step| matches!(step.action, Action::ReplaceData(_))));
+        }
+        self.require_identity(&live, live.intent)?;
         if scope == Scope::Membership {
             self.observe_new_members(&mut live.observation, &live.hosts).await;
         }
@@ -126,6 +143,8 @@ impl Session {
             // The cluster may only appear to be absent, because a disk is missing.
             if saved.kind.creates_cluster() {
                 refused_anyway(refused_creation(input))?;
+                let is_meant = |note: &Note| note.is(PlanRule::ClusterIsNew) || note.is(PlanRule::CreatedAgain);
+                identity::check_creation(input, saved.warnings.iter().any(is_meant))?;
             }
             let changed = gathered.with_releases(input, &wanted, |input| basis::changed_releases(saved, input))?;
             if changed.is_empty() {

@@ -5,8 +5,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use crate::backup::log::ChangeLog;
-use crate::backup::{self, BackupError, Manifest, Pruning, Repository, StoredBackup, retention};
+use crate::backup::{self, BackupError, BackupScope, Manifest, Pruning, Repository, StoredBackup, retention};
+use crate::drift::Baseline;
 use crate::execute::event::UnexpectedLines;
+use crate::facts::identity::IdentityRecord;
 use crate::journal::{Detail, EffectResult};
 use crate::plan::leftovers::{NeededRuns, PastRun, needed_runs};
 use crate::plan::model::Kind;
@@ -85,8 +87,31 @@ impl Records {
     }
 
     pub fn backups(&self) -> Result<Vec<Backups>, SessionError> {
-        self.clusters.iter().map(|cluster| backups_of(&self.state.for_cluster(&cluster.name), cluster)).collect()
+        let of = |cluster: &Cluster| {
+            backups_of(&self.state.for_cluster(&cluster.name), cluster, &self.backup_scope(cluster))
+        };
+        self.clusters.iter().map(of).collect()
     }
+
+    pub(crate) fn backup_scope(&self, cluster: &Cluster) -> BackupScope {
+        stored_scope(&self.state, cluster)
+    }
+
+    pub(crate) fn change_log(&self, cluster: &Cluster) -> ChangeLog {
+        ChangeLog::of(cluster, &self.backup_scope(cluster))
+    }
+}
+
+pub(super) fn stored_scope(state: &State, cluster: &Cluster) -> BackupScope {
+    let baseline = serde_json::from_slice::<Baseline>(&state.baseline(&cluster.name)).ok();
+    scope_of(cluster, baseline.and_then(|baseline| baseline.identity))
+}
+
+/// The pin decides which cluster is meant, and the record adds its other cluster IDs.
+pub(super) fn scope_of(cluster: &Cluster, record: Option<IdentityRecord>) -> BackupScope {
+    let record = record.filter(|record| cluster.identity.is_none_or(|pin| record.has_identity(pin)));
+    let pinned = cluster.identity.map(|pin| IdentityRecord::new(pin, cluster.name.clone()));
+    BackupScope { cluster: cluster.name.clone(), record: record.or(pinned) }
 }
 
 /// Returns the backups in a run's journal that still exist.
@@ -148,27 +173,34 @@ impl Session {
     /// Returns what pruning would remove and keep.
     pub fn pruning(&self) -> Result<Pruning, SessionError> {
         let policy = &self.cluster.backup;
-        let listing = Repository::of(policy).list()?;
-        let needed = needed_backups(&self.state, &self.cluster, None)?;
-        Ok(backup::decide_pruning(listing, &self.cluster.name, policy.keep, &needed))
+        let scope = self.backup_scope();
+        let needed = needed_backups(&self.state, &self.cluster, &scope, None)?;
+        Ok(Repository::of(policy).pruning(&scope, policy.keep, &needed)?)
     }
 
     /// Removes the backups that the retention policy does not keep.
     pub fn prune(&self) -> Result<(), SessionError> {
         let policy = &self.cluster.backup;
-        let needed = needed_backups(&self.state, &self.cluster, None)?;
+        let scope = self.backup_scope();
+        let needed = needed_backups(&self.state, &self.cluster, &scope, None)?;
         self.lock.as_ref().map_or(Ok(()), |lock| lock.check())?;
-        Ok(Repository::of(policy).prune(&self.cluster.name, policy.keep, &needed).map(drop)?)
+        Ok(Repository::of(policy).prune(&scope, policy.keep, &needed).map(drop)?)
     }
 }
 
-fn backups_of(state: &State, cluster: &Cluster) -> Result<Backups, SessionError> {
+fn backups_of(state: &State, cluster: &Cluster, scope: &BackupScope) -> Result<Backups, SessionError> {
     let listing = Repository::of(&cluster.backup).list()?;
+    let complete: Vec<_> = listing.complete.into_iter().filter(|kept| scope.may_own(&kept.manifest)).collect();
+    let mut needed = needed_backups(state, cluster, scope, None)?;
+    for kept in complete.iter().filter(|kept| !scope.owns(&kept.manifest)) {
+        let why = "its cluster ID is not on record, so it may be of another cluster with this name";
+        needed.insert(kept.manifest.id.clone(), why.to_owned());
+    }
     Ok(Backups {
         cluster: cluster.name.clone(),
-        complete: listing.complete.into_iter().filter(|kept| kept.manifest.cluster == cluster.name).collect(),
+        complete,
         broken: listing.broken.into_iter().map(|one| BrokenBackup { id: one.id, why: one.error.to_string() }).collect(),
-        needed: needed_backups(state, cluster, None)?,
+        needed,
     })
 }
 
@@ -176,6 +208,7 @@ fn backups_of(state: &State, cluster: &Cluster) -> Result<Backups, SessionError>
 ///
 /// - those needed by runs in this state
 /// - those that anyone is restoring
+/// - the last one from before a loss of data
 /// - those taken before a change by a run with a different state, since only that state records whether the change
 ///   finished
 /// - the bases of the change log, and those that `keep_hourly` and the like keep, counting one that is about to be taken at
@@ -183,6 +216,7 @@ fn backups_of(state: &State, cluster: &Cluster) -> Result<Backups, SessionError>
 pub(super) fn needed_backups(
     state: &State,
     cluster: &Cluster,
+    scope: &BackupScope,
     pending: Option<Timestamp>,
 ) -> Result<BTreeMap<String, String>, SessionError> {
     let mut needed = needed_runs_of(state, &cluster.name)?.why;
@@ -192,13 +226,17 @@ pub(super) fn needed_backups(
         // The store may be back when the backups are pruned.
         Err(error @ BackupError::Store(_)) => return Err(error.into()),
         // Callers that need the directory report it if it is unreadable.
-        listed => listed.map(|listing| listing.complete).unwrap_or_default(),
+        listed => listed.map(|listing| scope.own(listing)).unwrap_or_default(),
     };
     for (id, record) in repository.unfinished_restores(&taken)? {
         needed.entry(id).or_insert_with(|| restored_by(Holder::read(&record).as_ref()));
     }
-    let (stored, now) = (retention::times_of(&taken, &cluster.name), Timestamp::now());
-    for id in ChangeLog::of(cluster).needed_bases(&stored, now)? {
+    if let Some(id) = scope.record.as_ref().and_then(|record| retention::before_loss(record, &taken)) {
+        needed.insert(id, "the last one from before the cluster lost data".to_owned());
+    }
+    let stored = retention::times_of(&taken);
+    let now = Timestamp::now();
+    for id in ChangeLog::of(cluster, scope).needed_bases(&taken, now)? {
         needed.entry(id).or_insert_with(|| "a base of the change log".to_owned());
     }
     let is_undo = |id: &str| own.contains(id) && state.run_head(id).is_some_and(|head| head.kind == Kind::RestoreKeys);

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 
-use crate::backup::log::ChangeLog;
 use crate::diagnosis::crash_loop;
 use crate::execute::ExecuteError;
 use crate::execute::world::{facts_of, site};
@@ -13,6 +12,7 @@ use crate::journal::{Effect, FailureCause, Line};
 use crate::knowledge::fatal_message;
 use crate::observe::data_check::{self, ReadError};
 use crate::observe::{Purpose, wal};
+use crate::plan::identity::Intent;
 use crate::plan::model::{MembershipOperation, StepId};
 use crate::plan::needs::{Proof, Verdict};
 use crate::plan::recover;
@@ -49,13 +49,18 @@ impl Session {
                 break;
             }
         }
-        Box::pin(self.check_not_running_elsewhere(&live.observation.inventory)).await?;
+        live.intent = Intent::Recover;
+        Box::pin(self.consult_backups(&mut live)).await;
+        self.require_identity(&live, live.intent)?;
+        Box::pin(self.check_not_running_elsewhere(&live)).await?;
         self.observe_new_members(&mut live.observation, &live.hosts).await;
         let (logs, retired) =
             tokio::join!(wal::log_ends(&live.observation.inventory, &live.hosts), self.retired(&live));
         let (forced, verdicts) = (self.forced_member(), BTreeMap::new());
         // A recovery must work while the store of the backups is down.
-        let newest = ChangeLog::of(&self.cluster).restorable().ok().and_then(|mut log| log.ranges.pop());
+        let is_store_up = matches!(live.evidence.backups.made(), Some(Ok(_)));
+        let log = is_store_up.then(|| self.change_log().restorable().ok()).flatten();
+        let newest = log.and_then(|mut log| log.ranges.pop());
         let log_end = newest.map(|range| (range.timeline.cluster_id, range.last, range.until));
         let request = RecoveryRequest { from, lost, logs, forced, verdicts, retired, has_moved_back, log_end };
         let plan = self.decide(&mut live, events, |input, gathered| recover::decide(input, &request, gathered)).await?;

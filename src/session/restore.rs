@@ -9,6 +9,7 @@ use crate::execute::StopSignal;
 use crate::execute::world::RestoreWorld;
 use crate::knowledge::Feature;
 use crate::observe::declared_login;
+use crate::plan::identity::Intent;
 use crate::plan::model::{Proof, RestoreSource, SavedV2, SavedV3, SnapshotFile};
 use crate::plan::restore::{self, Begin, RestoreInput};
 use crate::session::RestoreOrigin;
@@ -41,8 +42,14 @@ impl Session {
         self.check_hosts_are_ours(super::HostCommand::Restore)?;
         let opened = self.open_source(source, events).await?;
         let kubernetes = has_kubernetes_keys(&opened).await;
-        let mut live = self.observe(Toggle::Off).await?;
-        Box::pin(self.check_not_running_elsewhere(&live.observation.inventory)).await?;
+        let mut live = self.observe_to(Intent::ReplaceData).await?;
+        Box::pin(self.consult_backups(&mut live)).await;
+        if !self.is_named_by_path(source) && !opened.is_snapshot_file() {
+            Box::pin(self.adopt_identity_of(&mut live, &opened.kept.manifest)).await;
+            self.require_own_backup(&live, &opened.kept)?;
+        }
+        self.require_identity(&live, live.intent)?;
+        Box::pin(self.check_not_running_elsewhere(&live)).await?;
         let quota = restore::quota::smallest(&self.cluster, &live.observation.inventory, &self.modules.knowledge);
         let fitted = backup::fit_quota(opened, quota, &self.state.scratch_dir()?).await;
         let (opened, shrunk) = fitted.map_err(SessionError::NotRestorable)?;
@@ -65,9 +72,10 @@ impl Session {
 
     /// Returns the highest revision on record, for when no member can report its own. Whatever cannot be read is left out.
     pub(super) fn highest_known_revision(&self) -> Revision {
-        let logged = backup::log::ChangeLog::of(&self.cluster).catalog().ok().and_then(|log| log.highest_revision());
+        let scope = self.backup_scope();
+        let logged = self.change_log().catalog().ok().and_then(|log| log.highest_revision());
         let backups = Repository::of(&self.cluster.backup).list().map(|listing| listing.complete).unwrap_or_default();
-        let own_backups = backups.iter().filter(|kept| kept.manifest.cluster == self.cluster.name);
+        let own_backups = backups.iter().filter(|kept| scope.may_own(&kept.manifest));
         let saved = own_backups.filter_map(|kept| Some(kept.manifest.v3.as_ref()?.revision));
         let runs = super::records::changing_runs(&self.state, &self.cluster.name).into_iter().flatten();
         let restored = runs.filter_map(|(_, run)| {
@@ -123,7 +131,8 @@ impl Session {
     fn end_restores(&self, restored: Option<&StoredBackup>) -> Result<(), BackupError> {
         let repository = Repository::of(&self.cluster.backup);
         let others = repository.list().map(|listing| listing.complete).unwrap_or_default();
-        let mut abandoned = others.iter().filter(|kept| kept.manifest.cluster == self.cluster.name);
+        let scope = self.backup_scope();
+        let mut abandoned = others.iter().filter(|kept| scope.may_own(&kept.manifest));
         abandoned.try_for_each(|kept| repository.end_restore(kept))?;
         restored.map_or(Ok(()), |kept| self.repository_of(kept)?.end_restore(kept))
     }

@@ -5,13 +5,14 @@ use std::sync::Arc;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 
-use crate::backup::BackupError;
 use crate::backup::log::{LogError, Target};
 use crate::backup::saved_keys::SavedKeys;
+use crate::backup::{BackupError, StoredBackup};
 use crate::etcd::{Client, ConditionalPut, EtcdError, Record, SnapshotDb};
 use crate::execute::restore_keys::KeyWrites;
 use crate::execute::{ExecuteError, StopSignal};
 use crate::formats::kubernetes;
+use crate::plan::identity::Intent;
 use crate::plan::model::{KeyFilter, KeyRestore, KeySource};
 use crate::plan::restore::key_choice::{self, KeyEffects, Keys, Namespaces};
 use crate::plan::restore::{DATABASE_WARNING, keys};
@@ -34,6 +35,8 @@ struct Wanted {
     source: KeySource,
     /// The ID of the stored backup that they come from.
     backup: Option<String>,
+    /// The backup or the replayed moment that they come from. `None` for a snapshot file, which names no cluster.
+    stored: Option<StoredBackup>,
     /// Where to keep them, if they come from the cluster's own history.
     keep_in: Option<SavedKeys>,
 }
@@ -71,7 +74,7 @@ impl Session {
             RestoreOrigin::Log(Target::Revision(revision)) => Reading::NeedsCluster(*revision),
             _ => Reading::Done(self.read_source(source, filter, events).await?),
         };
-        let mut live = self.observe(Toggle::Off).await?;
+        let mut live = self.observe_to(Intent::ReplaceData).await?;
         let through = self.decide(&mut live, events, |input, _| Ok(keys::member(input)?)).await;
         let through = through.map_err(|error| self.with_diagnosis(error, &live))?;
         let client = run::client(&live, &through)?;
@@ -79,6 +82,9 @@ impl Session {
             Reading::Done(wanted) => wanted,
             Reading::NeedsCluster(revision) => self.read_revision(&client, revision, filter, events).await?,
         };
+        if let Some(backup) = wanted.stored.as_ref().filter(|_| !self.is_named_by_path(source)) {
+            self.require_own_backup(&live, backup)?;
+        }
         let now = client.linearizable_read().await.map_err(etcd_error)?;
         let current = read_live(&client, filter, now).await.map_err(etcd_error)?;
         let leases = live_leases(&client, wanted.keys.values()).await.map_err(etcd_error)?;
@@ -147,7 +153,7 @@ impl Session {
         }
         if let Some(keys) = keys {
             let source = KeySource { backup: None, revision, taken_at: None };
-            return Ok(Wanted { keys, source, backup: None, keep_in: Some(file) });
+            return Ok(Wanted { keys, source, backup: None, stored: None, keep_in: Some(file) });
         }
         match self.read_source(&RestoreOrigin::Log(Target::Revision(revision)), filter, events).await {
             Err(SessionError::NotRestorable(BackupError::Log(LogError::NoLog | LogError::NoRevision(_)))) => {
@@ -183,6 +189,7 @@ impl Session {
             keys: by_key(records),
             source: KeySource { backup, revision: revisions.current, taken_at },
             backup: opened.stored().map(|backup| backup.manifest.id.clone()),
+            stored: (!opened.is_snapshot_file()).then(|| opened.kept.clone()),
             keep_in: None,
         })
     }

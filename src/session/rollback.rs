@@ -6,10 +6,11 @@ use std::path::Path;
 
 use crate::backup::{Manifest, Repository, has_manifest};
 use crate::journal::{Detail, Effect, EffectResult, Entry, Line};
+use crate::plan::identity::Intent;
 use crate::plan::model::{Action, MemberAction, Operation, Plan};
 use crate::plan::past_changes::PastChanges;
 use crate::plan::rollback;
-use crate::plan::rollback::{BackupTaken, Choices, LastRun, Rollback, RollbackRequest};
+use crate::plan::rollback::{BackupTaken, Choices, LastRun, Rollback, RollbackMethod, RollbackRequest};
 use crate::session::plan::Planned;
 use crate::session::records::changing_runs;
 use crate::session::{Events, Session, SessionError};
@@ -32,6 +33,7 @@ impl Session {
     ) -> Result<RollbackPlanned, SessionError> {
         self.check_hosts_are_ours(super::HostCommand::Rollback)?;
         let mut live = self.observe(self.cluster.rollout.compare_hashes).await?;
+        live.intent = rollback_intent(request.by == RollbackMethod::Points);
         let decided =
             self.decide(&mut live, events, |input, gathered| rollback::decide(input, request, gathered)).await;
         let no_plan = match decided {
@@ -73,15 +75,19 @@ impl Session {
 
     /// Returns the newest backup of each etcd version. Unreadable backups are skipped.
     fn backups_by_version(&self) -> BTreeMap<Version, BackupTaken> {
-        let kept = Repository::of(&self.cluster.backup).list().map(|listing| listing.complete).unwrap_or_default();
-        let own = kept.into_iter().filter(|kept| kept.manifest.cluster == self.cluster.name);
-        own.map(|kept| {
-            let (dir, revision) = (kept.path.display().to_string(), kept.manifest.v3.map(|v3| v3.revision));
-            let Manifest { id, taken_at, server_version, .. } = kept.manifest;
-            (server_version, BackupTaken { id, dir, taken_at, revision })
-        })
-        .collect()
+        let own = self.backup_scope().own(Repository::of(&self.cluster.backup).list().unwrap_or_default());
+        own.into_iter()
+            .map(|kept| {
+                let (dir, revision) = (kept.path.display().to_string(), kept.manifest.v3.map(|v3| v3.revision));
+                let Manifest { id, taken_at, server_version, .. } = kept.manifest;
+                (server_version, BackupTaken { id, dir, taken_at, revision })
+            })
+            .collect()
     }
+}
+
+pub(super) fn rollback_intent(replaces_data: bool) -> Intent {
+    if replaces_data { Intent::ReplaceData } else { Intent::Change }
 }
 
 /// Merges the changes of an interrupted run and the runs that resumed it, since they have the same target version.

@@ -48,10 +48,12 @@ impl Session {
         // Do this before creating the run, so that a failure to start leaves no record.
         let mut world = self.world(plan, live)?;
         self.add_authority(&mut world, plan, live).await?;
-        let run = match &lock.holder.run {
-            Some(id) if !self.state.run_ids()?.contains(id) => self.state.begin_run_as(id, plan)?,
-            _ => self.state.begin_run(plan)?,
+        let id = match &lock.holder.run {
+            Some(id) if !self.state.run_ids()?.contains(id) => id.clone(),
+            _ => self.state.next_run_id()?,
         };
+        Box::pin(self.mark_before_run(plan, live, &id, events)).await;
+        let run = self.state.begin_run_as(&id, plan)?;
         lock.note_run(&run.id)?;
         let hosts_settled = Notify::new();
         let last = last_to_change_hosts(plan);
@@ -71,6 +73,7 @@ impl Session {
             )
             .await?;
         if ending == Ending::Succeeded {
+            Box::pin(self.mark_after_run(plan, live, &run.id, events)).await;
             self.report_lost_passwords(plan, live, events).await;
         }
         Ok(Ran { run, ending })
@@ -172,10 +175,12 @@ impl Session {
         Ok(World {
             // A run that takes no backup must work while their store is down.
             needed_backups: match plan.backup_member() {
-                Some(_) => records::needed_backups(&self.state, &self.cluster, Some(Timestamp::now()))?
-                    .into_iter()
-                    .chain(source)
-                    .collect(),
+                Some(_) => {
+                    records::needed_backups(&self.state, &self.cluster, &self.backup_scope(), Some(Timestamp::now()))?
+                        .into_iter()
+                        .chain(source)
+                        .collect()
+                }
                 None => BTreeMap::new(),
             },
             cluster,
@@ -206,6 +211,7 @@ impl Session {
             key_writes: live.key_writes.clone(),
             restore: live.restore.clone(),
             needed_backups: BTreeMap::new(),
+            backup_scope: self.backup_scope(),
             locks: live.locks.held.clone(),
             neighbors: Vec::new(),
             signed_ahead: Default::default(),

@@ -5,9 +5,7 @@ use std::path::Path;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 
-use crate::backup::log::{
-    ChangeLog, Found, Matches, Recorded, Restorable, Search, SearchResult, Target, Undo, UndoObstacle,
-};
+use crate::backup::log::{Found, Matches, Recorded, Restorable, Search, SearchResult, Target, Undo, UndoObstacle};
 use crate::backup::{BackupError, Identities};
 use crate::etcd::{Client, Direction, EtcdError, SnapshotDb, Transaction, Watched};
 use crate::execute::ExecuteError;
@@ -15,6 +13,7 @@ use crate::facts::log_damage::LogDamage;
 use crate::facts::survey::Survey;
 use crate::formats::kubernetes::Lifecycle;
 use crate::observe::Purpose;
+use crate::plan::identity::Intent;
 use crate::plan::model::StepId;
 use crate::plan::restore::keys;
 use crate::session::observe::Scope;
@@ -55,7 +54,10 @@ impl Session {
         is_live: bool,
         events: Events<'_>,
     ) -> Result<Searched, SessionError> {
-        let log = ChangeLog::of(&self.cluster);
+        if !is_live {
+            Box::pin(self.settle_backup_scope()).await?;
+        }
+        let log = self.change_log();
         let restorable = if is_live { Restorable::default() } else { log.restorable()? };
         let end = restorable.catalog.end();
         let mut current = end.map(|(timeline, _)| timeline);
@@ -94,6 +96,7 @@ impl Session {
     /// Reads from a follower if there is one, which spares the leader.
     async fn history(&self) -> Result<History, SessionError> {
         let mut live = self.observe_in(Purpose::Check, Scope::Present, Toggle::Off).await?;
+        live.intent = Intent::Preserve;
         let leader = self.decide(&mut live, &|_| (), |input, _| Ok(keys::member(input)?)).await;
         let leader = leader.map_err(|error| self.with_diagnosis(error, &live))?;
         let survey = Survey::from_inventory(&live.observation.inventory);

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use crate::backup::log::{ChangeLog, LogError, Restorable, Route, Target, parse_replayed_id};
-use crate::backup::{self, BackupError, Identities, Opened, Repository, StoredBackup};
+use crate::backup::{self, BackupError, BackupScope, Identities, Opened, Repository, StoredBackup};
 use crate::plan::model::StepId;
 use crate::session::prelude::*;
 use crate::units::Timestamp;
@@ -32,22 +32,34 @@ impl Session {
             RestoreOrigin::Backup(backup_ref) => return self.open_backup(backup_ref, events).await,
             RestoreOrigin::Log(target) => *target,
         };
+        Box::pin(self.settle_backup_scope()).await?;
         let now = Timestamp::now();
         // The recorder's clock may be ahead of this one, so the log is asked first.
         let route = |log: &Restorable| match (log.route(target), target) {
             (Err(_), Target::Time(wanted)) if wanted > now => Err(LogError::Future { wanted, now }),
             (route, _) => route,
         };
-        self.replay(route, events).await
+        self.replay(&self.change_log(), route, events).await
+    }
+
+    /// Whether the user has named a place, and not something in the cluster's own store.
+    pub(super) fn is_named_by_path(&self, source: &RestoreOrigin) -> bool {
+        matches!(source, RestoreOrigin::Backup(backup_ref) if self.is_path(backup_ref))
+    }
+
+    fn is_path(&self, backup_ref: &str) -> bool {
+        backup_ref.contains('/')
+            || (Path::new(backup_ref).exists() && !self.cluster.backup.dir.join(backup_ref).is_dir())
     }
 
     /// If a base or a segment turns out to be damaged, looks for another route, such as one from an older base.
     async fn replay(
         &self,
+        log: &ChangeLog,
         route: impl Fn(&Restorable) -> Result<Route, LogError>,
         events: Events<'_>,
     ) -> Result<Opened, SessionError> {
-        let (log, repository) = (ChangeLog::of(&self.cluster), Repository::of(&self.cluster.backup));
+        let repository = Repository::of(&self.cluster.backup);
         let progress = |done| {
             events(Event::transfer((StepId(0), None), "replaying the change log".to_owned(), (done, None), None))
         };
@@ -85,9 +97,8 @@ impl Session {
     /// backup, an earlier run may have recorded its path.
     pub(super) async fn open_backup(&self, backup_ref: &str, events: Events<'_>) -> Result<Opened, SessionError> {
         let (repository, policy) = (Repository::of(&self.cluster.backup), &self.cluster.backup);
-        let path = Path::new(backup_ref);
-        if backup_ref.contains('/') || (path.exists() && !policy.dir.join(backup_ref).is_dir()) {
-            return self.open_at(path, events).await;
+        if self.is_path(backup_ref) {
+            return self.open_at(Path::new(backup_ref), events).await;
         }
         let not_there = match repository.get(backup_ref) {
             Ok(backup) => {
@@ -97,7 +108,9 @@ impl Session {
             Err(error) => SessionError::NotRestorable(error),
         };
         if let Some(id) = parse_replayed_id(backup_ref) {
-            return self.replay(|log| log.route_from(id.base, Target::Revision(id.revision)), events).await;
+            // The base says whose timeline it is.
+            let log = ChangeLog::of(&self.cluster, &BackupScope::by_name(&self.cluster.name));
+            return self.replay(&log, |log| log.route_from(id.base, Target::Revision(id.revision)), events).await;
         }
         let recorded = self.state.run_ids()?.iter().rev().find_map(|run| {
             self.state.run_head(run).filter(|head| head.cluster == self.cluster.name && !head.kind.only_reads())?;

@@ -5,14 +5,14 @@ use std::path::PathBuf;
 
 use serde::Serialize;
 
-use crate::backup::{self, Repository};
+use crate::backup::{self, BackupScope, Repository};
 use crate::session::lock_wait::LockWait;
 use crate::session::prelude::*;
 use crate::session::registry::Registry;
 use crate::session::{Records, this_process};
 use crate::spec::model::{BackupPolicy, S3Location};
 use crate::state::{StateError, StateLock};
-use crate::units::ClusterId;
+use crate::units::{ClusterId, ClusterIdentity};
 
 /// A cluster that the spec or the state has.
 #[derive(Debug, Serialize)]
@@ -23,6 +23,9 @@ pub(crate) struct ListedCluster {
     pub declared: bool,
     /// Its ID at the latest observation.
     pub cluster_id: Option<ClusterId>,
+    /// What `identity` in the spec pins. Absent if the state has none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub identity: Option<ClusterIdentity>,
     pub runs: usize,
     pub last_run: Option<String>,
 }
@@ -77,9 +80,10 @@ impl Records {
         runs.retain(|name, _| self.named.as_ref().is_none_or(|named| named == name));
         let listed = |(cluster, mut ids): (ClusterName, Vec<String>)| {
             let baseline = if observed.contains(&cluster) { registry.baseline(&cluster)? } else { None };
-            let (declared, cluster_id) =
-                (registry.declared.contains(&cluster), baseline.and_then(|it| it.cluster_id.or(it.claimed_id)));
-            Ok(ListedCluster { cluster, declared, cluster_id, runs: ids.len(), last_run: ids.pop() })
+            let declared = registry.declared.contains(&cluster);
+            let cluster_id = baseline.as_ref().and_then(|baseline| baseline.cluster_id.or(baseline.claimed_id));
+            let identity = baseline.and_then(|baseline| Some(baseline.identity?.identity));
+            Ok(ListedCluster { cluster, declared, cluster_id, identity, runs: ids.len(), last_run: ids.pop() })
         };
         runs.into_iter().map(listed).collect()
     }
@@ -140,8 +144,11 @@ impl Records {
         }
         let before = registry.backup_policy(old)?;
         let after = beside(&before, new);
-        let from = backup::Owner { cluster: old, policy: &before };
-        let to = backup::Owner { cluster: new, policy: &after };
+        let record = registry.baseline(old)?.and_then(|baseline| baseline.identity);
+        let old_scope = BackupScope { cluster: old.clone(), record };
+        let new_scope = BackupScope { cluster: new.clone(), ..old_scope.clone() };
+        let from = backup::Owner { scope: &old_scope, policy: &before };
+        let to = backup::Owner { scope: &new_scope, policy: &after };
         let backups = backup::rename(from, to).map_err(SessionError::from)?;
 
         // The first observation under the new name has made a baseline, but only a run approves one.
@@ -150,6 +157,7 @@ impl Records {
             former.iter().flat_map(|it| it.former_names.clone()).chain([old.clone()]).collect::<Vec<_>>();
         let mut baseline = approved.or(former).unwrap_or_default();
         baseline.former_names.extend(former_names);
+        baseline.identity = baseline.identity.or(old_scope.record);
         // Strings and digests always serialize.
         let runs = registry.state.rename(old, new, &serde_json::to_vec(&baseline).unwrap_or_default())?;
         Ok(MovedRecords { cluster: old.clone(), to: Some(new.clone()), runs, backups, backups_in: after.dir })
@@ -176,8 +184,14 @@ pub(super) fn stand_in(
 ) -> Result<Option<Cluster>, SessionError> {
     let backup = registry.backup_policy(name)?;
     let exists = is_stored(registry, name)? || count_backups(name, &backup).is_ok_and(|count| count > 0);
-    let nobody =
-        |any: &Cluster| Cluster { name: name.clone(), backup, members: Vec::new(), absent: Vec::new(), ..any.clone() };
+    let nobody = |any: &Cluster| Cluster {
+        name: name.clone(),
+        identity: None,
+        backup,
+        members: Vec::new(),
+        absent: Vec::new(),
+        ..any.clone()
+    };
     Ok(declared.first().filter(|_| exists).map(nobody))
 }
 

@@ -46,17 +46,6 @@ impl Session {
         self.cluster.absent.extend(found);
     }
 
-    /// A generated spec may be stale, and name hosts that the cluster has left.
-    pub(super) async fn check_not_running_elsewhere(&self, inventory: &Inventory) -> Result<(), SessionError> {
-        if !self.cluster.rollout.removes_unlisted {
-            return Ok(());
-        }
-        match self.member_list_where_last_seen(&self.earlier_members()).await {
-            Some(list) => unlisted::check_not_elsewhere(&self.cluster, inventory, &list).map_err(SessionError::Refused),
-            None => Ok(()),
-        }
-    }
-
     /// Takes the unlisted members from a plan that was made from the same spec.
     pub(crate) fn add_unlisted_members_of(&mut self, plan: &Plan) {
         for mut member in plan.declared.absent.iter().filter(|member| member.unlisted.is_some()).cloned() {
@@ -73,7 +62,7 @@ impl Session {
         }
     }
 
-    fn earlier_members(&self) -> Vec<Member> {
+    pub(super) fn earlier_members(&self) -> Vec<Member> {
         let runs = changing_runs(&self.state, &self.cluster.name).into_iter().flatten().take(MAX_RUNS_READ);
         let plans = runs.filter_map(|(_, run)| run.ok()?.plan.ok());
         plans.flat_map(|plan| plan.declared.with_absent().members).collect()
@@ -94,7 +83,7 @@ impl Session {
         hosts
     }
 
-    async fn observe_without_locks(&self, cluster: &Cluster) -> Inventory {
+    pub(super) async fn observe_without_locks(&self, cluster: &Cluster) -> Inventory {
         let hosts = self.connect_without_locks(cluster).await;
         Box::pin(self.observe_again(Purpose::Check, cluster, &hosts)).await.inventory
     }

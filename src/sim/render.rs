@@ -204,6 +204,8 @@ impl Renderer {
             addresses: Default::default(),
             up_to_date: Default::default(),
             running_absent: Vec::new(),
+            listed_elsewhere: Default::default(),
+            identity: None,
             auth: None,
             cluster: cluster.name.clone(),
             taken_at: String::new(),
@@ -269,6 +271,7 @@ fn host(world: &World, no: MemberNo, runtime: &Runtime) -> HostFacts {
     });
     let in_store = world.releases.iter().enumerate().filter(|(release, _)| member.has_in_store(*release));
     HostFacts {
+        machine_id: None,
         pod: None,
         etcd_manifests: Vec::new(),
         launch: Default::default(),
@@ -388,6 +391,7 @@ fn facts(world: &World, no: MemberNo) -> MemberFacts {
         args: [member.settings.args().as_slice(), extra].concat(),
         options_sha256: Sha256::of(member.settings.text.as_bytes()),
         data_dir: DataDirFacts {
+            marker: None,
             path: DATA_DIR.to_owned(),
             has_member: member.has_data,
             owner: "etcd".to_owned(),

@@ -272,6 +272,7 @@ pub fn declared_member(name: MemberName, no: MemberNo) -> Member {
 
 fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
     Cluster {
+        identity: None,
         absent: Vec::new(),
         // The constant is a valid name.
         name: "prod".parse().unwrap_or_else(|_| unreachable!()),
@@ -297,6 +298,7 @@ fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
         settings: BTreeMap::new(),
         rollout: Rollout {
             allow_downtime: false,
+            min_members: None,
             soak: pick_duration(rng, &[0, 1, 3, 10]),
             rung_soak: Span::default(),
             hold_before: rng.percent(15).then_some(HoldPoint::NoReturn),

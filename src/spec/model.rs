@@ -23,7 +23,7 @@ pub use rollout::{
 pub use super::auth::Auth;
 pub use super::location::{S3Location, SharedState};
 pub use super::runtimes::{Container, External, Ownership, Process, Runtime, StaticPod, Systemd, store_dir};
-use crate::units::{ClusterName, MemberName, Minor, Sha256, Version};
+use crate::units::{ClusterIdentity, ClusterName, MemberName, Minor, Sha256, Version};
 
 /// The spec of one directory, with all variables, locals and functions evaluated.
 #[derive(Debug, Clone, PartialEq)]
@@ -65,6 +65,9 @@ pub struct ToolSettings {
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Cluster {
     pub name: ClusterName,
+    /// The cluster that the spec is meant for, whatever answers at its addresses.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) identity: Option<ClusterIdentity>,
     pub version: Version,
     /// The release to use for an intermediate minor version, instead of the latest known one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

@@ -197,6 +197,8 @@ pub(crate) enum Output<'a> {
     Clean { clean: &'a CleanReport },
     /// The clusters of the state and the spec: `state list`.
     StateList { count: usize, clusters: &'a [crate::session::state_clusters::ListedCluster] },
+    /// The cluster that was accepted as the declared one: `state accept`.
+    StateAccept { accepted: &'a crate::session::identity::Accepted },
     /// A cluster that was renamed or removed: `state mv`, `state rm`.
     StateChange { change: &'a crate::session::state_clusters::MovedRecords },
     /// What was copied from a local state to a shared one: `state migrate`.

@@ -27,7 +27,7 @@ fn fields<const N: usize>(name: &str) -> Option<[&str; N]> {
 }
 
 impl TimelineId {
-    fn parse(name: &str) -> Option<Self> {
+    pub(super) fn parse(name: &str) -> Option<Self> {
         let [number, cluster_id, nonce] = fields(name)?;
         Some(Self {
             number: number.parse().ok()?,

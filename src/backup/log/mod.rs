@@ -9,6 +9,7 @@ mod block;
 mod block_queue;
 mod catalog;
 mod error;
+mod owners;
 mod read;
 mod replay;
 mod restorable;
@@ -36,15 +37,14 @@ pub(crate) use undo::{Accident, Undo, UndoObstacle};
 
 use super::damage::{self, Stamp};
 use super::rename::Owner;
-use super::{BackupError, Repository, directory};
+use super::{BackupError, BackupScope, Repository, directory};
 use crate::atomic_file::{self, WriteMode};
 use crate::s3::Bucket;
 use crate::spec::model::{Cluster, Retention};
-use crate::units::ClusterName;
 
 /// The folder of all logs. It cannot be the name of a backup.
 pub(super) const FOLDER: &str = "_log";
-/// Names the recorder that started last. The stored format fixes this key.
+/// Names the recorder that started last. The cluster's identity follows it. The stored format fixes this key.
 const RECORDER: &str = "follower";
 /// One revision is never split, and may delete millions of keys.
 const MAX_OBJECT_SIZE: u64 = 1 << 30;
@@ -55,7 +55,8 @@ pub(crate) struct ChangeLog {
     path: PathBuf,
     bucket: Option<Bucket>,
     retention: Retention,
-    cluster: ClusterName,
+    /// Clusters with one name share a folder, in which each sees only its own timelines.
+    scope: BackupScope,
     /// Where its bases are.
     backups: Repository,
 }
@@ -64,18 +65,18 @@ pub(crate) struct ChangeLog {
 type Objects = BTreeMap<String, Stamp>;
 
 impl ChangeLog {
-    pub fn of(cluster: &Cluster) -> Self {
-        Self::at(Owner { cluster: &cluster.name, policy: &cluster.backup })
+    pub fn of(cluster: &Cluster, scope: &BackupScope) -> Self {
+        Self::at(Owner { scope, policy: &cluster.backup })
     }
 
-    pub(super) fn at(Owner { cluster, policy }: Owner<'_>) -> Self {
-        let folder = format!("{FOLDER}/{cluster}");
+    pub(super) fn at(Owner { scope, policy }: Owner<'_>) -> Self {
+        let folder = format!("{FOLDER}/{}", scope.cluster);
         let bucket = policy.s3.as_ref().map(|location| Bucket::at(location).child(&folder));
         Self {
             path: policy.dir.join(folder),
             bucket,
             retention: policy.retention,
-            cluster: cluster.clone(),
+            scope: scope.clone(),
             backups: Repository::of(policy),
         }
     }
@@ -107,11 +108,18 @@ impl ChangeLog {
     }
 
     pub fn set_recorder(&self, name: &str) -> Result<(), BackupError> {
-        self.put(RECORDER, name.into())
+        self.put(&self.recorder_key(), name.into())
     }
 
     pub fn has_other_recorder(&self, name: &str) -> Result<bool, BackupError> {
-        Ok(self.get(RECORDER)?.is_some_and(|found| found != name.as_bytes()))
+        Ok(self.get(&self.recorder_key())?.is_some_and(|found| found != name.as_bytes()))
+    }
+
+    fn recorder_key(&self) -> String {
+        match &self.scope.record {
+            Some(record) => format!("{RECORDER}-{}", record.identity),
+            None => RECORDER.to_owned(),
+        }
     }
 
     /// Copies what is missing of the log of `cluster` among the backups in `dir`.
@@ -134,7 +142,7 @@ impl ChangeLog {
         let outdated = Catalog::from_objects(&objects).outdated_markers;
         for (key, stamp) in &objects {
             let is_there = there.get(key).is_some_and(|copy| copy.size == stamp.size);
-            if key != RECORDER
+            if !key.starts_with(RECORDER)
                 && !is_there
                 && !outdated.contains(key)
                 && let Some(bytes) = from.get(key)?
@@ -145,7 +153,12 @@ impl ChangeLog {
         Ok(())
     }
 
+    /// Returns the objects of the cluster's own timelines.
     fn list(&self) -> Result<Objects, BackupError> {
+        Ok(owners::only_own(self.list_all()?, &self.scope))
+    }
+
+    fn list_all(&self) -> Result<Objects, BackupError> {
         if let Some(bucket) = &self.bucket {
             return Ok(bucket.list("")?.iter().map(|object| (object.key.clone(), Stamp::of_object(object))).collect());
         }

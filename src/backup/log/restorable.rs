@@ -87,7 +87,7 @@ impl ChangeLog {
         }
         let listing = self.backups.list()?;
         let is_own = |id: &String| {
-            catalog.bases().any(|(_, base)| base.backup == *id) || self.backups.is_of_cluster(id, &self.cluster)
+            catalog.bases().any(|(_, base)| base.backup == *id) || self.backups.is_of_cluster(id, &self.scope)
         };
         let broken = listing.broken.into_iter().map(|backup| backup.id).filter(is_own).collect();
         let usable = listing.complete.into_iter().map(|backup| backup.manifest.id).collect();

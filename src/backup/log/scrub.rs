@@ -85,8 +85,8 @@ impl Upkeep {
 
 impl Memory {
     fn run(&mut self, log: &ChangeLog, now: Timestamp, job: &Job) -> Result<Round, BackupError> {
-        let (objects, mut backups) = (log.list()?, log.backups.list()?.complete);
-        backups.retain(|backup| backup.manifest.cluster == log.cluster);
+        let objects = log.list()?;
+        let backups = log.scope.own(log.backups.list()?);
         let noted = self.note_removals(log, &objects, &backups, now);
         let (mut damaged_backups, mut damaged_segments) = (Vec::new(), Vec::new());
         let read = self.read_files(log, &objects, &backups, job, |file| match file.content {
@@ -120,7 +120,7 @@ impl Memory {
     ) -> Result<(), BackupError> {
         self.objects.extend(objects.clone());
         let (known, listed) = (Catalog::from_objects(&self.objects), Catalog::from_objects(objects));
-        let times = retention::times_of(backups, &log.cluster);
+        let times = retention::times_of(backups);
         let pruned = expired(&known, &times, now, log.retention.keep_log.duration());
         let mut remaining = objects.clone();
         for (timeline, base) in known.bases() {

@@ -33,7 +33,7 @@ fn log_in(dir: &Path) -> ChangeLog {
         path: dir.join("_log/test"),
         bucket: None,
         retention: Retention::default(),
-        cluster: "test".parse().unwrap(),
+        scope: BackupScope::by_name(&"test".parse().unwrap()),
         backups: Repository::in_dir(dir),
     }
 }

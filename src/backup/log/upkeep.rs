@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::catalog::Timeline;
 use super::{Base, Catalog, ChangeLog, Extent, Restorable, TimelineId, block};
-use crate::backup::{BackupError, damage, retention};
+use crate::backup::{BackupError, StoredBackup, damage, retention};
 use crate::units::Timestamp;
 
 const MAX_MERGED_SIZE: u64 = 8 * 1024 * 1024;
@@ -62,23 +62,34 @@ impl ChangeLog {
     }
 
     /// Returns the IDs of the bases that [`Self::prune`] would leave.
-    pub fn needed_bases(&self, backups: &[(&str, Timestamp)], now: Timestamp) -> Result<Vec<String>, BackupError> {
+    pub fn needed_bases(&self, backups: &[StoredBackup], now: Timestamp) -> Result<Vec<String>, BackupError> {
         let catalog = self.catalog()?;
-        let keys = expired(&catalog, backups, now, self.retention.keep_log.duration());
+        let keys = self.expired_keys(&catalog, backups, now);
         let needed = catalog.bases().filter(|(timeline, base)| !keys.contains(&base.key(*timeline)));
         Ok(needed.map(|(_, base)| base.backup.clone()).collect())
     }
 
+    /// Nothing expires after a loss of data until that is accepted, because the log may have the last writes before it.
+    fn expired_keys(&self, catalog: &Catalog, backups: &[StoredBackup], now: Timestamp) -> Vec<String> {
+        if backups.last().is_some_and(|newest| newest.manifest.follows_loss()) {
+            return Vec::new();
+        }
+        expired(catalog, &retention::times_of(backups), now, self.retention.keep_log.duration())
+    }
+
     /// Removes what is older than `keep_log`, unless a restore may still need it.
     pub fn prune(&self, now: Timestamp) -> Result<(), BackupError> {
-        let (catalog, backups) = (self.catalog()?, self.backups.list()?.complete);
+        let catalog = self.catalog()?;
+        let backups = self.scope.own(self.backups.list()?);
         let restoring = self.backups.unfinished_restores(&backups)?;
         if catalog.bases().any(|(_, base)| restoring.contains_key(&base.backup)) {
             return Ok(());
         }
-        let times = retention::times_of(&backups, &self.cluster);
-        let keys = expired(&catalog, &times, now, self.retention.keep_log.duration());
+        let keys = self.expired_keys(&catalog, &backups, now);
         self.delete_in_order(keys.iter().chain(&catalog.outdated_markers))?;
+        if !keys.is_empty() && catalog.timelines.len() > 1 {
+            self.release_empty(catalog.newest_timeline())?;
+        }
         for id in catalog.timelines.keys().filter(|id| self.bucket.is_none() && Some(**id) != catalog.newest_timeline())
         {
             // This fails unless it is empty.

@@ -39,6 +39,9 @@ pub(in crate::cli) struct ApplyArgs {
     /// Refuse to create the cluster, as would happen on all new hosts if the state were lost.
     #[arg(long, conflicts_with = "plan_file")]
     no_create: bool,
+    /// Create a new, empty cluster, although the store has backups of one with its name.
+    #[arg(long, conflicts_with_all = ["plan_file", "no_create"])]
+    new_cluster: bool,
     /// Show the plan in full, and report every operation of the run.
     #[arg(long)]
     verbose: bool,
@@ -82,12 +85,14 @@ fn run(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
     let until = args.until.iter().map(|minor| format!("-until={minor}"));
     let replace = args.replace.iter().map(|name| format!("-replace={name}"));
     let no_create = args.no_create.then(|| "-no-create".to_owned());
-    let request = request(args, until.chain(replace).chain(no_create).collect());
+    let new_cluster = args.new_cluster.then(|| "-new-cluster".to_owned());
+    let request = request(args, until.chain(replace).chain(no_create).chain(new_cluster).collect());
     approve::can_ask(context, &request)?;
     runtime()?.block_on(async {
         let mut session = session::open_locked(context, "apply")?;
         session.stop_at_minor(args.until);
         session.must_exist = args.no_create;
+        session.is_new_cluster = args.new_cluster;
         session::add_unlisted_members(context, &mut session).await;
         Ok(Exit::of(&session.apply(&args.replace, &TerminalFrontend::new(context, &session, Some(&request))).await?))
     })
@@ -138,8 +143,8 @@ fn run_fleet(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
     if !args.replace.is_empty() {
         return Err(Failure::Usage("-replace works on one cluster: use -cluster=NAME".to_owned()));
     }
-    if args.no_create {
-        return Err(Failure::Usage("-no-create works on one cluster: use -cluster=NAME".to_owned()));
+    if args.no_create || args.new_cluster {
+        return Err(Failure::Usage("-no-create and -new-cluster work on one cluster: use -cluster=NAME".to_owned()));
     }
     let (fleet, screen) = (args.fleet.open(context)?, &context.screen);
     if !args.auto_approve {

@@ -31,6 +31,9 @@ pub(in crate::cli) struct PlanArgs {
     /// Rebuild this member from the others, in place or at its new address. Can be repeated.
     #[arg(long, value_name = "NAME", conflicts_with = "rollback")]
     replace: Vec<MemberName>,
+    /// Plan a new, empty cluster, although the store has backups of one with its name.
+    #[arg(long, conflicts_with = "rollback")]
+    new_cluster: bool,
     /// Plan a rollback, as `rollback` would perform it.
     #[arg(long)]
     rollback: bool,
@@ -79,6 +82,7 @@ fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
     }
     let mut session = session::open(context)?;
     session.stop_at_minor(args.until);
+    session.is_new_cluster = args.new_cluster;
     session::await_active_run(context, &session)?;
     let screen = &context.screen;
     // Print this first, because the active run may cause a refusal.
@@ -123,6 +127,9 @@ fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
 }
 
 fn run_fleet(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
+    if args.new_cluster {
+        return Err(Failure::Usage("-new-cluster works on one cluster: use -cluster=NAME".to_owned()));
+    }
     if args.rollback || args.method.points || args.method.cancel || args.method.to.is_some() || !args.replace.is_empty()
     {
         return Err(Failure::Usage("-rollback and -replace work on one cluster: use -cluster=NAME".to_owned()));

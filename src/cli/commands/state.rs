@@ -1,13 +1,13 @@
-//! `quorate state`: lists, renames and removes the state's clusters, and copies a local state to a store.
+//! `quorate state`: lists, accepts, renames and removes the state's clusters, and copies a local state to a store.
 
 use std::path::PathBuf;
 
 use crate::cli::prelude::*;
-use crate::session::CommandRule;
-use crate::session::Records;
+use crate::session::identity::AcceptError;
 use crate::session::lock_wait::LockWait;
 use crate::session::state_clusters::{ClusterError, MovedRecords, Patience};
-use crate::units::ClusterName;
+use crate::session::{CommandRule, Records, Session};
+use crate::units::{ClusterId, ClusterName};
 use crate::view::records::clusters;
 use crate::view::{migrated_json, migrated_text};
 
@@ -21,6 +21,7 @@ pub(in crate::cli) struct StateArgs {
 subcommands! {
     enum StateCommand {
         List(ListArgs),
+        Accept(AcceptArgs),
         Mv(MoveArgs),
         Rm(RemoveArgs),
         Migrate(MigrateArgs),
@@ -61,6 +62,56 @@ impl Command for ListArgs {
             Ok(Exit::Success)
         })
     }
+}
+
+/// Accept the cluster at the declared addresses as the declared one, after it was rebuilt or has lost data.
+#[derive(Debug, Args)]
+struct AcceptArgs {
+    /// The ID of the cluster to accept, as `status` shows it.
+    #[arg(value_name = "CLUSTER_ID")]
+    cluster_id: ClusterId,
+    #[command(flatten)]
+    lock: LockOptions,
+    #[command(flatten)]
+    json: Json,
+    #[command(flatten)]
+    declared: SpecOptions,
+}
+
+impl Command for AcceptArgs {
+    const EXAMPLES: &[Example] = &[example(
+        "quorate state accept cdf818194e3a8c32",
+        "Accept the rebuilt cluster, with the data that it has now.",
+    )];
+    const DOES_WORK: bool = true;
+
+    fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
+        invocation.on_spec(&self.declared, |context| runtime()?.block_on(accept(self, context)))
+    }
+}
+
+async fn accept(args: &AcceptArgs, context: &Context) -> Result<Exit, Failure> {
+    let mut session = session::open(context)?;
+    session::lock_for_task(context, &mut session, "state accept")?;
+    let accepted = session::observe(context, &session, async |events| session.accept(args.cluster_id, events).await);
+    let accepted = accepted.await.map_err(|error| accept_failure(error, &session))?;
+    context.screen.print(|| clusters::accepted_json(&accepted), |style| clusters::accepted_text(&accepted, style));
+    Ok(Exit::Success)
+}
+
+fn accept_failure(error: AcceptError, session: &Session) -> Failure {
+    let (rule, hint) = match error {
+        AcceptError::Session(error) => return session_failure(error, session),
+        AcceptError::NoCluster | AcceptError::OtherId { .. } => {
+            (CommandRule::ClusterChosen, "run `quorate status` to see what is at the declared addresses".to_owned())
+        }
+        AcceptError::Pinned { own, .. } => (
+            CommandRule::ClusterChosen,
+            format!("if this spec is meant for that cluster, set identity = \"{own}\" in the cluster block first"),
+        ),
+        AcceptError::NotSaved => (CommandRule::StateUsable, "make the state writable, and try again".to_owned()),
+    };
+    Failure::hinted(rule, error.to_string(), &hint)
 }
 
 /// Move the runs, backups and baseline of a cluster that was renamed in the spec.

@@ -70,7 +70,8 @@ impl Backups for World {
             progress,
         };
         let follower = follower(self, plan, action, request.source.cluster_id).await;
-        let (taken, plain) = Repository::of(&self.cluster.backup).take(request, follower, &self.scratch_dir).await?;
+        let repository = Repository::of(&self.cluster.backup);
+        let (taken, plain) = repository.take(request, follower, &self.backup_scope, &self.scratch_dir).await?;
         let manifest = taken.manifest;
         let detail = Detail::Backup {
             size: manifest.size(),

@@ -1,10 +1,12 @@
 //! A member's data directory, and the files next to it.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
 use super::{Device, FreeSpace};
+use crate::facts::identity::HostMarker;
 use crate::units::{Bytes, ClusterId, MemberId, MemberName, Minor, RaftIndex, Version, is_below};
 
 /// The placeholder for a file system's type if its free space could not be observed.
@@ -98,6 +100,9 @@ pub struct DataDirFacts {
     /// reports it.
     #[serde(default)]
     pub cluster_id: Option<ClusterId>,
+    /// The marker file beside the directory, which says whose member it is. Not stored.
+    #[serde(skip)]
+    pub(crate) marker: Option<Arc<HostMarker>>,
 }
 
 impl DataDirFacts {

@@ -24,6 +24,9 @@ pub struct FreeSpace {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HostFacts {
     pub hostname: String,
+    /// The content of /etc/machine-id. Not stored.
+    #[serde(skip)]
+    pub(crate) machine_id: Option<String>,
     /// The architecture as etcd releases name it (`amd64`, `arm64`, `ppc64le`, `s390x`), otherwise the output of `uname
     /// -m`.
     pub arch: String,

@@ -99,6 +99,12 @@ report_points() {
     done
 }
 
+# Reports the marker file that says whose member a data directory is. It is one line.
+report_marker() { # FILE
+    [ -f "$1" ] || return 0
+    head -c "$max" "$1" 2>/dev/null | encode marker
+}
+
 # Reports the head of the WAL, which identifies its member when that member is not running, and whether the cluster has
 # ever served. The WAL lists the initial members with their peer URLs in JSON from the start, but has client URLs only
 # once there was a leader.
@@ -204,6 +210,7 @@ report_data() {
     if cd -P -- "$1" 2>/dev/null; then real=$PWD; else real=$(readlink -f "$1" 2>/dev/null); fi
     cd / || return 0
     report_points "${real:-$1}"
+    report_marker "${real:-$1}.quorate.json"
     # A directory that this account cannot search looks empty.
     nearest "$1/member/wal"
     [ ! -d "$near" ] || [ -x "$near" ] || emit hidden

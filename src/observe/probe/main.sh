@@ -82,6 +82,9 @@ report_host() {
     hostname=
     IFS= read -r hostname 2>/dev/null </proc/sys/kernel/hostname
     emit hostname "$hostname"
+    machine_id=
+    IFS= read -r machine_id 2>/dev/null </etc/machine-id
+    [ -z "$machine_id" ] || emit machine-id "$machine_id"
     while IFS=" 	" read -r word _ own_uid _ && [ "$word" != Uid: ]; do :; done 2>/dev/null </proc/self/status
     [ "$own_uid" = 0 ] || emit unprivileged
     [ ! -d /run/systemd/system ] || emit systemd

@@ -197,6 +197,7 @@ fn member(name: &str) -> Member {
 
 fn cluster(version: &str, members: Vec<Member>, root: &Path) -> Cluster {
     Cluster {
+        identity: None,
         absent: Vec::new(),
         name: "real".parse().unwrap(),
         version: version.parse().unwrap(),
@@ -211,6 +212,7 @@ fn cluster(version: &str, members: Vec<Member>, root: &Path) -> Cluster {
         settings: BTreeMap::new(),
         rollout: Rollout {
             allow_downtime: false,
+            min_members: None,
             soak: Span::default(),
             rung_soak: Span::default(),
             hold_before: None,

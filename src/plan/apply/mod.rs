@@ -12,6 +12,7 @@ pub(crate) use past::{FormerName, Past};
 
 use crate::diff::certificates::Observed;
 use crate::diff::{Aspect, Diff};
+use crate::plan::checks::min_members;
 use crate::plan::membership::{History, Replacements};
 use crate::plan::model::{Note, StageSubject};
 use crate::plan::needs::{Gathered, Lookup, Need, NoPlan, Outcome};
@@ -35,7 +36,8 @@ pub(crate) struct ApplyRequest<'a> {
 
 /// Returns the plan, what it needs first, or every reason to refuse. `input.inventory` includes the absent members.
 pub(crate) fn plan(input: &Input<'_>, request: &ApplyRequest<'_>, gathered: &Gathered) -> Outcome {
-    request.past.applied_to(plan_and_project(input, request, gathered)?.plan)
+    min_members::check(input.cluster)?;
+    request.past.applied_to(input, plan_and_project(input, request, gathered)?.plan)
 }
 
 /// Like [`plan`]. Also returns the differences that remain after the last stage, as far as they can be foreseen.

@@ -1,6 +1,7 @@
 //! Keeps an earlier life of the cluster from being forgotten: its other name, or its destruction.
 
 use crate::plan::destroy::Begun;
+use crate::plan::identity;
 use crate::plan::model::Note;
 use crate::plan::needs::Outcome;
 use crate::plan::prelude::*;
@@ -14,6 +15,8 @@ pub(crate) struct Past {
     pub destroyed: Option<Begun>,
     /// The user knows that the cluster has served, whatever the state says.
     pub must_exist: bool,
+    /// The user wants a new, empty cluster, although the store or a host knows one of this name.
+    pub is_new_cluster: bool,
 }
 
 /// Another name under which the state has the cluster.
@@ -24,7 +27,7 @@ pub(crate) struct FormerName {
 }
 
 impl Past {
-    pub(super) fn applied_to(&self, mut plan: Plan) -> Outcome {
+    pub(super) fn applied_to(&self, input: &Input<'_>, mut plan: Plan) -> Outcome {
         let name = &plan.cluster;
         if self.must_exist && plan.kind.creates_cluster() {
             let mut findings = Findings::default();
@@ -53,6 +56,10 @@ impl Past {
                  `quorate state mv {old} {name}`"
             );
             plan.warnings.push(Note::new(PlanRule::ClusterRenamed, text));
+        }
+        // `destroy` has ended the cluster on purpose, so only a pin stands in the way.
+        if plan.kind.creates_cluster() && (self.destroyed.is_none() || input.cluster.identity.is_some()) {
+            plan.warnings.splice(..0, identity::check_creation(input, self.is_new_cluster)?);
         }
         if let Some(Begun { backup }) = self.destroyed.as_ref().filter(|_| plan.kind.creates_cluster()) {
             let data = match backup {

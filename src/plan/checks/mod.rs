@@ -11,6 +11,7 @@ pub(crate) mod gateway;
 pub(crate) mod health;
 pub(crate) mod hosts;
 pub(crate) mod member_list;
+pub(crate) mod min_members;
 pub(crate) mod options;
 pub(crate) mod own_data;
 pub(crate) mod packages;

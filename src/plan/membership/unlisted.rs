@@ -43,26 +43,6 @@ pub(crate) fn find(cluster: &Cluster, inventory: &Inventory, list: &[ListedMembe
     found
 }
 
-/// Refuses to rebuild a cluster on the declared hosts while it runs on others, as after the revert of a move. `list` is its member list there.
-pub(crate) fn check_not_elsewhere(
-    cluster: &Cluster,
-    inventory: &Inventory,
-    list: &[ListedMember],
-) -> Result<(), Vec<Refusal>> {
-    let survey = Survey::from_inventory(inventory);
-    if list.iter().any(|entry| cluster.members.iter().any(|member| owns(cluster, &survey, member, entry))) {
-        return Ok(());
-    }
-    let urls: Vec<&str> = list.iter().flat_map(|entry| &entry.peer_urls).map(String::as_str).collect();
-    let mut findings = Findings::default();
-    findings.rule(PlanRule::MemberNotDeclared).refuse(Finding {
-        observed: format!("the cluster runs at {}, which the spec does not list", urls.join(", ")),
-        expected: "a second cluster must not be built next to the one that is running",
-        hint: "declare those addresses again. To give up that cluster instead, stop its members first",
-    });
-    findings.stop_if_refused()
-}
-
 /// Whether the entry is, or may be, that of the member on its declared host.
 fn owns(cluster: &Cluster, survey: &Survey<'_>, member: &Member, entry: &ListedMember) -> bool {
     let has_name = entry.name == member.name.as_str();
@@ -79,18 +59,14 @@ fn owns(cluster: &Cluster, survey: &Survey<'_>, member: &Member, entry: &ListedM
 }
 
 pub(crate) fn is_at_address(cluster: &Cluster, member: &Member, entry: &ListedMember) -> bool {
-    entry.peer_urls.iter().any(|url| has_url(cluster, member, url))
-}
-
-fn has_url(cluster: &Cluster, member: &Member, url: &str) -> bool {
-    cluster.is_peer_url_of(member, url) || (member.peer_url.is_none() && host_of(url) == Some(&member.address))
+    entry.peer_urls.iter().any(|url| cluster.is_address_of(member, url))
 }
 
 /// Returns the member with this peer URL as an earlier spec declared it, or else like the declared members. The login is always
 /// today's, because an earlier plan has no password, and may have paths of another machine.
 pub(crate) fn at_url(cluster: &Cluster, name: &MemberName, url: &str, earlier: &[Member]) -> Option<Member> {
     let model = cluster.members.iter().find(|member| member.name == *name).or(cluster.members.first())?;
-    let known = earlier.iter().find(|member| member.name_on_host() == name && has_url(cluster, member, url));
+    let known = earlier.iter().find(|member| member.name_on_host() == name && cluster.is_address_of(member, url));
     let address = known.map(|known| known.address.as_str()).or(host_of(url))?.to_owned();
     let mut connection = model.connection.clone();
     if let Connection::Ssh(ssh) = &mut connection {

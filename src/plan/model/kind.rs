@@ -135,6 +135,10 @@ questions! {
     pub(crate) may_create_cluster: Create | Restore,
         not Restart | Reboot | Defrag | NothingToDo | Upgrade | Downgrade | Backup | Rollback | Destroy | Certificates
         | Membership | Recover | RestoreKeys | Urls | Auth | Tools;
+    /// The members, their URLs or their history may differ afterwards, so the record of the cluster's identity is renewed.
+    pub(crate) changes_identity_record: Create | Rollback | Restore | Membership | Recover | Urls,
+        not Restart | Reboot | Defrag | NothingToDo | Upgrade | Downgrade | Backup | Destroy | Certificates | RestoreKeys | Auth
+        | Tools;
     /// No member is left after the run.
     pub(crate) ends_cluster: Destroy,
         not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Certificates

@@ -48,6 +48,7 @@ pub(crate) struct RecoveryRequest {
 
 /// Returns the plan, what it needs first, or every reason to refuse. `input.inventory` includes the absent members.
 pub(crate) fn decide(input: &Input<'_>, request: &RecoveryRequest, gathered: &Gathered) -> Outcome {
+    crate::plan::checks::min_members::check(input.cluster)?;
     let mut plan = crate::plan::urls::repair::for_recovery(input, |input| decide_in_place(input, request, gathered))?;
     going_back::review(&mut plan, input)?;
     Ok(plan)

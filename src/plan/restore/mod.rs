@@ -13,7 +13,7 @@ pub(crate) mod revisions;
 mod steps;
 
 use crate::knowledge::{KeySpace, RestoreMeans, RestoreRule};
-use crate::plan::checks::{disk_space, health, hosts, safe_start};
+use crate::plan::checks::{disk_space, health, hosts, min_members, safe_start};
 use crate::plan::create::start;
 use crate::plan::data_swap;
 use crate::plan::data_swap::Notes;
@@ -56,6 +56,7 @@ pub enum Begin {
 
 /// Like [`plan`]. The controller needs the release too, to test-restore or assemble the backup.
 pub(crate) fn decide(from: &RestoreInput<'_>, gathered: &Gathered) -> Outcome {
+    min_members::check(from.input.cluster)?;
     gathered.require([Need::Lookup(Lookup::HiddenV2Keys)])?;
     let mut wanted = declared_releases(from.input.cluster, from.input.inventory);
     wanted.insert((from.input.cluster.version.clone(), gathered.controller_arch.clone()));

@@ -38,7 +38,7 @@ plan_rules! {
         "The restored cluster rejects writes until the alarm is disarmed. NOSPACE is left out, unless the backup has v2 keys.",
         "After the restore, run `quorate status`, which names the cure.";
     BackupOfAnotherCluster: "backup-of-another-cluster",
-        "The backup being restored was taken from a cluster with a different name.",
+        "Another cluster's backup is restored only if it is named by its path.",
         "This may be intended, such as for a test copy, or it may be a mistake.",
         "Check that it is the right backup.";
     BinaryFolder: "binary-folder",
@@ -201,6 +201,26 @@ plan_rules! {
         "A cluster that was destroyed, and is still declared, is created again without its data.",
         "Clients would find an empty cluster under the old name and addresses.",
         "Remove it from the spec, or restore its final backup with `quorate restore`, unless it should be empty.";
+    ClusterIdentity: "cluster-identity",
+        "The declared addresses must lead to the cluster that the spec's `identity`, the state, the hosts and the backups know.",
+        "An address may be mistyped or reused, and a command would then change another cluster.",
+        "Correct the addresses. If the cluster was really rebuilt, run `quorate state accept CLUSTER_ID`.";
+    ClusterIsNew: "cluster-is-new",
+        "An empty cluster is created only if neither the spec's `identity`, a host nor the store of the backups knows the cluster.",
+        "After the loss of the hosts and the state, clients would find an empty cluster where their data was.",
+        "Run `quorate restore BACKUP`. For a new, empty cluster, run `quorate apply -new-cluster`.";
+    DataKept: "data-kept",
+        "The cluster must have every revision that the state, the hosts or the backups have recorded, unless it was restored.",
+        "Members that start on empty or reverted disks form a healthy cluster, which has lost its data.",
+        "Run `quorate restore BACKUP`. If the loss was intended, run `quorate state accept CLUSTER_ID`.";
+    MinMembers: "min-members",
+        "A plan must end with at least `min_members` voters.",
+        "A generated member list may come back incomplete, and healthy members would then be removed.",
+        "Correct the list of members, or lower `min_members` in the `rollout` block.";
+    SpecCurrent: "spec-current",
+        "A plan should not undo what another checkout has applied.",
+        "A spec that has missed a change looks like a request to revert it.",
+        "Update the spec, unless the change is meant to be reverted.";
     ClusterRenamed: "cluster-renamed",
         "The state should have a cluster under the name that the spec gives it.",
         "Runs, backups and the drift baseline are found by name, so a rollback or a restore would miss them.",

@@ -42,6 +42,8 @@ pub fn with_members(running: &str, count: usize) -> Situation {
             addresses: Default::default(),
             up_to_date: Default::default(),
             running_absent: Vec::new(),
+            listed_elsewhere: Default::default(),
+            identity: None,
             auth: None,
             cluster: "prod".parse().unwrap(),
             taken_at: "2026-01-02T03:04:05Z".to_owned(),
@@ -87,6 +89,7 @@ fn view(number: usize, listed: &ListedMembers, running: &str) -> MemberView {
 
 fn host(number: usize, running: &str) -> HostFacts {
     HostFacts {
+        machine_id: None,
         pod: None,
         etcd_manifests: Vec::new(),
         launch: Default::default(),

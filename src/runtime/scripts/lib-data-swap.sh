@@ -49,3 +49,11 @@ refuse_if_busy() { # DATA WAL
         refuse busy "$holder_name has open files under $1"
     fi
 }
+
+write_marker() { # FILE CONTENT
+    output=$({ printf '%s\n' "$2" >"$1.part" && flush "$1.part" && mv -f -- "$1.part" "$1"; } 2>&1) || {
+        rm -f -- "$1.part"
+        refuse_failed "writing $1" "$output"
+    }
+    flush "${1%/*}/"
+}

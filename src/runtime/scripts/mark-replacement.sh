@@ -10,11 +10,3 @@ main() {
     emit path "$marker"
     finish ok
 }
-
-write_marker() { # FILE CONTENT
-    output=$({ printf '%s\n' "$2" >"$1.part" && flush "$1.part" && mv -f -- "$1.part" "$1"; } 2>&1) || {
-        rm -f -- "$1.part"
-        refuse_failed "writing $1" "$output"
-    }
-    flush "${1%/*}/"
-}

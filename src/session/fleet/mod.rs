@@ -14,7 +14,7 @@ use std::sync::Arc;
 pub(crate) use selection::{Selection, alternatives, is_glob};
 
 use crate::plan::fleet::Wave;
-use crate::session::newest_backups::NewestBackups;
+use crate::session::backups_by_name::BackupsByName;
 use crate::session::registry::Registry;
 use crate::session::{Modules, Session, SessionError, possibly_secret_variables};
 use crate::spec::model::{Cluster, DriftPolicy};
@@ -37,7 +37,7 @@ pub(crate) struct Fleet {
     modules: Arc<Modules>,
     state: State,
     registry: Arc<Registry>,
-    newest_backups: Arc<NewestBackups>,
+    backups_by_name: Arc<BackupsByName>,
 }
 
 pub(crate) struct Selected {
@@ -71,7 +71,7 @@ impl Fleet {
             modules: Arc::new(Modules::load(spec.settings.modules_dir.as_deref())?),
             state: registry.state.clone(),
             registry,
-            newest_backups: Arc::default(),
+            backups_by_name: Arc::default(),
         })
     }
 
@@ -82,7 +82,7 @@ impl Fleet {
             sensitive: [self.declared_sensitive.clone(), secret].concat(),
             drift: selected.drift.clone(),
             registry: Some(Arc::clone(&self.registry)),
-            newest_backups: Some(Arc::clone(&self.newest_backups)),
+            backups_by_name: Some(Arc::clone(&self.backups_by_name)),
             ..Session::new(selected.cluster.clone(), Arc::clone(&self.modules), state)
         }
     }

@@ -18,6 +18,7 @@ use tokio::sync::Notify;
 use crate::backup::BackupError;
 use crate::backup::log::{Base, BlockQueue, ChangeLog, Extent, TimelineId, Upkeep};
 use crate::execute::StopSignal;
+use crate::facts::identity::IdentityRecord;
 use crate::facts::log_damage::LogDamage;
 use crate::session::BackupSummary;
 use crate::session::prelude::*;
@@ -131,6 +132,8 @@ struct Recorder<'a, H> {
     host: &'a H,
     /// As declared when it started. It starts again if the `backup` block changes.
     cluster: Cluster,
+    /// Whose log it is. It starts again if another cluster is accepted in that one's place.
+    record: IdentityRecord,
     log: ChangeLog,
     upkeep: Upkeep,
     name: String,
@@ -161,7 +164,7 @@ pub(crate) async fn follow(host: &impl Host, base_interval: Duration, mut stop: 
     loop {
         let recorder = tokio::select! {
             () = &mut stopped => return,
-            recorder = retry(host, Task::Store, async || Recorder::start(host).await) => recorder,
+            recorder = retry(host, Task::Store, async || Box::pin(Recorder::start(host)).await) => recorder,
         };
         let end = tokio::select! {
             () = &mut stopped => None,
@@ -191,6 +194,12 @@ async fn retry<T>(host: &impl Host, task: Task, attempt: impl AsyncFn() -> Resul
     }
 }
 
+fn advised(error: SessionError) -> Advised {
+    let SessionError::Refused(refusals) = error else { return error.advised() };
+    let (seen, advice): (Vec<_>, _) = refusals.into_iter().map(|refusal| (refusal.seen, refusal.fix)).unzip();
+    Advised { seen: seen.join("; "), advice }
+}
+
 /// Calls the store, which blocks, on another thread.
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, BackupError> + Send + 'static,
@@ -201,8 +210,15 @@ async fn blocking<T: Send + 'static>(
 
 impl<'a, H: Host> Recorder<'a, H> {
     async fn start(host: &'a H) -> Result<Self, Advised> {
-        let cluster = host.open()?.cluster;
-        let (log, name) = (ChangeLog::of(&cluster), new_id());
+        let session = host.open()?;
+        Box::pin(session.settle_backup_scope()).await.map_err(advised)?;
+        let scope = session.backup_scope();
+        let Some(record) = scope.record.clone() else {
+            return Err(Advised::new("no member of the cluster is serving", "run `quorate status` to see why"));
+        };
+        let cluster = session.cluster;
+        let log = ChangeLog::of(&cluster, &scope);
+        let name = new_id();
         let (own_log, own_name) = (log.clone(), name.clone());
         let (restorable, end) = blocking(move || {
             own_log.set_recorder(&own_name)?;
@@ -214,6 +230,7 @@ impl<'a, H: Host> Recorder<'a, H> {
             host,
             upkeep: Upkeep::new(log.clone()),
             log,
+            record,
             name,
             queue: RefCell::new(end.map(|end| BlockQueue::new(end, cluster.backup.encrypt_to.clone()))),
             cluster,
@@ -243,9 +260,14 @@ impl<'a, H: Host> Recorder<'a, H> {
         self.host.report(ServiceEvent::problem(task, problem));
     }
 
-    /// Returns `None` if the `backup` block has changed.
+    /// Returns `None` if the `backup` block has changed, or the spec now declares another cluster.
     fn reopen(&self) -> Option<Result<Session, Advised>> {
-        Some(self.host.open())
-            .filter(|opened| !opened.as_ref().is_ok_and(|session| session.cluster.backup != self.cluster.backup))
+        let has_changed =
+            |session: &Session| session.cluster.backup != self.cluster.backup || self.is_for_other(session);
+        Some(self.host.open()).filter(|opened| !opened.as_ref().is_ok_and(has_changed))
+    }
+
+    fn is_for_other(&self, session: &Session) -> bool {
+        session.backup_scope().record.is_some_and(|record| !record.is_same_cluster(&self.record))
     }
 }

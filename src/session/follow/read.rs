@@ -8,12 +8,13 @@ use std::time::{Duration, Instant};
 use tokio::time::{sleep, timeout};
 
 use super::receive::Receiver;
-use super::{Break, End, Host, RETRY_DELAY, Recorder, ServiceEvent, Task};
+use super::{Break, End, Host, RETRY_DELAY, Recorder, ServiceEvent, Task, advised};
 use crate::backup::log::{BlockQueue, Position, TimelineId};
 use crate::etcd::{Client, EtcdError, MAX_WATCHED_BACKLOG};
 use crate::facts::survey::Survey;
 use crate::knowledge::Feature;
 use crate::observe::Purpose;
+use crate::plan::identity::Intent;
 use crate::session::observe::Scope;
 use crate::session::prelude::*;
 use crate::units::{Advised, ClusterId, Revision, Timestamp};
@@ -75,7 +76,14 @@ impl<H: Host> Recorder<'_, H> {
     pub(super) async fn read(&self) -> End {
         loop {
             let Some(session) = self.reopen() else { return End::SpecChanged };
-            if let Err(problem) = async { self.read_members(&session?).await }.await {
+            let read = match &session {
+                Ok(session) => self.read_members(session).await,
+                Err(problem) => Err(problem.clone()),
+            };
+            if session.is_ok_and(|session| self.is_for_other(&session)) {
+                return End::SpecChanged;
+            }
+            if let Err(problem) = read {
                 self.problem(Task::Watch, problem);
             }
             sleep(RETRY_DELAY).await;
@@ -86,6 +94,11 @@ impl<H: Host> Recorder<'_, H> {
     async fn read_members(&self, session: &Session) -> Result<(), Advised> {
         let live =
             session.observe_in(Purpose::Check, Scope::Present, Toggle::Off).await.map_err(|error| error.advised())?;
+        let identified = session.require_identity(&live, Intent::Preserve).map_err(advised);
+        if identified.is_err() || self.is_for_other(session) {
+            live.close().await;
+            return identified;
+        }
         let survey = Survey::from_inventory(&live.observation.inventory);
         let is_too_old = |version| !session.modules.knowledge.features(version).has(Feature::WatchFragments);
         let result = match (survey.serving().find(|(_, etcd)| is_too_old(&etcd.server_version)), survey.cluster_id()) {

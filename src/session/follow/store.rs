@@ -41,7 +41,14 @@ impl<H: Host> Recorder<'_, H> {
     async fn store_queued(&self) -> Result<(), Advised> {
         while let Some(segment) = self.with_queue(|queue| queue.next_segment()).flatten() {
             let (log, timeline, extent, blocks) = (self.log.clone(), segment.timeline, segment.extent, segment.blocks);
-            blocking(move || log.add_segment(segment)).await?;
+            let is_claimed = self.stored.get().is_some_and(|(stored, _)| stored == timeline);
+            blocking(move || {
+                if !is_claimed {
+                    log.claim(timeline)?;
+                }
+                log.add_segment(segment)
+            })
+            .await?;
             self.with_queue(|queue| queue.mark_stored(blocks));
             self.stored.set(Some((timeline, extent)));
             self.upkeep.remember(extent.key(timeline));

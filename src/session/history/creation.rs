@@ -56,7 +56,8 @@ impl Session {
         let serves = |member: &MemberView| {
             is_configured(member) && member.etcd.known().is_some_and(|etcd| etcd.leader.is_some())
         };
-        if !inventory.members.iter().any(serves) || self.state.has_served(&self.cluster.name) {
+        let is_own = inventory.identity.as_ref().is_none_or(|found| found.is_confirmed());
+        if !is_own || !inventory.members.iter().any(serves) || self.state.has_served(&self.cluster.name) {
             return;
         }
         if let Err(error) = self.state.mark_served(&self.cluster.name) {

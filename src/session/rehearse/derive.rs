@@ -194,6 +194,8 @@ pub(super) fn blueprint(
     after.settings = settings;
     // The clone has throwaway certificates, and never gets the key of the live CA.
     after.certificates = None;
+    after.identity = None;
+    after.rollout.min_members = None;
     after.auth = None;
     after.tools = Default::default();
     // The rehearsal makes its own pauses, and a stall on one shared machine says little about the live hosts.

@@ -14,7 +14,7 @@ use crate::spec::prelude::*;
 use crate::units::{ClusterName, MemberName, Minor, Version, VersionError};
 
 pub const SCHEMA: Schema = Schema {
-    attributes: &["version", "via", "settings", "name", "for_each", "labels", "wave"],
+    attributes: &["version", "identity", "via", "settings", "name", "for_each", "labels", "wave"],
     blocks: &[
         "connection",
         "runtime",
@@ -65,6 +65,7 @@ fn read_body(
     let rollout = rollout.unwrap_or_else(policies::default_rollout);
     let version = version(section, rollout.pre_releases, cx);
     let via = via(section, rollout.pre_releases, cx);
+    let identity = section.parsed("identity", SpecRule::Value, "Invalid identity", cx).map(|pin| pin.value);
     let errors = cx.reports.count();
     let is_external = |block: &&Block| block.labels.first().is_some_and(|kind| kind.as_str() == "external");
     let base = match section.block("connection", cx) {
@@ -113,6 +114,7 @@ fn read_body(
         backup: policies::for_cluster(backup.unwrap_or_else(|| policies::default_backup(tool)), name.as_ref()?),
         shared_state: tool.shared_state.clone(),
         name: name?,
+        identity,
         version: version?,
         via,
         members: members.into_iter().map(|read| read.member).collect(),

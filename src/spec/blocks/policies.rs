@@ -15,6 +15,7 @@ pub const ROLLOUT: Schema = Schema {
     attributes: &[
         "allow_downtime",
         "unlisted_members",
+        "min_members",
         "soak",
         "rung_soak",
         "hold_before",
@@ -56,6 +57,8 @@ pub const BACKUP: Schema = Schema {
 pub const ROLLBACK_POINTS: Schema = Schema { attributes: &["enabled", "max_size"], blocks: &[] };
 /// The maximum probes per second per member: enough to detect a short stall without adding noticeable load.
 const MAX_PROBE_RATE: u64 = 20;
+/// Far above what etcd can run with.
+const MAX_MEMBERS: u64 = 1000;
 const DEFAULT_KEEP: u32 = 7;
 const MAX_KEEP: u64 = 10_000;
 const BACKUP_DIR: &str = "backups";
@@ -71,6 +74,7 @@ pub fn default_rollout() -> Rollout {
         ready_timeout: Span::from_secs(600),
         reboot_timeout: None,
         removes_unlisted: false,
+        min_members: None,
         stop_timeout: Span::from_secs(60),
         version_timeout: Span::from_secs(60),
         catch_up_timeout: Span::from_secs(600),
@@ -98,6 +102,7 @@ pub fn rollout(file: FileId, block: &Block, cx: &mut Cx) -> Rollout {
         removes_unlisted: section
             .choice("unlisted_members", &[("refuse", false), ("remove", true)], cx)
             .unwrap_or(false),
+        min_members: section.whole_number("min_members", 1..=MAX_MEMBERS, cx).and_then(|min| min.value.try_into().ok()),
         soak: duration(&section, "soak", cx).unwrap_or(defaults.soak),
         rung_soak: duration(&section, "rung_soak", cx).unwrap_or(defaults.rung_soak),
         hold_before: section.choice(

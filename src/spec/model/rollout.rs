@@ -16,6 +16,9 @@ pub struct Rollout {
     /// Whether `apply` removes the members that have no block.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) removes_unlisted: bool,
+    /// A plan that ends with fewer voters is refused.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) min_members: Option<usize>,
     /// How long all members must stay healthy after each member is changed. Defaults to 10 s.
     pub soak: Span,
     /// How long to wait between the rungs of a multi-version upgrade. Defaults to no wait.

@@ -6,7 +6,7 @@ use serde_json::Value;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use crate::diagnosis::Cause;
+use crate::diagnosis::{Cause, CauseKind};
 use crate::drift::latest::Last;
 use crate::drift::sweep::Checked;
 use crate::drift::{CheckResult, Drift, Finding, Outcome, Severity};
@@ -69,6 +69,9 @@ pub(in crate::view) fn headline(drift: &Drift) -> String {
         return format!("Cluster {} has no drift, and is at the declared version {}.", drift.cluster, drift.declared);
     } else if drift.is_none() {
         return format!("Cluster {} may have drifted: {}.", drift.cluster, unknown_count(drift.unknown().count()));
+    }
+    if let Some(cause) = drift.causes.iter().find(|cause| cause.kind == CauseKind::WrongCluster) {
+        return format!("Cluster {} was not found: {}.", drift.cluster, cause.summary);
     }
     let critical = match drift.count(Severity::Critical) {
         0 => String::new(),

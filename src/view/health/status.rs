@@ -47,6 +47,7 @@ fn render(status: &Status, verbose: bool, style: Style) -> String {
         by_reason(status.unknown.iter()).iter().for_each(|line| write_row(&mut page, "unknown", line));
     }
     if verbose {
+        write_row(&mut page, "identity", &status.identity.map(|identity| identity.to_string()).unwrap_or_default());
         write_row(&mut page, "checked", &whole_second(&status.looked_at));
     }
     for member in &status.members {
@@ -89,11 +90,19 @@ pub(in crate::view) fn members_up(status: &Status) -> String {
 
 pub(super) fn headline(status: &Status) -> (Tone, String) {
     let members = members_up(status);
+    let has_cause = |kind| status.causes.iter().any(|cause| cause.kind == kind);
+    if has_cause(CauseKind::WrongCluster) {
+        return (Tone::Bad, "was not found: its addresses lead to another cluster.".to_owned());
+    } else if has_cause(CauseKind::DataLost) {
+        return (Tone::Bad, format!("has lost data: {members}."));
+    } else if has_cause(CauseKind::SpecOutdated) {
+        return (Tone::Warn, "has quorum, but is not where the spec says.".to_owned());
+    }
     if status.is_healthy() && status.unknown.is_empty() {
         return (Tone::Good, format!("is healthy: {members}."));
     } else if status.is_healthy() {
         return (Tone::Warn, format!("shows no problem, but {}: {members}.", unknown_count(status.unknown.len())));
-    } else if status.causes.iter().any(|cause| cause.kind == CauseKind::OnlyAbsentRun) {
+    } else if has_cause(CauseKind::OnlyAbsentRun) {
         return (Tone::Bad, "runs only on members that are declared absent.".to_owned());
     }
     if status.wrong.iter().any(|finding| finding.check == Check::ClusterCreated) {

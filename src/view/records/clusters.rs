@@ -1,9 +1,13 @@
-//! The output of `state list`, `state mv` and `state rm`.
+//! The output of `state list`, `state accept`, `state mv` and `state rm`.
 
 use serde_json::Value;
 
+use crate::session::identity::{Acceptance, Accepted};
 use crate::session::state_clusters::{ListedCluster, MovedRecords};
+use crate::units::Revision;
 use crate::view::prelude::*;
+
+const LABEL: usize = 11;
 
 pub(crate) fn list_json(clusters: &[ListedCluster]) -> Value {
     Output::StateList { count: clusters.len(), clusters }.to_value()
@@ -15,12 +19,43 @@ pub(crate) fn list_text(clusters: &[ListedCluster], style: Style) -> String {
             it.cluster.to_string(),
             if it.declared { "yes" } else { "no" }.to_owned(),
             it.cluster_id.map_or_else(|| "-".to_owned(), |id| id.to_string()),
+            it.identity.map_or_else(|| "-".to_owned(), |identity| identity.to_string()),
             it.runs.to_string(),
             it.last_run.clone().unwrap_or_else(|| "-".to_owned()),
         ]
     };
     let mut page = Page::new(style);
-    page.table(["CLUSTER", "DECLARED", "ID", "RUNS", "LAST RUN"], clusters.iter().map(row).collect());
+    page.table(["CLUSTER", "DECLARED", "ID", "IDENTITY", "RUNS", "LAST RUN"], clusters.iter().map(row).collect());
+    page.finish()
+}
+
+pub(crate) fn accepted_json(accepted: &Accepted) -> Value {
+    Output::StateAccept { accepted }.to_value()
+}
+
+pub(crate) fn accepted_text(accepted: &Accepted, style: Style) -> String {
+    let Accepted { cluster, cluster_id, identity, .. } = accepted;
+    let headline = match accepted.acceptance {
+        Acceptance::Nothing => {
+            format!("Cluster {cluster_id} is {cluster} already, with all its data. Nothing was accepted.")
+        }
+        Acceptance::LostData => format!("Accepted that {cluster} has lost data."),
+        Acceptance::OtherCluster => format!("Accepted cluster {cluster_id} as {cluster}."),
+    };
+    let revision = |revision: Option<Revision>| revision.map(|revision| grouped(revision.0));
+    let rows = [
+        ("identity", Some(identity.to_string())),
+        ("members", Some(accepted.peer_urls.join(", ")).filter(|urls| !urls.is_empty())),
+        ("revision", revision(accepted.revision)),
+        ("on record", revision(accepted.recorded_revision).filter(|_| accepted.acceptance != Acceptance::Nothing)),
+    ];
+    let mut page = Page::new(style);
+    page.text(0, Tone::Strong, &headline);
+    for (label, value) in rows {
+        if let Some(value) = value {
+            page.row(2, &[cell(Tone::Faint, label, LABEL)], Tone::Plain, &value);
+        }
+    }
     page.finish()
 }
 

@@ -24,6 +24,10 @@ cluster "this" {
     adopt = true
   }
 
+  rollout {
+    min_members = 3 # refuses a partial list
+  }
+
   member "all" {
     for_each = var.hosts
     address  = each.value

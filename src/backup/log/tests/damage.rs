@@ -76,7 +76,7 @@ impl Store {
         let (snapshot, _) = rebuilt::write(&history, Revision(0), (&dir, &dir)).unwrap();
         let manifest = Manifest {
             id: id.clone(),
-            cluster: self.log.cluster.clone(),
+            cluster: self.log.scope.cluster.clone(),
             cluster_id: timeline.cluster_id,
             taken_at: at.to_string(),
             ..open_path(&snapshot.path, &dir).await.unwrap().kept.manifest

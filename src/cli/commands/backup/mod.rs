@@ -12,7 +12,6 @@ use service::ServiceOptions;
 use take::take;
 use verify::VerifyArgs;
 
-use crate::backup::log::ChangeLog;
 use crate::cli::fleet::args::{ClusterOptions, FleetOptions};
 use crate::cli::fleet::driver::{Driver, RUNS};
 use crate::cli::fleet::report::{self, Report};
@@ -218,7 +217,7 @@ fn list(args: &ListArgs, context: &Context) -> Result<Exit, Failure> {
         records.include_undeclared().map_err(failure_of)?;
     }
     for (cluster, cluster_backups) in records.clusters.iter().zip(records.backups().map_err(failure_of)?) {
-        logs.add(cluster).map_err(|error| failure_of(error.into()))?;
+        logs.add(cluster, &records.change_log(cluster)).map_err(|error| failure_of(error.into()))?;
         listed.extend(cluster_backups.complete.iter().map(|kept| KeptBackup {
             backup: backup_summary(kept),
             needed: cluster_backups.needed.get(&kept.manifest.id).cloned(),
@@ -238,9 +237,10 @@ fn list(args: &ListArgs, context: &Context) -> Result<Exit, Failure> {
 
 fn prune(args: &PruneArgs, context: &Context) -> Result<Exit, Failure> {
     let mut session = session::open(context)?;
+    runtime()?.block_on(session.settle_backup_scope()).map_err(|error| session_failure(error, &session))?;
     if !args.dry_run {
         session::lock_for_task(context, &mut session, "backup prune")?;
-        ChangeLog::of(&session.cluster).prune(Timestamp::now()).map_err(|error| failure_of(error.into()))?;
+        session.change_log().prune(Timestamp::now()).map_err(|error| failure_of(error.into()))?;
     }
     let mut pruning = session.pruning().map_err(failure_of)?;
     if !args.dry_run {

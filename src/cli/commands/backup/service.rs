@@ -17,7 +17,6 @@ use crate::cli::signals::Signals;
 use crate::session::fleet::{Fleet, Selected, pool};
 use crate::session::follow::{Host, ServiceEvent, Task, follow};
 use crate::session::{BackupSummary, CommandRule, Session};
-use crate::spec::model::Cluster;
 use crate::units::{Advised, ClusterName, Hinted, Span, Timestamp};
 use crate::view::records::change_log::{service_event_json, service_event_text};
 use crate::watch::backups::Board;
@@ -86,7 +85,7 @@ impl Service<'_> {
         loop {
             self.board.retain(|name| fleet.clusters.iter().any(|selected| selected.cluster.name == *name));
             pool::each(&fleet.clusters, self.driver.parallelism(RUNS), |selected| {
-                self.introduce(&selected.cluster);
+                self.introduce(&fleet.session(selected));
                 if due_in(selected).is_zero() && self.signals.requested().is_none() {
                     let taken = self.back_up(fleet.session(selected));
                     let event = taken.map_or_else(
@@ -114,8 +113,9 @@ impl Service<'_> {
         let no_threads = |error| Failure::ruled(CommandRule::MachineFit, format!("cannot start threads: {error}"));
         let runtimes: Vec<_> = fleet.clusters.iter().map(runtime).collect::<Result<_, _>>().map_err(no_threads)?;
         let followed: Vec<_> = fleet.clusters.iter().zip(runtimes).collect();
-        pool::each(&followed, followed.len(), |(Selected { cluster, .. }, runtime)| {
-            self.introduce(cluster);
+        pool::each(&followed, followed.len(), |(selected, runtime)| {
+            let cluster = &selected.cluster;
+            self.introduce(&fleet.session(selected));
             std::thread::scope(|scope| {
                 let host = Followed { service: self, cluster: &cluster.name, scope };
                 runtime.block_on(follow(&host, every, self.signals.stop()));
@@ -124,11 +124,11 @@ impl Service<'_> {
         Ok(())
     }
 
-    fn introduce(&self, cluster: &Cluster) {
+    fn introduce(&self, session: &Session) {
+        let cluster = &session.cluster;
         if !self.board.knows(&cluster.name) {
-            let backups = Repository::of(&cluster.backup).list().map(|listing| listing.complete).unwrap_or_default();
-            let newest = backups.iter().rfind(|kept| kept.manifest.cluster == cluster.name);
-            self.board.add(&cluster.name, newest.map(backup_summary).as_ref());
+            let backups = session.backup_scope().own(Repository::of(&cluster.backup).list().unwrap_or_default());
+            self.board.add(&cluster.name, backups.last().map(backup_summary).as_ref());
         }
     }
 

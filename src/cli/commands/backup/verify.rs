@@ -2,7 +2,6 @@
 
 use std::path::{Path, PathBuf};
 
-use crate::backup::log::ChangeLog;
 use crate::backup::{BackupError, Identities, Repository, StoredBackup, open_path};
 use crate::cli::fleet::args::ClusterOptions;
 use crate::cli::prelude::*;
@@ -148,7 +147,8 @@ fn verify_stored_backups(args: &VerifyArgs, context: &Context) -> Result<Vec<Ver
     for backups in chosen.chunk_by(|(one, _), (other, _)| one.name == other.name) {
         let cluster = backups[0].0;
         let repository = Repository::of(&cluster.backup);
-        let restorable = ChangeLog::of(cluster).restorable().map_err(not_verified)?;
+        let log = records.change_log(cluster);
+        let restorable = log.restorable().map_err(not_verified)?;
         let scratch = records.state.scratch_dir().unwrap_or_else(|_| std::env::temp_dir());
         for (_, kept) in backups {
             let checked = unless_outage(runtime.block_on(repository.verify(kept, &identities)))?;
@@ -158,7 +158,7 @@ fn verify_stored_backups(args: &VerifyArgs, context: &Context) -> Result<Vec<Ver
             }
             let mut one = backup_result(kept, checked.err(), &identities);
             if one.problem.is_none() {
-                let replay = change_log::verify(cluster, &restorable, kept, &identities, &scratch);
+                let replay = change_log::verify(cluster, &log, &restorable, kept, &identities, &scratch);
                 match unless_outage(runtime.block_on(replay))? {
                     Ok(log) => one.log = log,
                     Err(error) => {
@@ -172,7 +172,7 @@ fn verify_stored_backups(args: &VerifyArgs, context: &Context) -> Result<Vec<Ver
     }
     // A base that is gone is in no listing of the backups.
     for cluster in records.clusters.iter().filter(|_| args.id() == ALL) {
-        for damage in ChangeLog::of(cluster).restorable().map_err(not_verified)?.damage(Timestamp::now()) {
+        for damage in records.change_log(cluster).restorable().map_err(not_verified)?.damage(Timestamp::now()) {
             let DamagedPart::Backup { id } = &damage.part else { continue };
             if broken.iter().all(|one| one.id != *id) && verified.iter().all(|one| one.id != *id) {
                 verified.push(result(id, Bytes(0), Some(damage.to_string())));

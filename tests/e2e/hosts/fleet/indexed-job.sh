@@ -37,6 +37,7 @@ log "the Job, as the example's README starts it"
 SPEC=$WORK/fleet
 cp -r "$REPO/examples/fleet" "$SPEC"
 printf '%s\n' cluster,env,wave,member,address one,test,1,h2,10.77.0.12 two,prod,2,h3,10.77.0.13 down,prod,2,bridge,10.77.0.1 >"$SPEC/inventory.csv"
+sed -i "s/min_members = 3/min_members = 1/" "$SPEC/cluster.hcl"
 cp "$LAB_DIR/id_deploy" "$SPEC/id_ed25519"
 cp "$LAB_DIR/known_hosts" "$SPEC/"
 printf '%s\n' AWS_ACCESS_KEY_ID=dummy AWS_SECRET_ACCESS_KEY=dummy-secret AWS_EC2_METADATA_DISABLED=true \

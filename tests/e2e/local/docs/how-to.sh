@@ -149,6 +149,9 @@ for page in hooks reboot prepare-stop maintain self-healing; do commands "$page"
 # hosts/members/terraform.sh runs these.
 commands terraform | sed "s/^/terraform: /" >>"$WORK/typed"
 
+# identity/basic.sh runs these.
+commands identity | sed "s/^/identity: /" >>"$WORK/typed"
+
 # versions/exposure.sh runs these.
 commands exposure | sed "s/^/exposure: /" >>"$WORK/typed"
 

@@ -7,7 +7,7 @@
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 
-releases=(28efd354 ed257fed fe23b9b6)
+releases=(28efd354 ed257fed fe23b9b6 fb0c7155)
 public_api=$TESTS/tools/public-api recorded=$TESTS/compat/rust-api
 "$public_api" list >"$WORK/current"
 

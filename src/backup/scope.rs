@@ -1,0 +1,57 @@
+//! Which backups in a store are a cluster's own. Several clusters may have its name.
+
+use super::{Listing, Manifest, StoredBackup};
+use crate::facts::identity::{IdentityRecord, KnownBackup, Ownership};
+use crate::units::{ClusterName, Timestamp};
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct BackupScope {
+    pub cluster: ClusterName,
+    /// Without one, every backup with the name counts.
+    pub record: Option<IdentityRecord>,
+}
+
+impl BackupScope {
+    pub fn by_name(cluster: &ClusterName) -> Self {
+        Self { cluster: cluster.clone(), record: None }
+    }
+
+    pub fn ownership(&self, manifest: &Manifest) -> Ownership {
+        match &self.record {
+            _ if manifest.cluster != self.cluster => Ownership::Other,
+            Some(own) => own.ownership_of(manifest.cluster_id, manifest.identity.as_ref()),
+            None => Ownership::Own,
+        }
+    }
+
+    pub fn owns(&self, manifest: &Manifest) -> bool {
+        self.ownership(manifest) == Ownership::Own
+    }
+
+    /// Whether nothing shows that the backup is another cluster's.
+    pub fn may_own(&self, manifest: &Manifest) -> bool {
+        self.ownership(manifest) != Ownership::Other
+    }
+
+    /// Returns the cluster's own complete backups, oldest first.
+    pub fn own(&self, listing: Listing) -> Vec<StoredBackup> {
+        listing.complete.into_iter().filter(|backup| self.owns(&backup.manifest)).collect()
+    }
+}
+
+impl Manifest {
+    pub(crate) fn known(&self) -> KnownBackup {
+        KnownBackup {
+            id: self.id.clone(),
+            taken_at: Timestamp::parse(&self.taken_at).unwrap_or_default(),
+            cluster_id: self.cluster_id,
+            revision: self.v3.as_ref().map(|v3| v3.revision),
+            record: self.identity.clone(),
+        }
+    }
+
+    /// Whether it was taken after a loss of data that had not been accepted.
+    pub(crate) fn follows_loss(&self) -> bool {
+        self.identity.as_ref().is_some_and(|record| record.loss.is_some())
+    }
+}

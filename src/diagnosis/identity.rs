@@ -1,0 +1,166 @@
+//! The spec leads to another cluster or to old addresses, or the cluster has lost data.
+
+use super::{Cause, CauseKind, Cure, HostAction, Input, SpecEdit, Step, names};
+use crate::facts::identity::{Conflict, ForeignMember, ForeignOwner, Identification, KnownBackup};
+use crate::facts::inventory::ListedMember;
+use crate::facts::survey::Survey;
+use crate::facts::urls::host_of;
+use crate::health::identity::checks::{describe_conflict, describe_loss};
+use crate::health::member_list::newest;
+use crate::units::{ClusterId, MemberName, whole_second};
+
+/// It is the only cause, because all else that was observed is about the wrong cluster.
+pub(super) fn wrong_cluster(input: &Input<'_>) -> Option<Cause> {
+    let found = input.inventory.identity.as_deref()?;
+    let conflict = found.conflict()?;
+    let (members, cures) = match conflict {
+        Conflict::Members(foreign) => {
+            (foreign.iter().map(|one| one.member.clone()).collect(), cures_for_members(input, found, foreign))
+        }
+        Conflict::State { .. } => {
+            let correct = Step::edit(SpecEdit::SetIdentity, None, &[], "correct `identity` in the spec".to_owned());
+            let id = Survey::from_inventory(input.inventory).cluster_id();
+            let accept = id.map(|id| Cure::of([accept(id)]).when("if the pin was changed for a rebuilt cluster"));
+            (Vec::new(), [Cure::of([correct])].into_iter().chain(accept).collect())
+        }
+    };
+    let summary = describe_conflict(input.cluster, found, conflict);
+    Some(Cause { summary, cures, ..Cause::new(CauseKind::WrongCluster, members) }.affecting_others(true))
+}
+
+fn cures_for_members(input: &Input<'_>, found: &Identification, foreign: &[ForeignMember]) -> Vec<Cure> {
+    let name = &input.cluster.name;
+    let own = found.record.as_ref().filter(|own| own.names.contains(name));
+    let correct = |one: &ForeignMember| {
+        let recorded = own.and_then(|own| own.members.iter().find(|known| known.name == one.member.as_str()));
+        let declared = input.cluster.members.iter().find(|declared| declared.name == one.member);
+        let recorded =
+            recorded.filter(|known| !declared.is_some_and(|it| input.cluster.is_address_of(it, &known.peer_url)));
+        let last_seen =
+            recorded.map(|known| format!(", which was last seen at {}", known.peer_url)).unwrap_or_default();
+        let text = format!("correct the address of {}{last_seen}", one.member);
+        Step::edit(SpecEdit::SetAddress, Some(&one.member), &[], text)
+    };
+    let mut cures = vec![Cure::of(foreign.iter().map(correct))];
+    let is_whole = input.inventory.members.iter().all(|view| {
+        let has_data = view.etcd.known().is_some() || view.data_dir().is_some_and(|data| data.has_member);
+        !has_data || foreign.iter().any(|one| one.member == view.name)
+    });
+    let ids = || foreign.iter().filter_map(|one| one.cluster_id);
+    let id = ids().next().filter(|first| is_whole && ids().all(|id| id == *first));
+    let has_other_name = foreign.iter().any(|one| match &one.owner {
+        ForeignOwner::Marker { names, .. } => !names.contains(name),
+        ForeignOwner::Token(_) => true,
+        ForeignOwner::Twin | ForeignOwner::Unknown => false,
+    });
+    match (id, &found.record) {
+        (Some(id), _) if !has_other_name => {
+            let cure = Cure::of([accept(id)]).when(format!("only if {name} was really rebuilt there"));
+            cures.push(cure.risk("Quorate then changes that cluster as the spec says."));
+        }
+        (Some(_), Some(record)) if own.is_none() => {
+            let identity = record.identity.to_string();
+            let text = format!("set identity = \"{identity}\" in the cluster block");
+            let pin = Step::edit(SpecEdit::SetIdentity, None, &[("identity", &identity)], text);
+            cures.push(Cure::of([pin]).when(format!("only if {name} is another name for that cluster")));
+        }
+        _ if foreign.iter().all(|one| !one.is_running) => {
+            let members = foreign.iter().map(|one| &one.member);
+            let text = "remove its etcd, its data directory and the .quorate.json file beside that";
+            let remove = Step::on_hosts(HostAction::RemoveMember, members, text);
+            cures.push(Cure::of([remove]).when("if that cluster no longer needs the host"));
+        }
+        _ => {}
+    }
+    cures
+}
+
+pub(super) fn accept(id: ClusterId) -> Step {
+    Step::command(&["state", "accept", &id.to_string()])
+}
+
+/// Restores the best backup if one is known, and otherwise lets the user choose.
+pub(super) fn restore(input: &Input<'_>) -> Cure {
+    let backup = input.inventory.identity.as_deref().and_then(Identification::best_backup);
+    match backup {
+        Some(KnownBackup { id, taken_at, .. }) => {
+            let taken_at = whole_second(&taken_at.to_string());
+            let risk = format!(
+                "Writes after {taken_at} are lost, unless `quorate backup list` shows a change log that has them."
+            );
+            Cure::of([Step::command(&["restore", id])]).risk(risk)
+        }
+        None => super::data::restore(),
+    }
+}
+
+pub(super) fn lost_data(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
+    let found = input.inventory.identity.as_deref()?;
+    let (recorded, loss) = found.loss()?;
+    let restore = if input.cluster.runtime.is_external() {
+        let backup = found.best_backup().map_or("BACKUP", |backup| &backup.id);
+        let export = Step::command(&["backup", "export", "-out=snapshot.db", backup]);
+        let own_tool =
+            Step::on_hosts(HostAction::UseOwnTool, [], "restore that file with the tool that runs the cluster");
+        Cure::of([export, own_tool])
+    } else {
+        restore(input).when("if a disk is not mounted, stop the members and mount it. Otherwise")
+    };
+    let id = survey.cluster_id().unwrap_or(loss.cluster_id);
+    let accept = Cure::of([accept(id)])
+        .when("if the cluster was emptied or rebuilt on purpose")
+        .risk("Retention may then remove the backups that have the old data.");
+    Some(
+        Cause::new(CauseKind::DataLost, Vec::new())
+            .evidence([describe_loss(recorded, loss)])
+            .cure(restore)
+            .cure(accept),
+    )
+}
+
+/// Returns a member's entry, if the member list has it at another address than the spec.
+pub(super) fn entry_elsewhere<'a>(
+    input: &Input<'_>,
+    survey: &Survey<'a>,
+    name: &MemberName,
+) -> Option<&'a ListedMember> {
+    let member = survey.member(name).filter(|_| input.inventory.listed_elsewhere.contains(name))?;
+    member.entry_in(newest(survey)?)
+}
+
+/// One member at a new address is an ordinary replacement. The spec is outdated if it has addresses that the members have
+/// left, and may be if the cluster serves although most of its declared members do not.
+pub(super) fn outdated_spec(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
+    let moved: Vec<_> = input
+        .cluster
+        .members
+        .iter()
+        .filter_map(|declared| Some((declared, entry_elsewhere(input, survey, &declared.name)?)))
+        .collect();
+    let record = input.inventory.identity.as_ref().and_then(|found| found.record.as_ref());
+    let former =
+        || record.iter().flat_map(|record| &record.former_urls).chain(input.last_seen.iter().map(|(_, url)| url));
+    let has_left = moved.iter().any(|(declared, _)| former().any(|url| input.cluster.is_address_of(declared, url)));
+    let has_quorum = survey.infer_quorum() == Some(true);
+    if moved.is_empty() || !has_quorum || (!has_left && survey.has_quorum()) {
+        return None;
+    }
+    let members: Vec<MemberName> = moved.iter().map(|(declared, _)| declared.name.clone()).collect();
+    let mut evidence = Vec::new();
+    let mut edits = Vec::new();
+    for (declared, entry) in &moved {
+        let (name, urls) = (&declared.name, entry.peer_urls.join(", "));
+        evidence.push(format!("{name}: the spec has {}, but the member list has {urls}", declared.address));
+        let address = entry.peer_urls.first().and_then(|url| host_of(url)).unwrap_or_default();
+        let text = format!("declare {name} at {address}");
+        edits.push(Step::edit(SpecEdit::SetAddress, Some(name), &[("address", address)], text));
+    }
+    let update = Cure::of(edits).when("to bring the spec up to date");
+    let replaced = members.iter().filter(|_| !input.cluster.rollout.removes_unlisted);
+    let replace = Cure::of([Step::apply(replaced)]).when(format!("to move {} to the declared hosts", names(&members)));
+    let mut cause = Cause::new(CauseKind::SpecOutdated, members).evidence(evidence).cure(update).cure(replace);
+    if has_left {
+        cause.summary = format!("the spec is outdated: {}", cause.summary);
+    }
+    Some(cause.affecting_others(true))
+}

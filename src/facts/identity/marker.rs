@@ -1,0 +1,62 @@
+//! The marker file beside a member's data directory, which says whose member it is.
+
+use serde::{Deserialize, Serialize};
+
+use super::IdentityRecord;
+use crate::units::{MemberName, Timestamp};
+
+/// What the marker file's path has after that of the data directory.
+pub(crate) const MARKER_SUFFIX: &str = ".quorate.json";
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct HostMarker {
+    #[serde(flatten)]
+    pub record: IdentityRecord,
+    /// The member was removed. The marker only shows where the cluster went.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_left: bool,
+    /// What the spec of the latest `apply` declared.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub declared: Vec<Declaration>,
+}
+
+/// One thing that a spec declares, and the run that last changed it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Declaration {
+    pub topic: Topic,
+    /// A version, an address or a digest. `None` if the spec has dropped it.
+    pub value: Option<String>,
+    /// The value before `changed_by`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub before: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub changed_by: Option<RunNote>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub(crate) enum Topic {
+    Version,
+    Member(MemberName),
+    Setting(String),
+    Certificates,
+    Users,
+}
+
+/// A run, and where it was started.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(crate) struct RunNote {
+    pub at: Timestamp,
+    pub run: String,
+    pub who: String,
+    pub controller: String,
+    /// The state directory on that machine.
+    pub dir: String,
+}
+
+impl HostMarker {
+    /// Returns `None` for a damaged file, which the next run replaces.
+    pub fn parse(text: &[u8]) -> Option<Self> {
+        serde_json::from_slice(text).ok()
+    }
+}

@@ -1,0 +1,122 @@
+//! What the state, the hosts and the backups record about a cluster's identity, and what comparing that with an observation
+//! has found.
+
+mod marker;
+mod record;
+mod sample;
+
+use std::collections::BTreeSet;
+
+pub(crate) use marker::{Declaration, HostMarker, MARKER_SUFFIX, RunNote, Topic};
+pub(crate) use record::{IdentityRecord, KnownBackup, KnownMember, Loss, Ownership, Position};
+pub(crate) use sample::{KeySample, Likeness};
+
+use crate::units::{Advised, ClusterId, ClusterIdentity, ClusterName, MemberName};
+
+/// Whose cluster is at the declared addresses, and whether it still has its data.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Identification {
+    /// What is known of the declared cluster after this observation. `None` if it has never been observed.
+    pub record: Option<IdentityRecord>,
+    pub identity: IdentityVerdict,
+    pub data: DataVerdict,
+    /// The backups with the cluster's name, oldest first. `None` if the store was not read.
+    pub backups: Option<Result<Vec<KnownBackup>, Advised>>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum IdentityVerdict {
+    /// No declared member has data that could be identified.
+    Unobserved,
+    Own,
+    /// The cluster has exactly the declared members, but its hosts know it only by these other names.
+    OtherName(BTreeSet<ClusterName>),
+    Conflict(Conflict),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Conflict {
+    /// These declared members belong to other clusters.
+    Members(Vec<ForeignMember>),
+    /// The spec pins one cluster, and the state has the records of another.
+    State { pinned: ClusterIdentity, recorded: ClusterIdentity },
+}
+
+/// A declared member at whose address there is a member of another cluster.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct ForeignMember {
+    pub member: MemberName,
+    pub is_running: bool,
+    /// `None` if it neither responds nor has a readable WAL.
+    pub cluster_id: Option<ClusterId>,
+    pub owner: ForeignOwner,
+}
+
+/// What shows that a member belongs to another cluster.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum ForeignOwner {
+    Marker {
+        names: BTreeSet<ClusterName>,
+        identity: ClusterIdentity,
+    },
+    /// Quorate created it for the cluster with this name.
+    Token(ClusterName),
+    /// It has the declared cluster's IDs, on another machine.
+    Twin,
+    /// Nothing links it to the declared cluster.
+    Unknown,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum DataVerdict {
+    /// No declared member has data, or they are not the declared cluster.
+    NotApplicable,
+    Unknown(DataDoubt),
+    Kept,
+    /// The record has the [`Loss`].
+    Lost,
+}
+
+/// Why the data cannot be compared with the record.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum DataDoubt {
+    NoQuorum,
+    /// A run may be replacing the data.
+    RunUnderWay,
+    /// Some members have the recorded cluster's data, and others do not.
+    MixedData,
+}
+
+impl Identification {
+    pub fn conflict(&self) -> Option<&Conflict> {
+        match &self.identity {
+            IdentityVerdict::Conflict(conflict) => Some(conflict),
+            _ => None,
+        }
+    }
+
+    /// Returns the recorded position, and how the cluster has fallen behind it.
+    pub fn loss(&self) -> Option<(&Position, &Loss)> {
+        let record = self.record.as_ref().filter(|_| self.data == DataVerdict::Lost)?;
+        record.position.as_ref().zip(record.loss.as_ref())
+    }
+
+    /// Whether the record may be stored under the declared name.
+    pub fn is_confirmed(&self) -> bool {
+        matches!(self.identity, IdentityVerdict::Own | IdentityVerdict::Unobserved)
+    }
+
+    /// Returns the backups that are the cluster's own or, if it has no known identity, all that have its name.
+    pub fn own_backups(&self) -> impl DoubleEndedIterator<Item = &KnownBackup> {
+        let named = self.backups.iter().flatten().flatten();
+        named.filter(|backup| self.record.as_ref().is_none_or(|own| own.ownership(backup) == Ownership::Own))
+    }
+
+    /// Returns the backup with the most recent data from before any loss.
+    pub fn best_backup(&self) -> Option<&KnownBackup> {
+        match &self.record {
+            Some(record) => record.best_backup(self.backups.iter().flatten().flatten()),
+            None => self.own_backups().rfind(|backup| !backup.follows_loss()),
+        }
+    }
+}

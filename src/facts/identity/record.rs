@@ -1,0 +1,295 @@
+//! The record of a cluster's identity and history. The state, each host and each backup have a copy.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use super::KeySample;
+use crate::facts::urls::is_same_place;
+use crate::units::{ClusterId, ClusterIdentity, ClusterName, RaftIndex, Revision, Timestamp};
+
+/// The number of earlier peer URLs that a record keeps.
+const MAX_FORMER_URLS: usize = 32;
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct IdentityRecord {
+    pub identity: ClusterIdentity,
+    /// The names that specs have given the cluster.
+    pub names: BTreeSet<ClusterName>,
+    /// Every cluster ID that it has had.
+    pub cluster_ids: BTreeSet<ClusterId>,
+    /// When its current history began: at the latest restore, recovery or accepted loss. Revisions can only be compared
+    /// within one history.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub history: Option<Timestamp>,
+    /// How far that history is known to have come.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub position: Option<Position>,
+    /// Set once the cluster has been observed behind that position, which then stays as it is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub loss: Option<Loss>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub members: Vec<KnownMember>,
+    /// When those members were first observed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub members_since: Option<Timestamp>,
+    /// The peer URLs that members have left, oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub former_urls: Vec<String>,
+}
+
+/// A point in a cluster's history.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "HistoryPosition"))]
+pub(crate) struct Position {
+    pub at: Timestamp,
+    pub cluster_id: ClusterId,
+    /// Null if it is unknown, or the version has none.
+    pub revision: Option<Revision>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub raft_index: Option<RaftIndex>,
+    /// Changes of v2 keys raise no revision, so the raft index stands for them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_v2_keys: bool,
+    /// The first keys. Empty if there were none, or they were not read.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub keys: Vec<KeySample>,
+    /// The raft log shows that the cluster was built from a snapshot.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_restored: bool,
+}
+
+/// The first observation of a cluster that had lost data.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "DataLoss"))]
+pub(crate) struct Loss {
+    pub at: Timestamp,
+    pub cluster_id: ClusterId,
+    pub revision: Option<Revision>,
+    /// It had an earlier state of its own data, as after a machine's snapshot was reverted.
+    pub had_own_data: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct KnownMember {
+    pub name: String,
+    pub peer_url: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub client_url: Option<String>,
+}
+
+/// What a backup's manifest shows about its cluster.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct KnownBackup {
+    pub id: String,
+    pub taken_at: Timestamp,
+    pub cluster_id: ClusterId,
+    pub revision: Option<Revision>,
+    /// `None` if an earlier release took it.
+    pub record: Option<IdentityRecord>,
+}
+
+/// Whose a backup with the cluster's name is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Ownership {
+    Own,
+    /// It has no identity, and a cluster ID that is not on record. It may be from before a restore.
+    Unknown,
+    Other,
+}
+
+impl Position {
+    pub fn new(at: Timestamp, cluster_id: ClusterId, revision: Option<Revision>) -> Self {
+        Self { at, cluster_id, revision, raft_index: None, has_v2_keys: false, keys: Vec::new(), is_restored: false }
+    }
+
+    /// Whether anything had ever been written. An empty key space is at revision 1.
+    pub fn has_data(&self) -> bool {
+        self.revision > Some(Revision(1)) || self.has_v2_keys
+    }
+
+    /// Whether it is ahead of a position with the same cluster ID.
+    pub fn is_ahead_of(&self, other: &Self) -> bool {
+        let revisions = self.revision.zip(other.revision);
+        let indexes = self.raft_index.zip(other.raft_index).filter(|_| self.has_v2_keys);
+        revisions.is_some_and(|(own, other)| own > other) || indexes.is_some_and(|(own, other)| own > other)
+    }
+
+    /// Returns the later of two positions in one history.
+    fn later(self, other: Self) -> Self {
+        if self.cluster_id != other.cluster_id {
+            return if other.at > self.at { other } else { self };
+        }
+        let rank = |position: &Self| (position.revision, position.raft_index, position.at);
+        let is_other_later = rank(&other) > rank(&self);
+        let (mut later, earlier) = if is_other_later { (other, self) } else { (self, other) };
+        if later.keys.is_empty() {
+            later.keys = earlier.keys;
+        }
+        later.is_restored |= earlier.is_restored;
+        later
+    }
+}
+
+impl KnownBackup {
+    /// Whether it was taken after a loss of data that had not been accepted.
+    pub fn follows_loss(&self) -> bool {
+        self.record.as_ref().is_some_and(|record| record.loss.is_some())
+    }
+
+    fn position(&self) -> Position {
+        Position::new(self.taken_at, self.cluster_id, self.revision)
+    }
+}
+
+impl IdentityRecord {
+    /// Returns a record that has nothing but the identity.
+    pub fn new(identity: ClusterIdentity, name: ClusterName) -> Self {
+        Self {
+            identity,
+            names: BTreeSet::from([name]),
+            cluster_ids: BTreeSet::from([identity.first_id]),
+            history: None,
+            position: None,
+            loss: None,
+            members: Vec::new(),
+            members_since: None,
+            former_urls: Vec::new(),
+        }
+    }
+
+    /// Returns the record of a cluster of which only a cluster ID is known.
+    pub fn of_cluster_id(id: ClusterId, name: ClusterName) -> Self {
+        Self::new(ClusterIdentity { first_id: id, anchor: None }, name)
+    }
+
+    /// Whether the identity is this cluster's. A checkout that first observes a cluster after a restore derives it from the
+    /// cluster ID of that time.
+    pub fn has_identity(&self, identity: ClusterIdentity) -> bool {
+        if identity.first_id == self.identity.first_id {
+            return self.identity.matches(identity);
+        }
+        self.cluster_ids.contains(&identity.first_id)
+    }
+
+    pub fn is_same_cluster(&self, other: &Self) -> bool {
+        self.has_identity(other.identity) || other.has_identity(self.identity)
+    }
+
+    pub fn ownership(&self, backup: &KnownBackup) -> Ownership {
+        self.ownership_of(backup.cluster_id, backup.record.as_ref())
+    }
+
+    /// Like [`Self::ownership`], for a backup with this cluster ID and record.
+    pub fn ownership_of(&self, cluster_id: ClusterId, record: Option<&Self>) -> Ownership {
+        match record {
+            Some(record) if self.is_same_cluster(record) => Ownership::Own,
+            Some(_) => Ownership::Other,
+            None if self.cluster_ids.contains(&cluster_id) => Ownership::Own,
+            None => Ownership::Unknown,
+        }
+    }
+
+    /// Adds what another record of the same cluster knows.
+    pub fn merge(&mut self, other: &Self) {
+        if self.identity.anchor.is_none() && self.identity.first_id == other.identity.first_id {
+            self.identity = other.identity;
+        }
+        self.names.extend(other.names.iter().cloned());
+        self.cluster_ids.extend(&other.cluster_ids);
+        self.add_former_urls(other.former_urls.iter().cloned());
+        if let Some(since) = other.members_since.filter(|_| other.members_since > self.members_since) {
+            self.set_members(other.members.clone(), since);
+            self.members_since = Some(since);
+        } else {
+            self.add_former_urls(other.members.iter().map(|member| member.peer_url.clone()));
+        }
+        if other.history > self.history
+            || (other.history == self.history && self.loss.is_none() && other.loss.is_some())
+        {
+            self.history = other.history;
+            self.position.clone_from(&other.position);
+            self.loss.clone_from(&other.loss);
+        } else if other.history == self.history
+            && let Some(position) = &other.position
+        {
+            self.reach(position.clone());
+        }
+    }
+
+    /// Adds what one of the cluster's own backups shows.
+    pub fn merge_backup(&mut self, backup: &KnownBackup) {
+        if let Some(record) = &backup.record {
+            self.merge(record);
+        }
+        let has_current_id = self.position.as_ref().is_none_or(|position| position.cluster_id == backup.cluster_id);
+        if has_current_id && self.is_in_history(backup) {
+            self.reach(backup.position());
+        }
+    }
+
+    /// Records that the current history has come this far. Nothing that follows a loss belongs to it.
+    pub fn reach(&mut self, position: Position) {
+        if self.loss.as_ref().is_some_and(|loss| position.at >= loss.at) {
+            return;
+        }
+        self.cluster_ids.insert(position.cluster_id);
+        self.position = Some(match self.position.take() {
+            Some(known) => known.later(position),
+            None => position,
+        });
+    }
+
+    /// Begins a history that sorts after the current one, even if this machine's clock is behind.
+    pub fn begin_history(&mut self, now: Timestamp) {
+        let after_current = self.history.map(|began| Timestamp(began.0.saturating_add(1)));
+        self.history = Some(now).max(after_current);
+        self.position = None;
+        self.loss = None;
+    }
+
+    fn is_in_history(&self, backup: &KnownBackup) -> bool {
+        match &backup.record {
+            Some(record) => record.history == self.history && record.loss.is_none(),
+            None => Some(backup.taken_at) > self.history,
+        }
+    }
+
+    /// Returns the own backup with the most recent data from before any loss. `backups` are in order of time.
+    pub fn best_backup<'b>(&self, backups: impl Iterator<Item = &'b KnownBackup>) -> Option<&'b KnownBackup> {
+        let intact = backups.filter(|backup| self.ownership(backup) == Ownership::Own && !backup.follows_loss());
+        let recorded_id = self.position.as_ref().map(|position| position.cluster_id);
+        intact.max_by_key(|backup| {
+            let is_current = self.is_in_history(backup) && recorded_id == Some(backup.cluster_id);
+            (is_current, backup.revision.filter(|_| is_current))
+        })
+    }
+
+    /// Records the member list, and the peer URLs that are no longer in it.
+    pub fn set_members(&mut self, members: Vec<KnownMember>, now: Timestamp) {
+        if members == self.members {
+            return;
+        }
+        let former = std::mem::replace(&mut self.members, members);
+        self.members_since = Some(now).max(self.members_since);
+        self.add_former_urls(former.into_iter().map(|member| member.peer_url));
+    }
+
+    fn add_former_urls(&mut self, urls: impl Iterator<Item = String>) {
+        let mut former = std::mem::take(&mut self.former_urls);
+        for url in urls {
+            if !former.contains(&url) {
+                former.push(url);
+            }
+        }
+        former.retain(|url| !self.has_member_at(url));
+        self.former_urls = former.split_off(former.len().saturating_sub(MAX_FORMER_URLS));
+    }
+
+    /// Whether a member is on record at the host and port of this URL.
+    pub fn has_member_at(&self, peer_url: &str) -> bool {
+        self.members.iter().any(|member| is_same_place(&member.peer_url, peer_url))
+    }
+}

@@ -1,0 +1,134 @@
+//! Reports an [`Identification`] as the two checks of identity and of data.
+
+use std::collections::BTreeSet;
+
+use crate::facts::identity::{
+    Conflict, DataDoubt, DataVerdict, ForeignMember, ForeignOwner, Identification, IdentityVerdict, Loss, Position,
+};
+use crate::facts::survey::Survey;
+use crate::health::cluster::is_without_data;
+use crate::health::{Judged, NotMade, Problem, one};
+use crate::spec::listed;
+use crate::spec::model::Cluster;
+use crate::units::{ClusterName, whole_second};
+
+pub(crate) fn identity(cluster: &Cluster, survey: &Survey<'_>, found: &Identification) -> Judged {
+    match &found.identity {
+        IdentityVerdict::Own | IdentityVerdict::OtherName(_) => Ok(Vec::new()),
+        IdentityVerdict::Unobserved if is_without_data(survey) => Err(NotMade::not_applicable("no member has data")),
+        IdentityVerdict::Unobserved => Err(NotMade::unknown("no member shows which cluster it belongs to")),
+        IdentityVerdict::Conflict(conflict) => {
+            let expected = format!("the declared addresses lead to cluster {}", cluster.name);
+            one(Some(Problem::new(expected, describe_conflict(cluster, found, conflict))))
+        }
+    }
+}
+
+/// Describes a cluster that its hosts know only by another name.
+pub(crate) fn other_name(cluster: &Cluster, found: &Identification) -> Option<Problem> {
+    let IdentityVerdict::OtherName(names) = &found.identity else { return None };
+    let names = describe_names(names);
+    let own = &cluster.name;
+    let identity = found.record.as_ref()?.identity;
+    let problem = Problem::new(
+        format!("the hosts know the cluster as {own}"),
+        format!("the declared members serve {names}; this spec is {own}"),
+    );
+    Some(problem.hint(format!(
+        "Check the addresses. If {own} is another name for {names}, set identity = \"{identity}\" in the cluster block"
+    )))
+}
+
+pub(crate) fn data_kept(found: &Identification) -> Judged {
+    match found.data {
+        DataVerdict::NotApplicable => Err(NotMade::not_applicable("no member of the declared cluster was found")),
+        DataVerdict::Unknown(DataDoubt::NoQuorum) => Err(NotMade::unknown("no quorum confirms the revision")),
+        DataVerdict::Unknown(DataDoubt::RunUnderWay) => Err(NotMade::unknown("a run may be replacing the data")),
+        DataVerdict::Unknown(DataDoubt::MixedData) => {
+            Err(NotMade::unknown("the members have the data of different clusters"))
+        }
+        DataVerdict::Kept | DataVerdict::Lost => one(found.loss().map(|(recorded, loss)| {
+            Problem::new("the cluster has every revision that is on record", describe_loss(recorded, loss))
+        })),
+    }
+}
+
+/// Shows both sides: `10.0.0.11 serves prod; this spec is staging`.
+pub(crate) fn describe_conflict(cluster: &Cluster, found: &Identification, conflict: &Conflict) -> String {
+    let members = match conflict {
+        Conflict::Members(members) => members,
+        Conflict::State { pinned, recorded } => {
+            return format!("the spec pins the identity {pinned}; the state is that of the cluster {recorded}");
+        }
+    };
+    let mut groups: Vec<(String, Vec<&ForeignMember>)> = Vec::new();
+    for member in members {
+        let owner = describe_owner(cluster, member);
+        match groups.iter_mut().find(|(other, _)| *other == owner) {
+            Some((_, group)) => group.push(member),
+            None => groups.push((owner, vec![member])),
+        }
+    }
+    let each: Vec<String> = groups.iter().map(|(owner, group)| describe_group(cluster, owner, group)).collect();
+    let is_named = |member: &ForeignMember| match &member.owner {
+        ForeignOwner::Marker { names, .. } => !names.contains(&cluster.name),
+        ForeignOwner::Token(_) => true,
+        ForeignOwner::Twin | ForeignOwner::Unknown => false,
+    };
+    let identity = found.record.as_ref().filter(|_| !members.iter().all(is_named));
+    let identity = identity.map(|own| format!(" ({})", own.identity)).unwrap_or_default();
+    format!("{}; this spec is {}{identity}", each.join(", and "), cluster.name)
+}
+
+fn describe_group(cluster: &Cluster, owner: &str, group: &[&ForeignMember]) -> String {
+    let declared = |member: &&ForeignMember| {
+        cluster.members.iter().chain(&cluster.absent).find(|declared| declared.name == member.member)
+    };
+    let place = |declared: &crate::spec::model::Member| {
+        let is_shared =
+            cluster.members.iter().any(|other| other.address == declared.address && other.name != declared.name);
+        if is_shared { format!("{} ({})", declared.address, declared.name) } else { declared.address.clone() }
+    };
+    let places: Vec<String> = group.iter().filter_map(declared).map(place).collect();
+    let verb = match (group.iter().all(|member| member.is_running), group.len()) {
+        (true, 1) => "serves",
+        (true, _) => "serve",
+        (false, 1) => "has a member of",
+        (false, _) => "have members of",
+    };
+    format!("{} {verb} {owner}", listed(places.iter().map(String::as_str)))
+}
+
+fn describe_owner(cluster: &Cluster, member: &ForeignMember) -> String {
+    match (&member.owner, member.cluster_id) {
+        (ForeignOwner::Marker { names, identity }, _) if names.contains(&cluster.name) => {
+            format!("another cluster named {} ({identity})", cluster.name)
+        }
+        (ForeignOwner::Marker { names, .. }, _) => describe_names(names),
+        (ForeignOwner::Token(name), _) => name.to_string(),
+        (ForeignOwner::Twin, _) => "a cluster with the same ID on another machine".to_owned(),
+        (ForeignOwner::Unknown, Some(id)) => format!("the unknown cluster {id}"),
+        (ForeignOwner::Unknown, None) => "an unknown cluster".to_owned(),
+    }
+}
+
+fn describe_names(names: &BTreeSet<ClusterName>) -> String {
+    names.iter().map(ClusterName::as_str).collect::<Vec<_>>().join(" or ")
+}
+
+pub(crate) fn describe_loss(recorded: &Position, loss: &Loss) -> String {
+    let time = |at: crate::units::Timestamp| whole_second(&at.to_string());
+    let before = match recorded.revision.filter(|revision| revision.0 > 1) {
+        Some(revision) => format!("it had revision {revision} at {}", time(recorded.at)),
+        None => format!("it had its data at {}", time(recorded.at)),
+    };
+    let after = match loss.revision {
+        _ if loss.cluster_id != recorded.cluster_id => {
+            format!("other data under the new cluster ID {}", loss.cluster_id)
+        }
+        Some(revision) if loss.revision < recorded.revision => format!("only revision {revision}"),
+        _ if recorded.has_v2_keys => "a shorter raft log".to_owned(),
+        _ => "other data".to_owned(),
+    };
+    format!("{before}, but {after} at {}, and no restore explains that", time(loss.at))
+}

@@ -1,0 +1,198 @@
+//! Compares the cluster's position with the recorded one, and brings the record up to date.
+
+use super::{Case, Need, Reading, Rewind};
+use crate::facts::identity::{
+    DataDoubt, DataVerdict, IdentityRecord, KeySample, KnownMember, Likeness, Loss, Position,
+};
+use crate::facts::inventory::{EtcdFacts, ListedMember};
+use crate::health::member_list::newest;
+use crate::units::Bytes;
+
+/// Reading the first keys walks the member's whole index, and writes wait meanwhile. Up to these limits, that is some
+/// milliseconds.
+const MAX_CHEAP_KEYS: u64 = 20_000;
+const MAX_CHEAP_SIZE: Bytes = Bytes::mebi(64);
+
+pub(super) enum Outcome {
+    Judged(DataVerdict),
+    /// What serves at the cluster's old addresses has a history of its own.
+    OtherCluster,
+}
+
+pub(super) fn judge(case: &Case<'_>, own: &mut IdentityRecord) -> Result<Outcome, Need> {
+    let unknown = |own: &IdentityRecord, doubt| {
+        Ok(Outcome::Judged(if own.loss.is_some() { DataVerdict::Lost } else { DataVerdict::Unknown(doubt) }))
+    };
+    if case.sightings.iter().any(|sighting| sighting.is_being_replaced) {
+        return Ok(Outcome::Judged(DataVerdict::Unknown(DataDoubt::RunUnderWay)));
+    }
+    let Some(observed) = live_position(case) else {
+        if own.loss.is_some() && unrecorded_rewind(case, own)?.is_some() {
+            own.begin_history(case.evidence.now);
+        }
+        return unknown(own, DataDoubt::NoQuorum);
+    };
+    if is_mixed(case, own, &observed) {
+        return unknown(own, DataDoubt::MixedData);
+    }
+    if case.evidence.rewind.made().is_some() && unrecorded_rewind(case, own)?.is_some() {
+        own.begin_history(case.evidence.now);
+    }
+    let recorded = match own.position.clone() {
+        Some(recorded) if own.loss.is_some() || !continues(&recorded, &observed) => recorded,
+        _ => {
+            if is_sample_due(case, own, &observed) {
+                case.evidence.reading.or_need(Need::Reading)?;
+            }
+            record_observation(case, own);
+            return Ok(Outcome::Judged(DataVerdict::Kept));
+        }
+    };
+    // Another source may know of a restore. And a member may lag, or a record be newer than the observation.
+    case.evidence.backups.or_need(Need::Backups)?;
+    case.evidence.rewind.or_need(Need::Rewind)?;
+    if case.evidence.reading.or_need(Need::Reading)?.is_none() {
+        return unknown(own, DataDoubt::NoQuorum);
+    }
+    if case.evidence.is_run_under_way {
+        return unknown(own, DataDoubt::RunUnderWay);
+    }
+    Ok(judge_break(case, own, &recorded, &observed))
+}
+
+/// The cluster is not where its recorded history leads, and no run of quorate explains that.
+fn judge_break(case: &Case<'_>, own: &mut IdentityRecord, recorded: &Position, observed: &Position) -> Outcome {
+    let likeness = likeness(case, recorded);
+    let has_new_id = observed.cluster_id != recorded.cluster_id;
+    let has_own_marker =
+        case.sightings.iter().filter_map(|sighting| sighting.marker).any(|marker| own.is_same_cluster(&marker.record));
+    // A v2 restore keeps the raft log, so it leaves no sign there.
+    let looks_restored = observed.is_restored || (observed.has_v2_keys && recorded.has_v2_keys);
+    let is_explained = match (&own.loss, likeness) {
+        // The data is back: its disk was mounted, or it was restored by hand.
+        (Some(loss), Some(Likeness::Same)) if loss.cluster_id != observed.cluster_id => true,
+        (Some(loss), Some(Likeness::Same)) if !loss.had_own_data => {
+            observed.is_restored || !recorded.is_ahead_of(observed)
+        }
+        (Some(_), _) => false,
+        (None, _) if !recorded.has_data() && recorded.revision.is_some() => {
+            has_own_marker || looks_restored || !observed.has_data()
+        }
+        (None, Some(Likeness::Same)) => has_new_id || (observed.is_restored && !recorded.is_restored),
+        (None, None) => has_new_id && looks_restored,
+        (None, Some(_)) => false,
+    };
+    if is_explained {
+        own.begin_history(case.evidence.now);
+        record_observation(case, own);
+        return Outcome::Judged(DataVerdict::Kept);
+    }
+    // Without a marker, the address may have been given to another cluster. A restore must not replace that one's data.
+    if !own.cluster_ids.contains(&observed.cluster_id) && !has_own_marker && observed.has_data() {
+        return Outcome::OtherCluster;
+    }
+    own.cluster_ids.insert(observed.cluster_id);
+    own.loss.get_or_insert(Loss {
+        at: observed.at,
+        cluster_id: observed.cluster_id,
+        revision: observed.revision,
+        had_own_data: likeness == Some(Likeness::Same),
+    });
+    Outcome::Judged(DataVerdict::Lost)
+}
+
+fn continues(recorded: &Position, observed: &Position) -> bool {
+    let is_contradictory = KeySample::compare(&recorded.keys, &observed.keys) == Likeness::Contradictory;
+    recorded.cluster_id == observed.cluster_id && !recorded.is_ahead_of(observed) && !is_contradictory
+}
+
+/// Whether the members that serve have another cluster ID than the recorded one, which some member still has.
+fn is_mixed(case: &Case<'_>, own: &IdentityRecord, observed: &Position) -> bool {
+    let recorded = own.position.as_ref().map(|position| position.cluster_id).filter(|id| *id != observed.cluster_id);
+    recorded.is_some() && case.sightings.iter().any(|sighting| sighting.cluster_id == recorded)
+}
+
+/// Returns the latest rewind, if the record was last brought up to date before it.
+pub(super) fn unrecorded_rewind<'a>(case: &Case<'a>, own: &IdentityRecord) -> Result<Option<&'a Rewind>, Need> {
+    let position = own.position.as_ref().map(|position| position.at);
+    let updated = own.history.max(position).max(own.loss.as_ref().map(|loss| loss.at));
+    Ok(case.evidence.rewind.or_need(Need::Rewind)?.as_ref().filter(|rewind| Some(rewind.ended) > updated))
+}
+
+fn reading<'a>(case: &Case<'a>) -> Option<&'a Reading> {
+    case.evidence.reading.made()?.as_ref()
+}
+
+/// Returns `None` if the keys of either side are unknown.
+fn likeness(case: &Case<'_>, recorded: &Position) -> Option<Likeness> {
+    let live = reading(case)?.keys.as_ref().filter(|_| !recorded.keys.is_empty())?;
+    Some(KeySample::compare(&recorded.keys, live))
+}
+
+/// Whether the serving members are shown to have keys of the recorded history.
+pub(super) fn has_own_keys(case: &Case<'_>, own: &IdentityRecord) -> Result<bool, Need> {
+    let Some(recorded) = own.position.as_ref().filter(|position| !position.keys.is_empty()) else { return Ok(false) };
+    case.evidence.reading.or_need(Need::Reading)?;
+    Ok(likeness(case, recorded) == Some(Likeness::Same))
+}
+
+fn is_sample_due(case: &Case<'_>, own: &IdentityRecord, observed: &Position) -> bool {
+    let is_current = |recorded: &Position| recorded.revision == observed.revision && !recorded.keys.is_empty();
+    let is_cheap = |etcd: &EtcdFacts| {
+        etcd.v3_keys.is_some_and(|keys| keys <= MAX_CHEAP_KEYS)
+            && etcd.db_size.is_some_and(|size| size < MAX_CHEAP_SIZE)
+    };
+    let voters = || case.survey.serving_voters().map(|(_, etcd)| etcd);
+    let has_keys = voters().any(|etcd| etcd.v3_keys.is_some_and(|keys| keys > 0));
+    let may_read = case.evidence.may_read_many_keys || voters().any(is_cheap);
+    has_keys && may_read && !own.position.as_ref().is_some_and(is_current)
+}
+
+/// Returns `None` without a quorum, because the members that respond may then be behind the others.
+fn live_position(case: &Case<'_>) -> Option<Position> {
+    let cluster_id = case.survey.cluster_id().filter(|_| case.survey.infer_quorum() == Some(true))?;
+    let voters = || case.survey.serving_voters().map(|(_, etcd)| etcd);
+    let read = reading(case).and_then(|reading| reading.revision);
+    let reported = voters().filter_map(|etcd| etcd.revision).max();
+    let raft_index = voters().filter_map(|etcd| etcd.raft_index).max();
+    // Each revision takes a raft entry. A restore begins a new log, with a snapshot of one entry for each member.
+    let is_log_too_short = reported.zip(raft_index).is_some_and(|(revision, index)| revision.0 > index.0);
+    let mut snapshots =
+        case.sightings.iter().filter_map(|sighting| sighting.member.facts()?.data_dir.newest_snap.as_ref());
+    let has_first_snapshot = snapshots.any(|snapshot| snapshot.index.0 <= case.survey.voters() as u64);
+    Some(Position {
+        at: case.evidence.now,
+        cluster_id,
+        revision: read.max(reported),
+        raft_index,
+        has_v2_keys: voters().any(|etcd| etcd.v2_keys.is_some_and(|keys| keys > 0)),
+        keys: reading(case).and_then(|reading| reading.keys.clone()).unwrap_or_default(),
+        is_restored: is_log_too_short || has_first_snapshot,
+    })
+}
+
+/// Records the cluster's position and its members. A cluster that has not changed leaves the record as it is.
+pub(super) fn record_observation(case: &Case<'_>, own: &mut IdentityRecord) {
+    let Some(observed) = live_position(case) else { return };
+    let has_changed = |recorded: &Position| {
+        observed.is_ahead_of(recorded)
+            || observed.revision.is_some() != recorded.revision.is_some()
+            || observed.has_v2_keys != recorded.has_v2_keys
+            || (recorded.keys.is_empty() && !observed.keys.is_empty())
+    };
+    if own.position.as_ref().is_none_or(has_changed) {
+        own.reach(observed);
+    }
+    let known = |entry: &ListedMember| {
+        Some(KnownMember {
+            name: entry.name.clone(),
+            peer_url: entry.peer_urls.first()?.clone(),
+            client_url: entry.client_urls.iter().max().cloned(),
+        })
+    };
+    if let Some(list) = newest(case.survey) {
+        let mut members: Vec<KnownMember> = list.iter().filter_map(known).collect();
+        members.sort();
+        own.set_members(members, case.evidence.now);
+    }
+}

@@ -1,0 +1,125 @@
+//! Decides whether the declared addresses lead to the declared cluster, and whether that still has its data.
+//!
+//! [`identify`] first gathers what is known of the declared cluster, from the spec's pin, the state, the hosts and the
+//! backups. It then asks whose each member is, and last compares the cluster's position with the recorded one. Evidence that
+//! is slow to get is asked for as a [`Need`], and only if the rest leaves a doubt.
+
+pub(crate) mod checks;
+mod data;
+mod known;
+mod members;
+pub(crate) mod moved;
+mod sighting;
+#[cfg(test)]
+pub(crate) mod tests;
+
+use crate::facts::identity::{
+    Conflict, DataVerdict, Identification, IdentityRecord, IdentityVerdict, KeySample, KnownBackup,
+};
+use crate::facts::inventory::Inventory;
+use crate::facts::survey::Survey;
+use crate::spec::model::Cluster;
+use crate::units::{Advised, Revision, Timestamp};
+pub(crate) use known::accepted_record;
+use sighting::Sighting;
+
+/// What is known besides the observation.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Evidence {
+    pub now: Timestamp,
+    /// The state's record.
+    pub recorded: Option<IdentityRecord>,
+    /// Another run holds the cluster.
+    pub is_run_under_way: bool,
+    /// The keys may be read even if there are so many that writes wait for it.
+    pub may_read_many_keys: bool,
+    /// The backups with the cluster's name, oldest first.
+    pub backups: Lookup<Result<Vec<KnownBackup>, Advised>>,
+    /// The latest run in the state that took the data back in time.
+    pub rewind: Lookup<Option<Rewind>>,
+    /// `Made(None)` if no member gave an answer.
+    pub reading: Lookup<Option<Reading>>,
+    /// The peer URLs of the undeclared members that serve the cluster with a quorum.
+    pub elsewhere: Lookup<Vec<String>>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) enum Lookup<T> {
+    #[default]
+    NotMade,
+    Made(T),
+}
+
+/// A restore, a rollback of the data, or a recovery.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Rewind {
+    pub ended: Timestamp,
+    /// The addresses that its spec declared.
+    pub addresses: Vec<String>,
+}
+
+/// The result of a quorum read, which was made after every record had been read.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Reading {
+    pub revision: Option<Revision>,
+    /// The first keys. `None` if quorate may not read them.
+    pub keys: Option<Vec<KeySample>>,
+}
+
+/// Evidence that has to be gathered before [`identify`] is called again.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Need {
+    Backups,
+    Rewind,
+    Reading,
+    /// Ask the members on this record that the spec does not declare.
+    Elsewhere(Box<IdentityRecord>),
+}
+
+impl<T> Lookup<T> {
+    pub fn made(&self) -> Option<&T> {
+        match self {
+            Self::Made(result) => Some(result),
+            Self::NotMade => None,
+        }
+    }
+
+    fn or_need(&self, need: Need) -> Result<&T, Need> {
+        self.made().ok_or(need)
+    }
+}
+
+/// The input of each part of the comparison.
+struct Case<'a> {
+    cluster: &'a Cluster,
+    survey: &'a Survey<'a>,
+    sightings: &'a [Sighting<'a>],
+    evidence: &'a Evidence,
+}
+
+/// Compares an observation with all that is on record.
+pub(crate) fn identify(cluster: &Cluster, inventory: &Inventory, evidence: &Evidence) -> Result<Identification, Need> {
+    let inventory = sighting::relevant(cluster, inventory);
+    let survey = Survey::from_inventory(&inventory);
+    let sightings = sighting::all(cluster, &survey);
+    let case = Case { cluster, survey: &survey, sightings: &sightings, evidence };
+    let mut record = known::own_record(&case)?;
+    let mut identity = match known::conflict_with_pin(&case, record.as_ref()) {
+        Some(conflict) => IdentityVerdict::Conflict(conflict),
+        None => members::judge(&case, record.as_ref())?,
+    };
+    let mut data = DataVerdict::NotApplicable;
+    if let Some(record) = &mut record
+        && matches!(identity, IdentityVerdict::Own | IdentityVerdict::OtherName(_))
+    {
+        match data::judge(&case, record)? {
+            data::Outcome::Judged(verdict) => data = verdict,
+            data::Outcome::OtherCluster => identity = IdentityVerdict::Conflict(members::all_unknown(&case)),
+        }
+    }
+    // The cure names a backup.
+    if data == DataVerdict::Lost || matches!(identity, IdentityVerdict::Conflict(Conflict::Members(_))) {
+        evidence.backups.or_need(Need::Backups)?;
+    }
+    Ok(Identification { record, identity, data, backups: evidence.backups.made().cloned() })
+}

@@ -1,0 +1,150 @@
+//! What the latest `apply` declared, as the hosts' markers keep it, and whether a plan undoes that.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Serialize;
+
+use crate::facts::identity::{Declaration, RunNote, Topic};
+use crate::facts::urls::host_of;
+use crate::health::member_list::newest;
+use crate::plan::model::{Note, StageSubject};
+use crate::plan::prelude::*;
+use crate::spec::listed;
+use crate::units::whole_second;
+
+type Values = BTreeMap<Topic, String>;
+
+/// Returns the declarations on the hosts that have seen the latest change.
+pub(crate) fn on_hosts(inventory: &Inventory) -> &[Declaration] {
+    let own = inventory.identity.as_ref().and_then(|found| found.record.as_ref());
+    let markers = inventory.members.iter().filter_map(MemberView::marker);
+    let markers = markers.filter(|marker| own.is_some_and(|own| own.is_same_cluster(&marker.record)));
+    let latest_change =
+        |declared: &&[Declaration]| declared.iter().filter_map(|one| Some(one.changed_by.as_ref()?.at)).max();
+    markers.map(|marker| marker.declared.as_slice()).max_by_key(latest_change).unwrap_or_default()
+}
+
+/// Returns the declarations once `run` has applied the spec.
+pub(crate) fn after_run(cluster: &Cluster, inventory: &Inventory, run: &RunNote) -> Vec<Declaration> {
+    let (earlier, wanted) = (on_hosts(inventory), of_spec(cluster));
+    let live = of_observation(cluster, inventory);
+    let mut topics: BTreeSet<&Topic> = wanted.keys().chain(live.keys()).collect();
+    topics.extend(earlier.iter().filter(|one| one.value.is_some()).map(|one| &one.topic));
+    let declaration = |topic: &Topic| {
+        let value = wanted.get(topic).cloned();
+        let before = match earlier.iter().find(|one| one.topic == *topic) {
+            Some(unchanged) if unchanged.value == value => return unchanged.clone(),
+            Some(changed) => changed.value.clone(),
+            None => live.get(topic).cloned(),
+        };
+        let changed_by = (before != value).then(|| run.clone());
+        Declaration { topic: topic.clone(), value, before, changed_by }
+    };
+    topics.into_iter().map(declaration).collect()
+}
+
+fn of_spec(cluster: &Cluster) -> Values {
+    let sealed = cluster.sealed();
+    let mut values = Values::from([(Topic::Version, cluster.version.to_string())]);
+    for member in &cluster.members {
+        let host = host_of(&cluster.peer_url(member)).map(str::to_owned);
+        values.insert(Topic::Member(member.name.clone()), host.unwrap_or_default());
+    }
+    values.extend(cluster.settings.iter().map(|(name, value)| (Topic::Setting(name.clone()), digest(value))));
+    values.extend(sealed.certificates.map(|certificates| (Topic::Certificates, digest(&certificates))));
+    values.extend(sealed.auth.map(|auth| (Topic::Users, digest(&auth))));
+    values
+}
+
+/// Stands in for the previous spec of a cluster whose hosts have no declarations.
+fn of_observation(cluster: &Cluster, inventory: &Inventory) -> Values {
+    let survey = Survey::from_inventory(inventory);
+    let version = survey.serving_in_cluster().map(|(_, etcd)| &etcd.server_version).min();
+    let mut values = Values::from_iter(version.map(|version| (Topic::Version, version.to_string())));
+    for entry in newest(&survey).unwrap_or_default() {
+        if let (Ok(name), Some(host)) = (entry.name.parse(), entry.peer_urls.first().and_then(|url| host_of(url))) {
+            values.insert(Topic::Member(name), host.to_owned());
+        }
+    }
+    let facts = survey.members.iter().find_map(SurveyedMember::facts);
+    for option in cluster.settings.keys().filter_map(|name| facts?.option(name)) {
+        values.insert(Topic::Setting(option.name.clone()), digest(&option.value));
+    }
+    values
+}
+
+fn digest(value: &impl Serialize) -> String {
+    // The types of the spec always serialize.
+    Sha256::of(&serde_json::to_vec(value).unwrap_or_default()).short()
+}
+
+/// Returns a warning for each run of another checkout whose changes the plan reverts.
+pub(crate) fn undone_runs(
+    plan: &Plan,
+    cluster: &Cluster,
+    inventory: &Inventory,
+    is_of_this_checkout: impl Fn(&RunNote) -> bool,
+) -> Vec<Note> {
+    if plan.is_empty() {
+        return Vec::new();
+    }
+    let wanted = of_spec(cluster);
+    let subjects: Vec<StageSubject> = plan.later_stages().map(|(subject, _)| subject).chain([plan.subject()]).collect();
+    let mut undone: BTreeMap<&RunNote, Vec<String>> = BTreeMap::new();
+    for declaration in on_hosts(inventory) {
+        let is_planned = subjects.iter().any(|subject| changes(*subject, &declaration.topic));
+        if let Some(run) = &declaration.changed_by
+            && is_planned
+            && goes_back(declaration, wanted.get(&declaration.topic))
+            && !is_of_this_checkout(run)
+        {
+            undone.entry(run).or_default().push(describe(declaration));
+        }
+    }
+    let warning = |(run, changes): (&RunNote, Vec<String>)| {
+        let text = format!(
+            "this plan undoes run {} of another checkout ({} on {}, {}), which {}. If this spec is outdated, update it first",
+            run.run,
+            run.who,
+            run.controller,
+            whole_second(&run.at.to_string()),
+            listed(changes.iter().map(String::as_str))
+        );
+        Note::new(PlanRule::SpecCurrent, text)
+    };
+    undone.into_iter().map(warning).collect()
+}
+
+fn goes_back(declaration: &Declaration, wanted: Option<&String>) -> bool {
+    let version = |text: Option<&String>| text?.parse::<Version>().ok();
+    match (&declaration.topic, version(declaration.before.as_ref()), version(declaration.value.as_ref())) {
+        // A checkout may have missed several upgrades.
+        (Topic::Version, Some(before), Some(after)) if before < after => version(wanted) < Some(after),
+        (Topic::Member(_), ..) => wanted == declaration.before.as_ref(),
+        // Whatever a spec leaves out stays as it is.
+        _ => wanted.is_some() && wanted == declaration.before.as_ref(),
+    }
+}
+
+fn changes(subject: StageSubject, topic: &Topic) -> bool {
+    use StageSubject as Stage;
+    match topic {
+        Topic::Version => subject == Stage::Version,
+        Topic::Member(_) => matches!(subject, Stage::Members | Stage::Addresses),
+        Topic::Setting(_) => matches!(subject, Stage::Settings | Stage::Version),
+        Topic::Certificates => matches!(subject, Stage::Certificates | Stage::ClientTls),
+        Topic::Users => subject == Stage::Users,
+    }
+}
+
+fn describe(declaration: &Declaration) -> String {
+    match (&declaration.topic, &declaration.before, &declaration.value) {
+        (Topic::Version, _, version) => format!("changed the version to {}", version.as_deref().unwrap_or_default()),
+        (Topic::Member(name), None, _) => format!("added {name}"),
+        (Topic::Member(name), _, None) => format!("removed {name}"),
+        (Topic::Member(name), _, Some(address)) => format!("moved {name} to {address}"),
+        (Topic::Setting(name), ..) => format!("changed {name}"),
+        (Topic::Certificates, ..) => "changed the certificates".to_owned(),
+        (Topic::Users, ..) => "changed the users and roles".to_owned(),
+    }
+}

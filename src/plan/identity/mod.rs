@@ -1,0 +1,102 @@
+//! Refuses to act on another cluster, on one that has lost data, and to create one in the place of one that exists.
+
+pub(crate) mod declared;
+
+use crate::health::identity::checks;
+use crate::health::one;
+use crate::plan::input::Creation;
+use crate::plan::model::Note;
+use crate::plan::prelude::*;
+
+/// What a command would do to the cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Intent {
+    /// It keeps what the cluster has, as a backup does, or proves by itself whose cluster it is, as `destroy` does.
+    Preserve,
+    /// It changes members, and leaves the data as it is.
+    Change,
+    /// It puts other data in the place of the cluster's, which also cures a loss.
+    ReplaceData,
+    /// It may give up the latest writes.
+    Recover,
+}
+
+/// Every command that changes something asks this first. No approval overrides it.
+pub(crate) fn require(cluster: &Cluster, inventory: &Inventory, intent: Intent) -> Result<(), Vec<Refusal>> {
+    let Some(found) = inventory.identity.as_deref() else { return Ok(()) };
+    let mut findings = Findings::default();
+    let judged = checks::identity(cluster, &Survey::from_inventory(inventory), found);
+    findings.require(
+        PlanRule::ClusterIdentity,
+        None,
+        judged,
+        "quorate acts only on the cluster that the spec declares",
+    );
+    if matches!(intent, Intent::Change | Intent::Recover) {
+        let expected = "a loss of data must be restored or accepted before anything else changes";
+        findings.require(PlanRule::DataKept, None, checks::data_kept(found), expected);
+    }
+    if matches!(intent, Intent::ReplaceData | Intent::Recover) {
+        let expected = "data is replaced only in a cluster that is known to be the declared one";
+        findings.require(PlanRule::ClusterIdentity, None, one(checks::other_name(cluster, found)), expected);
+    }
+    findings.stop_if_refused()
+}
+
+/// Refuses to create an empty cluster while the spec, a host or the store shows that the cluster has existed. With
+/// `is_new_cluster`, the user has said that it is another one, and the result is a warning.
+pub(crate) fn check_creation(input: &Input<'_>, is_new_cluster: bool) -> Result<Option<Note>, Vec<Refusal>> {
+    let Some(found) = input.inventory.identity.as_deref() else { return Ok(None) };
+    // An interrupted creation has been through this check.
+    if input.cluster.identity.is_none() && matches!(input.creation, Creation::CutOff | Creation::Started) {
+        return Ok(None);
+    }
+    let name = &input.cluster.name;
+    let restore = match found.best_backup() {
+        Some(backup) => format!("to bring its data back, run `quorate restore {}`", backup.id),
+        None => "if its data is lost, run `quorate restore BACKUP`".to_owned(),
+    };
+    let afresh = "To create a new, empty cluster, run `quorate apply -new-cluster`";
+    let forwarding =
+        input.inventory.members.iter().filter_map(MemberView::marker).find(|marker| {
+            marker.has_left && found.record.as_ref().is_some_and(|own| own.is_same_cluster(&marker.record))
+        });
+    let (observed, hint) = if let Some(pin) = input.cluster.identity {
+        let observed = format!("no member has data, but the spec pins the existing cluster {pin}");
+        (observed, format!("check the addresses; {restore}. To create a new, empty cluster, remove `identity`"))
+    } else if let Some(marker) = forwarding {
+        let urls: Vec<&str> = marker.record.members.iter().map(|member| member.peer_url.as_str()).collect();
+        let observed = format!("no member has data, because {name} has moved to {}", urls.join(", "));
+        (observed, format!("update the spec. {afresh}"))
+    } else if let Some(Err(error)) = &found.backups {
+        let observed = format!("no member has data, and it is unknown whether {name} has backups: {}", error.seen);
+        (observed, format!("make the store of the backups readable. {afresh}"))
+    } else if let Some(newest) = found.own_backups().next_back() {
+        let store = input.cluster.backup.dir.display();
+        let observed = format!("no member has data, but {store} has backups of {name}, such as {}", newest.id);
+        (observed, format!("check the addresses; {restore}. {afresh}"))
+    } else {
+        return Ok(None);
+    };
+    if is_new_cluster && input.cluster.identity.is_none() {
+        let text = format!("{observed}. This plan creates another cluster, which is empty");
+        return Ok(Some(Note::new(PlanRule::ClusterIsNew, text)));
+    }
+    let mut findings = Findings::default();
+    let expected = "a new, empty cluster must not replace one that has served clients";
+    findings.rule(PlanRule::ClusterIsNew).refuse(Finding { observed, expected, hint });
+    Err(findings.refusals)
+}
+
+/// Refuses to build a cluster while its other members serve at these peer URLs.
+pub(crate) fn check_not_elsewhere(urls: &[String]) -> Result<(), Vec<Refusal>> {
+    let mut findings = Findings::default();
+    if !urls.is_empty() {
+        findings.rule(PlanRule::MemberNotDeclared).refuse(Finding {
+            observed: format!("the cluster runs at {}, which the spec does not list", urls.join(", ")),
+            expected: "a second cluster must not be built next to the one that is running",
+            hint: "the spec may be outdated: declare those addresses. To give up that cluster instead, stop its members first",
+        });
+    }
+    findings.stop_if_refused()
+}

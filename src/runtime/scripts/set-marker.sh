@@ -1,0 +1,13 @@
+# Writes the marker file that says whose member a data directory is. Arguments: DATA SUFFIX [MARKER]. Without a marker, it
+# removes the file.
+main() {
+    # A member of the process runtime takes its whole directory along when it is retired.
+    [ -d "${1%/*}/" ] || finish ok
+    data_dir "$1"
+    if [ "$#" -gt 2 ]; then
+        write_marker "$real$2" "$3"
+    else
+        output=$(rm -f -- "$real$2" 2>&1) || refuse_failed "removing $real$2" "$output"
+    fi
+    finish ok
+}

@@ -1,0 +1,104 @@
+//! Keeps a cluster to its own backups and change log, in a store that it shares with others of its name.
+
+use crate::backup::log::ChangeLog;
+use crate::backup::{BackupScope, Manifest, Repository, StoredBackup};
+use crate::facts::identity::{IdentityRecord, Ownership};
+use crate::observe::Purpose;
+use crate::plan::data_swap::{self, Notes};
+use crate::plan::findings::{Finding, Findings};
+use crate::plan::rules::PlanRule;
+use crate::session::observe::Scope;
+use crate::session::prelude::*;
+use crate::session::records::scope_of;
+use crate::spec::listed;
+
+impl Session {
+    pub(crate) fn backup_scope(&self) -> BackupScope {
+        scope_of(&self.cluster, self.known_record())
+    }
+
+    pub(crate) fn change_log(&self) -> ChangeLog {
+        ChangeLog::of(&self.cluster, &self.backup_scope())
+    }
+
+    /// Makes [`Self::backup_scope`] as narrow as it can be, for a command that chooses or removes backups by itself. In a fresh
+    /// checkout, that takes an observation.
+    pub(crate) async fn settle_backup_scope(&self) -> Result<(), SessionError> {
+        if self.known_record().is_none() {
+            let live = self.observe_in(Purpose::Check, Scope::Present, Toggle::Off).await?;
+            let identified = self.require_identity(&live, crate::plan::identity::Intent::Preserve);
+            live.close().await;
+            identified?;
+        }
+        if self.backup_scope().record.is_some() {
+            return Ok(());
+        }
+        let scope = BackupScope::by_name(&self.cluster.name);
+        let mut clusters: Vec<IdentityRecord> = Vec::new();
+        let backups = scope.own(Repository::of(&self.cluster.backup).list()?);
+        for record in backups.into_iter().rev().filter_map(|backup| backup.manifest.identity) {
+            if !clusters.iter().any(|known| known.is_same_cluster(&record)) {
+                clusters.push(record);
+            }
+        }
+        if clusters.len() < 2 {
+            return Ok(());
+        }
+        let describe = |record: &IdentityRecord| {
+            let place = record.members.first().map(|member| format!(" at {}", member.peer_url)).unwrap_or_default();
+            format!("{}{place}", record.identity)
+        };
+        let each: Vec<String> = clusters.iter().map(describe).collect();
+        let mut findings = Findings::default();
+        findings.rule(PlanRule::ClusterIdentity).refuse(Finding {
+            observed: format!(
+                "the store has backups of several clusters named {}: {}",
+                self.cluster.name,
+                listed(each.iter().map(String::as_str))
+            ),
+            expected: "it must be clear which of them this spec declares",
+            hint: "set `identity` in the cluster block to that cluster's",
+        });
+        Err(SessionError::Refused(findings.refusals))
+    }
+
+    /// Refuses a backup from the cluster's store that is another cluster's. One that the user names by its path is meant to be.
+    pub(in crate::session) fn require_own_backup(
+        &self,
+        live: &Live,
+        backup: &StoredBackup,
+    ) -> Result<(), SessionError> {
+        let StoredBackup { path, manifest } = backup;
+        self.require_identity(live, live.intent)?;
+        let inventory = &live.observation.inventory;
+        let is_being_restored = matches!(data_swap::notes(inventory), Notes::One(note) if note.backup() == manifest.id);
+        let own = self.backup_scope().record;
+        let ownership = own.as_ref().map(|own| own.ownership_of(manifest.cluster_id, manifest.identity.as_ref()));
+        let other = manifest.identity.as_ref().filter(|_| ownership == Some(Ownership::Other) && !is_being_restored);
+        let (Some(own), Some(other)) = (own, other) else { return Ok(()) };
+        let mut findings = Findings::default();
+        findings.rule(PlanRule::BackupOfAnotherCluster).refuse(Finding {
+            observed: format!(
+                "backup {} is of {} ({}); this spec is {} ({})",
+                manifest.id, manifest.cluster, other.identity, self.cluster.name, own.identity
+            ),
+            expected: "an ID selects only among the cluster's own backups",
+            hint: format!(
+                "run `quorate backup list` to see those. To seed this cluster with the other's data, name the backup by its \
+                 path, {}",
+                path.display()
+            ),
+        });
+        Err(SessionError::Refused(findings.refusals))
+    }
+
+    /// A cluster that comes back from its own store with nothing else on record takes its identity from the backup.
+    pub(in crate::session) async fn adopt_identity_of(&self, live: &mut Live, manifest: &Manifest) {
+        let is_known = live.observation.inventory.identity.as_ref().is_some_and(|found| found.record.is_some());
+        if !is_known && manifest.cluster == self.cluster.name {
+            let legacy = || IdentityRecord::of_cluster_id(manifest.cluster_id, manifest.cluster.clone());
+            live.evidence.recorded = Some(manifest.identity.clone().unwrap_or_else(legacy));
+            self.identify(&mut live.observation, &mut live.evidence).await;
+        }
+    }
+}

@@ -1,0 +1,83 @@
+//! Identifies the cluster at each observation, and refuses a command that has reached another.
+//!
+//! [`identify`] decides. This module gathers the evidence that it asks for, and stores the record in the state and on the
+//! hosts.
+
+mod accept;
+mod backups;
+mod elsewhere;
+mod evidence;
+mod markers;
+
+use std::sync::PoisonError;
+
+pub(crate) use accept::{AcceptError, Acceptance, Accepted};
+
+use crate::drift::Baseline;
+use crate::facts::identity::{Identification, IdentityRecord};
+use crate::health::identity::{Evidence, Lookup, Need, identify};
+use crate::observe::Observation;
+use crate::plan::identity::{self, Intent};
+use crate::session::drift::run_on_hosts;
+use crate::session::prelude::*;
+use crate::units::Timestamp;
+
+impl Session {
+    /// `baseline` must have been read before the observation, so that its position cannot be newer.
+    pub(super) fn first_evidence(&self, baseline: Option<&Baseline>, inventory: &Inventory) -> Evidence {
+        let mut evidence = Evidence {
+            now: Timestamp::now(),
+            is_run_under_way: self.lock.is_none() && run_on_hosts(inventory).is_some(),
+            ..Evidence::default()
+        };
+        self.add_state_record(&mut evidence, baseline, inventory);
+        evidence
+    }
+
+    /// Adds the identification to the observation.
+    pub(super) async fn identify(&self, observation: &mut Observation, evidence: &mut Evidence) {
+        // The loop ends, because nothing is asked for twice.
+        let found: Identification = loop {
+            match identify(&self.cluster, &observation.inventory, evidence) {
+                Ok(found) => break found,
+                Err(Need::Backups) => self.add_backups(evidence),
+                Err(Need::Rewind) => evidence.rewind = Lookup::Made(self.latest_rewind()),
+                Err(Need::Reading) => evidence.reading = Lookup::Made(evidence::read(observation).await),
+                Err(Need::Elsewhere(record)) => {
+                    let urls = Box::pin(self.serving_elsewhere(&observation.inventory, &record)).await;
+                    evidence.elsewhere = Lookup::Made(urls);
+                }
+            }
+        };
+        *self.identified.lock().unwrap_or_else(PoisonError::into_inner) = found.record.clone();
+        observation.inventory.identity = Some(Box::new(found));
+    }
+
+    /// Identifies the cluster again, with its backups among the evidence. Otherwise they are read only in doubt, so that a
+    /// store that is down delays no other command.
+    pub(super) async fn consult_backups(&self, live: &mut Live) {
+        if live.evidence.backups == Lookup::NotMade {
+            self.add_backups(&mut live.evidence);
+        }
+        // The keys that the first comparison has read need not be read again.
+        if let Some(found) = live.observation.inventory.identity.as_ref().filter(|found| found.is_confirmed()) {
+            live.evidence.recorded.clone_from(&found.record);
+        }
+        self.identify(&mut live.observation, &mut live.evidence).await;
+        if !live.evidence.is_run_under_way {
+            self.save_identity(&live.observation.inventory);
+        }
+    }
+
+    /// Refuses unless the observed cluster is the declared one, and may be treated as `intent` says.
+    pub(super) fn require_identity(&self, live: &Live, intent: Intent) -> Result<(), SessionError> {
+        let refused = identity::require(&self.cluster, &live.observation.inventory, intent);
+        refused.map_err(|refusals| self.with_diagnosis(SessionError::Refused(refusals), live))
+    }
+
+    /// Returns the record from this session's latest observation, or else from the state.
+    fn known_record(&self) -> Option<IdentityRecord> {
+        let observed = self.identified.lock().unwrap_or_else(PoisonError::into_inner).clone();
+        observed.or_else(|| self.baseline()?.identity)
+    }
+}
