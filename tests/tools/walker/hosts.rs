@@ -13,12 +13,16 @@ use crate::spec::{FIRST_QUOTA, SNAPSHOT_COUNT};
 use crate::{Checked, FailureKind, shell};
 
 pub const SLOTS: usize = 5;
+const HOSTS: usize = SLOTS + 1;
 
 /// A host, and the name of the member that it may have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Slot(usize);
 
 impl Slot {
+    /// The host of the second cluster, which [`Self::all`] leaves out.
+    pub const NEIGHBOR: Self = Self(SLOTS);
+
     pub fn all() -> impl Iterator<Item = Self> {
         (0..SLOTS).map(Self)
     }
@@ -106,9 +110,9 @@ pub struct Hosts {
 }
 
 impl Hosts {
-    /// On a lab, this also installs the first three members.
+    /// On a lab, this also installs the first three members, and the second cluster.
     pub fn start(tests: &Path, dir: &Path, layout: Layout, version: &str) -> Checked<Self> {
-        let ports = shell::output(Command::new(tests.join("tools/free-ports")).arg((2 * SLOTS).to_string()))?;
+        let ports = shell::output(Command::new(tests.join("tools/free-ports")).arg((2 * HOSTS).to_string()))?;
         let ports = ports
             .lines()
             .map(str::parse)
@@ -122,7 +126,7 @@ impl Hosts {
     }
 
     fn boot_lab(&mut self, layout: Layout, version: &str) -> Checked {
-        shell::output(self.lab("up").arg(SLOTS.to_string()))?;
+        shell::output(self.lab("up").arg(HOSTS.to_string()))?;
         self.in_lab = Some(self.lab("net").args(["sleep", "infinity"]).stdin(Stdio::null()).spawn()?);
         let known_hosts = self.dir.join("lab/known_hosts");
         let mut keys = std::fs::read_to_string(&known_hosts)?;
@@ -142,9 +146,14 @@ impl Hosts {
         std::fs::write(known_hosts, keys)?;
         let quota = format!("quota-backend-bytes={FIRST_QUOTA}");
         let snapshots = format!("snapshot-count={SNAPSHOT_COUNT}");
-        let options = [version, "--hosts", "h1 h2 h3", "--set", &quota, "--set", &snapshots, "--set", "bcrypt-cost=4"];
-        shell::output(self.lab("install-etcd").args(options).args(layout.install_options().split_whitespace()))
-            .map(drop)
+        let options = [version, "--set", &quota, "--set", &snapshots, "--set", "bcrypt-cost=4"];
+        for hosts in ["h1 h2 h3", &Slot::NEIGHBOR.to_string()] {
+            let mut install = self.lab("install-etcd");
+            shell::output(
+                install.args(options).args(["--hosts", hosts]).args(layout.install_options().split_whitespace()),
+            )?;
+        }
+        Ok(())
     }
 
     fn lab(&self, script: &str) -> Command {
@@ -181,6 +190,11 @@ impl Hosts {
     pub fn find_address(&self, text: &str) -> Option<(Slot, bool)> {
         let mut all = Slot::all().flat_map(|slot| [(slot, false), (slot, true)]);
         all.find(|(slot, is_second)| text.contains(&self.place(*slot, *is_second).address.to_string()))
+    }
+
+    /// Returns the directory in which both clusters may keep their backups.
+    pub fn shared_store(&self) -> PathBuf {
+        self.dir.join("store")
     }
 
     pub fn spec_blocks(&self) -> String {

@@ -10,6 +10,8 @@ mod commands;
 mod faults;
 mod hosts;
 mod load;
+mod mix_ups;
+mod neighbor;
 mod pki;
 mod quorate;
 mod random;
@@ -85,6 +87,8 @@ pub enum FailureKind {
     Hang,
     LostWrite,
     Stall,
+    /// The second cluster has changed, or was taken for the first.
+    OtherCluster,
 }
 
 impl FailureKind {

@@ -64,6 +64,10 @@ impl Ran {
 }
 
 impl Quorate<'_> {
+    pub fn in_checkout(&self, spec_dir: PathBuf) -> Self {
+        Self { spec_dir, transcript: self.transcript.clone(), ..*self }
+    }
+
     pub fn record(&self, text: &str) -> Checked {
         Ok(writeln!(OpenOptions::new().create(true).append(true).open(&self.transcript)?, "{text}")?)
     }

@@ -58,6 +58,13 @@ pub struct Stray {
     pub block: String,
 }
 
+/// Where the spec has the second cluster's address.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Typo {
+    Member(Slot),
+    AllMembers,
+}
+
 pub fn member_block<'a>(name: &str, attributes: impl IntoIterator<Item = (&'a str, String)>) -> String {
     let lines: Vec<String> =
         attributes.into_iter().map(|(name, value)| format!("    {name} = \"{value}\"\n")).collect();
@@ -78,6 +85,9 @@ pub struct Spec {
     pub ca: usize,
     pub trusts_other_ca: bool,
     pub users: Option<Users>,
+    pub is_store_shared: bool,
+    pub pin: Option<String>,
+    pub typo: Option<Typo>,
 }
 
 impl Spec {
@@ -97,7 +107,21 @@ impl Spec {
             ca: 0,
             trusts_other_ca: false,
             users: None,
+            is_store_shared: false,
+            pin: None,
+            typo: None,
         }
+    }
+
+    /// For its own team, the second cluster's address is the right one.
+    pub fn of_neighbor(version: usize) -> Self {
+        Self { is_store_shared: true, typo: Some(Typo::AllMembers), ..Self::new(version) }
+    }
+
+    /// Returns the name of the member that has the second cluster's address. Plain processes are found by their names, so
+    /// there the name is mistyped too.
+    pub fn mistyped_name(hosts: &Hosts, slot: Option<Slot>) -> Slot {
+        slot.filter(|_| hosts.is_adopted()).unwrap_or(Slot::NEIGHBOR)
     }
 
     pub fn member(&mut self, slot: Slot) -> &mut Member {
@@ -143,6 +167,7 @@ impl Spec {
         let (version, quota, releases) = (VERSIONS[self.version], self.quota, releases.display());
         let lenient = if self.has_lenient_clients { ", client-cert-auth = false" } else { "" };
         let users_policy = if self.are_users_frozen { "frozen" } else { "may-change" };
+        let unlisted = if self.typo.is_some() { "remove" } else { "refuse" };
         let mut text = format!(
             r#"cluster "walk" {{
   version  = "{version}"
@@ -159,6 +184,8 @@ impl Spec {
     v2_settle     = "0s"
     ready_timeout = "45s"
     gate_timeout  = "30s"
+
+    unlisted_members = "{unlisted}"
   }}
   hook "while_stopped" {{
     command = ["true"]
@@ -182,13 +209,17 @@ impl Spec {
 "#,
             runtime = hosts.spec_blocks()
         );
-        for slot in Slot::all() {
-            let state = match self.members[slot.index()].presence {
-                Presence::Undeclared => continue,
-                Presence::Present => "present",
-                Presence::Absent => "absent",
-            };
-            let place = self.place(hosts, slot);
+        if let Some(identity) = &self.pin {
+            text += &format!("  identity = \"{identity}\"\n");
+        }
+        if self.is_store_shared {
+            text += &format!("  backup {{\n    to   = {:?}\n    keep = 2\n  }}\n", hosts.shared_store());
+        }
+        text + &self.member_blocks(hosts) + &self.certificates_block() + &self.auth_block() + "}\n"
+    }
+
+    fn member_blocks(&self, hosts: &Hosts) -> String {
+        let block = |name: Slot, place: Place, state: &str| {
             let mut attributes = vec![("address", place.address.to_string()), ("state", state.to_owned())];
             if !hosts.is_adopted() {
                 attributes.extend([
@@ -196,14 +227,27 @@ impl Spec {
                     ("peer_url", place.url("http", Port::Peer)),
                 ]);
             }
-            text += &member_block(&slot.to_string(), attributes);
+            member_block(&name.to_string(), attributes)
+        };
+        let mistyped = |slot| block(Self::mistyped_name(hosts, slot), hosts.place(Slot::NEIGHBOR, false), "present");
+        if self.typo == Some(Typo::AllMembers) {
+            return mistyped(None);
+        }
+        let mut text = String::new();
+        for slot in Slot::all() {
+            text += &match self.members[slot.index()].presence {
+                _ if self.typo == Some(Typo::Member(slot)) => mistyped(Some(slot)),
+                Presence::Undeclared => continue,
+                Presence::Present => block(slot, self.place(hosts, slot), "present"),
+                Presence::Absent => block(slot, self.place(hosts, slot), "absent"),
+            };
         }
         for stray in
             self.strays.iter().filter(|stray| self.members[stray.slot.index()].presence == Presence::Undeclared)
         {
             text += &stray.block;
         }
-        text + &self.certificates_block() + &self.auth_block() + "}\n"
+        text
     }
 
     fn certificates_block(&self) -> String {

@@ -45,6 +45,29 @@ pub enum Step {
     Reboot(Option<Cut>),
     /// Stops and starts a member by hand, if `prepare-stop` allows that.
     PrepareStop(usize),
+    /// Gives one order with the second cluster's address in place of this member's, or without a member, of all.
+    Mistype(Option<usize>, Order),
+    /// Keeps the backups where the second cluster does.
+    ShareStore {
+        restores: bool,
+    },
+    EmptyCluster,
+    /// Uses the spec and the state of this many edits ago.
+    StaleCheckout {
+        age: usize,
+        /// The team goes on with that state, and the current spec.
+        keeps_state: bool,
+    },
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Order {
+    Apply,
+    Replace,
+    Restore,
+    Recover,
+    Restart,
+    Maintain,
 }
 
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
@@ -139,7 +162,7 @@ fn next_step(random: &mut Random, previous: Option<&Step>) -> Step {
         Some(Step::Break { is_repaired: false, .. }) if random.percent(40) => return Step::Maintain(maybe_cut(random)),
         _ => {}
     }
-    match random.below(115) {
+    match random.below(165) {
         0..36 => edit(random),
         36..44 => Step::Revert(1 + random.below(3)),
         44..52 => apply(random),
@@ -158,7 +181,15 @@ fn next_step(random: &mut Random, previous: Option<&Step>) -> Step {
         97..100 => Step::Defrag,
         100..105 => Step::Maintain(maybe_cut(random)),
         105..110 => Step::Reboot(maybe_cut(random)),
-        _ => Step::PrepareStop(random.below(SLOTS)),
+        110..115 => Step::PrepareStop(random.below(SLOTS)),
+        115..130 => {
+            use Order::{Apply, Maintain, Recover, Replace, Restart, Restore};
+            let member = random.percent(60).then_some(random.below(SLOTS));
+            Step::Mistype(member, random.pick(&[Apply, Replace, Restore, Recover, Restart, Maintain]))
+        }
+        130..141 => Step::ShareStore { restores: random.percent(60) },
+        141..152 => Step::EmptyCluster,
+        _ => Step::StaleCheckout { age: random.below(3), keeps_state: random.percent(50) },
     }
 }
 

@@ -14,6 +14,7 @@ use crate::client::Client;
 use crate::faults::Targets;
 use crate::hosts::{Hosts, Slot};
 use crate::load::Ledger;
+use crate::neighbor::Neighbor;
 use crate::quorate::{Quorate, RUN_STARTED, Ran};
 use crate::spec::{Spec, VERSIONS};
 use crate::steps::{Cut, Route, Step};
@@ -75,7 +76,13 @@ pub struct Walk<'a> {
     ledger: &'a Ledger,
     pub quorate: &'a Quorate<'a>,
     pub client: Client<'a>,
+    pub neighbor: Neighbor<'a>,
     pub spec: Spec,
+    /// The cluster's identity, as `status` first reported it.
+    pub identity: Option<String>,
+    pub has_lost_state: bool,
+    /// The copies of the checkout from before each edit, oldest first.
+    pub stale_checkouts: Vec<PathBuf>,
     /// The specs before each edit, oldest first.
     earlier_specs: Vec<Spec>,
     /// The faults, changes by hand and interruptions since the cluster was last healthy and as declared.
@@ -86,7 +93,7 @@ pub struct Walk<'a> {
     first_upgrade: Option<SystemTime>,
     /// Clients may wait during the current step, because an approved plan has said so or the walker has broken something. A
     /// run that fails by itself is no excuse.
-    is_stall_excused: bool,
+    pub is_stall_excused: bool,
     /// The last `Apply` step was refused.
     was_refused: bool,
     pub counts: Counts,
@@ -106,12 +113,17 @@ impl Walk<'_> {
             let quorate =
                 Quorate { binary: &tools.quorate, hosts: &hosts, spec_dir, transcript: dir.path().join("transcript") };
             let ledger = Ledger::default();
+            let client = Client { hosts: &hosts, pki: &quorate.spec_dir, etcdctl: &tools.etcdctl };
             let mut walk = Walk {
                 tools,
                 ledger: &ledger,
                 quorate: &quorate,
-                client: Client { hosts: &hosts, pki: &quorate.spec_dir, etcdctl: &tools.etcdctl },
+                client,
+                neighbor: Neighbor::create(&quorate, client, tools.releases.path(), route.first_version)?,
                 spec: Spec::new(route.first_version),
+                identity: None,
+                has_lost_state: false,
+                stale_checkouts: Vec::new(),
                 earlier_specs: Vec::new(),
                 faults: 0,
                 broken_since: SystemTime::now(),
@@ -137,6 +149,8 @@ impl Walk<'_> {
         if !(is_created || self.client.hosts.is_adopted() && first.succeeded()) {
             return Err(FailureKind::Setup.because("the first apply has failed"));
         }
+        let status = self.quorate.run(&["status", "-json"])?.json();
+        self.identity = status["status"]["identity"].as_str().map(str::to_owned);
         let (ledger, client) = (self.ledger, self.client);
         std::thread::scope(|scope| {
             scope.spawn(|| ledger.write(client));
@@ -154,11 +168,14 @@ impl Walk<'_> {
         })
     }
 
-    /// Checks afterwards that the writing client has lost nothing, and has not waited without a reason.
+    /// Checks afterwards that the writing client has lost nothing and has not waited without a reason, and that the second
+    /// cluster is as it was.
     fn watching_clients(&mut self, act: impl FnOnce(&mut Self) -> Checked) -> Checked {
         let started = SystemTime::now();
         self.is_stall_excused = self.faults > 0;
-        act(self)?;
+        let result = act(self);
+        self.neighbor.check()?;
+        result?;
         let stall = self.ledger.longest_stall(started);
         if stall > MAX_STALL && !self.is_stall_excused {
             return Err(FailureKind::Stall.because(format!("no write was acknowledged for {stall:.1?}")));
@@ -173,6 +190,7 @@ impl Walk<'_> {
     fn take(&mut self, step: &Step) -> Checked {
         match step {
             Step::Edit(edits) => {
+                self.leave_checkout_behind()?;
                 let mut spec = self.spec.clone();
                 edits.iter().for_each(|edit| spec.edit(*edit));
                 self.earlier_specs.push(self.spec.clone());
@@ -193,7 +211,10 @@ impl Walk<'_> {
                     return self.follow_advice();
                 }
             }
-            Step::FreshCheckout => drop(std::fs::remove_dir_all(self.quorate.state_dir())),
+            Step::FreshCheckout => {
+                let _ = std::fs::remove_dir_all(self.quorate.state_dir());
+                self.has_lost_state = true;
+            }
             Step::ByHand(change, number) => {
                 let began = SystemTime::now();
                 if Targets::find(self.client).change(self.client, *change, *number)? {
@@ -220,11 +241,15 @@ impl Walk<'_> {
             Step::Reboot(cut) if self.client.hosts.is_adopted() => self.reboot(*cut)?,
             Step::Restart | Step::Reboot(_) => self.restart()?,
             Step::Defrag => self.defrag()?,
+            Step::Mistype(member, order) => self.mistype(*member, *order)?,
+            Step::ShareStore { restores } => self.share_store(*restores)?,
+            Step::EmptyCluster => self.empty_cluster()?,
+            Step::StaleCheckout { age, keeps_state } => self.use_stale_checkout(*age, *keeps_state)?,
         }
         self.check_claims()
     }
 
-    fn record_fault(&mut self, at: SystemTime) {
+    pub fn record_fault(&mut self, at: SystemTime) {
         if self.faults == 0 {
             self.broken_since = at;
         }
