@@ -47,6 +47,7 @@ impl Manifest {
             cluster_id: self.cluster_id,
             revision: self.v3.as_ref().map(|v3| v3.revision),
             record: self.identity.clone(),
+            is_moment: false,
         }
     }
 

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use super::{Cause, CauseKind, Cure, HostAction, Input, SpecEdit, Step, names};
-use crate::facts::identity::Identification;
 use crate::facts::inventory::Alarm;
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::facts::urls::host_of;
@@ -50,7 +49,7 @@ pub(super) fn nowhere(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let old_hosts = last_seen.iter().filter_map(|(name, url)| Some((name, host_of(url)?)));
     let old_hosts: Vec<(&MemberName, &str)> = old_hosts.collect();
     let restore = || super::identity::restore(input);
-    let backup = input.inventory.identity.as_deref().and_then(Identification::best_backup);
+    let backup = input.inventory.identity.as_deref().and_then(|found| found.own_backups().next_back());
     if old_hosts.is_empty() && (backup.is_some() || input.cluster.identity.is_some()) {
         let evidence =
             backup.map(|backup| format!("the store has backups of a cluster with this name, such as {}", backup.id));

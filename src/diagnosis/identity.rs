@@ -3,7 +3,7 @@
 use super::{Cause, CauseKind, Cure, HostAction, Input, SpecEdit, Step, names};
 use crate::facts::identity::{Conflict, ForeignMember, ForeignOwner, Identification, KnownBackup};
 use crate::facts::inventory::ListedMember;
-use crate::facts::survey::Survey;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::urls::host_of;
 use crate::health::identity::checks::{describe_conflict, describe_loss};
 use crate::health::member_list::newest;
@@ -84,10 +84,7 @@ pub(super) fn restore(input: &Input<'_>) -> Cure {
     let backup = input.inventory.identity.as_deref().and_then(Identification::best_backup);
     match backup {
         Some(KnownBackup { id, taken_at, .. }) => {
-            let taken_at = whole_second(&taken_at.to_string());
-            let risk = format!(
-                "Writes after {taken_at} are lost, unless `quorate backup list` shows a change log that has them."
-            );
+            let risk = format!("Writes after {} are lost.", whole_second(&taken_at.to_string()));
             Cure::of([Step::command(&["restore", id])]).risk(risk)
         }
         None => super::data::restore(),
@@ -110,12 +107,19 @@ pub(super) fn lost_data(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause>
     let accept = Cure::of([accept(id)])
         .when("if the cluster was emptied or rebuilt on purpose")
         .risk("Retention may then remove the backups that have the old data.");
-    Some(
-        Cause::new(CauseKind::DataLost, Vec::new())
-            .evidence([describe_loss(recorded, loss)])
-            .cure(restore)
-            .cure(accept),
-    )
+    let cures = recover_from_stopped(survey).into_iter().chain([restore, accept]).collect();
+    Some(Cause { cures, ..Cause::new(CauseKind::DataLost, Vec::new()).evidence([describe_loss(recorded, loss)]) })
+}
+
+/// The members that serve may have started empty while another, which has the data, was down.
+fn recover_from_stopped(survey: &Survey<'_>) -> Option<Cure> {
+    let has_served = |member: &SurveyedMember<'_>| member.view.data_dir().is_some_and(|data| data.has_served);
+    let survivor = &survey.stopped().find(has_served).filter(|_| survey.any_serving())?.view.name;
+    let serving = survey.serving().map(|(view, _)| &view.name);
+    let stop = Step::on_hosts(HostAction::Stop, serving, "stop etcd");
+    let recover = Step::command(&["recover", &format!("-from={survivor}")]);
+    let cure = Cure::of([stop, recover]).when(format!("if {survivor}, which is stopped, still has the data"));
+    Some(cure.risk("Writes since the loss are lost."))
 }
 
 /// Returns a member's entry, if the member list has it at another address than the spec.

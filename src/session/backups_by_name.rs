@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
-use crate::backup::Repository;
+use crate::backup::log::{ChangeLog, ReplayedId};
+use crate::backup::{BackupScope, Repository};
 use crate::facts::identity::KnownBackup;
 use crate::spec::model::{BackupPolicy, Cluster};
 use crate::units::{Advised, ClusterName, Hinted};
@@ -17,7 +18,17 @@ type Listed = Result<BTreeMap<ClusterName, Vec<KnownBackup>>, Advised>;
 pub(super) struct BackupsByName(Mutex<BTreeMap<PathBuf, Listed>>);
 
 impl BackupsByName {
+    /// Includes the last moment of each change log.
     pub(super) fn of(&self, cluster: &Cluster) -> Result<Vec<KnownBackup>, Advised> {
+        let mut backups = self.stored(cluster)?;
+        if !backups.is_empty() {
+            backups.extend(last_moments(cluster, &backups));
+            backups.sort_by_key(|backup| backup.taken_at);
+        }
+        Ok(backups)
+    }
+
+    fn stored(&self, cluster: &Cluster) -> Result<Vec<KnownBackup>, Advised> {
         let named = |listed: &Listed| match listed {
             Ok(all) => Ok(all.get(&cluster.name).cloned().unwrap_or_default()),
             Err(error) => Err(error.clone()),
@@ -29,6 +40,22 @@ impl BackupsByName {
         let mut dirs = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         named(dirs.entry(cluster.backup.dir.clone()).or_insert_with(|| read(&cluster.backup)))
     }
+}
+
+/// A log that cannot be read adds nothing. The check `log-current` reports it.
+fn last_moments(cluster: &Cluster, backups: &[KnownBackup]) -> Vec<KnownBackup> {
+    let catalog = ChangeLog::of(cluster, &BackupScope::by_name(&cluster.name)).catalog().unwrap_or_default();
+    let moments = catalog.continued_bases().filter_map(|(base, end)| {
+        let backup = backups.iter().find(|backup| backup.id == base.backup)?;
+        Some(KnownBackup {
+            id: ReplayedId { base: &base.backup, revision: end.last }.to_string(),
+            taken_at: end.until,
+            revision: Some(end.last),
+            is_moment: true,
+            ..backup.clone()
+        })
+    });
+    moments.collect()
 }
 
 fn read(policy: &BackupPolicy) -> Listed {

@@ -9,7 +9,7 @@ impl Session {
     /// Observes the cluster, fetches the release for the final backup, and plans.
     pub(crate) async fn plan_destroy(&self, skips_backup: bool, events: Events<'_>) -> Result<Planned, SessionError> {
         self.check_hosts_are_ours(super::HostCommand::Destroy)?;
-        let mut live = self.observe_to(Intent::Preserve).await?;
+        let mut live = self.observe_to(Intent::Change).await?;
         let former_names = self.baseline().unwrap_or_default().former_names;
         let request = DestroyRequest { skips_backup, begun: self.begun_destruction(), former_names };
         let plan = self.decide(&mut live, events, |input, gathered| destroy::decide(input, &request, gathered)).await?;

@@ -9,7 +9,7 @@ use crate::execute::StopSignal;
 use crate::execute::world::RestoreWorld;
 use crate::knowledge::Feature;
 use crate::observe::declared_login;
-use crate::plan::identity::Intent;
+use crate::plan::identity::{Intent, check_source};
 use crate::plan::model::{Proof, RestoreSource, SavedV2, SavedV3, SnapshotFile};
 use crate::plan::restore::{self, Begin, RestoreInput};
 use crate::session::RestoreOrigin;
@@ -47,6 +47,7 @@ impl Session {
         if !self.is_named_by_path(source) && !opened.is_snapshot_file() {
             Box::pin(self.adopt_identity_of(&mut live, &opened.kept.manifest)).await;
             self.require_own_backup(&live, &opened.kept)?;
+            check_source(&live.observation.inventory, &opened.kept.manifest.known()).map_err(SessionError::Refused)?;
         }
         self.require_identity(&live, live.intent)?;
         Box::pin(self.check_not_running_elsewhere(&live)).await?;

@@ -42,7 +42,7 @@ struct Wanted {
 }
 
 enum Reading {
-    Done(Wanted),
+    Done(Box<Wanted>),
     NeedsCluster(Revision),
 }
 
@@ -72,14 +72,14 @@ impl Session {
         // A replay takes time, so it comes before the observation, unless the cluster's history may do.
         let reading = match source {
             RestoreOrigin::Log(Target::Revision(revision)) => Reading::NeedsCluster(*revision),
-            _ => Reading::Done(self.read_source(source, filter, events).await?),
+            _ => Reading::Done(Box::new(self.read_source(source, filter, events).await?)),
         };
         let mut live = self.observe_to(Intent::ReplaceData).await?;
         let through = self.decide(&mut live, events, |input, _| Ok(keys::member(input)?)).await;
         let through = through.map_err(|error| self.with_diagnosis(error, &live))?;
         let client = run::client(&live, &through)?;
         let wanted = match reading {
-            Reading::Done(wanted) => wanted,
+            Reading::Done(wanted) => *wanted,
             Reading::NeedsCluster(revision) => self.read_revision(&client, revision, filter, events).await?,
         };
         if let Some(backup) = wanted.stored.as_ref().filter(|_| !self.is_named_by_path(source)) {

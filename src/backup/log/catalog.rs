@@ -170,6 +170,13 @@ impl Catalog {
         self.timelines.values().filter_map(Timeline::end).map(|extent| extent.until).max()
     }
 
+    /// Returns each base that the log continues beyond, with the end of its timeline.
+    pub fn continued_bases(&self) -> impl Iterator<Item = (&Base, Extent)> {
+        let ends = self.timelines.values().filter_map(|timeline| Some((timeline, timeline.end()?)));
+        let all = ends.flat_map(|(timeline, end)| timeline.bases.iter().map(move |base| (base, end)));
+        all.filter(|(base, end)| base.revision < end.last)
+    }
+
     /// Returns the marked bases, whether or not their backups exist.
     pub fn bases(&self) -> impl Iterator<Item = (TimelineId, &Base)> {
         self.timelines.iter().flat_map(|(id, timeline)| timeline.bases.iter().map(|base| (*id, base)))

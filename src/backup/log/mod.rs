@@ -29,7 +29,7 @@ use std::path::{Path, PathBuf};
 pub(crate) use block_queue::{BlockQueue, Position, Sealed, tail_digest};
 pub(crate) use catalog::{Base, Catalog, Extent, TimelineId};
 pub use error::LogError;
-pub(crate) use replay::{LogCheck, parse_replayed_id};
+pub(crate) use replay::{LogCheck, ReplayedId, parse_replayed_id};
 pub(crate) use restorable::{Restorable, Route, Target};
 pub(crate) use scrub::Upkeep;
 pub(crate) use search::{Found, Matches, Recorded, Search, SearchResult};

@@ -28,6 +28,12 @@ pub(crate) struct ReplayedId<'a> {
     pub revision: Revision,
 }
 
+impl std::fmt::Display for ReplayedId<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{}-r{}", self.base, self.revision)
+    }
+}
+
 pub(crate) fn parse_replayed_id(id: &str) -> Option<ReplayedId<'_>> {
     let (base, revision) = id.rsplit_once("-r")?;
     Some(ReplayedId { base, revision: Revision(revision.parse().ok()?) })
@@ -100,7 +106,7 @@ impl ChangeLog {
             let (snapshot, sha256) =
                 rebuilt::write(&replay.history, replay.compacted, (&base.kept.path, scratch.path()))?;
             let manifest = Manifest {
-                id: format!("{}-r{revision}", route.base.backup),
+                id: ReplayedId { base: &route.base.backup, revision }.to_string(),
                 taken_at: take::rfc3339(replay.at.to_utc()),
                 v3: Some(V3Content { size: snapshot.size, sha256, revision, keys: None }),
                 v2: None,

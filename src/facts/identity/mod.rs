@@ -108,15 +108,25 @@ impl Identification {
 
     /// Returns the backups that are the cluster's own or, if it has no known identity, all that have its name.
     pub fn own_backups(&self) -> impl DoubleEndedIterator<Item = &KnownBackup> {
-        let named = self.backups.iter().flatten().flatten();
+        let named = self.named_backups().filter(|backup| !backup.is_moment);
         named.filter(|backup| self.record.as_ref().is_none_or(|own| own.ownership(backup) == Ownership::Own))
     }
 
-    /// Returns the backup with the most recent data from before any loss.
+    /// Returns the backup with the most recent data from before any loss, unless it is unclear which cluster is meant.
     pub fn best_backup(&self) -> Option<&KnownBackup> {
         match &self.record {
-            Some(record) => record.best_backup(self.backups.iter().flatten().flatten()),
-            None => self.own_backups().rfind(|backup| !backup.follows_loss()),
+            Some(record) => record.best_backup(self.named_backups()),
+            None if self.stored_clusters().len() > 1 => None,
+            None => self.named_backups().rfind(|backup| !backup.follows_loss()),
         }
+    }
+
+    /// Returns the newest record of each cluster that has backups under the declared name.
+    pub fn stored_clusters(&self) -> Vec<&IdentityRecord> {
+        IdentityRecord::distinct(self.named_backups().rev().filter_map(|backup| backup.record.as_ref()))
+    }
+
+    fn named_backups(&self) -> impl DoubleEndedIterator<Item = &KnownBackup> {
+        self.backups.iter().flatten().flatten()
     }
 }

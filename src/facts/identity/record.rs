@@ -67,7 +67,7 @@ pub(crate) struct Loss {
     pub at: Timestamp,
     pub cluster_id: ClusterId,
     pub revision: Option<Revision>,
-    /// It had an earlier state of its own data, as after a machine's snapshot was reverted.
+    /// It had its first keys, as after a machine's snapshot was reverted, so those cannot show that the data is back.
     pub had_own_data: bool,
 }
 
@@ -80,7 +80,7 @@ pub(crate) struct KnownMember {
     pub client_url: Option<String>,
 }
 
-/// What a backup's manifest shows about its cluster.
+/// What a backup's manifest shows about its cluster. The last moment of a change log counts as a backup too.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct KnownBackup {
     pub id: String,
@@ -89,6 +89,8 @@ pub(crate) struct KnownBackup {
     pub revision: Option<Revision>,
     /// `None` if an earlier release took it.
     pub record: Option<IdentityRecord>,
+    /// It has to be replayed from the change log.
+    pub is_moment: bool,
 }
 
 /// Whose a backup with the cluster's name is.
@@ -176,6 +178,17 @@ impl IdentityRecord {
 
     pub fn is_same_cluster(&self, other: &Self) -> bool {
         self.has_identity(other.identity) || other.has_identity(self.identity)
+    }
+
+    /// Returns the first record of each cluster.
+    pub fn distinct<'r>(records: impl Iterator<Item = &'r Self>) -> Vec<&'r Self> {
+        let mut clusters: Vec<&Self> = Vec::new();
+        for record in records {
+            if !clusters.iter().any(|known| known.is_same_cluster(record)) {
+                clusters.push(record);
+            }
+        }
+        clusters
     }
 
     pub fn ownership(&self, backup: &KnownBackup) -> Ownership {

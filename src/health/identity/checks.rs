@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 
 use crate::facts::identity::{
-    Conflict, DataDoubt, DataVerdict, ForeignMember, ForeignOwner, Identification, IdentityVerdict, Loss, Position,
+    Conflict, DataDoubt, DataVerdict, ForeignMember, ForeignOwner, Identification, IdentityRecord, IdentityVerdict,
+    Loss, Position,
 };
 use crate::facts::survey::Survey;
 use crate::health::cluster::is_without_data;
@@ -110,6 +111,16 @@ fn describe_owner(cluster: &Cluster, member: &ForeignMember) -> String {
         (ForeignOwner::Unknown, Some(id)) => format!("the unknown cluster {id}"),
         (ForeignOwner::Unknown, None) => "an unknown cluster".to_owned(),
     }
+}
+
+/// Lists clusters that have one name, each with its identity and an address.
+pub(crate) fn describe_clusters(records: &[&IdentityRecord]) -> String {
+    let describe = |record: &&IdentityRecord| {
+        let place = record.members.first().map(|member| format!(" at {}", member.peer_url)).unwrap_or_default();
+        format!("{}{place}", record.identity)
+    };
+    let each: Vec<String> = records.iter().map(describe).collect();
+    listed(each.iter().map(String::as_str))
 }
 
 fn describe_names(names: &BTreeSet<ClusterName>) -> String {

@@ -64,21 +64,23 @@ pub(super) fn judge(case: &Case<'_>, own: &mut IdentityRecord) -> Result<Outcome
 fn judge_break(case: &Case<'_>, own: &mut IdentityRecord, recorded: &Position, observed: &Position) -> Outcome {
     let likeness = likeness(case, recorded);
     let has_new_id = observed.cluster_id != recorded.cluster_id;
+    let is_behind = recorded.is_ahead_of(observed);
     let has_own_marker =
         case.sightings.iter().filter_map(|sighting| sighting.marker).any(|marker| own.is_same_cluster(&marker.record));
     // A v2 restore keeps the raft log, so it leaves no sign there.
     let looks_restored = observed.is_restored || (observed.has_v2_keys && recorded.has_v2_keys);
     let is_explained = match (&own.loss, likeness) {
         // The data is back: its disk was mounted, or it was restored by hand.
-        (Some(loss), Some(Likeness::Same)) if loss.cluster_id != observed.cluster_id => true,
-        (Some(loss), Some(Likeness::Same)) if !loss.had_own_data => {
-            observed.is_restored || !recorded.is_ahead_of(observed)
+        (Some(loss), Some(Likeness::Same)) if loss.cluster_id != observed.cluster_id || !loss.had_own_data => {
+            observed.is_restored || (!has_new_id && !is_behind)
         }
         (Some(_), _) => false,
         (None, _) if !recorded.has_data() && recorded.revision.is_some() => {
             has_own_marker || looks_restored || !observed.has_data()
         }
-        (None, Some(Likeness::Same)) => has_new_id || (observed.is_restored && !recorded.is_restored),
+        // An application may write the same first keys into an empty cluster, so they prove no restore.
+        (None, Some(Likeness::Same)) if has_new_id => looks_restored || (has_own_marker && !is_behind),
+        (None, Some(Likeness::Same)) => observed.is_restored && !recorded.is_restored,
         (None, None) => has_new_id && looks_restored,
         (None, Some(_)) => false,
     };
@@ -92,12 +94,13 @@ fn judge_break(case: &Case<'_>, own: &mut IdentityRecord, recorded: &Position, o
         return Outcome::OtherCluster;
     }
     own.cluster_ids.insert(observed.cluster_id);
-    own.loss.get_or_insert(Loss {
+    let loss = own.loss.get_or_insert(Loss {
         at: observed.at,
         cluster_id: observed.cluster_id,
         revision: observed.revision,
-        had_own_data: likeness == Some(Likeness::Same),
+        had_own_data: false,
     });
+    loss.had_own_data |= likeness == Some(Likeness::Same);
     Outcome::Judged(DataVerdict::Lost)
 }
 
@@ -116,7 +119,8 @@ fn is_mixed(case: &Case<'_>, own: &IdentityRecord, observed: &Position) -> bool 
 pub(super) fn unrecorded_rewind<'a>(case: &Case<'a>, own: &IdentityRecord) -> Result<Option<&'a Rewind>, Need> {
     let position = own.position.as_ref().map(|position| position.at);
     let updated = own.history.max(position).max(own.loss.as_ref().map(|loss| loss.at));
-    Ok(case.evidence.rewind.or_need(Need::Rewind)?.as_ref().filter(|rewind| Some(rewind.ended) > updated))
+    let rewind = case.evidence.rewind.or_need(Need::Rewind)?.as_ref();
+    Ok(rewind.filter(|rewind| Some(rewind.ended) > updated && !(rewind.is_recovery && own.loss.is_some())))
 }
 
 fn reading<'a>(case: &Case<'a>) -> Option<&'a Reading> {
@@ -134,6 +138,11 @@ pub(super) fn has_own_keys(case: &Case<'_>, own: &IdentityRecord) -> Result<bool
     let Some(recorded) = own.position.as_ref().filter(|position| !position.keys.is_empty()) else { return Ok(false) };
     case.evidence.reading.or_need(Need::Reading)?;
     Ok(likeness(case, recorded) == Some(Likeness::Same))
+}
+
+/// Whether the raft log shows that the serving cluster was built from a snapshot.
+pub(super) fn is_restored(case: &Case<'_>) -> bool {
+    live_position(case).is_some_and(|position| position.is_restored)
 }
 
 fn is_sample_due(case: &Case<'_>, own: &IdentityRecord, observed: &Position) -> bool {

@@ -116,10 +116,12 @@ fn is_in_own_place(case: &Case<'_>, own: &IdentityRecord, sighting: &Sighting<'_
     is_restored_on_new_hosts(case, own, sighting.cluster_id)
 }
 
-/// A copy that was seeded from a backup has the same keys, so the cluster must also have left its old hosts.
+/// A copy that was seeded from a backup has the same keys, so the cluster must also have left its old hosts. External
+/// members have no marker that would tell such a copy from the original.
 fn is_restored_on_new_hosts(case: &Case<'_>, own: &IdentityRecord, id: Option<ClusterId>) -> Result<bool, Need> {
     let is_whole = case.sightings.iter().all(|sighting| sighting.cluster_id.is_none_or(|other| Some(other) == id));
-    if id.is_none() || id != known::observed_id(case) || !is_whole || !data::has_own_keys(case, own)? {
+    let is_restored = !case.cluster.runtime.is_external() && data::is_restored(case);
+    if !is_restored || id != known::observed_id(case) || !is_whole || !data::has_own_keys(case, own)? {
         return Ok(false);
     }
     Ok(case.evidence.elsewhere.or_need(Need::Elsewhere(Box::new(own.clone())))?.is_empty())

@@ -54,6 +54,8 @@ pub(crate) enum Lookup<T> {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Rewind {
     pub ended: Timestamp,
+    /// It has kept one member's data, so it cures a loss only if that member had it all.
+    pub is_recovery: bool,
     /// The addresses that its spec declared.
     pub addresses: Vec<String>,
 }

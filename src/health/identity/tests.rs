@@ -5,7 +5,8 @@ use std::sync::Arc;
 use super::*;
 use crate::facts::identity::{DataDoubt, ForeignOwner, HostMarker, RunNote};
 use crate::plan::identity::{Intent, declared, require};
-use crate::plan::tests::builders::{Situation, healthy, member_id, name};
+use crate::plan::tests::builders::{Situation, empty_hosts, healthy, member_id, name};
+use crate::spec::model::{External, Runtime};
 use crate::units::{ClusterId, RaftIndex};
 
 const PROD: ClusterId = ClusterId(0xc0ff_ee00);
@@ -99,7 +100,14 @@ fn restored(situation: Situation, id: ClusterId) -> Situation {
 }
 
 fn backup(id: &str, seconds: u64, record: Option<IdentityRecord>) -> KnownBackup {
-    KnownBackup { id: id.to_owned(), taken_at: at(seconds), cluster_id: PROD, revision: Some(REVISION), record }
+    KnownBackup {
+        id: id.to_owned(),
+        taken_at: at(seconds),
+        cluster_id: PROD,
+        revision: Some(REVISION),
+        record,
+        is_moment: false,
+    }
 }
 
 fn staging_record() -> IdentityRecord {
@@ -177,12 +185,12 @@ fn a_cluster_with_the_same_ids_on_other_machines_is_another_one() {
 }
 
 #[test]
-fn a_lower_revision_is_a_loss_that_only_a_restore_may_touch() {
+fn a_lower_revision_is_a_loss_that_only_a_restore_or_a_recovery_may_touch() {
     let emptied = with_data(marked(prod(), &first_record()), PROD, 1);
     let sources = Sources::with_state().keys(Vec::new());
     assert_eq!(sources.identify(&emptied).data, DataVerdict::Lost);
     assert_eq!(sources.refusals(&emptied, Intent::Change), ["data-kept"]);
-    assert_eq!(sources.refusals(&emptied, Intent::Recover), ["data-kept"]);
+    assert!(sources.refusals(&emptied, Intent::Recover).is_empty());
     assert!(sources.refusals(&emptied, Intent::ReplaceData).is_empty());
     assert!(sources.refusals(&emptied, Intent::Preserve).is_empty());
 }
@@ -201,6 +209,34 @@ fn a_loss_stays_when_new_writes_pass_the_recorded_revision() {
     assert_eq!((id, accepted.identity), (PROD, first_record().identity));
     let after = Sources { recorded: Some(accepted), now: 400, ..later };
     assert_eq!(after.identify(&refilled).data, DataVerdict::Kept);
+}
+
+#[test]
+fn a_recovery_ends_a_loss_only_if_it_brings_the_data_back() {
+    let lost = Sources::with_state().keys(Vec::new()).identify(&with_data(prod(), PROD, 1));
+    let rewind = Rewind { ended: at(150), is_recovery: true, addresses: Vec::new() };
+    let recovered = Sources { recorded: lost.record, rewind: Some(rewind), now: 200, ..Sources::fresh() };
+    assert_eq!(recovered.identify(&prod()).data, DataVerdict::Kept);
+    assert_eq!(recovered.keys(Vec::new()).identify(&with_data(prod(), PROD, 1)).data, DataVerdict::Lost);
+}
+
+#[test]
+fn first_keys_that_an_application_has_written_again_prove_no_restore() {
+    for id in [PROD, OTHER] {
+        let refilled = |revision| with_data(marked(prod(), &first_record()), id, revision);
+        let first = Sources::with_state().identify(&refilled(12));
+        assert_eq!(first.data, DataVerdict::Lost);
+        let later = Sources { recorded: first.record, now: 200, ..Sources::fresh() };
+        assert_eq!(later.identify(&refilled(20_000)).data, DataVerdict::Lost);
+    }
+}
+
+#[test]
+fn no_backup_is_suggested_if_several_clusters_have_the_name() {
+    let own = backup("b1", 10, Some(first_record()));
+    let found = |backups| Sources { backups, ..Sources::fresh() }.identify(&empty_hosts("3.5.21"));
+    assert_eq!(found(vec![own.clone()]).best_backup(), Some(&own));
+    assert_eq!(found(vec![own, backup("b2", 20, Some(staging_record()))]).best_backup(), None);
 }
 
 #[test]
@@ -227,7 +263,7 @@ fn a_restore_by_quorate_or_by_hand_is_no_loss() {
     assert_eq!((&by_hand.identity, &by_hand.data), (&IdentityVerdict::Own, &DataVerdict::Kept));
     assert_eq!(by_hand.record.unwrap().identity, first_record().identity);
 
-    let rewind = Rewind { ended: at(50), addresses: Vec::new() };
+    let rewind = Rewind { ended: at(50), is_recovery: false, addresses: Vec::new() };
     let seeded = Sources { rewind: Some(rewind), ..Sources::with_state() }.keys(keys("seed"));
     assert_eq!(seeded.identify(&restored(prod(), OTHER)).data, DataVerdict::Kept);
 }
@@ -246,6 +282,10 @@ fn a_copy_is_not_the_cluster_while_that_serves_on_its_old_hosts() {
     recorded.members.iter_mut().for_each(|member| member.peer_url = member.peer_url.replace("10.0.", "10.9."));
     let moved = Sources { recorded: Some(recorded), ..Sources::fresh() };
     assert_eq!(moved.identify(&restored(prod(), OTHER)).identity, IdentityVerdict::Own);
+    assert_eq!(owners(&moved.identify(&with_data(prod(), OTHER, 20_000))).len(), 3, "it only has the same first keys");
+    let external = Runtime::External(External { endpoint: None, http_port: None });
+    let external = restored(prod(), OTHER).declared(|cluster| cluster.runtime = external);
+    assert_eq!(owners(&moved.identify(&external)).len(), 3);
     let copied = Sources { elsewhere: vec!["http://10.9.0.11:2380".to_owned()], ..moved };
     assert_eq!(owners(&copied.identify(&restored(prod(), OTHER))).len(), 3);
 }
@@ -284,8 +324,10 @@ fn a_plan_that_undoes_another_checkouts_run_says_so() {
     let declared = declared::after_run(&upgrade.cluster, &upgrade.inventory, &run);
     let marker = Arc::new(HostMarker { record: first_record(), has_left: false, declared });
     let warnings = |version: &str, is_own_run: bool| {
-        let mut situation =
-            healthy("3.6.14").to(version).every_facts(|facts| facts.data_dir.marker = Some(marker.clone()));
+        let mut situation = healthy("3.6.14")
+            .to(version)
+            .by(&["3.6.14", version])
+            .every_facts(|facts| facts.data_dir.marker = Some(marker.clone()));
         let plan = situation.plan().unwrap();
         situation.inventory.identity = Some(Sources::fresh().identify(&situation).into());
         declared::undone_runs(&plan, &situation.cluster, &situation.inventory, |_| is_own_run)

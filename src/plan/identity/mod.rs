@@ -2,6 +2,7 @@
 
 pub(crate) mod declared;
 
+use crate::facts::identity::KnownBackup;
 use crate::health::identity::checks;
 use crate::health::one;
 use crate::plan::input::Creation;
@@ -11,13 +12,13 @@ use crate::plan::prelude::*;
 /// What a command would do to the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Intent {
-    /// It keeps what the cluster has, as a backup does, or proves by itself whose cluster it is, as `destroy` does.
+    /// It keeps what the cluster has, as a backup does.
     Preserve,
-    /// It changes members, and leaves the data as it is.
+    /// It changes or removes members.
     Change,
     /// It puts other data in the place of the cluster's, which also cures a loss.
     ReplaceData,
-    /// It may give up the latest writes.
+    /// It keeps one member's data, which may lack the latest writes, or be what the others have lost.
     Recover,
 }
 
@@ -32,7 +33,7 @@ pub(crate) fn require(cluster: &Cluster, inventory: &Inventory, intent: Intent) 
         judged,
         "quorate acts only on the cluster that the spec declares",
     );
-    if matches!(intent, Intent::Change | Intent::Recover) {
+    if intent == Intent::Change {
         let expected = "a loss of data must be restored or accepted before anything else changes";
         findings.require(PlanRule::DataKept, None, checks::data_kept(found), expected);
     }
@@ -52,8 +53,13 @@ pub(crate) fn check_creation(input: &Input<'_>, is_new_cluster: bool) -> Result<
         return Ok(None);
     }
     let name = &input.cluster.name;
+    let stored = found.stored_clusters();
     let restore = match found.best_backup() {
         Some(backup) => format!("to bring its data back, run `quorate restore {}`", backup.id),
+        None if found.record.is_none() && stored.len() > 1 => format!(
+            "several clusters have that name: {}. To bring one back, pin its `identity` in the cluster block",
+            checks::describe_clusters(&stored)
+        ),
         None => "if its data is lost, run `quorate restore BACKUP`".to_owned(),
     };
     let afresh = "To create a new, empty cluster, run `quorate apply -new-cluster`";
@@ -86,6 +92,24 @@ pub(crate) fn check_creation(input: &Input<'_>, is_new_cluster: bool) -> Result<
     let expected = "a new, empty cluster must not replace one that has served clients";
     findings.rule(PlanRule::ClusterIsNew).refuse(Finding { observed, expected, hint });
     Err(findings.refusals)
+}
+
+/// Refuses to restore a backup of what was left after a loss, because that would end the loss without curing it.
+pub(crate) fn check_source(inventory: &Inventory, source: &KnownBackup) -> Result<(), Vec<Refusal>> {
+    let Some(found) = inventory.identity.as_deref() else { return Ok(()) };
+    let open_loss = found.record.as_ref().filter(|own| own.loss.is_some());
+    let is_of_same_history =
+        open_loss.zip(source.record.as_ref()).is_some_and(|(own, then)| own.history == then.history);
+    let mut findings = Findings::default();
+    if source.follows_loss() && is_of_same_history {
+        let earlier = found.best_backup().map_or("BACKUP", |backup| &backup.id);
+        findings.rule(PlanRule::DataKept).refuse(Finding {
+            observed: format!("{} is from after the cluster lost its data", source.id),
+            expected: "a restore must bring the lost data back, unless the loss has been accepted",
+            hint: format!("for the data from before the loss, run `quorate restore {earlier}`"),
+        });
+    }
+    findings.stop_if_refused()
 }
 
 /// Refuses to build a cluster while its other members serve at these peer URLs.

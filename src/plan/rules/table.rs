@@ -204,7 +204,7 @@ plan_rules! {
     ClusterIdentity: "cluster-identity",
         "The declared addresses must lead to the cluster that the spec's `identity`, the state, the hosts and the backups know.",
         "An address may be mistyped or reused, and a command would then change another cluster.",
-        "Correct the addresses. If the cluster was really rebuilt, run `quorate state accept CLUSTER_ID`.";
+        "Correct the addresses. If the cluster was really rebuilt, run `quorate state accept` with its cluster ID.";
     ClusterIsNew: "cluster-is-new",
         "An empty cluster is created only if neither the spec's `identity`, a host nor the store of the backups knows the cluster.",
         "After the loss of the hosts and the state, clients would find an empty cluster where their data was.",
@@ -212,7 +212,7 @@ plan_rules! {
     DataKept: "data-kept",
         "The cluster must have every revision that the state, the hosts or the backups have recorded, unless it was restored.",
         "Members that start on empty or reverted disks form a healthy cluster, which has lost its data.",
-        "Run `quorate restore BACKUP`. If the loss was intended, run `quorate state accept CLUSTER_ID`.";
+        "Run `quorate restore BACKUP`. If the loss was intended, run `quorate state accept` with its cluster ID.";
     MinMembers: "min-members",
         "A plan must end with at least `min_members` voters.",
         "A generated member list may come back incomplete, and healthy members would then be removed.",

@@ -3,6 +3,7 @@
 use crate::backup::log::ChangeLog;
 use crate::backup::{BackupScope, Manifest, Repository, StoredBackup};
 use crate::facts::identity::{IdentityRecord, Ownership};
+use crate::health::identity::checks::describe_clusters;
 use crate::observe::Purpose;
 use crate::plan::data_swap::{self, Notes};
 use crate::plan::findings::{Finding, Findings};
@@ -10,7 +11,6 @@ use crate::plan::rules::PlanRule;
 use crate::session::observe::Scope;
 use crate::session::prelude::*;
 use crate::session::records::scope_of;
-use crate::spec::listed;
 
 impl Session {
     pub(crate) fn backup_scope(&self) -> BackupScope {
@@ -34,27 +34,18 @@ impl Session {
             return Ok(());
         }
         let scope = BackupScope::by_name(&self.cluster.name);
-        let mut clusters: Vec<IdentityRecord> = Vec::new();
         let backups = scope.own(Repository::of(&self.cluster.backup).list()?);
-        for record in backups.into_iter().rev().filter_map(|backup| backup.manifest.identity) {
-            if !clusters.iter().any(|known| known.is_same_cluster(&record)) {
-                clusters.push(record);
-            }
-        }
+        let clusters =
+            IdentityRecord::distinct(backups.iter().rev().filter_map(|backup| backup.manifest.identity.as_ref()));
         if clusters.len() < 2 {
             return Ok(());
         }
-        let describe = |record: &IdentityRecord| {
-            let place = record.members.first().map(|member| format!(" at {}", member.peer_url)).unwrap_or_default();
-            format!("{}{place}", record.identity)
-        };
-        let each: Vec<String> = clusters.iter().map(describe).collect();
         let mut findings = Findings::default();
         findings.rule(PlanRule::ClusterIdentity).refuse(Finding {
             observed: format!(
                 "the store has backups of several clusters named {}: {}",
                 self.cluster.name,
-                listed(each.iter().map(String::as_str))
+                describe_clusters(&clusters)
             ),
             expected: "it must be clear which of them this spec declares",
             hint: "set `identity` in the cluster block to that cluster's",

@@ -83,8 +83,12 @@ impl Session {
     pub(super) fn latest_rewind(&self) -> Option<Rewind> {
         let runs = changing_runs(&self.state, &self.cluster.name).ok()?.take(MAX_RUNS_READ);
         let run = runs.filter_map(|(_, run)| run.ok()).find(has_rewound)?;
-        let addresses = run.plan.ok()?.declared.members.into_iter().map(|member| member.address).collect();
-        Some(Rewind { ended: Timestamp::parse(&run.journal.lines.last()?.at)?, addresses })
+        let plan = run.plan.ok()?;
+        Some(Rewind {
+            ended: Timestamp::parse(&run.journal.lines.last()?.at)?,
+            is_recovery: plan.kind.recovers(),
+            addresses: plan.declared.members.into_iter().map(|member| member.address).collect(),
+        })
     }
 }
 

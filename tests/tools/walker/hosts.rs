@@ -20,6 +20,7 @@ const HOSTS: usize = SLOTS + 1;
 pub struct Slot(usize);
 
 impl Slot {
+    pub const FIRST: Self = Self(0);
     /// The host of the second cluster, which [`Self::all`] leaves out.
     pub const NEIGHBOR: Self = Self(SLOTS);
 
@@ -197,12 +198,17 @@ impl Hosts {
         self.dir.join("store")
     }
 
-    pub fn spec_blocks(&self) -> String {
+    fn members_dir(&self, slot: Slot) -> PathBuf {
+        self.dir.join(if slot == Slot::NEIGHBOR { "others" } else { "members" })
+    }
+
+    /// Returns the connection and the runtime of the cluster that has this slot.
+    pub fn spec_blocks(&self, slot: Slot) -> String {
         if self.is_adopted() {
             let config = self.dir.join("lab/ssh_config");
             format!("  connection \"ssh\" {{ config_file = {config:?} }}\n  runtime \"systemd\" {{ adopt = true }}")
         } else {
-            format!("  connection \"local\" {{}}\n  runtime \"process\" {{ dir = {:?} }}", self.dir.join("members"))
+            format!("  connection \"local\" {{}}\n  runtime \"process\" {{ dir = {:?} }}", self.members_dir(slot))
         }
     }
 
@@ -224,7 +230,7 @@ impl Hosts {
         }
         let variables = r#"home=$0 data=$0/data files=$0/args
             pid=$(find /proc -maxdepth 2 -path '/proc/[0-9]*/exe' -lname "$home/etcd*" 2>/dev/null | cut -d/ -f3)"#;
-        let home = self.dir.join("members").join(slot.to_string());
+        let home = self.members_dir(slot).join(slot.to_string());
         shell::output(Command::new("bash").arg("-c").arg(format!("{variables}\n{script}")).arg(home))
     }
 
@@ -271,6 +277,8 @@ impl Drop for Hosts {
         if self.dir.join("lab").exists() {
             let _ = shell::output(&mut self.lab("down"));
         }
-        let _ = shell::output(Command::new(self.tests.join("cluster/stop")).arg(self.dir.join("members")));
+        for slot in [Slot::FIRST, Slot::NEIGHBOR] {
+            let _ = shell::output(Command::new(self.tests.join("cluster/stop")).arg(self.members_dir(slot)));
+        }
     }
 }

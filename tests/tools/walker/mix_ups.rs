@@ -4,6 +4,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::SystemTime;
 
+use crate::hosts::Slot;
 use crate::spec::{Presence, Spec, Typo};
 use crate::steps::Order;
 use crate::walk::Walk;
@@ -20,7 +21,8 @@ impl Walk<'_> {
     pub fn mistype(&mut self, member: Option<usize>, order: Order) -> Checked {
         let right = self.spec.clone();
         let present = right.with_presence(Presence::Present);
-        let slot = member.map(|number| present[number % present.len()]);
+        // Plain processes are found by the cluster's directory, so there it is all or none.
+        let slot = member.filter(|_| self.client.hosts.is_adopted()).map(|number| present[number % present.len()]);
         if order == Order::Restore {
             self.quorate.run(&["backup"])?;
         }
@@ -28,7 +30,7 @@ impl Walk<'_> {
         // Only a pin can tell a checkout without state which of two clusters with one name is meant.
         let pin = self.identity.clone().filter(|_| self.has_lost_state);
         self.declare(Spec { typo: Some(slot.map_or(Typo::AllMembers, Typo::Member)), pin, ..right.clone() })?;
-        let replace = format!("-replace={}", Spec::mistyped_name(self.client.hosts, slot));
+        let replace = format!("-replace={}", slot.unwrap_or(Slot::NEIGHBOR));
         let args: &[&str] = match order {
             Order::Apply => &["apply"],
             Order::Replace => &["apply", &replace],

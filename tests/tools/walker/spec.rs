@@ -118,12 +118,6 @@ impl Spec {
         Self { is_store_shared: true, typo: Some(Typo::AllMembers), ..Self::new(version) }
     }
 
-    /// Returns the name of the member that has the second cluster's address. Plain processes are found by their names, so
-    /// there the name is mistyped too.
-    pub fn mistyped_name(hosts: &Hosts, slot: Option<Slot>) -> Slot {
-        slot.filter(|_| hosts.is_adopted()).unwrap_or(Slot::NEIGHBOR)
-    }
-
     pub fn member(&mut self, slot: Slot) -> &mut Member {
         &mut self.members[slot.index()]
     }
@@ -207,7 +201,7 @@ impl Spec {
     password = "{ADMIN_PASSWORD}"
   }}
 "#,
-            runtime = hosts.spec_blocks()
+            runtime = hosts.spec_blocks(if self.typo == Some(Typo::AllMembers) { Slot::NEIGHBOR } else { Slot::FIRST })
         );
         if let Some(identity) = &self.pin {
             text += &format!("  identity = \"{identity}\"\n");
@@ -229,14 +223,14 @@ impl Spec {
             }
             member_block(&name.to_string(), attributes)
         };
-        let mistyped = |slot| block(Self::mistyped_name(hosts, slot), hosts.place(Slot::NEIGHBOR, false), "present");
+        let mistyped = |slot| block(slot, hosts.place(Slot::NEIGHBOR, false), "present");
         if self.typo == Some(Typo::AllMembers) {
-            return mistyped(None);
+            return mistyped(Slot::NEIGHBOR);
         }
         let mut text = String::new();
         for slot in Slot::all() {
             text += &match self.members[slot.index()].presence {
-                _ if self.typo == Some(Typo::Member(slot)) => mistyped(Some(slot)),
+                _ if self.typo == Some(Typo::Member(slot)) => mistyped(slot),
                 Presence::Undeclared => continue,
                 Presence::Present => block(slot, self.place(hosts, slot), "present"),
                 Presence::Absent => block(slot, self.place(hosts, slot), "absent"),

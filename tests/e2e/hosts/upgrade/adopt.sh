@@ -15,9 +15,9 @@ listing_script='set -eu
 data=$1 binary=$2
 find / -xdev \( -path /proc -o -path /sys -o -path /dev -o -path /run -o -path /tmp -o -path /var/log \
   -o -path /usr/local/lib/quorate -o -path /var/lib/systemd -o -path /var/lib/private -o -path "$data" \
-  -o -path "$data.quorate-*" \) -prune -o -path "$binary" -printf "%p %y %m %u:%g\n" \
+  -o -path "$data.quorate[-.]*" \) -prune -o -path "$binary" -printf "%p %y %m %u:%g\n" \
   -o -type d -printf "%p %y %m %u:%g\n" -o -printf "%p %y %m %u:%g %s %T@ %l\n" | sort
-find /etc /opt /srv /root /home /usr/local \( -path /usr/local/lib/quorate -o -path "$data" -o -path "$data.quorate-*" \) -prune \
+find /etc /opt /srv /root /home /usr/local \( -path /usr/local/lib/quorate -o -path "$data" -o -path "$data.quorate[-.]*" \) -prune \
   -o -type f ! -path "$binary" -exec sha256sum {} + | sort -k2'
 list_host() {
   on_host "$2" sh -s -- "$(printf '%q ' "$DATA" "$BINARY")" <<<"$listing_script" >"$WORK/$2.$1"
@@ -85,7 +85,7 @@ own_disk() {
   on_host "$1" 'mkdir -p /mnt/small && mount -t tmpfs -o size=50m none /mnt/small &&
     mkdir /mnt/small/etcd && mount -t tmpfs -o size=700m none /mnt/small/etcd'
 }
-forget() { on_host "$2" "rm -rf $(printf %q "$1").quorate-* /usr/local/lib/quorate"; }
+forget() { on_host "$2" "rm -rf $(printf %q "$1").quorate[-.]* /usr/local/lib/quorate"; }
 
 host_client='client = { ca = "/etc/etcd/pki/ca.crt", cert = "/etc/etcd/pki/client.crt", key = "/etc/etcd/pki/client.key" }'
 deploy='user = "deploy"' sudo='become = "sudo"'

@@ -149,11 +149,8 @@ for page in hooks reboot prepare-stop maintain self-healing; do commands "$page"
 # hosts/members/terraform.sh runs these.
 commands terraform | sed "s/^/terraform: /" >>"$WORK/typed"
 
-# identity/basic.sh runs these.
-commands identity | sed "s/^/identity: /" >>"$WORK/typed"
-
-# versions/exposure.sh runs these.
-commands exposure | sed "s/^/exposure: /" >>"$WORK/typed"
+# versions/exposure.sh and identity/basic.sh run these.
+for page in exposure identity; do commands "$page" | sed "s/^/$page: /" >>"$WORK/typed"; done
 
 # e2e/local/fleet/basic.sh and team.sh run these.
 for page in fleets sweep-in-shards rename; do commands "$page" | sed "s/^/$page: /" >>"$WORK/typed"; done

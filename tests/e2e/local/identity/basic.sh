@@ -46,10 +46,11 @@ good=$(back_up)
 start_empty
 run_expect 2 quorate drift
 assert_contains "$OUT" "data-kept (critical)"
-assert_contains "$OUT" "quorate restore $good"
+assert_contains "$OUT" "restore $good"
 refuses data-kept restart -auto-approve
+refuses data-kept destroy -auto-approve
 back_up >/dev/null
-back_up >/dev/null
+refuses data-kept restore -auto-approve "$(back_up)"
 assert_file "$STORE/$good/manifest.json"
 run_expect 0 quorate restore -auto-approve "$good"
 assert_eq "$(owner) $(identity)" "prod $prod_identity" "the data and the identity after the restore"
@@ -67,7 +68,7 @@ assert_contains "$OUT" "$prod_identity"
 log "new hosts and no state"
 declare_cluster lost staging
 refuses cluster-is-new apply -auto-approve
-assert_contains "$OUT$ERR" "quorate restore $staging_backup"
+assert_contains "$OUT$ERR" "restore $staging_backup"
 assert_eq "$(running)" "" "processes after the refusal"
 run_expect 0 quorate apply -auto-approve -new-cluster
 back_up >/dev/null
