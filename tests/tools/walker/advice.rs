@@ -3,6 +3,8 @@
 //! The cures of `status` are data. The fix of a refusal is a sentence, so it is followed only where it has the words that are
 //! listed here. Any other fails the walk, and is either useless advice or a new entry for that list.
 
+use std::time::SystemTime;
+
 use serde_json::Value;
 
 use crate::hosts::Slot;
@@ -62,11 +64,17 @@ impl Walk<'_> {
 
     /// A command of the cure may be refused for what the spec declares, which then has to be settled first.
     fn take_cure(&mut self, cure: &Value) -> Checked {
+        let mut newest: Option<(SystemTime, String)> = None;
         for step in items(&cure["steps"]) {
             self.quorate.record(&format!("# advice: {}", text(&step["text"])))?;
             match text(&step["type"]) {
+                // The team picks the newest backup from the list.
+                "command" if step["args"] == serde_json::json!(["backup", "list"]) => newest = self.backups()?.pop(),
                 "command" => {
-                    let args: Vec<&str> = items(&step["args"]).map(text).collect();
+                    let mut args: Vec<&str> = items(&step["args"]).map(text).collect();
+                    if let (["restore", backup @ "BACKUP"], Some((_, id))) = (args.as_mut_slice(), &newest) {
+                        *backup = id;
+                    }
                     let ran = self.change(&args, None)?;
                     if !ran.succeeded() && ran.says("Refused") {
                         let options = args.iter().copied().filter(|arg| arg.starts_with("-replace"));
