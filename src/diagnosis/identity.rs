@@ -153,7 +153,8 @@ pub(super) fn outdated_spec(input: &Input<'_>, survey: &Survey<'_>) -> Option<Ca
     let mut evidence = Vec::new();
     let mut edits = Vec::new();
     for (declared, entry) in &moved {
-        let (name, urls) = (&declared.name, entry.peer_urls.join(", "));
+        let name = &declared.name;
+        let urls = entry.peer_urls.join(", ");
         evidence.push(format!("{name}: the spec has {}, but the member list has {urls}", declared.address));
         let address = entry.peer_urls.first().and_then(|url| host_of(url)).unwrap_or_default();
         let text = format!("declare {name} at {address}");

@@ -78,7 +78,8 @@ impl Session {
         let own = self.backup_scope().own(Repository::of(&self.cluster.backup).list().unwrap_or_default());
         own.into_iter()
             .map(|kept| {
-                let (dir, revision) = (kept.path.display().to_string(), kept.manifest.v3.map(|v3| v3.revision));
+                let dir = kept.path.display().to_string();
+                let revision = kept.manifest.v3.map(|v3| v3.revision);
                 let Manifest { id, taken_at, server_version, .. } = kept.manifest;
                 (server_version, BackupTaken { id, dir, taken_at, revision })
             })

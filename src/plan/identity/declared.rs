@@ -26,7 +26,8 @@ pub(crate) fn on_hosts(inventory: &Inventory) -> &[Declaration] {
 
 /// Returns the declarations once `run` has applied the spec.
 pub(crate) fn after_run(cluster: &Cluster, inventory: &Inventory, run: &RunNote) -> Vec<Declaration> {
-    let (earlier, wanted) = (on_hosts(inventory), of_spec(cluster));
+    let earlier = on_hosts(inventory);
+    let wanted = of_spec(cluster);
     let live = of_observation(cluster, inventory);
     let mut topics: BTreeSet<&Topic> = wanted.keys().chain(live.keys()).collect();
     topics.extend(earlier.iter().filter(|one| one.value.is_some()).map(|one| &one.topic));

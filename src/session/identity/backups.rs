@@ -53,7 +53,8 @@ impl Session {
         Err(SessionError::Refused(findings.refusals))
     }
 
-    /// Refuses a backup from the cluster's store that is another cluster's. One that the user names by its path is meant to be.
+    /// Refuses a backup from the cluster's store that is another cluster's. One that the user names by its path is meant to be,
+    /// and so is one that this state took of an earlier cluster with the name, such as the final backup of `destroy`.
     pub(in crate::session) fn require_own_backup(
         &self,
         live: &Live,
@@ -63,6 +64,9 @@ impl Session {
         self.require_identity(live, live.intent)?;
         let inventory = &live.observation.inventory;
         let is_being_restored = matches!(data_swap::notes(inventory), Notes::One(note) if note.backup() == manifest.id);
+        if self.state.runs_of(&self.cluster.name).is_ok_and(|runs| runs.contains(&manifest.id)) {
+            return Ok(());
+        }
         let own = self.backup_scope().record;
         let ownership = own.as_ref().map(|own| own.ownership_of(manifest.cluster_id, manifest.identity.as_ref()));
         let other = manifest.identity.as_ref().filter(|_| ownership == Some(Ownership::Other) && !is_being_restored);
