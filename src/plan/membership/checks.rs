@@ -81,7 +81,7 @@ pub fn check(
     for change in &changes.all {
         check_identity(change, changes, findings);
     }
-    check_leader(changes, findings);
+    warn_of_election(changes, findings);
     check_version(kept, changes, purpose, knowledge, findings);
     warn_of_size(changes, findings);
 }
@@ -156,15 +156,16 @@ fn check_identity(change: &MemberChange<'_>, changes: &Changes<'_>, findings: &m
     }
 }
 
-/// Refuses to remove a leader that cannot be asked to transfer leadership.
-fn check_leader(changes: &Changes<'_>, findings: &mut Findings) {
+/// Only the leader can transfer leadership. One that cannot be queried still applies its own removal, and then exits.
+fn warn_of_election(changes: &Changes<'_>, findings: &mut Findings) {
     let is_leader = |change: &&MemberChange<'_>| change.entry.is_some_and(|entry| Some(entry.id) == changes.leader_id);
     if let Some(change) = changes.all.iter().find(is_leader).filter(|change| !change.is_voting()) {
-        findings.rule(PlanRule::OneLeader).member(change.member.view).refuse(Finding {
-            observed: format!("{} is the leader, but quorate cannot query it", change.name()),
-            expected: "leadership must move before the leader is removed",
-            hint: "if it has just failed, wait for the election. Otherwise stop it, or run `etcdctl move-leader`",
-        });
+        let text = format!(
+            "{} is the leader, but quorate cannot ask it to transfer leadership. Writes wait for an election when it is \
+             removed. To avoid that, run `etcdctl move-leader` first",
+            change.name()
+        );
+        findings.rule(PlanRule::OneLeader).member(change.name()).warn(text);
     }
 }
 

@@ -240,12 +240,18 @@ fn members_change_before_the_version() {
 }
 
 #[test]
+fn a_leader_that_cannot_be_queried_is_removed_with_an_election() {
+    let plan = healthy("3.5.37").managed().unreachable("m2").absent("m2").changed(&[]);
+    assert!(outline(&plan).ends_with("remove m2"), "{}", outline(&plan));
+    assert!(plan.warnings.iter().any(|warning| warning.text.contains("Writes wait for an election")));
+}
+
+#[test]
 fn unsafe_changes_are_refused() {
     let managed = |release| healthy(release).managed();
     assert_eq!(managed("3.5.37").down("m1").down("m3").rules_against(&["m3"]), ["membership-quorum"]);
     assert_eq!(managed("3.5.37").rules_against(&["m1", "m2", "m3"]), ["membership-quorum"]);
     assert_eq!(managed("3.5.37").down("m1").absent("m3").rules_against(&[]), ["members-healthy"]);
-    assert_eq!(managed("3.5.37").unreachable("m2").absent("m2").rules_against(&[]), ["one-leader"]);
     assert_eq!(managed("3.5.37").unreachable("m3").rules_against(&["m3"]), ["host-reachable"]);
     assert_eq!(managed("3.5.37").rules_against(&["m9"]), ["member-declared"]);
     assert_eq!(managed("2.3.8").absent("m3").rules_against(&[]), ["membership-supported"]);

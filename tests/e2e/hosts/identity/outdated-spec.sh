@@ -15,7 +15,8 @@ backup=$(basename "$(dirname "$(journal)")")
 cp -a "$SPEC" "$WORK/stale"
 
 etcdctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints 10.77.0.11:2379,10.77.0.12:2379,10.77.0.13:2379 "$@"; }
-etcdctl move-leader "$(etcdctl member list | sed -n 's/, started, h1,.*//p')"
+# The leader then runs at an address that the spec no longer has, and cannot be asked to transfer leadership.
+etcdctl move-leader "$(etcdctl member list | sed -n 's/, started, h2,.*//p')"
 
 log "h2 and h3 move, and their old hosts keep the data of removed members"
 for move in 2:4 3:5; do
