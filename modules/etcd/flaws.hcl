@@ -2,7 +2,7 @@
 # base images are not listed.
 #
 # `fixed` has the first sound release of each minor version that got the fix. The minor versions before those, from `since`
-# on, never got it.
+# on, never got it. A flaw that the latest patch of a supported minor version still has is only mentioned.
 
 security_advisory "CVE-2018-16886" {
   since   = "3.2"
@@ -64,7 +64,7 @@ security_advisory "GHSA-xg4h-6gfc-h4m8" {
   since   = "3.4"
   fixed   = ["3.5.33", "3.6.14", "3.7.1"]
   when    = "auth"
-  what    = "A user who may read one key can watch all keys after it."
+  what    = "A user who may read one key can watch all keys after it. Also named CVE-2026-73499."
   sources = ["changelog 3.5", "changelog 3.6", "changelog 3.7"]
 }
 
@@ -72,7 +72,7 @@ security_advisory "GHSA-6vch-q96h-7gc3" {
   since   = "3.4"
   fixed   = ["3.5.33", "3.6.14", "3.7.1"]
   when    = "tls"
-  what    = "TLS handshakes that never finish can exhaust a member."
+  what    = "TLS handshakes that never finish can exhaust a member. Also named CVE-2026-73500."
   sources = ["changelog 3.5", "changelog 3.6", "changelog 3.7"]
 }
 
@@ -107,4 +107,29 @@ data_loss "empty-range-end" {
   when    = "always"
   what    = "If a client encodes an empty range_end, the deletion of one key also deletes all keys after it."
   sources = ["code v3.7.5:server/etcdserver/txn/delete.go", "code v3.4.45:etcdserver/apply.go"]
+}
+
+data_loss "txn-reads-compacted" {
+  since   = "3.1"
+  fixed   = ["3.7.0"]
+  when    = "always"
+  what    = "A transaction that writes, and reads a compacted revision, fails on the member that was asked and commits on the others."
+  fix     = "Do not read at a past revision in a transaction that writes. The comparison of the members' data finds the result."
+  sources = ["issue #18667", "code v3.6.14:server/etcdserver/server.go", "changelog 3.7", "observed 3.5.33, 3.6.18, 3.7.1"]
+}
+
+data_loss "revision-decreases" {
+  since   = "3.0"
+  fixed   = ["3.4.32", "3.5.14"]
+  when    = "always"
+  what    = "A crash during a compaction may lower a member's revision, so that it reuses one."
+  sources = ["issue #17780", "code v3.4.32:mvcc/kvstore.go", "changelog 3.4", "changelog 3.5"]
+}
+
+data_loss "former-leader-revokes-leases" {
+  since   = "3.0"
+  fixed   = ["3.4.31", "3.5.13"]
+  when    = "always"
+  what    = "A leader that was stuck on its disk may revoke leases that its successor has renewed, which deletes their keys."
+  sources = ["issue #17425", "code v3.5.13:server/etcdserver/server.go", "changelog 3.4", "changelog 3.5"]
 }

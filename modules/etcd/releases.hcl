@@ -282,6 +282,32 @@ minor "3.5" {
     sources     = ["changelog 3.5"]
   }
 
+  defect "defect-3.5-single-node" {
+    in          = "3.5.0..3.5.4"
+    use_instead = "3.5.37"
+    weight      = "mention"
+    loses_data  = "one-member"
+    what        = "A single-member cluster may lose an acknowledged write in a crash."
+    sources     = ["issue #14370", "changelog 3.5"]
+  }
+
+  defect "defect-3.5-partial-txn" {
+    in          = "3.5.5..3.5.16"
+    use_instead = "3.5.37"
+    weight      = "mention"
+    loses_data  = "always"
+    what        = "If a transaction fails after one of its writes, the member may commit that write before it exits."
+    sources     = ["issue #18799", "code v3.5.16:server/etcdserver/apply.go", "changelog 3.5"]
+  }
+
+  defect "defect-3.5-learner-update" {
+    in          = "3.5.0..3.5.30"
+    use_instead = "3.5.37"
+    weight      = "mention"
+    what        = "Changing a learner's URLs silently promotes it."
+    sources     = ["issue #21694", "code v3.5.31:server/etcdserver/api/membership/cluster.go"]
+  }
+
   defect "defect-3.5-learners" {
     in          = "3.5.1..3.5.25"
     use_instead = "3.5.37"

@@ -22,6 +22,18 @@ pub(crate) struct Exposure {
     pub patch: Option<Version>,
     /// The nearest supported release, if the minor version is end-of-life.
     pub supported: Option<Version>,
+    /// The flaws that apply, and that the advised release has too. They are not in `flaws`, and never count as drift.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unfixed: Vec<UnfixedFlaw>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct UnfixedFlaw {
+    #[serde(flatten)]
+    pub flaw: ApplicableFlaw,
+    /// The first later minor version without it, if there is one.
+    pub fixed_in: Option<Minor>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -69,11 +81,25 @@ impl Exposure {
         let patch = (&newest_line.latest).max(newest);
         let supported = knowledge.supported_lines().find(|line| line.minor >= newest_line.minor);
         let is_end_of_life = oldest_line.support == Support::EndOfLife;
+        let supported = supported.filter(|_| is_end_of_life).map(|line| (&line.latest).max(newest).clone());
+        let advised = supported.as_ref().unwrap_or(patch);
+        let (mut flaws, mut unfixed) = (Vec::new(), Vec::new());
+        for known in knowledge.flaws() {
+            let Some(flaw) = applicable(known, survey) else { continue };
+            if known.versions.contains(advised) {
+                let mut later = knowledge.supported_lines().filter(|line| line.minor > advised.minor());
+                let fixed_in = later.find(|line| !known.versions.contains(&line.latest)).map(|line| line.minor);
+                unfixed.push(UnfixedFlaw { flaw, fixed_in });
+            } else {
+                flaws.push(flaw);
+            }
+        }
         Ok(Self {
-            flaws: knowledge.flaws().iter().filter_map(|flaw| applicable(flaw, survey)).collect(),
+            flaws,
             end_of_life: is_end_of_life.then_some(oldest_line.minor),
             patch: (!fixed_by(patch, survey, knowledge).is_empty()).then(|| patch.clone()),
-            supported: supported.filter(|_| is_end_of_life).map(|line| (&line.latest).max(newest).clone()),
+            supported,
+            unfixed,
         })
     }
 

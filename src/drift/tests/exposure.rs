@@ -51,3 +51,13 @@ fn exposure_is_one_finding_only_if_the_spec_asks_for_it() {
     assert!(finding.found.contains("defrag-not-synced") && finding.todo.contains("3.6.18"), "{finding:?}");
     assert!(warned.drift().advised_exposure().is_none());
 }
+
+#[test]
+fn a_flaw_that_no_patch_fixes_is_named_but_is_no_drift() {
+    let warned = scenario(healthy("3.6.18")).policy(|policy| policy.releases = ExposurePolicy::Warn);
+    warned.assert_findings(&[]);
+    let unfixed = warned.drift().exposure.unwrap().unfixed;
+    let named: Vec<_> = unfixed.iter().map(|one| (one.flaw.name.as_str(), one.fixed_in)).collect();
+    assert_eq!(named, [("txn-reads-compacted", Some(version("3.7.0").minor()))]);
+    assert!(exposure(healthy("3.7.5")).unfixed.is_empty());
+}

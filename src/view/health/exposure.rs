@@ -1,7 +1,7 @@
 //! Renders what a cluster's release exposes it to.
 
 use crate::drift::{Check, Drift};
-use crate::health::exposure::Exposure;
+use crate::health::exposure::{Exposure, UnfixedFlaw};
 use crate::knowledge::FlawKind;
 use crate::view::prelude::*;
 
@@ -25,7 +25,20 @@ pub(super) fn advice_paragraph(drift: &Drift) -> Option<String> {
 }
 
 pub(super) fn write_advice(page: &mut Page, drift: &Drift) {
-    let Some(exposure) = drift.advised_exposure() else { return };
+    if let Some(exposure) = drift.advised_exposure() {
+        write_flaws(page, exposure);
+    }
+    for UnfixedFlaw { flaw, fixed_in } in drift.exposure.iter().flat_map(|exposure| &exposure.unfixed) {
+        let fix = match fixed_in {
+            Some(minor) => format!("{minor} is the first minor version without it"),
+            None => "no release is without it yet".to_owned(),
+        };
+        page.blank();
+        page.hanging(0, Tone::Faint, "Note:", &format!("no patch fixes {}; {fix}.", flaw.label()));
+    }
+}
+
+fn write_flaws(page: &mut Page, exposure: &Exposure) {
     page.blank();
     let title = format!("the release exposes the cluster to known flaws ({})", Check::ReleaseExposure.name());
     page.hanging(0, Tone::Warn, "Advice:", &title);
