@@ -129,6 +129,11 @@ impl Walk<'_> {
 
     fn act_on_hosts(&mut self, step: &Value) -> Checked {
         let hosts = self.client.hosts;
+        if step["action"] == "repair-network" && hosts.repair_links() {
+            // TCP may wait for a minute before it sends a lost packet again.
+            let _ = shell::retry(60, || self.checker().is_healthy());
+            return Ok(());
+        }
         for slot in items(&step["members"]).filter_map(|name| Slot::named(text(name))) {
             match (step["command"].as_str(), text(&step["action"])) {
                 (Some(command), _) => drop(hosts.run(slot, command)?),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::checker::Verdict;
 use crate::hosts::Slot;
 use crate::quorate::Ran;
 use crate::steps::Cut;
@@ -9,6 +10,7 @@ use crate::walk::{SECONDS_TO_CONFIRM, Walk};
 use crate::{Checked, FailureKind, shell};
 
 const WRITTEN_AFTER_BACKUP: &str = "/written-after-the-backup";
+const WRITTEN_WITHOUT_MEMBER: &str = "/written-without";
 
 impl Walk<'_> {
     pub fn restart(&mut self) -> Checked {
@@ -89,14 +91,43 @@ impl Walk<'_> {
             return Ok(());
         }
         self.client.hosts.kill(slot)?;
-        if self.client.any_healthy_endpoint().is_err() {
-            return Err(FailureKind::FalseClaim
-                .because(format!("{slot} could stop, but the others are not healthy without it")));
-        }
+        self.write_without(slot)
+            .map_err(|why| FailureKind::FalseClaim.because(format!("{slot} could stop, but {why}")))?;
         self.client.hosts.start_member(slot)?;
         let is_back =
             || self.client.healthy_endpoint(slot).map(drop).ok_or(format!("{slot} could stop, but does not come back"));
         shell::retry(SECONDS_TO_CONFIRM, is_back).map_err(|why| FailureKind::FalseClaim.because(why))
+    }
+
+    /// If `status` says that a failure is tolerated, suspends a healthy member and writes. That leaves the member as it was,
+    /// whereas a restart would apply what an interrupted run has changed.
+    pub fn test_tolerance(&mut self) -> Checked {
+        let status = self.quorate.run(&["status", "-json"])?.json();
+        let quorum = &status["status"]["quorum"];
+        if quorum["may_fail"].as_u64().is_none_or(|number| number == 0) || quorum["held"] != true {
+            return Ok(());
+        }
+        let healthy: Vec<Slot> = self.versions().into_keys().collect();
+        let Some(&slot) = healthy.get(self.tolerance_tests_left % healthy.len().max(1)) else { return Ok(()) };
+        self.tolerance_tests_left -= 1;
+        self.is_stall_excused = true;
+        self.quorate.record(&format!("# suspending {slot}, because a failure is tolerated"))?;
+        self.client.hosts.run(slot, "kill -STOP $pid")?;
+        let written = self.write_without(slot);
+        self.client.hosts.run(slot, "kill -CONT $pid")?;
+        let _ = shell::retry(SECONDS_TO_CONFIRM, || self.client.healthy_endpoint(slot).ok_or(()));
+        written.map_err(|why| FailureKind::FalseClaim.because(format!("a failure is tolerated, but {why}")))
+    }
+
+    fn write_without(&self, slot: Slot) -> Verdict {
+        let write = || {
+            let endpoint =
+                Slot::all().filter(|other| *other != slot).find_map(|other| self.client.healthy_endpoint(other))?;
+            self.client.etcdctl(&endpoint, &["put", WRITTEN_WITHOUT_MEMBER, &slot.to_string()]).ok()
+        };
+        // The others may first have to elect a leader.
+        let written = shell::retry(3 * SECONDS_TO_CONFIRM, || write().ok_or(()));
+        written.map(drop).map_err(|()| format!("the others take no write without {slot}"))
     }
 
     /// Returns the version of each healthy member.

@@ -40,6 +40,7 @@ impl Targets {
             Fault::UnstartedVoter | Fault::LeftoverLearner => {
                 return Ok(self.add_stray(client, fault == Fault::LeftoverLearner));
             }
+            Fault::SmallMtu => return self.drop_large_packets(client, number),
             Fault::Stopped => "true".to_owned(),
             Fault::DataGone => "rm -r \"$data/member\"".to_owned(),
             Fault::DbTruncated => "truncate -s 16384 \"$data/member/snap/db\"".to_owned(),
@@ -56,6 +57,18 @@ impl Targets {
         if matches!(fault, Fault::DbTruncated | Fault::WalCorrupt) {
             client.hosts.start_member(slot)?;
         }
+        Ok(true)
+    }
+
+    /// The member falls behind at the first large value.
+    fn drop_large_packets(&mut self, client: Client<'_>, number: usize) -> Checked<bool> {
+        if !client.hosts.is_adopted() {
+            return Ok(false);
+        }
+        let Some(slot) = self.take(number) else { return Ok(false) };
+        client.hosts.drop_large_packets(slot)?;
+        // It times out if that member is the leader.
+        let _ = client.etcdctl(&self.members[0].1, &["put", "/large", &"x".repeat(9000)]);
         Ok(true)
     }
 

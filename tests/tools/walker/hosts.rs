@@ -234,6 +234,22 @@ impl Hosts {
         shell::output(Command::new("bash").arg("-c").arg(format!("{variables}\n{script}")).arg(home))
     }
 
+    /// Drops the frames above 1,400 bytes between this host and the others. Those of this machine take another path.
+    pub fn drop_large_packets(&self, slot: Slot) -> Checked {
+        let addresses = [false, true].map(|is_second| self.place(slot, is_second).address.to_string()).join(", ");
+        let rules = format!(
+            "add table bridge mtu; add chain bridge mtu path {{ type filter hook forward priority 0; }}; \
+             add rule bridge mtu path ip saddr {{ {addresses} }} meta length > 1400 drop; \
+             add rule bridge mtu path ip daddr {{ {addresses} }} meta length > 1400 drop"
+        );
+        shell::output(self.command("nft").arg(rules)).map(drop)
+    }
+
+    /// Returns whether any link dropped packets.
+    pub fn repair_links(&self) -> bool {
+        self.is_adopted() && shell::output(self.command("nft").arg("delete table bridge mtu")).is_ok()
+    }
+
     /// Kills the member, so that nothing restarts it.
     pub fn kill(&self, slot: Slot) -> Checked {
         let script = match self.is_adopted() {

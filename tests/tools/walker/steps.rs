@@ -118,6 +118,8 @@ pub enum Fault {
     WalCorrupt,
     UnstartedVoter,
     LeftoverLearner,
+    /// The links of one host drop large packets. Only in the lab.
+    SmallMtu,
 }
 
 impl Route {
@@ -220,6 +222,6 @@ fn edit(random: &mut Random) -> Step {
 }
 
 fn fault(random: &mut Random) -> Fault {
-    use Fault::{DataGone, DbTruncated, LeftoverLearner, Stopped, UnstartedVoter, WalCorrupt};
-    random.pick(&[Stopped, Stopped, DataGone, DbTruncated, WalCorrupt, UnstartedVoter, LeftoverLearner])
+    use Fault::{DataGone, DbTruncated, LeftoverLearner, SmallMtu, Stopped, UnstartedVoter, WalCorrupt};
+    random.pick(&[Stopped, Stopped, DataGone, DbTruncated, WalCorrupt, UnstartedVoter, LeftoverLearner, SmallMtu])
 }

@@ -22,6 +22,10 @@ use crate::{Checked, Failure, FailureKind, pki, shell};
 
 const MAX_STALL: Duration = Duration::from_secs(5);
 
+/// Each may cause an election, and six of those are a fault of their own. Walks with an odd seed make none, so that they notice
+/// every stall.
+const MAX_TOLERANCE_TESTS: usize = 3;
+
 /// A claim is false only if it stays so for this many seconds, because the checker may meet an election.
 pub const SECONDS_TO_CONFIRM: u64 = 6;
 
@@ -94,6 +98,8 @@ pub struct Walk<'a> {
     /// Clients may wait during the current step, because an approved plan has said so or the walker has broken something. A
     /// run that fails by itself is no excuse.
     pub is_stall_excused: bool,
+    /// How often the walk may still stop a member to test a claim of `status`.
+    pub tolerance_tests_left: usize,
     /// The last `Apply` step was refused.
     was_refused: bool,
     pub counts: Counts,
@@ -129,6 +135,7 @@ impl Walk<'_> {
                 broken_since: SystemTime::now(),
                 first_upgrade: None,
                 is_stall_excused: false,
+                tolerance_tests_left: if route.seed.is_multiple_of(2) { MAX_TOLERANCE_TESTS } else { 0 },
                 was_refused: false,
                 counts: Counts::default(),
             };
@@ -358,6 +365,11 @@ impl Walk<'_> {
                 return Err(FailureKind::Crash.because("drift cannot check a healthy cluster"));
             }
             self.faults = 0;
+        }
+        // The claim is most likely to be false while something is wrong. The first test is made in any case.
+        let is_worth_testing = !is_healthy || self.faults > 0 || self.tolerance_tests_left == MAX_TOLERANCE_TESTS;
+        if self.tolerance_tests_left > 0 && is_worth_testing {
+            self.test_tolerance()?;
         }
         Ok(())
     }

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Takes random walks of ten steps on adopted systemd members.
+# Takes a random walk of ten steps on adopted systemd members, and one past a link that drops large packets.
 # suite: full
 # runs: first
 # shellcheck source=tests/lib.sh
@@ -9,3 +9,4 @@
 
 need_root
 walker run --layouts flags,env,file,file-vars,non-root "$(seeds 1 20)"
+walker replay "$TESTS/tools/walker/routes/env-small-mtu.json"
