@@ -24,6 +24,14 @@ feature "publish-waits-for-entry" {
   sources = ["code v3.6.14:server/etcdserver/server.go", "code v3.6.14:server/etcdserver/v3_server.go"]
 }
 
+feature "keeps-stale-voters" {
+  in      = "3.6"
+  what    = "A raft snapshot that is saved while the log is replayed has the current member list, but the voters of that point in the log. The next start rejects the membership changes in between, so raft keeps the old voters while the member list looks right. A replay saves a snapshot if the log has an older cluster version, or more entries than snapshot-count."
+  why     = "The cluster then tolerates fewer failures than it seems to, often none."
+  fix     = "Run `quorate restart -correct-voters`. 3.7 takes raft's voters from the database."
+  sources = ["code v3.6.14:server/etcdserver/server.go", "code v3.6.14:server/etcdserver/apply/apply.go", "code v3.7.1:server/etcdserver/bootstrap.go", "observed 3.6.14, 3.6.18"]
+}
+
 feature "v3-api" {
   in      = "3.0+"
   what    = "The v3 API (gRPC) is served on the client URLs once the cluster version supports it too. Until then, every call fails with \"etcdserver: not capable\"."

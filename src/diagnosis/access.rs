@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::{Cause, CauseKind, Cure, HostAction, Input, Step};
+use super::{Cause, CauseKind, Cure, HostAction, Step};
 use crate::facts::inventory::FailureKind;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::{links, member, member_list};
 
 /// `explained` are the other causes, which may already account for a failed handshake.
-pub(super) fn causes(input: &Input<'_>, survey: &Survey<'_>, explained: &[Cause]) -> Vec<Cause> {
+pub(super) fn causes(survey: &Survey<'_>, explained: &[Cause]) -> Vec<Cause> {
     let has_bad_certificate = |member: &SurveyedMember<'_>| {
         let mut own = explained.iter().filter(|cause| cause.members.contains(&member.view.name));
         own.any(|cause| matches!(cause.kind, CauseKind::CertificateExpired | CauseKind::CertificateMismatch))
@@ -24,10 +24,10 @@ pub(super) fn causes(input: &Input<'_>, survey: &Survey<'_>, explained: &[Cause]
         };
         by_kind.entry(kind).or_default().push(member);
     }
-    by_kind.into_iter().map(|(kind, members)| cause(input, survey, kind, &members)).collect()
+    by_kind.into_iter().map(|(kind, members)| cause(survey, kind, &members)).collect()
 }
 
-fn cause(input: &Input<'_>, survey: &Survey<'_>, kind: CauseKind, group: &[&SurveyedMember<'_>]) -> Cause {
+fn cause(survey: &Survey<'_>, kind: CauseKind, group: &[&SurveyedMember<'_>]) -> Cause {
     let mut by_hint: BTreeMap<String, Vec<_>> = BTreeMap::new();
     for member in group {
         let denial = member::authorized(member).unwrap_or_default().pop().and_then(|problem| problem.hint);
@@ -41,21 +41,21 @@ fn cause(input: &Input<'_>, survey: &Survey<'_>, kind: CauseKind, group: &[&Surv
         member.denial().map(|(error, _)| error).or(member.view.etcd.why()).map(str::to_owned)
     };
     Cause::new(kind, group.iter().map(|member| member.view.name.clone()).collect())
-        .evidence(group.iter().filter_map(|member| sign_of_life(input, survey, member)))
+        .evidence(group.iter().filter_map(|member| sign_of_life(survey, member)))
         .evidence(group.iter().filter_map(error))
         .cure(Cure::of(steps))
 }
 
 /// Returns whether the member has acknowledged the leader's newest entry.
-pub(super) fn is_up_to_date(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>) -> bool {
+pub(super) fn is_up_to_date(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> bool {
     let entry = member_list::newest(survey).and_then(|list| member.entry_in(list));
-    entry.is_some_and(|entry| input.inventory.up_to_date.contains(&entry.id))
+    entry.is_some_and(|entry| survey.progress().is_some_and(|progress| progress.up_to_date.contains(&entry.id)))
 }
 
 /// Returns what the others report of a member that cannot be queried, if that shows that it is still there.
-pub(super) fn sign_of_life(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Option<String> {
+pub(super) fn sign_of_life(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Option<String> {
     let name = &member.view.name;
-    if is_up_to_date(input, survey, member) {
+    if is_up_to_date(survey, member) {
         return Some(format!("the leader reports that {name} is connected and up to date"));
     } else if member.host().is_some() || member.etcd().is_some() {
         return None;

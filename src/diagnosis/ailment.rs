@@ -53,7 +53,7 @@ pub(super) fn of<'a>(
     let name = &member.view.name;
     let is_unlisted = matches!(listing, Listing::Absent);
     let (kind, evidence) = match member.status {
-        MemberState::HostUnknown { why } => match access::sign_of_life(input, survey, member) {
+        MemberState::HostUnknown { why } => match access::sign_of_life(survey, member) {
             Some(sign) => (CauseKind::HostInaccessible, Some(format!("{sign}; {why}"))),
             None if member.view.failure.kind == FailureKind::HostDenied => {
                 (CauseKind::HostInaccessible, Some(why.to_owned()))
@@ -76,7 +76,7 @@ pub(super) fn of<'a>(
             match (foreign, member.status) {
                 (Some(id), _) => (CauseKind::ForeignData, Some(format!("its WAL belongs to cluster {id}"))),
                 _ if is_unlisted => (CauseKind::Removed, Some("the member list does not have it".to_owned())),
-                (_, MemberState::Silent { why, .. }) => silence::explain(input, survey, member, member.host()?, why),
+                (_, MemberState::Silent { why, .. }) => silence::explain(survey, member, member.host()?, why),
                 _ => stopped(survey, member.host()?, facts),
             }
         }

@@ -112,6 +112,9 @@ kinds! {
         "NAMES still connects to its peers from an address that its host no longer has",
         "NAMES still connect to their peers from addresses that their hosts no longer have";
     LinkBroken: BrokenLink, "NAMES is cut off from several peers", "NAMES cannot reach each other";
+    NotReplicating: NoQuorum, "the leader's entries do not reach NAMES in time", "the leader's entries do not reach NAMES in time";
+    StaleVoters: StaleVoters, "raft on NAMES counts other voters than the member list has",
+        "raft on NAMES counts other voters than the member list has";
     RepeatedElections: Elections, "the leader keeps changing, because NAMES is slow", "the leader keeps changing";
     DataDiffers: Down | DataDiffers | Alarm, "NAMES has different data from the others", "NAMES have different data";
     QuotaReached: Quota | Alarm, "the database of NAMES is at its quota", "the databases of NAMES are at their quota";
@@ -178,6 +181,7 @@ impl Cause {
     /// Whether a second observation may differ, as during an election or between two crashes.
     pub(crate) fn may_be_transient(&self) -> bool {
         matches!(self.kind, CauseKind::Unresponsive | CauseKind::NoLeader | CauseKind::LinkBroken)
+            || matches!(self.kind, CauseKind::NotReplicating | CauseKind::StaleVoters)
     }
 
     /// Whether a failed run cannot succeed when it is repeated, whatever is done on the hosts.
@@ -193,7 +197,8 @@ impl Cause {
             self.kind,
             Kind::HostUnreachable | Kind::HostInaccessible | Kind::DiskFull | Kind::DiskFailing | Kind::Suspended
         );
-        let is_in_cluster = matches!(self.kind, Kind::LinkBroken | Kind::QuotaReached | Kind::CertificateExpired);
+        let is_in_cluster =
+            matches!(self.kind, Kind::LinkBroken | Kind::QuotaReached | Kind::CertificateExpired | Kind::StaleVoters);
         self.needs_other_command() || is_on_host || is_in_cluster
     }
 }

@@ -1,13 +1,17 @@
 //! The causes of a cluster that another tool runs. Its hosts are unknown, and that tool has to make most repairs.
 
 use super::cure::{Action, assignments};
-use super::{Cause, CauseKind, Cure, HostAction, Input, SpecEdit, Step, data, member_list, names, network};
+use super::{
+    Cause, CauseKind, Cure, HostAction, Input, SpecEdit, Step, data, member_list, names, network, replication,
+};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::health::links;
 
 pub(super) fn causes(input: &Input<'_>, survey: &Survey<'_>) -> Vec<Cause> {
     let mut causes = Vec::from_iter(unreachable(survey));
     causes.extend(network::broken_links(survey));
+    causes.extend(replication::stale_voters(input, survey));
+    causes.extend(replication::not_replicating(survey, &causes));
     causes.extend(data::inconsistency(survey));
     causes.extend(data::quota(input, survey));
     causes.extend(data::stale_alarms(survey));

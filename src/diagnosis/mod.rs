@@ -16,6 +16,7 @@ mod member_list;
 mod network;
 mod outage;
 mod repair;
+mod replication;
 mod silence;
 mod symptom;
 #[cfg(test)]
@@ -67,7 +68,7 @@ pub(crate) fn diagnose(input: &Input<'_>) -> Vec<Cause> {
     // Every other repair is refused until the loss has been restored or accepted.
     faults.splice(..0, identity::lost_data(input, &survey));
     // Every command that repairs a cluster refuses until it can query the members.
-    access::causes(input, &survey, &faults).into_iter().chain(faults).collect()
+    access::causes(&survey, &faults).into_iter().chain(faults).collect()
 }
 
 fn faults(input: &Input<'_>, survey: &Survey<'_>) -> Vec<Cause> {
@@ -89,12 +90,24 @@ fn faults(input: &Input<'_>, survey: &Survey<'_>) -> Vec<Cause> {
     if causes.is_empty() && moved.is_none() {
         causes.extend(network::broken_links(survey));
     }
-    let mut outages =
-        outage::causes(input, survey, !causes.is_empty() || moved.as_ref().is_some_and(|it| it.affects_others));
+    let stale = replication::stale_voters(input, survey);
+    let is_cut_off = !causes.is_empty() || moved.iter().chain(&stale).any(|cause| cause.affects_others);
+    let mut outages = outage::causes(input, survey, is_cut_off);
     let is_moved = |name: &MemberName| moved.as_ref().is_some_and(|it| it.members.contains(name));
     let follows = |kind| matches!(kind, CauseKind::AddressChanged | CauseKind::Stopped | CauseKind::Unresponsive);
     outages.retain(|cause| !(follows(cause.kind) && cause.members.iter().all(is_moved)));
-    causes.extend(moved.into_iter().chain(outages));
+    causes.extend(moved);
+    // Stale voters block the cure of most outages, but their own cure needs a quorum.
+    let can_correct = survey.infer_quorum() == Some(true)
+        && stale
+            .iter()
+            .flat_map(|cause| &cause.members)
+            .any(|name| survey.member(name).is_some_and(|member| member.has_process()));
+    match can_correct {
+        true => causes.extend(stale.into_iter().chain(outages)),
+        false => causes.extend(outages.into_iter().chain(stale)),
+    }
+    causes.extend(replication::not_replicating(survey, &causes));
     causes.extend(data::inconsistency(survey));
     causes.extend(data::quota(input, survey));
     causes.extend(data::stale_alarms(survey));

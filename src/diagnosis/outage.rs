@@ -70,6 +70,12 @@ impl<'a> Outage<'a> {
         }
         let quorum = match survey.infer_quorum() {
             Some(true) => Quorum::Held,
+            // A member that is started gets the listed voters first, and can then win an election.
+            _ if survey.is_outvoted()
+                && ailments.iter().all(|it| !matches!(it.outlook, Outlook::Startable | Outlook::Hidden)) =>
+            {
+                Quorum::Lost
+            }
             _ if survivors.len() >= survey.quorum() => Quorum::Revivable,
             _ => Quorum::Lost,
         };

@@ -1,6 +1,6 @@
 //! Why a member runs but does not respond, by what its host and its log show.
 
-use super::{CauseKind, Input, access};
+use super::{CauseKind, access};
 use crate::facts::inventory::{HostFacts, Limit};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::knowledge::Stall;
@@ -8,7 +8,6 @@ use crate::knowledge::Stall;
 /// Returns the kind and its evidence. `why` is the error of the request. A limit comes first, because it also makes the
 /// member log errors about its peers.
 pub(super) fn explain(
-    input: &Input<'_>,
     survey: &Survey<'_>,
     member: &SurveyedMember<'_>,
     host: &HostFacts,
@@ -22,7 +21,7 @@ pub(super) fn explain(
     }
     match from_log(survey, host) {
         Some((kind @ (CauseKind::TooManyFiles | CauseKind::CatchingUp), message)) => (kind, Some(message)),
-        _ if access::is_up_to_date(input, survey, member) => {
+        _ if access::is_up_to_date(survey, member) => {
             (CauseKind::ClientPortBlocked, Some(format!("the leader reports it connected and up to date, but {why}")))
         }
         Some((kind, message)) => (kind, Some(message)),

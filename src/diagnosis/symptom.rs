@@ -31,6 +31,7 @@ pub(crate) enum Symptom {
     Versions,
     WrongCluster,
     DataLost,
+    StaleVoters,
 }
 
 /// Returns the cause of a symptom of one member, or of the whole cluster.
@@ -74,7 +75,8 @@ fn symptom_of(rule: PlanRule) -> Option<Symptom> {
             Symptom::Down
         }
         Rule::OneLeader | Rule::MembersHealthy | Rule::MembershipQuorum | Rule::ClusterAnswers => Symptom::NoQuorum,
-        Rule::BackupThroughQuorum => Symptom::NoQuorum,
+        Rule::BackupThroughQuorum | Rule::MemberReplicates => Symptom::NoQuorum,
+        Rule::RaftVoters => Symptom::StaleVoters,
         Rule::OneCluster | Rule::DataOfOneCluster => Symptom::OtherCluster,
         Rule::ClusterIdentity => Symptom::WrongCluster,
         Rule::DataKept => Symptom::DataLost,

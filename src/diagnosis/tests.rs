@@ -2,6 +2,7 @@
 
 mod access;
 mod silence;
+mod votes;
 
 use std::sync::Arc;
 

@@ -62,6 +62,8 @@ checks! {
     MemberAsked: "member-asked", Warning, Unwell;
     LetIn: "let-in", Warning, Unwell;
     MembersHealthy: "members-healthy", Critical, Unwell;
+    MemberReplicates: "member-replicates", Critical, Unwell;
+    RaftVoters: "raft-voters", Critical, Unwell;
     MemberNamed: "member-named", Warning, Undeclared;
     MemberListed: "member-listed", Critical, Unwell;
     PeerUrlsUnchanged: "peer-urls-unchanged", Warning, Undeclared;
@@ -148,6 +150,7 @@ impl Check {
     /// member exits.
     pub const fn may_be_transient(self) -> bool {
         matches!(self, Self::OneLeader | Self::MembersHealthy | Self::MemberAnswers | Self::PeerLinks)
+            || matches!(self, Self::MemberReplicates | Self::RaftVoters)
     }
 
     /// Returns what a finding of this check shows, if a diagnosis may explain it.
@@ -164,7 +167,8 @@ impl Check {
             | Self::LogThere => Symptom::Down,
             Self::MemberAsked | Self::LetIn => Symptom::NoAccess,
             Self::DiskData => Symptom::DiskSpace,
-            Self::OneLeader | Self::MembersHealthy => Symptom::NoQuorum,
+            Self::OneLeader | Self::MembersHealthy | Self::MemberReplicates => Symptom::NoQuorum,
+            Self::RaftVoters => Symptom::StaleVoters,
             Self::OneCluster => Symptom::OtherCluster,
             Self::ClusterCreated => Symptom::NoCluster,
             Self::MemberStarted => Symptom::Unstarted,
@@ -249,7 +253,8 @@ pub const RULES: &[Rule] = described! {
         "The file never shrinks by itself. Its free pages count toward the quota, and make backups larger.",
         "Run `quorate defrag`.";
     "leader-stable",
-        "Not every voter has seen six leader changes since it started, at a rate of four in 15 minutes or more.",
+        "Not every voter has seen six leader changes: in the last 15 minutes by its log, or since it started at a rate of \
+         four in 15 minutes or more.",
         "Requests fail or wait during each election.",
         "Run `quorate doctor` to find the slow member or link.";
     "log-current",

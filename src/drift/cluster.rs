@@ -35,9 +35,7 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
 
 /// Returns whether a check asks the members for the hashes of their data.
 pub(crate) fn compares_hashes(policy: &DriftPolicy, inventory: &Inventory) -> bool {
-    let mut sizes = inventory.members.iter().filter_map(|view| view.etcd.known()?.db_size);
-    policy.compare_hashes == Toggle::On
-        || (policy.compare_small == Toggle::On && sizes.all(|size| size < MAX_CHEAP_HASH))
+    policy.compare_hashes == Toggle::On || (policy.compare_small == Toggle::On && cluster::is_cheap_to_hash(inventory))
 }
 
 fn data_equal(input: &Input<'_>, survey: &Survey<'_>) -> Judged {

@@ -12,7 +12,7 @@ use crate::facts::inventory::CertificateFacts;
 use crate::health::certificates::{describe, readable, valid};
 use crate::health::cluster::is_without_data;
 use crate::health::member::{self, NOT_RUNNING, facts, host};
-use crate::health::{capacity, member_list};
+use crate::health::{capacity, member_list, raft_voters, replication};
 use crate::units::Sha256;
 
 pub(super) const STARTED_BY_WRAPPER: &str =
@@ -30,6 +30,8 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>
     record(Check::MemberAsked, member::queried(member));
     record(Check::LetIn, member::authorized(member));
     record(Check::MembersHealthy, member::healthy(member));
+    record(Check::MemberReplicates, replication::replicates(survey, member));
+    record(Check::RaftVoters, raft_voters::as_listed(survey, member, input.knowledge));
     record(Check::MemberNamed, member_list::named(survey, member));
     record(Check::MemberListed, member_list::listed(survey, member));
     record(

@@ -8,7 +8,7 @@ use crate::drift::checks::Nature;
 use crate::drift::{self, Baseline, Check, CheckResult, Drift, Finding, Memory};
 use crate::facts::inventory::{EtcdFacts, Inventory};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
-use crate::health::{capacity, links};
+use crate::health::{capacity, links, replication};
 use crate::knowledge::Knowledge;
 use crate::spec::model::{Cluster, DriftPolicy, Toggle};
 use crate::units::{
@@ -58,8 +58,8 @@ pub struct Quorum {
     pub needed: usize,
     /// The number of declared voters that respond.
     pub serving: usize,
-    /// How many of the serving voters can fail without losing quorum, assuming that all others are down. Broken links
-    /// lower it. `None` if they are not a quorum by themselves.
+    /// How many of the serving voters can fail without losing quorum, assuming that all others are down. Broken links,
+    /// voters that do not replicate and stale voters lower it. `None` if they are not a quorum by themselves.
     pub may_fail: Option<usize>,
     /// The number of voters that could not be queried because they are not declared, their host is unreachable, or they
     /// denied access.
@@ -211,12 +211,11 @@ fn quorum(survey: &Survey<'_>) -> Option<Quorum> {
         return None;
     }
     let (voters, needed, serving) = (survey.voters(), survey.quorum(), survey.serving_voters().count());
-    let cut_off = links::at_fault(links::broken(survey)).len();
     Some(Quorum {
         voters,
         needed,
         serving,
-        may_fail: serving.checked_sub(needed).map(|spare| spare.saturating_sub(cut_off)),
+        may_fail: replication::spare_voters(survey),
         out_of_sight: survey.unobserved_voters(),
         held: survey.infer_quorum(),
     })
@@ -260,6 +259,8 @@ fn health_problem(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Option<St
         MemberState::Silent { why, .. } => Some(why.to_owned()),
         MemberState::Serving { etcd, .. } => {
             let reported = etcd.unhealthy.as_ref().map(|reported| format!("it reports {reported}"));
+            let shortfall = replication::replicates(survey, member).ok().and_then(|mut problems| problems.pop());
+            let reported = reported.or(shortfall.map(|problem| problem.observed));
             let both: Vec<String> = describe_other_cluster(survey, etcd).into_iter().chain(reported).collect();
             (!both.is_empty()).then(|| both.join("; "))
         }

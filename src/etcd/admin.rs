@@ -1,5 +1,6 @@
 //! The etcd requests that a run makes, as an interface.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt as _};
@@ -8,7 +9,7 @@ use super::{
     Accounts, Alarm, AuthRequest, Client, Consistency, EtcdError, HashKv, KeyDigest, MemberList, MemberRequest,
     StatusAnswer, V2Content, V2Tree, VersionAnswer,
 };
-use crate::units::{MemberId, Minor, Revision, interface};
+use crate::units::{MemberId, Minor, RaftIndex, Revision, interface};
 
 /// The number of no-ops in flight at a time. It leaves capacity for clients.
 const AT_A_TIME: usize = 32;
@@ -35,6 +36,8 @@ interface! {
         async fn version(&self) -> Result<VersionAnswer, EtcdError> => Client::version(self).await;
         async fn status(&self) -> Result<StatusAnswer, EtcdError> => Client::status(self).await;
         async fn member_list(&self) -> Result<MemberList, EtcdError> => Client::member_list(self).await;
+        async fn replicated_indexes(&self) -> Result<BTreeMap<MemberId, RaftIndex>, EtcdError>
+            => Client::replicated_indexes(self).await;
         /// Like [`Self::change_members`], for etcd 2.3, which has neither gRPC nor learners.
         async fn v2_change_members(&self, request: MemberRequest<'_>) -> Result<(), EtcdError> => {
             match request {

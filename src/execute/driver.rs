@@ -15,6 +15,7 @@ use crate::execute::log_watch::{LogWatch, READ_INTERVAL};
 use crate::execute::logs::Logs;
 use crate::execute::prelude::*;
 use crate::execute::rollback_point;
+use crate::execute::stale_voters::{self, Cleared, NotCleared};
 use crate::execute::wait::{Verdict, Wait, gates_failed_entry, gates_passed_entry, is_stale, millis};
 use crate::journal::{Effect, Ending, Entry, GateStage};
 use crate::spec::hooks::HookPoint;
@@ -67,7 +68,8 @@ pub(crate) async fn drive(
         performer: Performer::new(plan, world, id, &counted),
         clock: world.clock.stopwatch(),
         ready_at: None,
-        has_run_hook: false,
+        must_observe_again: false,
+        log_cleared_for: None,
         watcher,
         stall_written: false,
         suspended_wait: None,
@@ -106,8 +108,10 @@ struct Driver<'a> {
     clock: Stopwatch<'a>,
     /// When a step's preceding gates last passed, by the monotonic and the wall clock.
     ready_at: Option<Stopwatch<'a>>,
-    /// A hook has run since then, and may have done anything to the cluster.
-    has_run_hook: bool,
+    /// A hook has run since then, which may have done anything to the cluster, or a log was cleared.
+    must_observe_again: bool,
+    /// The last step whose member was shown to have a log that is safe to restart on.
+    log_cleared_for: Option<StepId>,
     watcher: &'a mut dyn AvailabilityProbe,
     stall_written: bool,
     /// A wait that was interrupted to journal a stop request or a stall.
@@ -122,6 +126,13 @@ impl<'a> Driver<'a> {
     /// Performs all steps, then the cleanup that belongs to no step.
     async fn perform_and_clean_up(&mut self, stop: &mut StopSignal) -> Result<Ending, ExecuteError> {
         let ending = self.perform_all(stop).await?;
+        if matches!(ending, Ending::Succeeded | Ending::Held { .. }) && stop.borrow().is_none() {
+            tokio::select! {
+                biased;
+                () = self.clear_all_logs() => {}
+                _ = stop_requested(stop) => {}
+            }
+        }
         self.performer.begin_flush();
         self.performer.finish_flush().await;
         self.performer.clean_up().await;
@@ -130,6 +141,40 @@ impl<'a> Driver<'a> {
             self.report_late_problems().await?;
         }
         Ok(ending)
+    }
+
+    /// Makes sure that the step's member does not restart on a log that can give it stale voters.
+    async fn clear_log(&mut self, step: &Step) -> Result<(), ExecuteError> {
+        let Some(member) = stale_voters::restarted_by(step) else {
+            self.log_cleared_for = Some(step.id);
+            return Ok(());
+        };
+        let (observation, started) = (self.observer.fresh(false).await, self.clock.elapsed());
+        let progress = (self.performer.events, step.id);
+        let cleared = stale_voters::clear_logs(self.world, progress, &observation, |name| name == member).await;
+        self.log_cleared_for = Some(step.id);
+        match cleared {
+            Ok(cleared) => {
+                self.must_observe_again |= cleared == Cleared::ByNoOps;
+                Ok(())
+            }
+            Err(NotCleared(reason)) => {
+                let judgement = Judgement { waiting: vec![reason], ..Judgement::default() };
+                let waited = self.clock.elapsed().saturating_sub(started);
+                self.write(gates_failed_entry(GateStage::Before, step.id, judgement, waited))
+            }
+        }
+    }
+
+    /// Leaves no such log to a restart that is not quorate's.
+    async fn clear_all_logs(&mut self) {
+        let plan = self.performer.plan;
+        let Some(last) = plan.steps().last().filter(|_| stale_voters::may_leave_changes(plan)) else { return };
+        let observation = self.observer.fresh(false).await;
+        let progress = (self.performer.events, last.id);
+        if let Err(NotCleared(reason)) = stale_voters::clear_logs(self.world, progress, &observation, |_| true).await {
+            self.performer.notice(format!("{reason}. `quorate restart` clears it"));
+        }
     }
 
     /// Reports stalls and unresponsive members that appeared after the last step. They need no rollback, but the user
@@ -205,6 +250,14 @@ impl<'a> Driver<'a> {
                         self.write(Entry::LockLost { reason })?;
                         continue;
                     }
+                    if self.engine.is_before_a_stop() && self.log_cleared_for != Some(step.id) {
+                        tokio::select! {
+                            biased;
+                            cleared = self.clear_log(step) => cleared?,
+                            _ = stop_requested(stop), if !stop_written => {}
+                        }
+                        continue;
+                    }
                     if self.observation_is_stale() {
                         let entry = self.await_gates(step, GateStage::Before, &step.before, stop, stop_written).await;
                         if let Some(entry) = entry {
@@ -231,7 +284,7 @@ impl<'a> Driver<'a> {
                             None => continue,
                         }
                     }
-                    self.has_run_hook |= effect.hook_point().is_some();
+                    self.must_observe_again |= effect.hook_point().is_some();
                     match self.write(Entry::Intent { step: step.id, effect: effect.clone() }) {
                         // A shared state renews its lock with each intent.
                         Err(ExecuteError::State(error)) if !lock_lost && error.is_lost_lock() => {
@@ -362,7 +415,7 @@ impl<'a> Driver<'a> {
     /// controller was suspended, and after a hook.
     fn observation_is_stale(&self) -> bool {
         let is_old = |at: Stopwatch<'_>| is_stale(at.elapsed(), at.wall_elapsed().unwrap_or_default());
-        self.engine.is_before_a_stop() && (self.has_run_hook || self.ready_at.is_some_and(is_old))
+        self.engine.is_before_a_stop() && (self.must_observe_again || self.ready_at.is_some_and(is_old))
     }
 
     fn write(&mut self, entry: Entry) -> Result<(), ExecuteError> {
@@ -383,7 +436,7 @@ impl<'a> Driver<'a> {
         stop_known: bool,
     ) -> Option<Entry> {
         if gates.is_empty() {
-            self.has_run_hook = false;
+            self.must_observe_again = false;
             return Some(gates_passed_entry(stage, step, &GateObservation::default(), None, Duration::ZERO));
         }
         let mut wait = match self.suspended_wait.take().filter(|(id, at, _)| *id == step.id && *at == stage) {
@@ -403,7 +456,7 @@ impl<'a> Driver<'a> {
             let (poll_started, timeout) = (self.clock.elapsed(), wait.timeout());
             let observer = &mut self.observer;
             let observing = async {
-                if first { observer.fresh(true).await } else { observer.observation(gates, ask_health).await }
+                if first { observer.fresh_for(gates).await } else { observer.observation(gates, ask_health).await }
             };
             let observation = self
                 .world
@@ -439,7 +492,7 @@ impl<'a> Driver<'a> {
             match wait.update(judgement, ask_health, now) {
                 Verdict::Holds => {
                     if stage == GateStage::Before {
-                        (self.ready_at, self.has_run_hook) = (Some(observed_at), false);
+                        (self.ready_at, self.must_observe_again) = (Some(observed_at), false);
                     }
                     return Some(gates_passed_entry(
                         stage,

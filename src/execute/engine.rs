@@ -185,9 +185,10 @@ impl<'p> Engine<'p> {
         Some(next)
     }
 
-    /// Returns whether the step disrupts the last observed leader.
+    /// Returns whether the step disrupts the last observed leader, and can wait. While the leader counts stale voters, some
+    /// members cannot start.
     fn disrupts_leader(&self, step: &Step) -> bool {
-        step.action.disrupts().is_some_and(|member| self.leader.as_ref() == Some(member))
+        !self.plan.corrects_voters && step.action.disrupts().is_some_and(|member| self.leader.as_ref() == Some(member))
     }
 
     /// Returns the other unfinished member steps of the same rung.

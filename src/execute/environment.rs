@@ -98,6 +98,8 @@ pub(crate) trait Observer: Send + Sync {
     ) -> Result<Comparison<KeyDigest, PageMismatch>, ExecuteError>;
     /// Requests a peer URL from the host of `from`, with that member's peer certificate. Fails with the reason.
     async fn connect_as_peer(&self, from: &MemberName, url: &str) -> Result<(), String>;
+    /// Returns the pairs among `members` that cannot reach each other.
+    async fn broken_links(&self, members: &[(&MemberName, &EtcdFacts)]) -> Vec<[MemberName; 2]>;
     /// Fails with the reason if the run has lost a host lock.
     async fn check_locks(&self) -> Result<(), String>;
 }

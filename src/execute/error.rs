@@ -52,6 +52,8 @@ pub enum ExecuteError {
     NoHeir { member: MemberName },
     #[error("{member} is still the leader {waited:?} after the leadership transfer was requested")]
     StillLeads { member: MemberName, waited: Duration },
+    #[error("{member} has given up its leadership, but the members agree on no leader {waited:?} later")]
+    NoAgreedLeader { member: MemberName, waited: Duration },
     #[error("the CAs in the `certificates` block have changed since the plan was made")]
     CaChanged,
     #[error("{member}: {path}: {problem}")]

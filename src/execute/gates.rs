@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::execute::prelude::*;
+use crate::execute::votes;
 use crate::facts::inventory::{Alarm, EtcdFacts, ListedMember, Observed};
+use crate::facts::raft::Progress;
 use crate::plan::checks::quorum::MIN_VOTERS;
 use crate::units::{Minor, RaftIndex, RaftTerm, Sha256};
 
@@ -19,6 +21,9 @@ pub struct GateObservation {
     pub running: BTreeMap<MemberName, Sha256>,
     /// The members whose process is known not to be running.
     pub dead: BTreeSet<MemberName>,
+    /// The leader's record of the members. It is looked up, like `broken_links`, once the gates pass without it.
+    pub(crate) progress: Option<Progress>,
+    pub(crate) broken_links: Vec<[MemberName; 2]>,
 }
 
 /// The result of evaluating a step's gates.
@@ -56,7 +61,7 @@ impl Judgement {
         self.waiting.is_empty()
     }
 
-    fn blame(&mut self, member: &MemberName, what: String) {
+    pub(super) fn blame(&mut self, member: &MemberName, what: String) {
         self.culprits.insert(member.clone());
         self.waiting.push(what);
     }
@@ -103,11 +108,11 @@ impl GateObservation {
         self.members.iter().filter_map(|(name, observed)| Some((name, observed.known()?)))
     }
 
-    fn name_of(&self, id: MemberId) -> Option<&MemberName> {
+    pub(super) fn name_of(&self, id: MemberId) -> Option<&MemberName> {
         self.responding().find(|(_, facts)| facts.member_id == id).map(|(name, _)| name)
     }
 
-    fn facts(&self, name: &MemberName) -> Option<&EtcdFacts> {
+    pub(super) fn facts(&self, name: &MemberName) -> Option<&EtcdFacts> {
         self.members.get(name)?.known()
     }
 }
@@ -169,7 +174,9 @@ fn judge_one(gate: &Gate, observation: &GateObservation, tolerates_no_space: boo
             member_list(observation, members, &mut judgement);
             judgement.serves = true;
         }
-        Gate::QuorumWithout { member, .. } => quorum_without(observation, member, tolerates_no_space, &mut judgement),
+        Gate::QuorumWithout { member, .. } => {
+            votes::quorum_without(observation, member, tolerates_no_space, &mut judgement)
+        }
         Gate::RunsVersion { member, version, sha256, .. } => {
             runs_version(observation, member, &version.to_string(), *sha256, &mut judgement);
             judgement.not_up = !judgement.passes();
@@ -327,43 +334,6 @@ pub(super) fn is_healthy(facts: &EtcdFacts, tolerates_no_space: bool) -> bool {
     facts.unhealthy.is_none() || (tolerates_no_space && facts.alarms.iter().any(|alarm| alarm.kind == Alarm::NO_SPACE))
 }
 
-fn quorum_without(
-    observation: &GateObservation,
-    stopped: &MemberName,
-    tolerates_no_space: bool,
-    judgement: &mut Judgement,
-) {
-    let voters: BTreeSet<MemberId> = observation
-        .responding()
-        .flat_map(|(_, facts)| &facts.members)
-        .filter(|member| !member.is_learner)
-        .map(|member| member.id)
-        .collect();
-    let leader_index = observation.leader().and_then(|leader| observation.facts(leader)).and_then(applied);
-    let mut ready = 0;
-    for (name, facts) in observation.responding().filter(|(name, _)| *name != stopped) {
-        if !voters.contains(&facts.member_id) || !is_healthy(facts, tolerates_no_space) || facts.leader.is_none() {
-            continue;
-        }
-        match (leader_index, applied(facts)) {
-            (Some(leader), Some(own)) if leader.0.saturating_sub(own.0) > QUORUM_LAG.0 => {
-                judgement.blame(name, format!("{name} is {} entries behind the leader", leader.0 - own.0));
-            }
-            _ => ready += 1,
-        }
-    }
-    let quorum = voters.len() / 2 + 1;
-    if voters.is_empty() || ready < quorum {
-        judgement.blame(
-            stopped,
-            format!(
-                "without {stopped}, only {ready} of {} voters would be serving, but quorum is {quorum}",
-                voters.len()
-            ),
-        );
-    }
-}
-
 fn runs_version(
     observation: &GateObservation,
     member: &MemberName,
@@ -411,7 +381,11 @@ fn caught_up(observation: &GateObservation, member: &MemberName, entries: RaftIn
     let leader = observation.leader().and_then(|leader| observation.facts(leader)).and_then(applied);
     let own = observation.facts(member).and_then(applied);
     match (leader, own) {
-        (Some(leader), Some(own)) if leader.0.saturating_sub(own.0) <= entries.0 => {}
+        (Some(leader), Some(own)) if leader.0.saturating_sub(own.0) <= entries.0 => {
+            if let Some(facts) = observation.facts(member) {
+                judgement.serves = !votes::replicates(observation, member, facts, judgement);
+            }
+        }
         (Some(leader), Some(own)) => {
             judgement.blame(member, format!("{member} is {} raft entries behind the leader", leader.0 - own.0));
             judgement.serves = true;
@@ -421,11 +395,11 @@ fn caught_up(observation: &GateObservation, member: &MemberName, entries: RaftIn
 }
 
 /// Returns a member's applied index, or its raft index if its version does not report that.
-fn applied(facts: &EtcdFacts) -> Option<RaftIndex> {
+pub(super) fn applied(facts: &EtcdFacts) -> Option<RaftIndex> {
     facts.raft_applied_index.or(facts.raft_index)
 }
 
-/// Checks only these members. The others may be down, and are ignored.
+/// Checks only these members. The others may be down, and are ignored. A full database keeps no member from voting.
 fn serving(observation: &GateObservation, members: &[MemberName], judgement: &mut Judgement) {
     let mut leaders = BTreeSet::new();
     for name in members {
@@ -433,7 +407,7 @@ fn serving(observation: &GateObservation, members: &[MemberName], judgement: &mu
             blame_unresponsive_member(observation, name, judgement);
             continue;
         };
-        if let Some(reason) = &facts.unhealthy {
+        if let Some(reason) = facts.unhealthy.as_ref().filter(|_| !is_healthy(facts, true)) {
             judgement.blame(name, format!("{name} reports that it is unhealthy: {reason}"));
         }
         match facts.leader.and_then(|leader| observation.name_of(leader)) {
@@ -486,10 +460,12 @@ fn voters(
         } else if lag > QUORUM_LAG.0 {
             format!("is {lag} entries behind")
         } else {
+            votes::replicates(observation, name, facts, judgement);
             continue;
         };
         judgement.blame(name, format!("{name} {problem}"));
     }
+    votes::are_usable(observation, judgement);
 }
 
 fn list(members: &[MemberName]) -> String {

@@ -10,7 +10,7 @@ use crate::execute::environment::MemberHandle;
 use crate::execute::gates::{QUORUM_LAG, is_healthy, runs_older};
 use crate::execute::pending::PendingResponses;
 use crate::execute::prelude::*;
-use crate::execute::settings;
+use crate::execute::{settings, stale_voters};
 use crate::facts::settings::SettingsChange;
 use crate::knowledge::fatal_message;
 use crate::plan::model::{BinaryChange, HandOver, Operation};
@@ -155,8 +155,10 @@ pub(super) async fn transfer_leadership(
     let started = world.clock.stopwatch();
     let mut pause = Duration::from_millis(5);
     let mut requested: Option<MemberName> = None;
+    let mut leads = false;
     while started.elapsed() < LEADER_TRANSFER_TIMEOUT {
         let observation = observer.observation(&[], false).await;
+        leads = observation.leader() == Some(member);
         match (observation.leader(), &requested) {
             (Some(leader), None) if leader == member => {
                 let (successor, id) = transferee(member, &observation, observer, tolerates_no_space)?;
@@ -174,12 +176,17 @@ pub(super) async fn transfer_leadership(
         world.clock.sleep(pause).await;
         pause = (pause * 2).min(Duration::from_millis(200));
     }
+    Err(transfer_failure(member, requested.is_some(), leads))
+}
+
+/// `leads` says whether all members agreed on this member as their leader in the end.
+pub(super) fn transfer_failure(member: &MemberName, was_requested: bool, leads: bool) -> ExecuteError {
     let (member, waited) = (member.clone(), LEADER_TRANSFER_TIMEOUT);
-    Err(if requested.is_some() {
-        ExecuteError::StillLeads { member, waited }
-    } else {
-        ExecuteError::LeaderNotSeen { member, waited }
-    })
+    match (was_requested, leads) {
+        (_, true) => ExecuteError::StillLeads { member, waited },
+        (true, false) => ExecuteError::NoAgreedLeader { member, waited },
+        (false, false) => ExecuteError::LeaderNotSeen { member, waited },
+    }
 }
 
 /// Picks the transferee: a healthy voter that is close enough to the leader.
@@ -327,6 +334,7 @@ pub(super) async fn start_member(
 ) -> Result<EffectResult, ExecuteError> {
     let member = performer.world.member(&action.member)?;
     observer.forget(&action.member);
+    stale_voters::correct_snapshot(performer, &action.member).await?;
     let watch = member.runtime.start_watch(timeout.duration());
     let start = member.runtime.start(watch);
     // Only a member that has been down for a while is far enough behind to get a snapshot.

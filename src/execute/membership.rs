@@ -11,8 +11,9 @@ use std::time::Duration;
 use crate::etcd::MemberRequest;
 use crate::execute::environment::MemberHandle;
 use crate::execute::gates::judge;
-use crate::execute::member::LEADER_TRANSFER_TIMEOUT;
+use crate::execute::member::{LEADER_TRANSFER_TIMEOUT, transfer_failure};
 use crate::execute::prelude::*;
+use crate::execute::stale_voters::{self, NotCleared};
 use crate::facts::inventory::ListedMember;
 use crate::plan::model::{MembershipChange, MembershipOperation, Retirement};
 use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
@@ -111,8 +112,10 @@ impl<'w> Task<'_, 'w> {
     async fn transfer_leadership(&self, to: &MemberName, observer: &mut Observer<'_>) -> Performed {
         let clock = self.performer.world.clock;
         let (started, mut result) = (clock.stopwatch(), skipped("it is not the leader"));
+        let mut leads = false;
         while started.elapsed() < LEADER_TRANSFER_TIMEOUT {
             let observation = observer.observation(&[], false).await;
+            leads = observation.leader() == Some(self.name);
             match (observation.leader(), observation.members.get(to).and_then(|observed| observed.known())) {
                 (Some(leader), _) if leader != self.name => return Ok(result),
                 (Some(_), Some(transferee)) => {
@@ -123,7 +126,7 @@ impl<'w> Task<'_, 'w> {
             }
             clock.sleep(POLL_INTERVAL).await;
         }
-        Err(ExecuteError::StillLeads { member: self.name.clone(), waited: LEADER_TRANSFER_TIMEOUT })
+        Err(transfer_failure(self.name, matches!(result, EffectResult::Done { .. }), leads))
     }
 
     /// Repeats `request` while `gates` pass, until the member list of every peer satisfies `is_done`. etcd refuses
@@ -140,7 +143,7 @@ impl<'w> Task<'_, 'w> {
         let (mut obstacle, mut is_accepted) = (String::new(), false);
         loop {
             // A voter that is added to a cluster of one suspends its quorum, so a health check would time out.
-            let observation = observer.observation(&[], !is_accepted).await;
+            let observation = observer.observation(if is_accepted { &[] } else { gates }, !is_accepted).await;
             let lists = self.peers.iter().filter_map(|peer| observation.members.get(peer)?.known());
             let applied = lists.filter(|facts| is_done(&facts.members)).count();
             if applied == self.peers.len() {
@@ -221,6 +224,16 @@ impl<'w> Task<'_, 'w> {
             StopOutcome::StillAlive { pid, waited, suspended } => {
                 Err(ExecuteError::WouldNotStop { member: self.name.clone(), pid, waited, suspended })
             }
+        }
+    }
+
+    /// Stops a member that is started again at once. Returns a failure instead if its log is not safe for that.
+    async fn stop_for_restart(&self, observer: &mut Observer<'_>) -> Result<Option<EffectResult>, ExecuteError> {
+        let observation = observer.observation(&[], false).await;
+        let progress = (self.performer.events, self.step.id);
+        match stale_voters::clear_logs(self.performer.world, progress, &observation, |name| name == self.name).await {
+            Ok(_) => self.stop(observer).await.map(|()| None),
+            Err(NotCleared(reason)) => Ok(Some(EffectResult::failed(&reason, Vec::new()))),
         }
     }
 

@@ -42,11 +42,13 @@ pub(crate) mod restore_keys;
 mod rollback;
 mod rollback_point;
 mod settings;
+mod stale_voters;
 mod take_backup;
 #[cfg(test)]
 mod tests;
 mod tools;
 mod v2_keys;
+mod votes;
 pub mod wait;
 pub mod world;
 

@@ -7,7 +7,9 @@ use std::time::Duration;
 
 use crate::execute::clock::Stopwatch;
 use crate::execute::environment::MemberHandle;
+use crate::execute::gates::judge;
 use crate::execute::prelude::*;
+use crate::execute::votes;
 use crate::facts::inventory::{Alarm, Observed};
 use crate::observe::QuickOptions;
 use crate::runtime::{Digest, MemberNow, Started};
@@ -98,6 +100,20 @@ impl<'a> Observer<'a> {
         }
     }
 
+    /// Like [`Self::fresh`] with a health check, and with what `gates` need to count votes.
+    pub async fn fresh_for(&mut self, gates: &[Gate]) -> GateObservation {
+        let mut observation = self.fresh(true).await;
+        self.count_votes(gates, &mut observation).await;
+        observation
+    }
+
+    /// That takes further requests, so it waits until nothing else keeps the gates from passing.
+    async fn count_votes(&self, gates: &[Gate], observation: &mut GateObservation) {
+        if !gates.is_empty() && judge(gates, observation, Duration::MAX).passes() {
+            Box::pin(votes::gather(self.world, gates, observation)).await;
+        }
+    }
+
     /// Returns a handle that shows which host an observation in progress is waiting for.
     pub fn pending_host(&self) -> PendingHost {
         self.pending_host.clone()
@@ -157,6 +173,7 @@ impl<'a> Observer<'a> {
         self.last = observation.clone();
         let ended = self.world.clock.stopwatch();
         self.observed_at = Some(ObservationTime { started, ended, includes_health: ask_health });
+        self.count_votes(gates, &mut observation).await;
         observation
     }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures_util::future::{join_all, try_join_all};
 
 use crate::execute::clock::Stopwatch;
+use crate::execute::environment::Events;
 use crate::execute::prelude::*;
 use crate::execute::wait::millis;
 use crate::facts::inventory::V2Entries;
@@ -55,18 +56,35 @@ impl Progress {
     }
 }
 
+/// The snapshots to take, and how.
+pub(super) struct Request<'a> {
+    pub wanted: &'a RaftSnapshots,
+    /// The voters that propose the no-ops.
+    pub through: Vec<MemberName>,
+    pub max_no_ops: u64,
+    pub events: Events<'a>,
+    pub step: StepId,
+}
+
 pub async fn take(performer: &Performer<'_>, step: &Step) -> Performed {
     let Action::TakeRaftSnapshots(wanted) = &step.action else {
         return Err(step.mismatch());
     };
-    let started_at = performer.world.clock.stopwatch();
+    let through = performer.world.members.keys().cloned().collect();
+    let request = Request { wanted, through, max_no_ops: MAX_NO_OPS + 1, events: performer.events, step: step.id };
+    take_as_requested(performer.world, &request).await
+}
+
+pub(super) async fn take_as_requested(world: &Environment<'_>, request: &Request<'_>) -> Performed {
+    let wanted = request.wanted;
+    let started_at = world.clock.stopwatch();
     let mut due_since: Option<Stopwatch<'_>> = None;
     let (mut sent, mut failures) = (0_u64, 0_u32);
     let mut start: Option<RaftIndex> = None;
     let mut clean: Option<Vec<MemberName>> = None;
     let report_waiting = |for_what: String| {
-        (performer.events)(Event::Waiting {
-            step: step.id,
+        (request.events)(Event::Waiting {
+            step: request.step,
             for_what: vec![for_what],
             waited_ms: millis(started_at.elapsed()),
             bound_ms: millis(wanted.within.duration()),
@@ -75,11 +93,7 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Performed {
     };
     loop {
         let report_slow = || report_waiting("all members to respond; one of them is slow or hanging".to_owned());
-        let members = match performer
-            .world
-            .clock
-            .report_while(PROGRESS_INTERVAL, poll_progress(performer, wanted), report_slow)
-            .await
+        let members = match world.clock.report_while(PROGRESS_INTERVAL, poll_progress(world, wanted), report_slow).await
         {
             Ok(members) => members,
             Err(error) => {
@@ -87,7 +101,7 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Performed {
                 if failures >= MAX_FAILURES {
                     return Err(error);
                 }
-                performer.world.clock.sleep(POLL_INTERVAL).await;
+                world.clock.sleep(POLL_INTERVAL).await;
                 continue;
             }
         };
@@ -97,10 +111,9 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Performed {
             None => {
                 let reading = || report_waiting("the WAL of each member to be read".to_owned());
                 clean.insert(
-                    performer
-                        .world
+                    world
                         .clock
-                        .report_while(PROGRESS_INTERVAL, clean_members(performer, &members, wanted.accepted), reading)
+                        .report_while(PROGRESS_INTERVAL, clean_members(world, &members, wanted.accepted), reading)
                         .await,
                 )
             }
@@ -116,14 +129,14 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Performed {
                 .filter_map(|one| Some(format!("{} (such as {})", one.name, one.v2_key.as_ref()?)))
                 .collect();
             if !holders.is_empty() && wanted.v2_keys == V2KeysInSnapshot::Refused {
-                return Ok(v2_keys_found(&holders, &performer.plan.declared));
+                return Ok(v2_keys_found(&holders, world.cluster));
             }
             let reached = members.iter().map(|one| (one.name.clone(), one.newest.unwrap_or_default())).collect();
             return Ok(done(Detail::RaftSnapshots { no_ops: sent, reached }));
         }
         let needed = pending.iter().map(|member| member.needed).max().unwrap_or_default();
         let names: Vec<&str> = pending.iter().map(|member| member.name.as_str()).collect();
-        if needed > MAX_NO_OPS + 1 {
+        if needed > request.max_no_ops {
             return Ok(EffectResult::Refused {
                 reason: format!("clearing the WAL of {} would take {needed} raft no-ops", names.join(", ")),
                 todo: vec!["set snapshot-count to 10000 and apply that first; no member was stopped".to_owned()],
@@ -142,26 +155,27 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Performed {
         let slowest = members.iter().map(|one| one.applied).min().unwrap_or_default();
         let fastest = members.iter().map(|one| one.applied).max().unwrap_or_default();
         if fastest.0.saturating_sub(slowest.0) > MAX_LAG {
-            performer.world.clock.sleep(POLL_INTERVAL).await;
+            world.clock.sleep(POLL_INTERVAL).await;
             continue;
         }
         if needed == 0 {
             // The snapshot is due. Either its file is being written, or the member is stuck.
-            let since = *due_since.get_or_insert_with(|| performer.world.clock.stopwatch());
+            let since = *due_since.get_or_insert_with(|| world.clock.stopwatch());
             if since.elapsed() > SNAPSHOT_WRITE_TIMEOUT {
                 let why = format!("{SNAPSHOT_WRITE_TIMEOUT:?} after its log grew by snapshot-count entries");
                 return Ok(snapshot_not_taken(&names, start, &why));
             }
-            performer.world.clock.sleep(POLL_INTERVAL).await;
+            world.clock.sleep(POLL_INTERVAL).await;
         } else {
             due_since = None;
         }
         // A member checks whether a snapshot is due only when it applies an entry.
         let batch = needed.clamp(MIN_BATCH, BATCH);
-        let (acknowledged, error) = performer
-            .world
+        let (acknowledged, error) = world
             .clock
-            .report_while(PROGRESS_INTERVAL, send(performer, batch, failures), || report_waiting(progress()))
+            .report_while(PROGRESS_INTERVAL, send(world, &request.through, batch, failures), || {
+                report_waiting(progress())
+            })
             .await;
         sent += acknowledged;
         match error {
@@ -171,7 +185,7 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Performed {
                 if failures >= MAX_FAILURES {
                     return Err(error.into());
                 }
-                performer.world.clock.sleep(POLL_INTERVAL).await;
+                world.clock.sleep(POLL_INTERVAL).await;
             }
             Some(_) => {}
         }
@@ -179,13 +193,9 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Performed {
 }
 
 /// Returns the members whose snapshot and WAL are verified to contain nothing that the new version rejects.
-async fn clean_members(
-    performer: &Performer<'_>,
-    members: &[Progress],
-    accepted: Option<V2Entries>,
-) -> Vec<MemberName> {
+async fn clean_members(world: &Environment<'_>, members: &[Progress], accepted: Option<V2Entries>) -> Vec<MemberName> {
     let each = members.iter().filter(|progress| progress.v2_key.is_none()).map(async |progress| {
-        let (accepted, member) = (accepted?, performer.world.member(&progress.name).ok()?);
+        let (accepted, member) = (accepted?, world.member(&progress.name).ok()?);
         let tail = WalTail {
             data_dir: &member.site.data_dir,
             wal_dir: member.site.wal_dir.as_deref(),
@@ -234,9 +244,9 @@ fn v2_keys_found(names: &[String], cluster: &Cluster) -> EffectResult {
 }
 
 /// Returns the applied index and latest snapshot of each member of the step.
-async fn poll_progress(performer: &Performer<'_>, wanted: &RaftSnapshots) -> Result<Vec<Progress>, ExecuteError> {
+async fn poll_progress(world: &Environment<'_>, wanted: &RaftSnapshots) -> Result<Vec<Progress>, ExecuteError> {
     try_join_all(wanted.members.iter().map(async |(name, count)| {
-        let member = performer.world.member(name)?;
+        let member = world.member(name)?;
         let newest = member.host.newest_raft_snapshot(member.site).await?;
         let status = member.client.status().await?;
         let applied = status.raft_applied_index.unwrap_or(status.raft_index);
@@ -256,8 +266,8 @@ async fn poll_progress(performer: &Performer<'_>, wanted: &RaftSnapshots) -> Res
 
 /// Sends a batch of no-ops, rotating through the members so that one failing member does not block progress. Returns
 /// the number that succeeded, and one of the errors.
-async fn send(performer: &Performer<'_>, batch: u64, shift: u32) -> (u64, Option<EtcdError>) {
-    let clients: Vec<_> = performer.world.clients().into_values().collect();
+async fn send(world: &Environment<'_>, through: &[MemberName], batch: u64, shift: u32) -> (u64, Option<EtcdError>) {
+    let clients: Vec<_> = through.iter().filter_map(|name| Some(world.member(name).ok()?.client)).collect();
     let Some(client) = clients.get(shift as usize % clients.len().max(1)) else { return (0, None) };
     client.raft_noops(batch).await
 }

@@ -34,7 +34,7 @@ use crate::etcd::NO_TLS;
 pub use crate::etcd::{Alarm, HashKv, ListedMember};
 pub(crate) use crate::etcd::{KeyUsage, Metrics, Usage};
 use crate::facts::identity::{HostMarker, Identification};
-use crate::units::{Bytes, ClusterName, MemberId, MemberName};
+use crate::units::{Bytes, ClusterName, MemberName};
 
 /// A value that was observed, or a human-readable reason why it is unknown.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -97,9 +97,9 @@ pub struct Inventory {
     /// `None` unless the users and roles were looked up.
     #[serde(skip)]
     pub(crate) auth: Option<Observed<super::auth::AuthFacts>>,
-    /// The members that could not be queried, and that have acknowledged the leader's newest entries.
+    /// `None` if no leader responds.
     #[serde(skip)]
-    pub(crate) up_to_date: BTreeSet<MemberId>,
+    pub(crate) progress: Option<Observed<super::raft::Progress>>,
     /// The members that are declared absent and still run. Only looked up if no other member has data.
     #[serde(skip)]
     pub(crate) running_absent: Vec<MemberName>,

@@ -6,6 +6,7 @@ use crate::facts::inventory::{
     EtcdFacts, EtcdProcess, FailureKind, HostFacts, Inventory, ListedMember, ListedMembers, MemberFacts, MemberView,
     Observed,
 };
+use crate::facts::raft::{Progress, RaftMembers, current_leader};
 use crate::units::{ClusterId, MemberId, MemberName, Minor, Sha256};
 
 /// The state of a declared member.
@@ -45,12 +46,14 @@ pub struct Survey<'a> {
     cluster: Option<ClusterId>,
     voters: usize,
     leader: Option<&'a MemberName>,
+    acting_leader: Option<MemberId>,
     agreed_list: Option<&'a [ListedMember]>,
     /// Indexes into `members`.
     by_name: BTreeMap<&'a MemberName, usize>,
     /// Indexes into `members`, for those serving in the declared cluster.
     by_id: BTreeMap<MemberId, usize>,
     listed_elsewhere: &'a BTreeSet<MemberName>,
+    progress: Option<&'a Progress>,
 }
 
 impl<'a> Survey<'a> {
@@ -63,10 +66,12 @@ impl<'a> Survey<'a> {
             cluster: None,
             voters: 0,
             leader: None,
+            acting_leader: None,
             agreed_list: None,
             by_name,
             by_id: BTreeMap::new(),
             listed_elsewhere: &inventory.listed_elsewhere,
+            progress: inventory.progress.as_ref().and_then(Observed::known),
         };
         survey.cluster = survey.declared_cluster();
         // If two members report the same ID, the first one wins.
@@ -78,6 +83,8 @@ impl<'a> Survey<'a> {
         survey.voters = survey.listed_voters();
         survey.leader = survey.agreed_leader();
         survey.agreed_list = survey.common_list();
+        let leader = current_leader(survey.serving_voters().map(|(_, etcd)| etcd));
+        survey.acting_leader = leader.filter(|_| survey.infer_quorum() == Some(true));
         survey
     }
 
@@ -217,7 +224,29 @@ impl<'a> Survey<'a> {
 
     /// Returns whether the serving members form a quorum.
     pub fn has_quorum(&self) -> bool {
-        self.serving_voters().count() >= self.quorum()
+        self.serving_voters().count() >= self.quorum() && !self.is_outvoted()
+    }
+
+    /// Returns whether no running member can become the leader, because each counts too many voters that are gone.
+    pub(crate) fn is_outvoted(&self) -> bool {
+        let running = || self.members.iter().filter(|member| member.has_process());
+        let list = self.lists().next();
+        let cannot_win = |members: &RaftMembers| {
+            let voters = &members.counted.voters;
+            // A member whose ID is unknown may be one of them.
+            let votes = running().filter(|member| {
+                list.and_then(|list| member.entry_in(list)).is_none_or(|entry| voters.contains(&entry.id))
+            });
+            votes.count() <= voters.len() / 2
+        };
+        running().next().is_some()
+            && self.serving_voters().all(|(_, etcd)| etcd.leader.is_none())
+            && running().all(|member| member.stale_snapshot().is_some_and(cannot_win))
+    }
+
+    /// Returns the leader's record of the members, if it has reported one.
+    pub(crate) fn progress(&self) -> Option<&'a Progress> {
+        self.progress
     }
 
     /// Returns whether the cluster has quorum, counting voters that cannot be observed, or `None` if that is unknown.
@@ -283,6 +312,11 @@ impl<'a> Survey<'a> {
     /// versions.
     pub fn leader(&self) -> Option<&'a MemberName> {
         self.leader
+    }
+
+    /// Returns the leader of a cluster that has quorum, even if some members do not follow it, or it is not observed.
+    pub(crate) fn acting_leader(&self) -> Option<MemberId> {
+        self.acting_leader
     }
 
     fn agreed_leader(&self) -> Option<&'a MemberName> {
@@ -365,6 +399,10 @@ impl<'a> SurveyedMember<'a> {
     /// Whether the cluster's only endpoint leads to another member.
     pub fn is_behind_endpoint(&self) -> bool {
         self.view.failure.kind == FailureKind::BehindEndpoint
+    }
+
+    pub(crate) fn stale_snapshot(&self) -> Option<&'a RaftMembers> {
+        self.facts()?.data_dir.stale_snapshot()
     }
 
     pub fn has_process(&self) -> bool {

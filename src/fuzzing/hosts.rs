@@ -90,7 +90,7 @@ fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Optio
     let inventory = Inventory {
         places_here: Vec::new(),
         addresses: Default::default(),
-        up_to_date: Default::default(),
+        progress: None,
         running_absent: Vec::new(),
         listed_elsewhere: Default::default(),
         identity: None,

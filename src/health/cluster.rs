@@ -11,6 +11,10 @@ use crate::units::{Bytes, MemberId, MemberName};
 /// `HashKV` reads the whole database, and the member's writes wait meanwhile. Below this size, that is some milliseconds.
 pub(crate) const MAX_CHEAP_HASH: Bytes = Bytes::mebi(64);
 
+pub(crate) fn is_cheap_to_hash(inventory: &Inventory) -> bool {
+    inventory.members.iter().filter_map(|view| view.etcd.known()?.db_size).all(|size| size < MAX_CHEAP_HASH)
+}
+
 /// The hint for a cluster that is at its quota.
 pub(crate) const NO_SPACE_HINT: &str =
     "run `quorate defrag -compact`, or raise quota-backend-bytes in `settings` and apply that alone";

@@ -18,11 +18,11 @@ const MIN_ELECTIONS: u64 = 6;
 /// A leader that waits this long for its disk misses five heartbeats at the default interval.
 const STALL: Duration = Duration::from_millis(500);
 
-/// The leader changes that one process has seen.
+/// The leader changes that one process has seen in a period.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Elections {
     changes: u64,
-    process_age: Span,
+    period: Span,
 }
 
 /// The member that causes elections.
@@ -37,7 +37,22 @@ fn frequent_elections(metrics: &Metrics, now: OffsetDateTime) -> Option<Election
     let changes = metrics.leader_changes.saturating_sub(1);
     let age = u64::try_from(now.unix_timestamp()).ok()?.saturating_sub(metrics.started_at?);
     let is_frequent = changes.saturating_mul(ELECTION_WINDOW.as_secs()) >= ELECTIONS_IN_WINDOW.saturating_mul(age);
-    (changes >= MIN_ELECTIONS && is_frequent).then_some(Elections { changes, process_age: Span::from_secs(age) })
+    (changes >= MIN_ELECTIONS && is_frequent).then_some(Elections { changes, period: Span::from_secs(age) })
+}
+
+/// Whether the process has seen enough leader changes for a burst of them.
+pub(crate) fn may_have_burst(metrics: &Metrics) -> bool {
+    metrics.leader_changes > MIN_ELECTIONS
+}
+
+/// Returns the leader changes that a process has logged in the last window, if they are too many. They hardly raise the
+/// rate of one that has run for months.
+fn burst(metrics: &Metrics, logged: &[i64], now: OffsetDateTime) -> Option<Elections> {
+    let started_at = i64::try_from(metrics.started_at?).ok()?;
+    let since = (now - ELECTION_WINDOW).unix_timestamp().max(started_at);
+    let changes = logged.iter().filter(|at| **at >= since).count() as u64;
+    let changes = changes.min(metrics.leader_changes.saturating_sub(1));
+    (changes >= MIN_ELECTIONS).then_some(Elections { changes, period: ELECTION_WINDOW.into() })
 }
 
 /// Returns the metrics of all serving voters, or the first voter without any.
@@ -53,9 +68,13 @@ pub(crate) fn leader_stable(survey: &Survey<'_>, now: OffsetDateTime) -> Judged 
     }
     let voters =
         voters_metrics(survey).map_err(|name| NotMade::unknown(format!("the metrics of {name} cannot be read")))?;
-    let counts: Option<Vec<_>> = voters.iter().map(|(_, metrics)| frequent_elections(metrics, now)).collect();
-    one(counts.into_iter().flatten().max().map(|Elections { changes, process_age }| {
-        Problem::new("the leader rarely changes", format!("there were {changes} leader changes in {process_age}"))
+    let too_many = |&(name, metrics): &(&MemberName, &Metrics)| {
+        let logged = || Some(survey.member(name)?.host()?.vitals.elections.as_slice());
+        frequent_elections(metrics, now).or_else(|| burst(metrics, logged()?, now))
+    };
+    let counts: Option<Vec<_>> = voters.iter().map(too_many).collect();
+    one(counts.into_iter().flatten().max().map(|Elections { changes, period }| {
+        Problem::new("the leader rarely changes", format!("there were {changes} leader changes in {period}"))
     }))
 }
 

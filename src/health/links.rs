@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use super::cluster::{require_all_visible, require_serving_member};
 use super::{Judged, NotMade, Problem};
-use crate::facts::inventory::{Dial, DialOutcome, NO_HOST_ACCESS};
+use crate::facts::inventory::{Dial, DialOutcome, EtcdFacts, NO_HOST_ACCESS};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::units::MemberName;
 
@@ -50,7 +50,8 @@ fn broken_among<'a>(survey: &Survey<'a>, is_wanted: impl Fn(&SurveyedMember<'a>)
     let mut links = Vec::new();
     for (index, one) in members.iter().enumerate() {
         for other in &members[index + 1..] {
-            if failed_dial(one, other).or(failed_dial(other, one)).is_some() || are_disconnected(one, other) {
+            let is_disconnected = one.etcd().zip(other.etcd()).is_some_and(|(own, its)| are_disconnected(own, its));
+            if failed_dial(one, other).or(failed_dial(other, one)).is_some() || is_disconnected {
                 links.push([&one.view.name, &other.view.name]);
             }
         }
@@ -59,15 +60,17 @@ fn broken_among<'a>(survey: &Survey<'a>, is_wanted: impl Fn(&SurveyedMember<'a>)
 }
 
 fn active_peers<'a>(member: &SurveyedMember<'a>) -> Option<&'a BTreeSet<crate::units::MemberId>> {
-    let etcd = member.etcd()?;
+    active_peers_of(member.etcd()?)
+}
+
+fn active_peers_of(etcd: &EtcdFacts) -> Option<&BTreeSet<crate::units::MemberId>> {
     etcd.metrics.as_ref()?.active_peers.get(&etcd.member_id)
 }
 
 /// Whether both report that they have no connection to the other.
-fn are_disconnected(one: &SurveyedMember<'_>, other: &SurveyedMember<'_>) -> bool {
-    let (Some(own), Some(its)) = (one.etcd(), other.etcd()) else { return false };
-    active_peers(one).is_some_and(|peers| !peers.contains(&its.member_id))
-        && active_peers(other).is_some_and(|peers| !peers.contains(&own.member_id))
+pub(crate) fn are_disconnected(own: &EtcdFacts, its: &EtcdFacts) -> bool {
+    active_peers_of(own).is_some_and(|peers| !peers.contains(&its.member_id))
+        && active_peers_of(its).is_some_and(|peers| !peers.contains(&own.member_id))
         && own.members == its.members
 }
 

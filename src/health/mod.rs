@@ -13,6 +13,8 @@ pub(crate) mod identity;
 pub(crate) mod links;
 pub(crate) mod member;
 pub(crate) mod member_list;
+pub(crate) mod raft_voters;
+pub(crate) mod replication;
 pub(crate) mod traces;
 mod verdict;
 

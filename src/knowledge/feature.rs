@@ -96,6 +96,8 @@ features! {
     BumpRevision = "bump-revision",
     /// The v3 database is the source of truth for membership.
     MembersByDatabase = "members-by-database",
+    /// A raft snapshot that is saved during a replay can leave raft with former voters.
+    KeepsStaleVoters = "keeps-stale-voters",
     /// A watch can ask for large responses in parts.
     WatchFragments = "watch-fragments",
     SnapshotRestoreInEtcdctl = "snapshot-restore-in-etcdctl",

@@ -1,14 +1,17 @@
 //! Builds the facts of a host from the probe's output and the member found in it. No I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use time::OffsetDateTime;
 
+use crate::etcd::RaftSnapshotFile;
 use crate::facts::identity::HostMarker;
 use crate::facts::inventory::{
     BinaryFacts, CertificateFacts, DataDirFacts, EtcdProcess, FreeSpace, LaunchFacts, MemberFacts, NextStart,
     RollbackPointFacts, SnapFile, UNKNOWN_FILE_SYSTEM, Vitals,
 };
+use crate::facts::raft::RaftMembers;
 use crate::facts::settings::parse_marker;
 use crate::observe::certificates;
 use crate::observe::member::{AUTHORITIES, CERTIFICATES, Declared, Resolved, declared_data_dir, resolve, version_of};
@@ -304,6 +307,7 @@ fn data_dir_facts(output: &ProbeOutput, path: &str, data: &DataDir) -> DataDirFa
         size: output.sizes.get(path).copied().unwrap_or_default(),
         db_size: data.db,
         newest_snap: data.newest_snap.as_ref().and_then(|(size, name)| snap_file(*size, name, data.snap_v2_keys)),
+        snapshot_members: snapshot_members(data),
         v2_hidden: hidden_paths(&data.v2_hidden),
         v2_left: None,
         wal_v2_entries: None,
@@ -389,6 +393,19 @@ fn rollback_point(point: &Point) -> Option<RollbackPointFacts> {
         changed_since: point.changed,
         files: point.files.unwrap_or_default(),
         files_then: note.files,
+    })
+}
+
+fn snapshot_members(data: &DataDir) -> Option<Observed<Arc<RaftMembers>>> {
+    if data.is_hidden {
+        return Some(Observed::Unknown {
+            why: "quorate's account is not allowed to read its raft snapshots".to_owned(),
+        });
+    }
+    let (_, name) = data.newest_snap.as_ref()?;
+    Some(match RaftSnapshotFile::parse(&data.snap_file) {
+        Some(file) => Observed::Known(Arc::new(file.members().clone())),
+        None => Observed::Unknown { why: format!("its raft snapshot {} cannot be read", name.escape_debug()) },
     })
 }
 

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::time::Duration;
 
 use futures_util::future::{join, join_all};
 
@@ -49,7 +50,7 @@ pub(crate) fn expected_peers(cluster: &Cluster, last_seen: &[(MemberName, String
 }
 
 /// Returns those of `peers` that are on another host than `member`.
-pub(super) fn remote_peers(cluster: &Cluster, member: &Member, peers: &[Peer]) -> Vec<Peer> {
+pub(crate) fn remote_peers(cluster: &Cluster, member: &Member, peers: &[Peer]) -> Vec<Peer> {
     let is_remote = |peer: &&Peer| {
         cluster.members.iter().any(|other| other.name == peer.name && other.connection != member.connection)
     };
@@ -69,6 +70,23 @@ pub(super) fn dials(output: &ProbeOutput, peers: &[Peer]) -> Vec<Dial> {
         Some(Dial { to: peer.name.clone(), url: peer.url.clone(), outcome })
     };
     peers.iter().filter_map(dial).collect()
+}
+
+/// Has the host dial `peers`, from the network of a process if one is given.
+pub(crate) async fn dial(
+    host: &Host,
+    peers: Vec<Peer>,
+    network_of: Option<u32>,
+    nonce: &str,
+    deadline: Duration,
+) -> Vec<Dial> {
+    let items: Vec<String> = arguments(&peers).chain(network_of.map(|pid| format!("network-of={pid}"))).collect();
+    match probe::run(host, &ProbeRequest::paths_only(None), &[], &items, nonce, deadline).await {
+        Ok(output) => dials(&output, &peers),
+        Err(_) => {
+            peers.into_iter().map(|Peer { name, url }| Dial { to: name, url, outcome: DialOutcome::NotTried }).collect()
+        }
+    }
 }
 
 /// What one host has found so far, and what it has yet to dial.
@@ -93,17 +111,7 @@ pub(crate) async fn complete(
     let remainders = cluster.members.iter().filter_map(|member| remainder(cluster, &survey, member, &peers));
     let each = remainders.map(async |Remainder { member, mut settled, open, network_of }| {
         if let Some(Ok(host)) = hosts.get(&member).filter(|_| !open.is_empty()) {
-            let items: Vec<String> =
-                arguments(&open).chain(network_of.map(|pid| format!("network-of={pid}"))).collect();
-            let request = ProbeRequest::paths_only(None);
-            match probe::run(host, &request, &[], &items, &options.nonce, options.probe_deadline).await {
-                Ok(output) => settled.extend(dials(&output, &open)),
-                Err(_) => settled.extend(open.into_iter().map(|Peer { name, url }| Dial {
-                    to: name,
-                    url,
-                    outcome: DialOutcome::NotTried,
-                })),
-            }
+            settled.extend(dial(host, open, network_of, &options.nonce, options.probe_deadline).await);
         }
         (member, settled)
     });

@@ -7,8 +7,8 @@
 //! An observation takes at most three round trips to a host: the probe; a second for paths that the probe could not
 //! know, or for the certificates of the etcd connection; and a third for those certificates if a config file names
 //! them. Before a version change there is a fourth, if peers know each other only by host name or if v2 keys may be
-//! hidden. A member that does not respond, or a link that seems broken, costs one more. etcd itself is queried
-//! concurrently over forwarded connections.
+//! hidden. A member that does not respond or has seen many elections, or a link that seems broken, costs one more. etcd
+//! itself is queried concurrently over forwarded connections.
 
 mod access;
 pub(crate) mod addresses;
@@ -17,6 +17,7 @@ mod certificates;
 mod compat;
 mod container;
 pub(crate) mod data_check;
+mod elections;
 mod endpoint;
 mod etcd_query;
 mod exit;
@@ -32,10 +33,11 @@ pub mod peer_names;
 mod prelude;
 mod probe;
 mod probe_output;
+pub(crate) mod progress;
 mod records;
 mod restart;
 mod runtimes;
-pub(crate) mod silent;
+mod silent;
 mod specifiers;
 #[cfg(test)]
 mod tests;

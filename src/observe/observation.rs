@@ -8,6 +8,8 @@ use time::format_description::well_known::Rfc3339;
 
 use crate::etcd::{Client, Endpoint};
 use crate::facts::inventory::{CertificateFacts, EtcdFacts, Failure, Inventory, MemberFacts, MemberView, Unobserved};
+use crate::health::elections;
+use crate::knowledge::Feature;
 use crate::observe::access::{self, Materials, Target};
 use crate::observe::certificates;
 use crate::observe::container;
@@ -113,7 +115,7 @@ pub async fn combine_observations(
         inventory: Inventory {
             places_here: Vec::new(),
             addresses: Default::default(),
-            up_to_date: Default::default(),
+            progress: None,
             running_absent: Vec::new(),
             listed_elsewhere: Default::default(),
             identity: None,
@@ -227,13 +229,17 @@ pub(crate) async fn observe_member_for(
         Ok(facts) => facts.leader.is_none(),
         Err(unobserved) => unobserved.failure.kind.is_unresponsive(),
     };
-    if let Some(pid) = observed_host.setup.pid.filter(|_| is_stuck) {
+    let metrics = etcd.as_ref().ok().and_then(|facts| facts.metrics.as_deref());
+    let has_elections = purpose == Purpose::Check && metrics.is_some_and(elections::may_have_burst);
+    if let Some(pid) = observed_host.setup.pid.filter(|_| is_stuck || has_elections) {
         let request = ProbeRequest::for_member(member, &cluster.runtime_of(&member.name), Purpose::Check);
         let mut items = observed_host.seen_files.arguments(&member.name, options.now);
-        items.push(format!("silent={pid}"));
+        items.extend(is_stuck.then(|| format!("silent={pid}")));
+        items.extend(has_elections.then(|| format!("elections={pid}")));
         let output = Box::pin(probe::run(host, &request, &[], &items, &options.nonce, options.probe_deadline)).await;
         if let Ok(output) = output {
             observed_host.facts.vitals.log = silent::recent_log(&output, options.knowledge);
+            observed_host.facts.vitals.elections = super::elections::times(&output.election_log);
             observed_host.facts.vitals.limits = output.limits;
         }
     }
@@ -334,6 +340,12 @@ async fn observe_host(
         .map(|endpoint| Endpoint { login: access::declared_login(cluster), ..endpoint })
         .map(|endpoint| trust_declared_cas(endpoint, cluster));
     let version = running_version(&output, &setup);
+    if let Some(member) = &mut facts.member {
+        let keeps_stale_voters = |version| options.knowledge.features(version).has(Feature::KeepsStaleVoters);
+        if version.as_ref().or(member.binary.version.as_ref()).is_some_and(|version| !keeps_stale_voters(version)) {
+            member.data_dir.snapshot_members = None;
+        }
+    }
     let mut seen_files = FileCache::default();
     seen_files.record(&member.name, options.now, &output, options.seen_files);
     Ok(ObservedHost { facts, setup, version, endpoint, seen_files })

@@ -27,6 +27,7 @@ pub struct ProbeOutput {
     pub limits: Vec<Limit>,
     /// The end of the log of a member that does not respond, or whose start has timed out.
     pub recent_log: Vec<u8>,
+    pub election_log: Vec<u8>,
     /// The holder of the member's lock, as the holder describes itself.
     pub held_by: Option<String>,
     /// Releases cannot be staged in the store.
@@ -141,6 +142,8 @@ pub struct DataDir {
     pub is_hidden: bool,
     pub db: Option<Bytes>,
     pub newest_snap: Option<(Bytes, String)>,
+    /// The content of that snapshot, if it is small.
+    pub snap_file: Vec<u8>,
     /// The newest snapshot contains v2 keys.
     pub snap_v2_keys: bool,
     /// v2 API paths that are hidden from listings.
@@ -369,6 +372,7 @@ impl ProbeOutput {
                 self.dialed.insert(rest.to_owned(), outcome);
             }
             "limit" => self.limits.extend(super::silent::limit(record)),
+            "election-log" => self.election_log.clone_from(&record.blob),
             "recent-log" => self.recent_log.clone_from(&record.blob),
             "etcd-manifest" => self.etcd_manifests.push(record.text.clone()),
             key if Unit::KEYS.contains(&key) => self.unit.get_or_insert_default().apply(record),
@@ -474,6 +478,7 @@ impl DataDir {
             "has-member" => self.has_member = true,
             "db" => self.db = first.parse().ok().map(Bytes),
             "snap" => self.newest_snap = first.parse().ok().map(|size| (Bytes(size), rest.to_owned())),
+            "snap-file" => self.snap_file.clone_from(&record.blob),
             "snap-v2-keys" => self.snap_v2_keys = true,
             "v2-hidden" => self.v2_hidden.push(record.text.clone()),
             "log-size" => self.log_size = first.parse().ok().map(Bytes),

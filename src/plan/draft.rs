@@ -5,15 +5,16 @@ use std::path::Path;
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
 use crate::health::Problem;
+use crate::health::cluster::MAX_CHEAP_HASH;
 use crate::health::identity::checks::other_name;
 use crate::plan::basis;
 use crate::plan::estimate;
 use crate::plan::findings::Findings;
 use crate::plan::input::Input;
+use crate::plan::model::{Action, Kind, Note, Plan, ReleasePin, Step};
 use crate::plan::model::{CheckOutcome, Foreseen, PLAN_FORMAT, Rung, StepId, Summary};
-use crate::plan::model::{Kind, Note, Plan, ReleasePin, Step};
 use crate::plan::rules::PlanRule;
-use crate::units::Version;
+use crate::units::{Bytes, Version};
 
 /// The parts of a plan that depend on its kind.
 #[must_use]
@@ -65,6 +66,8 @@ impl Draft {
         warnings.splice(..0, identification.and_then(|found| other_name(input.cluster, found)).map(other_name_warning));
         checks.sort_by_key(|check| check.outcome != CheckOutcome::Passed);
         let serving = || survey.serving_in_cluster().map(|(_, etcd)| etcd);
+        let db_size = serving().filter_map(|etcd| etcd.db_size).max();
+        warnings.extend(db_size.and_then(|size| cost_of_comparisons(&rungs, size)));
         let inaccessible = survey.members.iter().filter(|member| member.is_running_unseen());
         Plan {
             format: PLAN_FORMAT,
@@ -81,7 +84,7 @@ impl Draft {
                 to,
                 members: survey.members.len(),
                 leader: survey.leader().cloned(),
-                db_size: serving().filter_map(|etcd| etcd.db_size).max(),
+                db_size,
                 v2_keys: serving().next().and_then(|etcd| etcd.v2_keys),
                 v3_keys: serving().next().and_then(|etcd| etcd.v3_keys),
                 revision: serving().filter_map(|etcd| etcd.revision).max(),
@@ -100,11 +103,24 @@ impl Draft {
             precedes_refusal: false,
             is_unattended: false,
             reboots_if_required: false,
+            corrects_voters: false,
             checks,
             warnings,
             notes: Vec::new(),
         }
     }
+}
+
+/// A member's writes wait while it hashes its database.
+fn cost_of_comparisons(rungs: &[Rung], db_size: Bytes) -> Option<Note> {
+    let compares =
+        rungs.iter().flat_map(|rung| &rung.steps).any(|step| matches!(step.action, Action::CompareData { .. }));
+    let text = format!(
+        "applying this plan compares the members' data. Each comparison reads {db_size} on every member, and writes may \
+         wait for up to about {}. To skip it, set compare_hashes = false in the `rollout` block",
+        estimate::read(db_size)
+    );
+    (compares && db_size >= MAX_CHEAP_HASH).then(|| Note::new(PlanRule::DataEqual, text))
 }
 
 fn other_name_warning(Problem { observed, hint, .. }: Problem) -> Note {

@@ -96,6 +96,9 @@ pub struct Plan {
     /// The plan reboots only the hosts that ask for it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) reboots_if_required: bool,
+    /// The plan restarts the members whose raft counts stale voters, in the order of its steps.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) corrects_voters: bool,
     /// The preflight checks and their outcomes.
     pub checks: Vec<Check>,
     pub warnings: Vec<Note>,
@@ -319,6 +322,7 @@ impl Plan {
         std::iter::once(self.kind.command().to_owned())
             .chain(skips_backup.then(|| "-skip-backup".to_owned()))
             .chain(self.reboots_if_required.then(|| "-if-required".to_owned()))
+            .chain(self.corrects_voters.then(|| "-correct-voters".to_owned()))
             .chain(compacts.then(|| "-compact".to_owned()))
             .chain(bump.map(|bump| format!("-bump-revision={bump}")))
             .chain(backup)

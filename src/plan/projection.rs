@@ -41,6 +41,10 @@ pub(super) fn start(inventory: &mut Inventory, names: &[MemberName]) {
         (view.etcd, view.failure) = (Observed::Known(etcd), Failure::default());
         if let Observed::Known(host) = &mut view.host {
             (host.ended, host.crash) = (None, None);
+            // A start corrects the raft snapshot.
+            if let Some(facts) = host.member.as_mut().filter(|_| names.contains(&view.name)) {
+                facts.data_dir.snapshot_members = None;
+            }
             if !host.processes.iter().any(|process| process.is_declared_member) {
                 predict_process(&view.name, host);
             }

@@ -1,7 +1,7 @@
 //! Plans the start of members that are only stopped, if the plan that would have started them is refused. The cluster may
 //! need them for quorum, so they must not wait for an unrelated problem.
 
-use crate::health::{links, member_list};
+use crate::health::{links, member_list, raft_voters, replication};
 use crate::knowledge::Crash;
 use crate::plan::checks::{hosts, own_data, restart, safe_start};
 use crate::plan::data_swap;
@@ -122,7 +122,10 @@ fn gates(input: &Input<'_>, survey: &Survey<'_>, started: &[SurveyedMember<'_>])
         _ => true,
     };
     let is_declared = member_list::declared(survey).is_ok_and(|undeclared| undeclared.is_empty());
-    if is_declared && survey.members.iter().all(is_visible) && links::broken(survey).is_empty() {
+    let can_all_replicate = links::broken(survey).is_empty()
+        && replication::falling_short(survey).is_empty()
+        && raft_voters::stale(survey).iter().all(|(member, _)| !member.has_process());
+    if is_declared && survey.members.iter().all(is_visible) && can_all_replicate {
         let up = survey.members.iter().filter(|member| member.has_process()).chain(started);
         let members = up.map(|member| member.view.name.clone()).collect();
         gates.push(Gate::Serving { members, within: rollout.gate_timeout });

@@ -197,6 +197,7 @@ pub fn member_facts(number: usize, running: &str) -> MemberFacts {
 pub fn data_dir() -> DataDirFacts {
     DataDirFacts {
         marker: None,
+        snapshot_members: None,
         path: "/var/lib/etcd".to_owned(),
         has_member: true,
         owner: "etcd:etcd".to_owned(),

@@ -102,6 +102,8 @@ interface! {
         async fn restore_tool(&self, path: &str) -> Result<(), RuntimeError> => super::tools::restore_tool(self, path).await;
         async fn newest_raft_snapshot(&self, site: &Site) -> Result<Option<RaftSnapshot>, RuntimeError>
             => super::newest_raft_snapshot(self, site).await;
+        async fn correct_raft_snapshot(&self, site: &Site, run: &str) -> Result<Option<String>, RuntimeError>
+            => super::raft_snapshot::correct_raft_snapshot(self, site, run).await;
         /// See [`wal::v2_entries`].
         async fn wal_v2_entries(&self, tail: &WalTail<'_>, limit: Bytes) -> Option<V2Entries>
             => wal::v2_entries(self, tail, limit).await;

@@ -30,6 +30,7 @@ scripts! {
     PREFLIGHT = "preflight", ["preflight.sh"];
     KEEP = "save the old binary", ["lib-save.sh", "save-binary.sh"];
     NEWEST_SNAP = "find the newest raft snapshot", ["newest-snap.sh"];
+    REPLACE_SNAP = "correct the raft snapshot", ["replace-snap.sh"];
     FIND_DATABASE = "find the database file", ["find-database.sh"];
     SYNC_DATABASE = "sync the database's directory", ["sync-database.sh"];
     FIND_KEPT = "find a saved binary", ["find-saved-binary.sh"];

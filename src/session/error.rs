@@ -212,7 +212,7 @@ fn execute_hint(error: &ExecuteError) -> &'static str {
         ExecuteError::WayBackNotKnown { .. } => {
             "check that the other members are reachable, then run `quorate apply` again"
         }
-        ExecuteError::LeaderNotSeen { .. } => {
+        ExecuteError::LeaderNotSeen { .. } | ExecuteError::NoAgreedLeader { .. } => {
             "find out why the members do not agree on a leader, then run `quorate apply` again"
         }
         ExecuteError::StillLeads { .. } => {

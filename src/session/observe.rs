@@ -12,9 +12,10 @@ use crate::drift::Baseline;
 use crate::execute::world::RestoreWorld;
 use crate::facts::inventory::{Device, Holds, PlaceHere};
 use crate::facts::survey::Survey;
+use crate::health::cluster::is_cheap_to_hash;
 use crate::health::identity::{Evidence, moved};
 use crate::observe::{FileCache, Observation, ObserveOptions, Purpose, combine_observations, observe_member_for};
-use crate::observe::{addresses, links, silent};
+use crate::observe::{addresses, links, progress};
 use crate::plan::identity::Intent;
 use crate::plan::membership;
 use crate::plan::needs::Gathered;
@@ -108,6 +109,9 @@ impl Session {
         let cluster = if scope == Scope::Membership { self.cluster.with_absent() } else { self.cluster.clone() };
         let seen_files = FileCache::read(&self.state.seen_files());
         let nonce = new_id();
+        // Hashing a large database stalls its writes. Only a command that holds the lock is about to change something anyway.
+        let hashes_if_cheap = hashes == Toggle::On && self.lock.is_none();
+        let hashes = if hashes_if_cheap { Toggle::Off } else { hashes };
         let options = || self.observe_options(&seen_files, &nonce, hashes);
         let earlier = self.baseline();
         let last_seen = earlier.as_ref().map(Baseline::last_seen).unwrap_or_default();
@@ -129,6 +133,9 @@ impl Session {
             }
         }
         let mut observation = combine_observations(&cluster, observations, &options).await;
+        if hashes_if_cheap && is_cheap_to_hash(&observation.inventory) {
+            Box::pin(observation.compare_hashes(&self.modules.knowledge)).await;
+        }
         observation.inventory.places_here = self.local_disks();
         tracing::debug!("observed all hosts and members");
         self.remember_files(&seen_files, &observation);
@@ -144,7 +151,7 @@ impl Session {
         observation.inventory.addresses = baseline.addresses();
         self.look_up_addresses(&mut observation.inventory, &hosts).await;
         Box::pin(links::complete(&self.cluster, &mut observation.inventory, &hosts, &peers, &options)).await;
-        Box::pin(silent::look_up_progress(&mut observation)).await;
+        Box::pin(progress::look_up(&mut observation)).await;
         Box::pin(super::tools::look_up(&self.cluster, &mut observation.inventory.members, &hosts)).await;
         let gathered = Gathered { controller_arch: Platform::of_controller().arch, ..Gathered::default() };
         Ok(Live {

@@ -99,6 +99,13 @@ impl Session {
         Ok(Planned { plan: self.with_adjusted_estimates(plan), live })
     }
 
+    /// Observes the cluster, and plans the restart of the members whose raft counts stale voters.
+    pub(crate) async fn plan_voter_correction(&self, events: Events<'_>) -> Result<Planned, SessionError> {
+        let mut live = self.observe(Toggle::Off).await?;
+        let plan = self.decide(&mut live, events, maintenance::decide_correction).await;
+        Ok(Planned { plan: plan.map_err(|error| self.with_diagnosis(error, &live))?, live })
+    }
+
     /// Adjusts the estimates using recent runs of the same kind. Unreadable runs are skipped.
     pub(super) fn with_adjusted_estimates(&self, mut plan: Plan) -> Plan {
         // The pace of these runs says nothing about the version changes that they forecast.

@@ -1,5 +1,6 @@
 //! The simulated etcd API: members' responses, and the effects of requests on the model.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use tonic::async_trait;
@@ -93,6 +94,22 @@ impl Observer for Bridge<'_> {
     }
 
     /// A lock is held for as long as its controller lives.
+    async fn broken_links(&self, members: &[(&MemberName, &EtcdFacts)]) -> Vec<[MemberName; 2]> {
+        self.with(|run| {
+            let world = &run.sim.world;
+            let number = |facts: &EtcdFacts| world.members.iter().position(|member| member.id == facts.member_id);
+            let mut broken = Vec::new();
+            for (index, (one, own)) in members.iter().enumerate() {
+                for (other, its) in &members[index + 1..] {
+                    if number(own).zip(number(its)).is_some_and(|(from, to)| !world.connected(from, to)) {
+                        broken.push([(*one).clone(), (*other).clone()]);
+                    }
+                }
+            }
+            broken
+        })
+    }
+
     async fn connect_as_peer(&self, _from: &MemberName, url: &str) -> Result<(), String> {
         self.pass(OBSERVATION_TIME).await;
         let is_open = self.with(|run| {
@@ -267,6 +284,11 @@ impl EtcdAdmin for SimMember<'_> {
 
     async fn v2_change_members(&self, _request: MemberRequest<'_>) -> Result<(), EtcdError> {
         self.unmodeled("a v2 change of the member list")
+    }
+
+    /// The model's leader keeps no record of its followers, so the gates judge them by their own indexes.
+    async fn replicated_indexes(&self) -> Result<BTreeMap<MemberId, RaftIndex>, EtcdError> {
+        Ok(BTreeMap::new())
     }
 
     async fn move_leader(&self, to: MemberId) -> Result<(), EtcdError> {

@@ -395,6 +395,10 @@ impl MemberHost for SimMember<'_> {
         unreachable!("the model's hosts have no tools")
     }
 
+    async fn correct_raft_snapshot(&self, _site: &Site, _run: &str) -> Result<Option<String>, RuntimeError> {
+        unreachable!("the model's raft always has the listed voters")
+    }
+
     /// The model has no WAL files, so no log is ever proven clean.
     async fn wal_v2_entries(&self, _tail: &WalTail<'_>, _limit: Bytes) -> Option<V2Entries> {
         None

@@ -202,7 +202,7 @@ impl Renderer {
         Inventory {
             places_here: Vec::new(),
             addresses: Default::default(),
-            up_to_date: Default::default(),
+            progress: None,
             running_absent: Vec::new(),
             listed_elsewhere: Default::default(),
             identity: None,
@@ -392,6 +392,7 @@ fn facts(world: &World, no: MemberNo) -> MemberFacts {
         options_sha256: Sha256::of(member.settings.text.as_bytes()),
         data_dir: DataDirFacts {
             marker: None,
+            snapshot_members: None,
             path: DATA_DIR.to_owned(),
             has_member: member.has_data,
             owner: "etcd".to_owned(),

@@ -4,7 +4,7 @@
 #   tests/bench/observing.sh [KEYS [ROUNDS]]      defaults: 1000000, and 3
 #
 # Three members have that many keys of 600 bytes, and three tenths as many revisions of history. A client writes 50 times a
-# second through each member. Set TMPDIR to choose the disk.
+# second through each member. Set TMPDIR to choose the disk, and KINDS to measure only some, such as "status plan".
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
@@ -59,14 +59,18 @@ follow() {
   rm -r "$SPEC/.quorate/backups/_log"
 }
 
-kinds=(idle snapshot status drift doctor backup follow log)
+read -ra kinds <<<"snapshot ${KINDS:-idle status plan drift doctor backup follow log}"
 for ((round = 0; round < rounds; round++)); do
-  measure idle sleep 20
-  measure snapshot save
-  for command in status drift doctor backup; do measure "$command" quorate "$command"; done
-  measure follow follow
-  # No revision matches, so all history is read.
-  measure log quorate backup log -deletions
+  for kind in "${kinds[@]}"; do
+    case $kind in
+      idle) measure idle sleep 20 ;;
+      snapshot) measure snapshot save ;;
+      follow) measure follow follow ;;
+      # No revision matches, so all history is read.
+      log) measure log quorate backup log -deletions ;;
+      *) measure "$kind" quorate "$kind" ;;
+    esac
+  done
 done
 for kind in "${kinds[@]}"; do
   printf '%-9s p99 %5s ms, longest %5s ms (%s times the snapshot; at most %s ms), %s s\n' "$kind" "$(median "$kind" 2)" \

@@ -8,6 +8,9 @@ use crate::plan::maintenance::Job;
 /// Restart all members, one at a time.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct RestartArgs {
+    /// Restart only the members whose raft counts stale voters, and correct them.
+    #[arg(long)]
+    correct_voters: bool,
     #[command(flatten)]
     run: RunOptions,
 }
@@ -16,14 +19,17 @@ impl Command for RestartArgs {
     const EXAMPLES: &[Example] = &[
         example("quorate restart", "Restart the followers, then the leader."),
         example("quorate restart -auto-approve", "Restart without asking, such as after renewing certificates."),
+        example("quorate restart -correct-voters", "Make raft count the listed voters again, if `status` says so."),
     ];
     const DOES_WORK: bool = true;
 
     fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
-        let request = ApprovalRequest::new("restart", [], &self.run);
+        let request =
+            ApprovalRequest::new("restart", self.correct_voters.then(|| "-correct-voters".to_owned()), &self.run);
         invocation.on_spec(&self.run.declared, |context| {
-            plan_and_run(context, &request, async |session, events| {
-                session.plan_maintenance(Job::Restart, events).await
+            plan_and_run(context, &request, async |session, events| match self.correct_voters {
+                true => session.plan_voter_correction(events).await,
+                false => session.plan_maintenance(Job::Restart, events).await,
             })
         })
     }

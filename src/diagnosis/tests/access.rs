@@ -66,8 +66,7 @@ fn an_ssh_timeout_is_judged_by_what_the_other_hosts_reach() {
 
 #[test]
 fn the_word_of_the_leader_is_reported() {
-    let mut situation = cluster().hidden("m1", FailureKind::Tunnel);
-    situation.inventory.up_to_date.insert(cluster().id("m1"));
+    let situation = cluster().hidden("m1", FailureKind::Tunnel).with_progress(|_| ());
     let status = assert_causes(&situation, &[(Kind::ForwardingRefused, "GrantAccess")]);
     assert_eq!(status.causes[0].evidence[0], "the leader reports that m1 is connected and up to date");
 }

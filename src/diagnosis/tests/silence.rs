@@ -58,8 +58,7 @@ fn each_repeated_warning_is_a_cause() {
 
 #[test]
 fn a_member_that_follows_the_leader_is_not_restarted() {
-    let mut situation = cluster().silent("m1");
-    situation.inventory.up_to_date.insert(cluster().id("m1"));
+    let situation = cluster().silent("m1").with_progress(|_| ());
     assert_causes(&situation, &[(Kind::ClientPortBlocked, "RepairNetwork")]);
 }
 

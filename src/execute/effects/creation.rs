@@ -6,8 +6,8 @@ use futures_util::future::join_all;
 
 use crate::execute::clock::Clock;
 use crate::execute::environment::MemberHandle;
-use crate::execute::member;
 use crate::execute::prelude::*;
+use crate::execute::{member, stale_voters};
 use crate::journal::FailureCause;
 use crate::plan::model::CreateAction;
 use crate::runtime::{Room, StartOutcome, StopOutcome, Templates};
@@ -45,6 +45,7 @@ impl Performer<'_> {
         }
         let each = members.iter().map(async |name| {
             let member = self.world.member(name)?;
+            stale_voters::correct_snapshot(self, name).await?;
             let stop_timeout = self.world.cluster.rollout.stop_timeout.duration();
             Ok::<_, ExecuteError>((name, start_or_restart(self.world.clock, name, member, stop_timeout).await?))
         });

@@ -4,6 +4,7 @@ mod backups;
 mod certificates;
 mod hooks;
 pub(super) mod issuing;
+mod links;
 mod peers;
 pub(crate) mod prepare_stop;
 mod reboot;
@@ -119,6 +120,10 @@ impl Observer for World {
 
     async fn connect_as_peer(&self, from: &MemberName, url: &str) -> Result<(), String> {
         peers::connect(self, from, url).await.map_err(|error| error.advised().seen)
+    }
+
+    async fn broken_links(&self, members: &[(&MemberName, &EtcdFacts)]) -> Vec<[MemberName; 2]> {
+        links::broken(self, members).await
     }
 
     async fn check_locks(&self) -> Result<(), String> {

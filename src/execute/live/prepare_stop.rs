@@ -6,12 +6,13 @@ use super::environment;
 use crate::execute::gates::judge;
 use crate::execute::member::transfer_leadership;
 use crate::execute::prelude::*;
+use crate::execute::stale_voters::{self, Cleared, NotCleared};
 use crate::execute::world::World;
 use crate::plan::model::{HandOver, StopConditions};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Waits for the gates, moves leadership away, and checks the gates again. Returns the leader.
+/// Waits for the gates, makes the log safe for a restart, moves leadership away, and checks the gates again. Returns the leader.
 pub(crate) async fn prepare_stop(
     world: &World,
     conditions: &StopConditions,
@@ -22,13 +23,23 @@ pub(crate) async fn prepare_stop(
         |why| ExecuteError::CannotStop { cluster: world.cluster.name.clone(), member: member.clone(), why };
     world.locks.check().await.map_err(cannot_stop)?;
     let leader = await_gates(world, gates, timeout).await.map_err(cannot_stop)?;
-    if leader.as_ref() != Some(member) || *hand_over != Some(HandOver::MoveLeader) {
+    let environment = environment(world);
+    let mut observer = Observer::new(&environment);
+    let observation = observer.observation(&[], false).await;
+    let cleared =
+        stale_voters::clear_logs(&environment, (&|_| (), StepId(0)), &observation, |name| name == member).await;
+    let cleared = cleared.map_err(|NotCleared(reason)| cannot_stop(reason))?;
+    let can_transfer = *hand_over == Some(HandOver::MoveLeader);
+    if cleared == Cleared::NotNeeded && (leader.as_ref() != Some(member) || !can_transfer) {
         return Ok(leader);
     }
-    let environment = environment(world);
-    transfer_leadership(&environment, member, HandOver::MoveLeader, false, &mut Observer::new(&environment)).await?;
+    if can_transfer {
+        transfer_leadership(&environment, member, HandOver::MoveLeader, false, &mut observer).await?;
+    }
     match await_gates(world, gates, timeout).await.map_err(cannot_stop)? {
-        Some(leader) if leader == *member => Err(cannot_stop("it has become the leader again".to_owned())),
+        Some(leader) if can_transfer && leader == *member => {
+            Err(cannot_stop("it has become the leader again".to_owned()))
+        }
         leader => Ok(leader),
     }
 }

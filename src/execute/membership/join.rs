@@ -113,7 +113,9 @@ impl Task<'_, '_> {
                     return Ok(EffectResult::failed(&reason, Vec::new()));
                 }
             }
-            self.stop(observer).await?;
+            if let Some(failure) = self.stop_for_restart(observer).await? {
+                return Ok(failure);
+            }
         }
         observer.forget(self.name);
         self.start_with(&[]).await

@@ -5,6 +5,7 @@ use super::{POLL_INTERVAL, Task};
 use crate::etcd::MemberRequest;
 use crate::execute::member::{copy_timeout, describe_death};
 use crate::execute::prelude::*;
+use crate::execute::stale_voters;
 use crate::facts::inventory::{Alarm, EtcdFacts};
 use crate::journal::FailureCause;
 use crate::plan::model::{MembershipChange, Suspension};
@@ -97,6 +98,10 @@ impl Task<'_, '_> {
             let reason = format!("{} no longer has data in {}, so it was not started", self.name, paths.data);
             let todo = vec!["check that its disk is mounted".to_owned()];
             return Ok(Forced::NotStarted(EffectResult::Failed { reason, log: Vec::new(), todo, cause: None }));
+        }
+        // A forced start cannot remove a stale voter.
+        if let Err(error) = stale_voters::correct_snapshot(self.performer, self.name).await {
+            return Ok(Forced::NotStarted(EffectResult::from_error(&error, Vec::new())));
         }
         let (started, timeout) = (world.clock.stopwatch(), world.cluster.rollout.ready_timeout.duration());
         let what = format!("starting {} as a cluster of one", self.name);
@@ -215,8 +220,10 @@ impl Task<'_, '_> {
     pub(super) async fn restart(&self, observer: &mut Observer<'_>) -> Performed {
         // An earlier run may have disabled it.
         self.member()?.runtime.enable().await?;
-        self.stop(observer).await?;
-        self.start_with(&[]).await
+        match self.stop_for_restart(observer).await? {
+            Some(failure) => Ok(failure),
+            None => self.start_with(&[]).await,
+        }
     }
 
     /// Brings back what `run` has moved aside. The member stays stopped and disabled.

@@ -430,3 +430,41 @@ fn leader_of_others_ignores_the_member_itself() {
     change(&mut observed, "m3", |facts| facts.leader = None);
     assert_eq!(observed.leader_of_others(&name("m1")), None);
 }
+
+#[test]
+fn a_stop_needs_voters_that_replicate_and_reach_each_other() {
+    use crate::facts::raft::{Progress, RaftMembers, Roles};
+
+    let [m1, m2, m3]: [MemberName; 3] = ["m1", "m2", "m3"].map(|name| name.parse().unwrap());
+    let gates = [Gate::QuorumWithout { member: m1, within: Span::from_secs(1) }];
+    let id = |name: &MemberName| observation().members[name].known().unwrap().member_id;
+    let listed =
+        Roles { voters: observation().responding().map(|(_, facts)| facts.member_id).collect(), ..Roles::default() };
+    let progress = Progress {
+        leader: id(observation().leader().unwrap()),
+        up_to_date: listed.voters.clone(),
+        behind: Default::default(),
+        members: RaftMembers { counted: listed.clone(), listed },
+    };
+    let waiting = |progress: &Progress, broken_links| {
+        let observation = GateObservation { progress: Some(progress.clone()), broken_links, ..observation() };
+        judge(&gates, &observation, Duration::ZERO).waiting.join("; ")
+    };
+    assert_eq!(waiting(&progress, Vec::new()), "");
+    assert_eq!(waiting(&progress, vec![[m2, m3.clone()]]), "m2 and m3 cannot reach each other");
+
+    let behind = Progress { behind: [(id(&m3), 2)].into(), ..progress.clone() };
+    assert!(
+        waiting(&behind, Vec::new()).starts_with("m3 has not acknowledged the leader's last 2 entries; without m1")
+    );
+    let mut stale = progress;
+    stale.members.counted.insert(MemberId(0xdead), false);
+    assert!(waiting(&stale, Vec::new()).ends_with("still counts the vote of member dead"));
+}
+
+#[test]
+fn a_transfer_that_ends_without_a_leader_is_reported_as_that() {
+    let message = |leads| crate::execute::member::transfer_failure(&"m1".parse().unwrap(), true, leads).to_string();
+    assert!(message(true).contains("still the leader"));
+    assert!(message(false).contains("agree on no leader"));
+}

@@ -7,6 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{Device, FreeSpace};
 use crate::facts::identity::HostMarker;
+use crate::facts::inventory::Observed;
+use crate::facts::raft::RaftMembers;
 use crate::units::{Bytes, ClusterId, MemberId, MemberName, Minor, RaftIndex, Version, is_below};
 
 /// The placeholder for a file system's type if its free space could not be observed.
@@ -103,9 +105,17 @@ pub struct DataDirFacts {
     /// The marker file beside the directory, which says whose member it is. Not stored.
     #[serde(skip)]
     pub(crate) marker: Option<Arc<HostMarker>>,
+    /// The members in the newest raft snapshot. `None` if there is none, or the version does not keep stale voters. Not stored.
+    #[serde(skip)]
+    pub(crate) snapshot_members: Option<Observed<Arc<RaftMembers>>>,
 }
 
 impl DataDirFacts {
+    /// Returns the members in the newest raft snapshot, if raft has other ones there than the member list.
+    pub(crate) fn stale_snapshot(&self) -> Option<&RaftMembers> {
+        self.snapshot_members.as_ref()?.known().map(Arc::as_ref).filter(|members| members.are_stale())
+    }
+
     /// Returns the WAL directory, if it is outside the data directory.
     pub fn outer_wal_dir(&self) -> Option<&String> {
         self.wal_dir.as_ref().filter(|wal| !is_below(wal, &self.path))
@@ -194,8 +204,9 @@ pub enum V2Entries {
     None,
     /// Member attributes and the cluster version, which etcd 3.5 and older write as v2 entries.
     Metadata,
-    /// A membership change that is not replayed with the first entries. etcd 3.6 may save a snapshot before it gets there, whose v2 store
-    /// already has the change. Its next start then rejects the change, and counts the votes of the old members.
+    /// A membership change that is not replayed with the first entries, or that the snapshot already has. etcd 3.6 may save a snapshot
+    /// before it gets to the first kind, whose v2 store already has the change. Its next start then rejects the change, and counts the
+    /// votes of the old members.
     LateMembershipChange,
     /// Other v2 requests: writes, quorum reads, health checks and key expiry.
     Requests,

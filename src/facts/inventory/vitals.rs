@@ -25,6 +25,8 @@ pub(crate) struct Vitals {
     pub limits: Vec<Limit>,
     /// `None` if it was not read, or could not be.
     pub log: Option<RecentLog>,
+    /// When it logged its last new leaders, in seconds since the Unix epoch. Only looked up if it has seen many.
+    pub elections: Vec<i64>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -236,6 +236,8 @@ report_data() {
         size=${size%%"$nl"*}
         [ "${size:-0}" -ge "${whole:-0}" ] || size=$whole
         emit snap "$size" "${newest##*/}"
+        # It has raft's voters. Only v2 keys make it larger than this, and the versions that keep stale voters have none.
+        [ -z "$db" ] || [ "${size:-0}" -gt 524288 ] || encode snap-file 2>/dev/null <"$newest"
     elif [ "$log_size" != 0 ]; then
         # Without a snapshot the WAL is complete, so it contains the whole v2 store.
         emit log-size "$log_size"

@@ -125,7 +125,7 @@ main() {
     IFS=$nl
     set -f
     nonce=$1 mode=$2 name=$3 object=$4 dir=$5 store=$6 lock='' container='' brief='' own_uid=''
-    dials='' network_of='' silent=''
+    dials='' network_of='' silent='' elections=''
     shift 6
     wanted='' wanted_count=0 main_pid='' file_pid='' base='' names='' unit_files='' systemd_version=''
     reported_pids='' runs_etcd='' live_containers='' running='' running_words='' spaces=''
@@ -143,6 +143,7 @@ main() {
             dial=?*) dials=$dials${item#*=}$nl ;;
             network-of=?*) network_of=${item#*=} ;;
             silent=?*) silent=${item#*=} ;;
+            elections=?*) elections=${item#*=} ;;
             lock=/*) lock=${item#*=} ;;
             container=?*) container=${item#*=} ;;
             digest-of=?*) known_digests=$known_digests${item#*=}$nl ;;
@@ -168,6 +169,7 @@ main() {
         report_lock
         [ "$mode" != container ] || report_exited_processes
         [ -z "$silent" ] || report_silent
+        [ -z "$elections" ] || report_elections
         # Starting a member for the first time requires knowing which ports are in use.
         [ -n "$running" ] || {
             report_listening

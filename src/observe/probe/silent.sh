@@ -1,4 +1,5 @@
 # Reports why the process $silent runs, but does not respond: the limits that it has reached, and the end of its log.
+# The log also has the times of its last elections.
 
 # Sets $group to the directory of the process's cgroup for a controller, under either version of cgroups.
 find_cgroup() { # CONTROLLER
@@ -82,9 +83,11 @@ report_throttling() {
     esac
 }
 
-print_recent_log() {
-    if [ -f "/proc/$silent/fd/2" ]; then
-        tail -c 262144 "/proc/$silent/fd/2"
+print_recent_log() { # PID MAX-BYTES JOURNAL-OPTION...
+    log_file=/proc/$1/fd/2 max_bytes=$2
+    shift 2
+    if [ -f "$log_file" ]; then
+        tail -c "$max_bytes" "$log_file"
     elif [ "$mode" = pod ]; then
         print_pod_log
     elif [ "$mode:$name" = container:- ]; then
@@ -93,7 +96,7 @@ print_recent_log() {
         set -- $words
         [ $# -lt 6 ] || print_container_log "$5" "$6"
     elif [ "$mode" != process ]; then
-        timeout 2 journalctl -q --no-pager -o cat -b -n 200 -u "$name"
+        timeout 2 journalctl -q --no-pager -b "$@" -u "$name"
     fi
 }
 
@@ -109,5 +112,10 @@ report_silent() {
     report_suspension
     report_exhausted_counts
     report_throttling
-    print_recent_log 2>/dev/null | report_recent_log
+    print_recent_log "$silent" 262144 -o cat -n 200 2>/dev/null | report_recent_log
+}
+
+report_elections() {
+    print_recent_log "$elections" 8388608 -o short-unix --since=-15min 2>/dev/null |
+        grep -aE 'raft.node: [0-9a-f]+ (elected|changed) leader' | tail -n 100 | encode election-log
 }

@@ -17,6 +17,9 @@ const SNAPSHOT_RECORD: i64 = 5;
 /// `raftpb.EntryNormal`. The other entry types are membership changes.
 const NORMAL_ENTRY: i32 = 0;
 
+/// `raftpb.ConfChangeUpdateNode`, which changes a peer URL and no vote.
+const UPDATE_OF_MEMBER: i32 = 2;
+
 /// The low 56 bits of a frame header hold the record's length.
 const LENGTH_BITS: u64 = 0x00ff_ffff_ffff_ffff;
 
@@ -73,6 +76,13 @@ struct Entry {
     index: u64,
     #[prost(bytes = "vec", tag = "4")]
     data: Vec<u8>,
+}
+
+/// `raftpb.ConfChange`, the payload of a membership change.
+#[derive(Clone, PartialEq, prost::Message)]
+struct MembershipChange {
+    #[prost(int32, tag = "2")]
+    kind: i32,
 }
 
 /// An entry's payload is a v2 `Request` or an `InternalRaftRequest`. Field 2 is the method of the first, and a nested v2
@@ -283,7 +293,12 @@ impl Scan {
                 self.entry_bytes = self.entry_bytes.saturating_add(record.data.len());
                 if entry.kind == NORMAL_ENTRY {
                     self.found = self.found.max(classify(&entry.data));
-                } else if self.entry_bytes > FIRST_BATCH_BYTES {
+                    return;
+                }
+                // A snapshot that is recorded after a change which it does not cover was saved during a replay.
+                let is_late = self.entry_bytes > FIRST_BATCH_BYTES || !self.snapshot_recorded;
+                let change = MembershipChange::decode(entry.data.as_slice());
+                if is_late && !change.is_ok_and(|change| change.kind == UPDATE_OF_MEMBER) {
                     self.found = self.found.max(V2Entries::LateMembershipChange);
                 }
             }
@@ -456,6 +471,9 @@ mod tests {
         let large = |index| entry(index, V2Request { method: None, path: vec![0; FIRST_BATCH_BYTES] }.encode_to_vec());
         assert_eq!(scan(&[change(1), large(2)], None, 2), Some(V2Entries::None));
         assert_eq!(scan(&[large(1), change(2)], None, 2), Some(V2Entries::LateMembershipChange));
+        let put = entry(1, v3_put(b"x"));
+        assert_eq!(scan(&[put.clone(), snapshot(1), change(2)], Some(1), 2), Some(V2Entries::None));
+        assert_eq!(scan(&[put, change(2), snapshot(1)], Some(1), 2), Some(V2Entries::LateMembershipChange));
     }
 
     #[test]

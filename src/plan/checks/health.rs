@@ -1,7 +1,7 @@
 //! Refuses unless the cluster is healthy enough to change. The checks themselves are those of [`crate::health`]. This module
 //! says why a plan needs each, and defers those that pass once the plan has started the stopped members.
 
-use crate::health::{self, capacity, links, member, traces};
+use crate::health::{self, Problem, capacity, links, member, raft_voters, replication, traces};
 use crate::plan::checks::external;
 use crate::plan::checks::{member_list, own_data};
 use crate::plan::findings::names_with_verb;
@@ -31,12 +31,36 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, find
         // members would not be reported at all.
         findings.later(PlanRule::MembersHealthy, format!("down: {}", describe_stopped(survey)));
     }
+    check_raft_voters(survey, knowledge, findings);
     suggest_recovery(survey, findings);
     let expected = format!("the database must be below {} % of its quota", capacity::QUOTA_SHARE_PERCENT);
     for member in &survey.members {
         findings.require(PlanRule::QuotaRoom, Some(member.view), capacity::quota_room(member, knowledge), &expected);
     }
     equal_data(survey, findings);
+}
+
+fn check_raft_voters(survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
+    let expected = "raft must count the voters of the member list, or stopping one member may halt all writes";
+    for member in &survey.members {
+        match raft_voters::as_listed(survey, member, knowledge) {
+            Err(health::NotMade::Unknown(why)) if member.etcd().is_some() && !member.view.is_external => {
+                findings
+                    .rule(PlanRule::RaftVoters)
+                    .member(member.view)
+                    .warn(format!("raft's voters are unknown: {why}"));
+            }
+            Ok(problems) if !member.has_process() => {
+                for Problem { observed, .. } in problems {
+                    let text = format!("{observed}. Its raft snapshot is corrected before it is started");
+                    findings.rule(PlanRule::RaftVoters).member(member.view).warn(text);
+                }
+            }
+            judged => {
+                findings.require(PlanRule::RaftVoters, Some(member.view), judged, expected);
+            }
+        }
+    }
 }
 
 /// Adds the hint to the refusals that a lost quorum causes, if too few members have their data to restore it.
@@ -177,7 +201,10 @@ fn healthy(survey: &Survey<'_>, findings: &mut Findings) {
     let expected = "all members must be healthy before one is stopped";
     let mut healthy_count = 0;
     for member in survey.members.iter().filter(|member| member.etcd().is_some()) {
-        if findings.require(PlanRule::MembersHealthy, Some(member.view), member::healthy(member), expected) {
+        let view = Some(member.view);
+        if findings.require(PlanRule::MembersHealthy, view, member::healthy(member), expected)
+            && findings.require(PlanRule::MemberReplicates, view, replication::replicates(survey, member), expected)
+        {
             healthy_count += 1;
         }
     }

@@ -13,6 +13,8 @@ use crate::units::RaftIndex;
 /// The maximum number of no-ops. With a higher snapshot-count, a restart is cheaper.
 pub const MAX_NO_OPS: u64 = 500_000;
 
+pub(crate) const SNAPSHOT_COUNT: &str = "snapshot-count";
+
 /// The step's timeout is this multiple of the estimate, but at least the minimum below, in seconds.
 const TIMEOUT_FACTOR: u64 = 10;
 const MIN_TIMEOUT_SECS: u64 = 300;
@@ -58,7 +60,7 @@ pub fn needed(
     let no_ops = no_ops.max().unwrap_or_default();
     // If a member takes a snapshot just before the step, the next one is a full snapshot-count away.
     let max_count = members.values().max().copied().unwrap_or_default();
-    let within = Span::from_secs((max_count / NO_OPS_PER_SECOND).saturating_mul(TIMEOUT_FACTOR).max(MIN_TIMEOUT_SECS));
+    let within = timeout(max_count);
     let v2_keys = match hazard.hazard {
         HazardKind::LogBeginsIn { .. } => V2KeysInSnapshot::Kept,
         _ => V2KeysInSnapshot::Refused,
@@ -71,6 +73,10 @@ pub fn needed(
         no_ops,
         within,
     })
+}
+
+pub(crate) fn timeout(no_ops: u64) -> Span {
+    Span::from_secs((no_ops / NO_OPS_PER_SECOND).saturating_mul(TIMEOUT_FACTOR).max(MIN_TIMEOUT_SECS))
 }
 
 /// Returns the v2 entries that the new version can replay, if the hazard is about them.
@@ -143,16 +149,25 @@ pub fn check(
     }
 }
 
-/// Returns the member's effective snapshot count. Falls back to its version's default if the option is unset,
-/// unparsable or 0, which etcd also treats as the default.
 fn snapshot_count(knowledge: &Knowledge, member: &SurveyedMember<'_>, option: &str) -> Option<u64> {
     let facts = member.facts()?;
     let version: &Version = match member.etcd() {
         Some(etcd) => &etcd.server_version,
         None => facts.binary.version.as_ref()?,
     };
+    effective_count(knowledge, option, facts.option(option).map(|set| set.value.as_str()), version)
+}
+
+/// Returns the snapshot count for a value of the option. Falls back to the version's default if the option is unset,
+/// unparsable or 0, which etcd also treats as the default.
+pub(crate) fn effective_count(
+    knowledge: &Knowledge,
+    option: &str,
+    value: Option<&str>,
+    version: &Version,
+) -> Option<u64> {
     let flag = knowledge.flag(option)?;
-    let set = facts.option(option).and_then(|set| go_uint(&set.value)).filter(|count| *count > 0);
+    let set = value.and_then(go_uint).filter(|count| *count > 0);
     set.or_else(|| flag.default(version).and_then(go_uint))
 }
 

@@ -156,10 +156,15 @@ impl<'a> Start<'a> {
         let is_listed = |name: &MemberName| etcd.members.iter().any(|listed| listed.name == name.as_str());
         let is_gone = |name: &MemberName| input.inventory.member(name).is_none_or(|view| view.host.known().is_none());
         let mut inventory = input.inventory.only(|name| !is_gone(name) || is_listed(name));
+        inventory.progress.take_if(|_| survivor.is_some());
         for view in &mut inventory.members {
             let is_in_list = |id| survivor.is_none() && etcd.members.iter().any(|listed| listed.id == id);
             if survivor.as_ref().is_some_and(|survivor| *survivor.name() == view.name) {
                 view.etcd = Observed::Known(etcd.clone());
+                // The forced start corrects its raft snapshot.
+                if let Observed::Known(HostFacts { member: Some(facts), .. }) = &mut view.host {
+                    facts.data_dir.snapshot_members = None;
+                }
             } else if view
                 .etcd
                 .known()

@@ -25,7 +25,8 @@ impl Survivor<'_> {
     /// Returns the proof that is still due after `verdict`.
     pub fn missing_proof(&self, verdict: Option<&Verdict>, knowledge: &Knowledge) -> Option<Proof> {
         match verdict {
-            None if self.facts.data_dir.free >= self.space_for_copy() => {
+            // A copy with stale voters would never elect itself.
+            None if self.facts.data_dir.free >= self.space_for_copy() && self.member.stale_snapshot().is_none() => {
                 let arch = self.member.host().map_or("", |host| host.arch.as_str());
                 let member = Existing { facts: self.facts, version: self.version, arch, knowledge };
                 Some(Proof::Trial(member.of_forced_start(&self.forced_arguments(knowledge))))

@@ -122,7 +122,7 @@ fn check(
     let with_one_more = survey.serving_voters().count().saturating_add(1);
     let first_makes_quorum = changes.iter().any(|change| change.needs_recovery) && with_one_more >= survey.quorum();
     let is_fixed_by_rollback = |refusal: &Refusal| match refusal.plan_rule() {
-        Some(PlanRule::MemberAnswers | PlanRule::MembersHealthy) => {
+        Some(PlanRule::MemberAnswers | PlanRule::MembersHealthy | PlanRule::MemberReplicates) => {
             changes.iter().any(|change| refusal.member.as_ref() == Some(&change.member.view.name))
         }
         Some(PlanRule::OneLeader) => first_makes_quorum,

@@ -320,6 +320,10 @@ plan_rules! {
         "If it keeps running, it keeps the old cluster alive next to the restored one. If the undeclared members have \
          a quorum, the restore is refused.",
         "Declare the member, remove it from the cluster, or make sure that it is stopped.";
+    MemberReplicates: "member-replicates",
+        "Every voter must follow the current leader, and acknowledge the leader's newest entries within three seconds.",
+        "A member that responds but does not replicate is no spare: without one of the others, writes stop.",
+        "Check the links between its host and the others, with large packets too, and then its disk.";
     MemberStarted: "member-started",
         "Every member in the member list must have started.",
         "A member that never responds blocks the cluster version from advancing, and counts against quorum.",
@@ -403,6 +407,15 @@ plan_rules! {
         "A version change must be finished before members are restarted or defragmented.",
         "While versions are mixed, only an upgrade or a rollback knows which gates and rollbacks apply.",
         "Finish it with `quorate apply`, or revert it with `quorate rollback`.";
+    RaftVoters: "raft-voters",
+        "Raft must count the voters of the member list: on the leader by its own report, and on each member of etcd 3.6 by \
+         its newest raft snapshot.",
+        "A former member whose vote is still counted raises the quorum, so stopping one member may halt all writes.",
+        "Run `quorate restart -correct-voters`.";
+    StaleVotersFound: "stale-voters-found",
+        "`restart -correct-voters` needs a running member whose raft snapshot has stale voters.",
+        "It may stop writes, so it restarts no other member.",
+        "Run `quorate status`.";
     RebootNeighbors: "reboot-neighbors",
         "Every other cluster of the spec on a host can do without that host.",
         "A reboot stops all members on the host, whichever cluster they belong to.",

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use crate::facts::inventory::*;
+use crate::facts::raft::{Progress, RaftMembers, Roles};
 use crate::knowledge::Feature;
 use crate::plan::model::{Plan, Refusal, ReleasePin};
 pub use crate::plan::testing::*;
@@ -40,7 +41,7 @@ pub fn with_members(running: &str, count: usize) -> Situation {
         inventory: Inventory {
             places_here: Vec::new(),
             addresses: Default::default(),
-            up_to_date: Default::default(),
+            progress: None,
             running_absent: Vec::new(),
             listed_elsewhere: Default::default(),
             identity: None,
@@ -519,5 +520,26 @@ impl Situation {
 
     pub fn with_rewrites(self) -> Self {
         self.declared(|cluster| cluster.rollout.settings = SettingsPolicy::Rewrite)
+    }
+}
+
+impl Situation {
+    /// Returns the record of a leader whose raft has the listed members, all up to date.
+    pub(crate) fn progress(&self) -> Progress {
+        let etcd = self.inventory.members.iter().find_map(|view| view.etcd.known()).unwrap();
+        let listed = Roles { voters: etcd.members.iter().map(|entry| entry.id).collect(), ..Roles::default() };
+        Progress {
+            leader: etcd.leader.unwrap(),
+            up_to_date: listed.voters.clone(),
+            behind: Default::default(),
+            members: RaftMembers { counted: listed.clone(), listed },
+        }
+    }
+
+    pub(crate) fn with_progress(mut self, edit: impl FnOnce(&mut Progress)) -> Self {
+        let mut progress = self.progress();
+        edit(&mut progress);
+        self.inventory.progress = Some(Observed::Known(progress));
+        self
     }
 }

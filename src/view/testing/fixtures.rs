@@ -204,6 +204,7 @@ fn plan(kind: Kind, basis: Basis, from: Option<&str>, to: &str) -> Plan {
         kind,
         is_unattended: false,
         reboots_if_required: false,
+        corrects_voters: false,
         state_dir: "/work/.quorate".into(),
         modules_dir: None,
         cluster: "prod".parse().unwrap(),

@@ -149,8 +149,8 @@ for page in hooks reboot prepare-stop maintain self-healing; do commands "$page"
 # hosts/members/terraform.sh runs these.
 commands terraform | sed "s/^/terraform: /" >>"$WORK/typed"
 
-# versions/exposure.sh and identity/basic.sh run these.
-for page in exposure identity; do commands "$page" | sed "s/^/$page: /" >>"$WORK/typed"; done
+# versions/exposure.sh, identity/basic.sh and voters/correct.sh run these.
+for page in exposure identity stale-voters; do commands "$page" | sed "s/^/$page: /" >>"$WORK/typed"; done
 
 # e2e/local/fleet/basic.sh and team.sh run these.
 for page in fleets sweep-in-shards rename; do commands "$page" | sed "s/^/$page: /" >>"$WORK/typed"; done

@@ -1,0 +1,69 @@
+//! Why voters that respond do not count toward quorum.
+
+use super::{Cause, CauseKind, Cure, HostAction, Input, SpecEdit, Step, data, names, silence};
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::health::cluster::display_name;
+use crate::health::raft_voters;
+use crate::health::replication::{self, Shortfall};
+use crate::units::MemberName;
+
+pub(super) fn stale_voters(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
+    let stale = raft_voters::stale(survey);
+    let members: Vec<MemberName> = stale.iter().map(|(member, _)| member.view.name.clone()).collect();
+    members.first()?;
+    let evidence = stale.iter().map(|(member, counted)| {
+        format!("{}: raft {}", member.view.name, raft_voters::describe(counted, |id| display_name(survey, id)))
+    });
+    let is_leader_stale = survey.progress().is_some_and(|progress| progress.members.are_stale());
+    let cure = cure_of_stale_voters(input, survey, stale.iter().map(|(member, _)| member).collect());
+    let cause = Cause::new(CauseKind::StaleVoters, members).evidence(evidence).cure(cure);
+    Some(cause.affecting_others(is_leader_stale || survey.is_outvoted()))
+}
+
+fn cure_of_stale_voters(input: &Input<'_>, survey: &Survey<'_>, stale: Vec<&SurveyedMember<'_>>) -> Cure {
+    let correct = Cure::of([Step::command(&["restart", "-correct-voters"])]);
+    if input.cluster.runtime.is_external() {
+        let upgrade = Step::edit(SpecEdit::SetVersion, None, &[("version", "3.7")], String::new());
+        Cure::of([upgrade]).risk("Writes may stop at each restart until then.")
+    } else if stale.iter().all(|member| member.stale_snapshot().is_none()) {
+        // Quorate cannot read the snapshot, or the voters have another origin.
+        data::restore().when("once the clients are stopped and a backup is taken")
+    } else if !stale.iter().any(|member| member.has_process()) {
+        Cure::of([Step::apply([])]).when("to correct that at the next start")
+    } else if survey.infer_quorum() == Some(true) {
+        correct.risk("No write is lost, but writes may stop for some seconds at each restart.")
+    } else if survey.members.iter().all(SurveyedMember::has_process) {
+        Cure::of([Step::recover([])]).risk("That rebuilds the cluster from the newest log.")
+    } else {
+        correct.when("once the cluster has a quorum again")
+    }
+}
+
+/// Returns a cause for the voters that fall short although their connections open, unless `known` explains that.
+pub(super) fn not_replicating(survey: &Survey<'_>, known: &[Cause]) -> Vec<Cause> {
+    let mut causes = Vec::new();
+    for (member, shortfall) in replication::falling_short(survey) {
+        let name = &member.view.name;
+        let is_explained = known.iter().any(|cause| cause.affects_others || cause.members.contains(name));
+        if is_explained || shortfall == Shortfall::NotCounted {
+            continue;
+        }
+        let logged = member.host().and_then(|host| silence::from_log(survey, host));
+        let evidence =
+            [Some(format!("{name} responds, but {shortfall}")), logged.map(|(_, line)| format!("{name}: {line}"))];
+        let mut cause =
+            Cause::new(CauseKind::NotReplicating, vec![name.clone()]).evidence(evidence.into_iter().flatten());
+        let others: Vec<&MemberName> =
+            survey.serving_voters().map(|(view, _)| &view.name).filter(|it| *it != name).collect();
+        let text = format!(
+            "check the links between {name} and {}. One that drops large packets still opens connections, so compare \
+             the MTU of the hosts with that of the path, for example with `ping -M do -s 1472`",
+            names(others)
+        );
+        cause = cause.cure(Cure::of([Step::on_hosts(HostAction::RepairNetwork, [name], text)]));
+        let wait = format!("wait if it is catching up, or else give {name} a faster disk or more CPU");
+        causes
+            .push(cause.cure(Cure::of([Step::on_hosts(HostAction::SpeedUp, [name], wait)]).when("if the links work")));
+    }
+    causes
+}

@@ -1,0 +1,54 @@
+//! Voters that respond, and do not count.
+
+use std::sync::Arc;
+
+use time::OffsetDateTime;
+
+use super::{assert_causes, cluster};
+use crate::diagnosis::CauseKind as Kind;
+use crate::facts::inventory::{Metrics, Observed};
+use crate::facts::raft::RaftMembers;
+use crate::facts::survey::Survey;
+use crate::health::elections::leader_stable;
+use crate::plan::tests::builders::*;
+use crate::units::MemberId;
+
+fn with_stale_snapshot(situation: Situation, member: &str) -> Situation {
+    let mut members: RaftMembers = situation.progress().members;
+    members.counted.insert(MemberId(0xdead), false);
+    situation.facts(member, |facts| facts.data_dir.snapshot_members = Some(Observed::Known(Arc::new(members.clone()))))
+}
+
+#[test]
+fn a_voter_that_the_leader_has_behind_is_no_spare() {
+    let behind = cluster().id("m1");
+    let situation = cluster().with_progress(|progress| {
+        progress.behind.insert(behind, 3);
+    });
+    let status = assert_causes(&situation, &[(Kind::NotReplicating, "RepairNetwork")]);
+    assert_eq!(status.quorum.unwrap().may_fail, Some(0));
+    situation.to("3.6.18").refused_by(&["member-replicates"]);
+}
+
+#[test]
+fn stale_voters_on_one_follower_block_every_stop() {
+    let situation = with_stale_snapshot(cluster(), "m3");
+    let status = assert_causes(&situation, &[(Kind::StaleVoters, "restart -correct-voters")]);
+    assert_eq!(status.quorum.unwrap().may_fail, Some(0));
+    situation.to("3.6.18").refused_by(&["raft-voters"]);
+}
+
+#[test]
+fn a_burst_of_elections_is_found_on_members_that_have_run_for_months() {
+    let now = OffsetDateTime::from_unix_timestamp(1_800_000_000).unwrap();
+    let problems_after = |minutes_ago: i64| {
+        let metrics = Metrics { started_at: Some(1_790_000_000), leader_changes: 40, ..Metrics::default() };
+        let mut situation = cluster().every_etcd(|etcd| etcd.metrics = Some(Arc::new(metrics.clone())));
+        for view in &mut situation.inventory.members {
+            let Observed::Known(host) = &mut view.host else { panic!("{} is unreachable", view.name) };
+            host.vitals.elections = vec![now.unix_timestamp() - minutes_ago * 60; 6];
+        }
+        leader_stable(&Survey::from_inventory(&situation.inventory), now).unwrap().len()
+    };
+    assert_eq!((problems_after(5), problems_after(20)), (1, 0));
+}

@@ -1,0 +1,168 @@
+//! The file of a raft snapshot, `member/snap/TERM-INDEX.snap`. It has the members twice: as raft's configuration, and in the
+//! v2 store. See `etcdserver/api/snap/snapshotter.go` for the format.
+
+use std::collections::BTreeMap;
+
+use prost::Message as _;
+use serde::Deserialize;
+
+use crate::facts::raft::{RaftMembers, Roles};
+use crate::units::MemberId;
+
+/// `snappb.Snapshot`.
+#[derive(Clone, PartialEq, prost::Message)]
+struct Envelope {
+    /// The CRC-32C of `data`.
+    #[prost(uint32, tag = "1")]
+    checksum: u32,
+    #[prost(bytes = "vec", tag = "2")]
+    data: Vec<u8>,
+}
+
+/// `raftpb.Snapshot`.
+#[derive(Clone, PartialEq, prost::Message)]
+struct Snapshot {
+    /// The v2 store, as JSON.
+    #[prost(bytes = "vec", tag = "1")]
+    store: Vec<u8>,
+    #[prost(message, required, tag = "2")]
+    metadata: Metadata,
+}
+
+/// `raftpb.SnapshotMetadata`.
+#[derive(Clone, PartialEq, prost::Message)]
+struct Metadata {
+    #[prost(message, required, tag = "1")]
+    configuration: Configuration,
+    #[prost(uint64, tag = "2")]
+    index: u64,
+    #[prost(uint64, tag = "3")]
+    term: u64,
+}
+
+/// `raftpb.ConfState`, without the fields of joint consensus, which etcd does not use.
+#[derive(Clone, PartialEq, prost::Message)]
+struct Configuration {
+    #[prost(uint64, repeated, packed = "false", tag = "1")]
+    voters: Vec<u64>,
+    #[prost(uint64, repeated, packed = "false", tag = "2")]
+    learners: Vec<u64>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Store {
+    root: Node,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct Node {
+    #[serde(default)]
+    value: String,
+    children: Option<BTreeMap<String, Node>>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct RaftAttributes {
+    #[serde(default)]
+    is_learner: bool,
+}
+
+impl Node {
+    fn child(&self, name: &str) -> Option<&Self> {
+        self.children.as_ref()?.get(name)
+    }
+}
+
+/// A raft snapshot whose checksum is right.
+pub(crate) struct RaftSnapshotFile {
+    snapshot: Snapshot,
+    members: RaftMembers,
+}
+
+impl RaftSnapshotFile {
+    /// Returns `None` if the file is incomplete or damaged, or lists no voter.
+    pub fn parse(bytes: &[u8]) -> Option<Self> {
+        let envelope = Envelope::decode(bytes).ok()?;
+        if crc_fast::crc32_iscsi(&envelope.data) != envelope.checksum {
+            return None;
+        }
+        let snapshot = Snapshot::decode(envelope.data.as_slice()).ok()?;
+        let configuration = &snapshot.metadata.configuration;
+        let ids = |ids: &[u64]| ids.iter().copied().map(MemberId).collect();
+        let counted = Roles { voters: ids(&configuration.voters), learners: ids(&configuration.learners) };
+        let listed = listed_in(&snapshot.store).filter(|listed| !listed.voters.is_empty())?;
+        Some(Self { snapshot, members: RaftMembers { counted, listed } })
+    }
+
+    pub fn members(&self) -> &RaftMembers {
+        &self.members
+    }
+
+    /// Returns the file with the members of its v2 store as raft's configuration. At a start, etcd rejects the membership
+    /// changes that this store already has, and applies the later ones. Raft then ends with the current members.
+    pub fn corrected(mut self) -> Vec<u8> {
+        let Roles { voters, learners } = self.members.listed;
+        self.snapshot.metadata.configuration = Configuration {
+            voters: voters.into_iter().map(|id| id.0).collect(),
+            learners: learners.into_iter().map(|id| id.0).collect(),
+        };
+        seal(&self.snapshot)
+    }
+}
+
+fn seal(snapshot: &Snapshot) -> Vec<u8> {
+    let data = snapshot.encode_to_vec();
+    Envelope { checksum: crc_fast::crc32_iscsi(&data), data }.encode_to_vec()
+}
+
+fn listed_in(store: &[u8]) -> Option<Roles> {
+    let store: Store = serde_json::from_slice(store).ok()?;
+    let mut listed = Roles::default();
+    for (id, member) in store.root.child("0")?.child("members")?.children.as_ref()? {
+        let attributes: RaftAttributes = serde_json::from_str(&member.child("raftAttributes")?.value).ok()?;
+        listed.insert(id.parse().ok()?, attributes.is_learner);
+    }
+    Some(listed)
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// Lists the voters a and b and the learner c.
+    fn file(voters: &[u64]) -> Vec<u8> {
+        let member =
+            |attributes: &str| json!({ "Children": { "raftAttributes": { "Value": attributes, "Children": null } } });
+        let members = json!({ "a": member("{}"), "b": member("{}"), "c": member(r#"{"isLearner":true}"#) });
+        let store = json!({ "Root": { "Children": { "0": { "Children": { "members": { "Children": members } } } } } });
+        let configuration = Configuration { voters: voters.to_vec(), learners: vec![0xc] };
+        seal(&Snapshot {
+            store: store.to_string().into_bytes(),
+            metadata: Metadata { configuration, index: 9, term: 2 },
+        })
+    }
+
+    #[test]
+    fn the_correction_changes_only_the_configuration() {
+        let stale = RaftSnapshotFile::parse(&file(&[0xa, 0xd])).unwrap();
+        assert!(stale.members().are_stale());
+        assert_eq!(stale.corrected(), file(&[0xa, 0xb]));
+        assert!(!RaftSnapshotFile::parse(&file(&[0xb, 0xa])).unwrap().members().are_stale());
+    }
+
+    #[test]
+    fn a_truncated_or_changed_file_is_not_read() {
+        let whole = file(&[0xa, 0xb]);
+        for length in 0..whole.len() {
+            assert!(RaftSnapshotFile::parse(&whole[..length]).is_none(), "{length}");
+        }
+        let mut changed = whole;
+        *changed.last_mut().unwrap() ^= 1;
+        assert!(RaftSnapshotFile::parse(&changed).is_none());
+    }
+}

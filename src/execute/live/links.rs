@@ -1,0 +1,73 @@
+//! Tries the links between members during a run. A restart may have changed what a member can reach.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+
+use crate::execute::prelude::*;
+use crate::execute::world::World;
+use crate::facts::inventory::{Dial, EtcdFacts};
+use crate::health::links::are_disconnected;
+use crate::observe::links::{self, Peer};
+use crate::state::new_id;
+
+/// A dial gives up after two seconds.
+const DIAL_DEADLINE: Duration = Duration::from_secs(8);
+
+/// One member's evidence of its links.
+struct End<'a> {
+    name: &'a MemberName,
+    /// With its metrics, which show what the process itself can reach: a proxy or a sandbox affects no dial from its host.
+    etcd: EtcdFacts,
+    /// These show the packets that are silently dropped, which the metrics do not.
+    dials: Vec<Dial>,
+}
+
+impl End<'_> {
+    fn fails_to_dial(&self, other: &Self) -> bool {
+        let mut dials = self.dials.iter().filter(|dial| dial.to == *other.name).peekable();
+        dials.peek().is_some() && dials.all(|dial| dial.outcome.has_failed())
+    }
+}
+
+/// Returns the pairs that cannot exchange messages. For that, it is enough that one of the two can connect to the other, which
+/// also keeps a link working while a run changes the address of one end.
+pub(super) async fn broken(world: &World, members: &[(&MemberName, &EtcdFacts)]) -> Vec<[MemberName; 2]> {
+    if members.len() < 2 {
+        return Vec::new();
+    }
+    let urls_of = |&(name, etcd): &(&MemberName, &EtcdFacts)| {
+        let entries = etcd.members.iter().filter(|entry| entry.id == etcd.member_id);
+        let urls = entries.flat_map(|entry| &entry.peer_urls);
+        urls.map(|url| Peer { name: name.clone(), url: url.clone() }).collect::<Vec<_>>()
+    };
+    let peers: Vec<Peer> = members.iter().flat_map(urls_of).collect();
+    let ends = join_all(members.iter().map(|(name, etcd)| observe_end(world, name, etcd, &peers))).await;
+    let ends: Vec<End<'_>> = ends.into_iter().flatten().collect();
+    let mut broken = Vec::new();
+    for (index, one) in ends.iter().enumerate() {
+        for other in &ends[index + 1..] {
+            if are_disconnected(&one.etcd, &other.etcd) || (one.fails_to_dial(other) && other.fails_to_dial(one)) {
+                broken.push([one.name.clone(), other.name.clone()]);
+            }
+        }
+    }
+    broken
+}
+
+async fn observe_end<'a>(world: &World, name: &'a MemberName, etcd: &EtcdFacts, peers: &[Peer]) -> Option<End<'a>> {
+    let member = world.member(name).ok()?;
+    let dial = async {
+        let declared = world.cluster.members.iter().find(|declared| declared.name == *name)?;
+        let container = member.facts.as_ref().and_then(|facts| facts.container.as_ref());
+        let has_own_network = container.is_some_and(|container| container.ports.is_some());
+        let peers = links::remote_peers(&world.cluster, declared, peers);
+        if has_own_network || peers.is_empty() || world.cluster.runtime.is_external() {
+            return None;
+        }
+        Some(links::dial(&member.host, peers, None, &new_id(), DIAL_DEADLINE).await)
+    };
+    let (metrics, dials) = tokio::join!(member.client.metrics(), dial);
+    let etcd = EtcdFacts { metrics: metrics.ok().map(Into::into), ..etcd.clone() };
+    Some(End { name, etcd, dials: dials.unwrap_or_default() })
+}

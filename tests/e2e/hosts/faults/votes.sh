@@ -1,0 +1,51 @@
+#!/usr/bin/env bash
+# A member that responds but does not replicate is no spare, and a link that a restart breaks keeps the next member running.
+# suite: sampled
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
+start_lab 3
+lab_etcd 3.5.37 --config env
+use_lab_spec votes adopt 'release = "3.5.37"' 'soak = "0s"' 'verify = "hash"'
+sed -i '/^  rollout {/a gate_timeout = "10s"' "$SPEC/cluster.hcl"
+
+etcdctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "${ENDPOINTS:-10.77.0.11:2379}" "$@"; }
+on_all() { ENDPOINTS=10.77.0.11:2379,10.77.0.12:2379,10.77.0.13:2379 etcdctl "$@"; }
+lead() { on_all move-leader "$(etcdctl member list | sed -n "s/, started, $1,.*//p")" >/dev/null; }
+started_at() { on_host "$1" systemctl show -p ActiveEnterTimestampMonotonic --value etcd.service; }
+
+log "the links of h3 drop large packets"
+lead h1
+"${IN_NET[@]}" nft -f - <<'RULES'
+table bridge mtu {
+  chain path {
+    type filter hook forward priority 0
+    ip saddr 10.77.0.13 meta length > 1400 drop
+    ip daddr 10.77.0.13 meta length > 1400 drop
+  }
+}
+RULES
+head -c 9000 /dev/zero | tr '\0' x | etcdctl put large >/dev/null
+run_expect 2 quorate status -json
+assert_eq "$(jq -c '.status | [.quorum.may_fail, .causes[0].members, .causes[0].cures[0].steps[0].action]' <<<"$OUT")" \
+  '[0,["h3"],"repair-network"]'
+run_expect 1 quorate prepare-stop h2
+"${IN_NET[@]}" nft delete table bridge mtu
+wait_for 90 "all are healthy" on_all endpoint health
+run_expect 0 quorate status
+
+log "from their next start on, h2 and h3 reach each other only through a proxy that is down"
+lead h1
+for host in h2 h3; do
+  on_host "$host" 'mkdir -p /etc/systemd/system/etcd.service.d &&
+    printf "[Service]\nEnvironment=HTTP_PROXY=http://127.0.0.1:9 NO_PROXY=10.77.0.11\n" >/etc/systemd/system/etcd.service.d/proxy.conf &&
+    systemctl daemon-reload'
+done
+before=$(started_at h1)
+run_expect 1 quorate restart -auto-approve
+assert_contains "$OUT$ERR" "h2 and h3 cannot reach each other"
+assert_eq "$(started_at h1)" "$before" "the start of h1"
+etcdctl put key value >/dev/null
