@@ -3,7 +3,7 @@
 use super::{Cause, CauseKind, Cure, HostAction, Input, SpecEdit, Step, data, names, silence};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::cluster::display_name;
-use crate::health::raft_voters;
+use crate::health::raft_voters::{self, Precautions};
 use crate::health::replication::{self, Shortfall};
 use crate::units::MemberName;
 
@@ -29,13 +29,32 @@ fn cure_of_stale_voters(input: &Input<'_>, survey: &Survey<'_>, stale: Vec<&Surv
         // Quorate cannot read the snapshot, or the voters have another origin.
         data::restore().when("once the clients are stopped and a backup is taken")
     } else if !stale.iter().any(|member| member.has_process()) {
-        Cure::of([Step::apply([])]).when("to correct that at the next start")
+        Cure::of([Step::apply([])]).when("to start the members, and correct them where that is safe")
+    } else if let Some(precautions) = raft_voters::precautions(survey).filter(|_| survey.infer_quorum() == Some(true)) {
+        cure_without_left_out(survey, &precautions)
     } else if survey.infer_quorum() == Some(true) {
         correct.risk("No write is lost, but writes may stop for some seconds at each restart.")
     } else if survey.members.iter().all(SurveyedMember::has_process) {
         Cure::of([Step::recover([])]).risk("That rebuilds the cluster from the newest log.")
     } else {
         correct.when("once the cluster has a quorum again")
+    }
+}
+
+fn cure_without_left_out(survey: &Survey<'_>, precautions: &Precautions<'_>) -> Cure {
+    let stop = |members: &[SurveyedMember<'_>], why: &str| {
+        let may_run = members.iter().filter(|member| member.has_process() || member.host().is_none());
+        let may_run: Vec<&MemberName> = may_run.map(|member| &member.view.name).collect();
+        let text = format!("stop etcd on {}{why}", names(may_run.iter().copied()));
+        (!may_run.is_empty()).then(|| Step::on_hosts(HostAction::Stop, may_run, text))
+    };
+    if precautions.can_do_without {
+        let stop = stop(&precautions.left_out, ", which lack the newest writes and must not vote meanwhile");
+        Cure::of(stop.into_iter().chain([Step::command(&["restart", "-correct-voters"]), Step::apply([])]))
+            .risk("No write is lost, but writes may stop for some seconds at each restart.")
+    } else {
+        Cure::of(stop(&survey.members, "").into_iter().chain([Step::recover([])]))
+            .risk("The cluster is down until it is rebuilt from the newest log.")
     }
 }
 
@@ -56,7 +75,7 @@ pub(super) fn not_replicating(survey: &Survey<'_>, known: &[Cause]) -> Vec<Cause
         let others: Vec<&MemberName> =
             survey.serving_voters().map(|(view, _)| &view.name).filter(|it| *it != name).collect();
         let text = format!(
-            "check the links between {name} and {}. One that drops large packets still opens connections, so compare \
+            "check the links from {name} to {}. One that drops large packets still opens connections, so compare \
              the MTU of the hosts with that of the path, for example with `ping -M do -s 1472`",
             names(others)
         );

@@ -111,7 +111,7 @@ pub(super) fn status_of(situation: &Situation) -> Status {
 #[test]
 fn a_cluster_as_declared_has_no_drift() {
     for version in ["2.1.1", "2.3.8", "3.1.20", "3.5.37"] {
-        let drift = scenario(healthy(version)).drift();
+        let drift = scenario(healthy(version).with_progress(|_| ())).drift();
         assert!(drift.is_none() && !drift.no_host_reached(), "{:#?}", drift.findings);
         let not_passed: Vec<_> =
             drift.checks.iter().filter(|result| !matches!(result.outcome, Outcome::Holds)).collect();
@@ -397,6 +397,9 @@ fn quorum_is_reported_lost_only_if_that_is_certain() {
         assert_eq!(unanswered(healthy("3.5.37"), &["m1"], why), Some(true), "{why:?}");
     }
     assert_eq!(unanswered(healthy("3.5.37"), &["m1", "m2", "m3"], &FailureKind::NoAnswer), Some(false));
+    let mut moved = healthy("3.5.37");
+    moved.inventory.listed_elsewhere = [name("m1"), name("m3")].into();
+    assert_eq!(unanswered(moved, &["m1", "m3"], &FailureKind::NoAnswer), Some(true));
 }
 
 #[test]
@@ -404,7 +407,11 @@ fn an_unhealthy_cluster_is_reported() {
     let found = assert_findings(healthy("3.5.37").alarm("NOSPACE", 2), &[Check::NoAlarm]);
     assert_eq!(found.found, "alarm NOSPACE on m2");
     let inconsistent = healthy("3.5.37").etcd("m1", |etcd| etcd.leader = None);
-    assert!(assert_findings(inconsistent, &[Check::OneLeader]).found.contains("m1 reports no leader"));
+    assert!(
+        assert_findings(inconsistent, &[Check::OneLeader, Check::MemberReplicates])
+            .found
+            .contains("m1 reports no leader")
+    );
     let lost = healthy("3.5.37").down("m2").down("m3");
     let found = assert_findings(lost, &[Check::OneLeader, Check::MemberRunning, Check::MemberRunning]);
     assert!(found.found.contains("1 of 3 voters respond, which is not a quorum"), "{found:?}");
@@ -502,7 +509,7 @@ fn an_unfinished_run_is_reported_until_the_cluster_matches_the_spec() {
     assert!(under_way.drift().under_way.is_some());
     // The user finished the run manually, or declared the old version again. The run's changes to units and options are
     // unknown until they are accepted.
-    let mut since = scenario(healthy("3.2.32")).last_run(failed());
+    let mut since = scenario(healthy("3.2.32").with_progress(|_| ())).last_run(failed());
     since.assert_findings(&[Check::RunFinished]);
     let is_skipped = |result: &&crate::drift::CheckResult| {
         matches!(result.outcome, Outcome::NotMade { .. }) && result.member.is_some()

@@ -334,7 +334,9 @@ pub(super) async fn start_member(
 ) -> Result<EffectResult, ExecuteError> {
     let member = performer.world.member(&action.member)?;
     observer.forget(&action.member);
-    stale_voters::correct_snapshot(performer, &action.member).await?;
+    if performer.plan.corrects_voters || performer.plan.corrected_at_start.contains(&action.member) {
+        stale_voters::correct_snapshot(performer, &action.member).await?;
+    }
     let watch = member.runtime.start_watch(timeout.duration());
     let start = member.runtime.start(watch);
     // Only a member that has been down for a while is far enough behind to get a snapshot.

@@ -8,7 +8,6 @@ use crate::execute::environment::Events;
 use crate::execute::prelude::*;
 use crate::execute::raft_snapshots::{self, Request};
 use crate::facts::inventory::V2Entries;
-use crate::facts::raft::RaftMembers;
 use crate::knowledge::Feature;
 use crate::plan::model::{MembershipChange, RaftSnapshots, V2KeysInSnapshot};
 use crate::plan::preparation::raft_snapshots::{SNAPSHOT_COUNT, effective_count, timeout};
@@ -100,14 +99,8 @@ fn highest_snapshot_count(world: &Environment<'_>, version: &Version) -> u64 {
 
 /// Corrects the raft snapshot of a stopped member, if it had stale voters when the plan was made.
 pub(super) async fn correct_snapshot(performer: &Performer<'_>, name: &MemberName) -> Result<(), ExecuteError> {
-    let (plan, member) = (performer.plan, performer.world.member(name)?);
-    let stale = member.facts.and_then(|facts| facts.data_dir.stale_snapshot());
-    // The database of 3.5 may list members that were removed long ago. Their votes must not be added unchecked.
-    let declared = plan.declared.members.len() + plan.declared.absent.len();
-    let is_safe = |members: &RaftMembers| {
-        plan.corrects_voters || plan.survivor() == Some(name) || members.listed.voters.len() <= declared
-    };
-    if stale.is_some_and(is_safe)
+    let member = performer.world.member(name)?;
+    if member.facts.is_some_and(|facts| facts.data_dir.stale_snapshot().is_some())
         && let Some(kept) = member.host.correct_raft_snapshot(member.site, performer.run).await?
     {
         performer.notice(format!("the raft snapshot of {name} now has the listed voters; the old file is {kept}"));

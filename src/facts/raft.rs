@@ -21,6 +21,10 @@ impl Roles {
         }
     }
 
+    pub fn quorum(&self) -> usize {
+        self.voters.len() / 2 + 1
+    }
+
     pub fn contains(&self, id: MemberId) -> bool {
         self.voters.contains(&id) || self.learners.contains(&id)
     }
@@ -38,6 +42,12 @@ impl RaftMembers {
         self.counted != self.listed
     }
 
+    /// Whether a majority of the listed voters may lack a write that a majority of the counted ones has committed. That
+    /// takes a cluster that has grown by two members or more.
+    pub fn may_be_disjoint(&self) -> bool {
+        self.counted.quorum() + self.listed.quorum() <= self.listed.voters.len()
+    }
+
     /// Whether the member is listed, but raft does not know it. As the leader, that raft sends it nothing.
     pub fn leave_out(&self, id: MemberId) -> bool {
         self.listed.contains(id) && !self.counted.contains(id)
@@ -53,6 +63,14 @@ pub(crate) struct Progress {
     pub up_to_date: BTreeSet<MemberId>,
     /// The members that respond and have not done so in time, each with the number of entries that it lacks.
     pub behind: BTreeMap<MemberId, u64>,
+}
+
+impl Progress {
+    /// Whether the leader counts stale voters, and enough of those follow it.
+    pub fn commits_with_stale_voters(&self) -> bool {
+        let counted = &self.members.counted;
+        self.members.are_stale() && counted.voters.intersection(&self.up_to_date).count() >= counted.quorum()
+    }
 }
 
 /// Returns the leader of the newest term in which any member has one.

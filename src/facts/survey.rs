@@ -224,7 +224,8 @@ impl<'a> Survey<'a> {
 
     /// Returns whether the serving members form a quorum.
     pub fn has_quorum(&self) -> bool {
-        self.serving_voters().count() >= self.quorum() && !self.is_outvoted()
+        (self.serving_voters().count() >= self.quorum() && !self.is_outvoted())
+            || self.progress.is_some_and(Progress::commits_with_stale_voters)
     }
 
     /// Returns whether no running member can become the leader, because each counts too many voters that are gone.
@@ -237,7 +238,7 @@ impl<'a> Survey<'a> {
             let votes = running().filter(|member| {
                 list.and_then(|list| member.entry_in(list)).is_none_or(|entry| voters.contains(&entry.id))
             });
-            votes.count() <= voters.len() / 2
+            votes.count() < members.counted.quorum()
         };
         running().next().is_some()
             && self.serving_voters().all(|(_, etcd)| etcd.leader.is_none())
@@ -279,9 +280,11 @@ impl<'a> Survey<'a> {
     pub fn unobserved_voters(&self) -> usize {
         let observed = || {
             self.members.iter().filter(|member| match member.status {
+                // A host that the member has left may still run its removed predecessor, in a restart loop.
+                _ if self.listed_elsewhere.contains(&member.view.name) => false,
                 MemberState::HostUnknown { .. } => false,
                 MemberState::Silent { kind, .. } => kind.is_unresponsive(),
-                _ => !self.listed_elsewhere.contains(&member.view.name),
+                _ => true,
             })
         };
         let learners = self.serving_in_cluster().filter(|(_, etcd)| etcd.is_learner).count();

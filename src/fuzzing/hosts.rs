@@ -82,6 +82,7 @@ fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Optio
     let mut kept = HostFacts { ended: None, crash: None, held_by: None, vitals: Default::default(), ..facts.clone() };
     if let Some(member) = &mut kept.member {
         member.files.clear();
+        member.data_dir.snapshot_members = None;
         member.restart = Default::default();
         (member.environment_unread, member.binary.unseen, member.started_by_other) = (false, false, false);
     }

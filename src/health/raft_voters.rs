@@ -3,10 +3,10 @@
 //! The leader reports its own. A follower does not, but its newest raft snapshot has both raft's voters and the member list.
 //! They differ there if the follower counts stale voters, or will do so from its next start on.
 
-use super::cluster::{display_name, require_serving_member};
+use super::cluster::display_name;
 use super::{Judged, NotMade, Problem, member, member_list};
 use crate::facts::inventory::Observed;
-use crate::facts::raft::RaftMembers;
+use crate::facts::raft::{Progress, RaftMembers};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::knowledge::{Feature, Knowledge};
 use crate::spec::listed;
@@ -29,7 +29,51 @@ pub(crate) fn stale_on<'a>(survey: &Survey<'a>, member: &SurveyedMember<'a>) -> 
 /// Returns whether a running member has stale voters that do not include `member`, which then depends on who leads.
 pub(crate) fn is_left_out(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> bool {
     let Some(entry) = member_list::newest(survey).and_then(|list| member.entry_in(list)) else { return false };
-    stale(survey).iter().any(|(other, members)| other.has_process() && members.leave_out(entry.id))
+    !has_correct_leader(survey)
+        && stale(survey).iter().any(|(other, members)| other.has_process() && members.leave_out(entry.id))
+}
+
+/// Whether the running leader's raft has the listed members, whatever its snapshot has.
+pub(crate) fn has_correct_leader(survey: &Survey<'_>) -> bool {
+    let is_correct =
+        |progress: &Progress| !progress.members.are_stale() && survey.acting_leader() == Some(progress.leader);
+    survey.progress().is_some_and(is_correct)
+}
+
+/// Returns the stale voters under which writes may have been committed that a majority of the listed voters lacks. A
+/// corrected member could then win an election without them, by the votes of members that the stale ones leave out.
+pub(crate) fn disjoint<'a>(survey: &Survey<'a>) -> Option<&'a RaftMembers> {
+    // A leader with the listed voters has brought all earlier writes to a majority of them.
+    if has_correct_leader(survey) {
+        return None;
+    }
+    stale(survey).into_iter().map(|(_, members)| members).find(|members| members.may_be_disjoint())
+}
+
+/// What a correction has to respect while the quorums may be [`disjoint`].
+pub(crate) struct Precautions<'a> {
+    /// The members that the stale voters leave out. They must stay stopped until the others are corrected.
+    pub left_out: Vec<SurveyedMember<'a>>,
+    /// The other members that have their data are a majority of the listed voters.
+    pub can_do_without: bool,
+}
+
+pub(crate) fn precautions<'a>(survey: &Survey<'a>) -> Option<Precautions<'a>> {
+    let members = disjoint(survey)?;
+    let list = member_list::newest(survey)?;
+    let is_counted = |member: &SurveyedMember<'_>| {
+        member.entry_in(list).is_some_and(|entry| members.counted.voters.contains(&entry.id))
+    };
+    let (counted, left_out): (Vec<_>, Vec<_>) = survey.members.iter().copied().partition(is_counted);
+    let has_data = |member: &&SurveyedMember<'_>| member.facts().is_some_and(|facts| facts.data_dir.has_member);
+    Some(Precautions { left_out, can_do_without: counted.iter().filter(has_data).count() >= survey.quorum() })
+}
+
+/// Returns whether a stopped member has a raft snapshot with stale voters, and gets the listed ones before it is started.
+pub(crate) fn is_corrected_at_start(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> bool {
+    // The database of 3.5 may list members that were removed long ago. Their votes must not be added unchecked.
+    let has_only_declared = |members: &RaftMembers| members.listed.voters.len() <= survey.members.len();
+    !member.has_process() && member.stale_snapshot().is_some_and(has_only_declared) && disjoint(survey).is_none()
 }
 
 pub(crate) fn as_listed(survey: &Survey<'_>, member: &SurveyedMember<'_>, knowledge: &Knowledge) -> Judged {
@@ -39,19 +83,14 @@ pub(crate) fn as_listed(survey: &Survey<'_>, member: &SurveyedMember<'_>, knowle
     }
     let etcd = member.etcd();
     let is_leader = etcd.is_some_and(|etcd| etcd.leader == Some(etcd.member_id));
-    let is_reported = is_leader && survey.progress().is_some();
     let version = etcd.map(|etcd| &etcd.server_version).or_else(|| member.facts()?.binary.version.as_ref());
-    if version.is_some_and(|version| !knowledge.features(version).has(Feature::KeepsStaleVoters)) {
-        return match is_reported {
-            true => Ok(Vec::new()),
-            false => Err(NotMade::not_applicable("its version is not known to keep stale voters")),
-        };
-    }
-    if member.view.is_external && is_leader {
-        require_serving_member(survey)?;
-        return match is_reported {
-            true => Ok(Vec::new()),
-            false => Err(NotMade::unknown("the leader does not report its voters at /debug/vars")),
+    let is_affected = version.is_none_or(|version| knowledge.features(version).has(Feature::KeepsStaleVoters));
+    // Without the defect, all members derive the same voters from the log, so the leader speaks for them.
+    if !is_affected || (member.view.is_external && is_leader) {
+        return match survey.progress() {
+            Some(_) => Ok(Vec::new()),
+            None if is_affected => Err(NotMade::unknown("the leader does not report its voters at /debug/vars")),
+            None => Err(NotMade::not_applicable("no leader reports its voters, and this version keeps no stale ones")),
         };
     }
     let data = &member::facts(member)?.data_dir;

@@ -4,6 +4,7 @@
 //! The usual gates cannot pass, because raft may need every vote that it has, and may send a listed member nothing. So each
 //! step only requires that the members that served before it serve again.
 
+use crate::health::raft_voters::Precautions;
 use crate::health::{member_list, raft_voters, replication};
 use crate::plan::checks::{health, restart, safe_start};
 use crate::plan::model::{HandOver, MemberAction, Operation};
@@ -16,6 +17,7 @@ use crate::spec::listed;
 
 pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome {
     data_swap::check(input.inventory)?;
+    check_precautions(&Survey::from_inventory(input.inventory))?;
     // An interrupted run may have left a member stopped, and the cluster without a quorum.
     let start = stopped::plan(input, &[]);
     let mut inventory = input.inventory.clone();
@@ -24,13 +26,17 @@ pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome {
     let mut findings = Findings::default();
     let falling_short = replication::falling_short(&survey);
     let follows = |name: &MemberName| {
-        let is_serving = survey.serving_voters().any(|(view, _)| view.name == *name);
+        // A member cannot read through a leader that its own raft does not know.
+        let is_healthy = |etcd: &EtcdFacts| etcd.unhealthy.is_none() || !etcd.alarms.is_empty();
+        let is_serving = survey.serving_voters().any(|(view, etcd)| view.name == *name && is_healthy(etcd));
         let is_left_out = survey.member(name).is_some_and(|member| raft_voters::is_left_out(&survey, member));
         is_serving && !is_left_out && falling_short.iter().all(|(member, _)| member.view.name != *name)
     };
-    // A member that gets nothing from the leader could not finish its start before the leader is corrected.
     let mut stale = rolling::order(&survey, |member| member.has_process() && member.stale_snapshot().is_some());
-    stale.sort_by_key(|member| !follows(&member.view.name));
+    // A member that gets nothing from the leader could not finish its start before the leader is corrected.
+    if !raft_voters::has_correct_leader(&survey) {
+        stale.sort_by_key(|member| !follows(&member.view.name));
+    }
     if let Some(start) = start.as_ref().filter(|_| stale.is_empty()) {
         let draft = Draft::at(Kind::Restart, &start.summary.to).steps(start.steps().cloned().collect(), Vec::new());
         return Ok(finish(draft, input, findings));
@@ -67,8 +73,8 @@ pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome {
     let why = "the leader's raft must count exactly the listed voters";
     steps.push(Step::new(end, why).after(vec![voters_gate(&survey, serving, within)]).takes(Span::default()));
 
-    let text =
-        "raft may need the vote of every member that serves, so writes may stop for some seconds at each restart";
+    let text = "each member's raft snapshot gets the listed voters while it is stopped. Until then raft may need every vote, \
+                so expect downtime of some seconds at each restart";
     findings.rule(PlanRule::QuorumWithoutMember).warn(text);
     let clients = vec!["writes may wait while a member restarts; none is lost".to_owned()];
     let draft = Draft::at(Kind::Restart, version).steps(steps, clients).releases(&backup.releases);
@@ -77,6 +83,22 @@ pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome {
 
 fn finish(draft: Draft, input: &Input<'_>, findings: Findings) -> Plan {
     Plan { corrects_voters: true, ..draft.finish(input, &Survey::from_inventory(input.inventory), findings) }
+}
+
+fn check_precautions(survey: &Survey<'_>) -> Result<(), Vec<Refusal>> {
+    let Some(Precautions { left_out, can_do_without }) = raft_voters::precautions(survey) else { return Ok(()) };
+    let mut findings = Findings::default();
+    let names = listed(left_out.iter().map(|member| member.view.name.as_str()));
+    let may_vote = |member: &SurveyedMember<'_>| member.has_process() || member.host().is_none();
+    if !can_do_without || left_out.iter().any(may_vote) {
+        findings.rule(PlanRule::RaftVoters).refuse(Finding {
+            observed: format!("raft has committed writes without {names}"),
+            expected: "such members must be stopped, and the others must be a majority, or a corrected member could be \
+                       elected without those writes",
+            hint: "run `quorate status`, which names the cure",
+        });
+    }
+    findings.stop_if_refused()
 }
 
 fn check(survey: &Survey<'_>, stale: &[SurveyedMember<'_>], findings: &mut Findings) {

@@ -4,9 +4,9 @@ use std::path::Path;
 
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
-use crate::health::Problem;
 use crate::health::cluster::MAX_CHEAP_HASH;
 use crate::health::identity::checks::other_name;
+use crate::health::{Problem, raft_voters};
 use crate::plan::basis;
 use crate::plan::estimate;
 use crate::plan::findings::Findings;
@@ -14,7 +14,7 @@ use crate::plan::input::Input;
 use crate::plan::model::{Action, Kind, Note, Plan, ReleasePin, Step};
 use crate::plan::model::{CheckOutcome, Foreseen, PLAN_FORMAT, Rung, StepId, Summary};
 use crate::plan::rules::PlanRule;
-use crate::units::{Bytes, Version};
+use crate::units::{Bytes, MemberName, Version};
 
 /// The parts of a plan that depend on its kind.
 #[must_use]
@@ -68,6 +68,8 @@ impl Draft {
         let serving = || survey.serving_in_cluster().map(|(_, etcd)| etcd);
         let db_size = serving().filter_map(|etcd| etcd.db_size).max();
         warnings.extend(db_size.and_then(|size| cost_of_comparisons(&rungs, size)));
+        let corrected_at_start = corrected_at_start(&rungs, survey);
+        warnings.extend(corrected_at_start.iter().map(correction_warning));
         let inaccessible = survey.members.iter().filter(|member| member.is_running_unseen());
         Plan {
             format: PLAN_FORMAT,
@@ -104,6 +106,7 @@ impl Draft {
             is_unattended: false,
             reboots_if_required: false,
             corrects_voters: false,
+            corrected_at_start,
             checks,
             warnings,
             notes: Vec::new(),
@@ -121,6 +124,28 @@ fn cost_of_comparisons(rungs: &[Rung], db_size: Bytes) -> Option<Note> {
         estimate::read(db_size)
     );
     (compares && db_size >= MAX_CHEAP_HASH).then(|| Note::new(PlanRule::DataEqual, text))
+}
+
+fn corrected_at_start(rungs: &[Rung], survey: &Survey<'_>) -> Vec<MemberName> {
+    let actions = || rungs.iter().flat_map(|rung| &rung.steps).map(|step| &step.action);
+    let starts = |name: &MemberName| {
+        actions().any(|action| match action {
+            Action::StartTogether { members } => members.contains(name),
+            Action::Member(action) => action.member == *name,
+            _ => false,
+        })
+    };
+    if actions().any(|action| matches!(action, Action::ReplaceData(_))) {
+        return Vec::new();
+    }
+    let stale = survey.members.iter().filter(|member| raft_voters::is_corrected_at_start(survey, member));
+    stale.map(|member| member.view.name.clone()).filter(starts).collect()
+}
+
+fn correction_warning(name: &MemberName) -> Note {
+    let text =
+        format!("the raft snapshot of {name} has stale voters. It gets the listed ones before {name} is started");
+    Note { member: Some(name.clone()), ..Note::new(PlanRule::RaftVoters, text) }
 }
 
 fn other_name_warning(Problem { observed, hint, .. }: Problem) -> Note {

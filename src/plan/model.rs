@@ -99,6 +99,9 @@ pub struct Plan {
     /// The plan restarts the members whose raft counts stale voters, in the order of its steps.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) corrects_voters: bool,
+    /// The stopped members whose raft snapshot gets the listed voters before they are started.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) corrected_at_start: Vec<MemberName>,
     /// The preflight checks and their outcomes.
     pub checks: Vec<Check>,
     pub warnings: Vec<Note>,

@@ -1,6 +1,7 @@
 //! Predicts what starting members leaves behind, so that the next stage can be planned before this one has run.
 
 use crate::facts::inventory::{EtcdProcess, Failure, Observed};
+use crate::health::raft_voters;
 use crate::plan::model::Operation;
 use crate::plan::prelude::*;
 
@@ -36,13 +37,14 @@ pub(super) fn start(inventory: &mut Inventory, names: &[MemberName]) {
         })
     };
     let started: Vec<Option<EtcdFacts>> = survey.members.iter().map(as_started).collect();
+    let corrected = survey.members.iter().filter(|member| raft_voters::is_corrected_at_start(&survey, member));
+    let corrected: Vec<MemberName> = corrected.map(|member| member.view.name.clone()).collect();
     for (view, etcd) in inventory.members.iter_mut().zip(started) {
         let Some(etcd) = etcd else { continue };
         (view.etcd, view.failure) = (Observed::Known(etcd), Failure::default());
         if let Observed::Known(host) = &mut view.host {
             (host.ended, host.crash) = (None, None);
-            // A start corrects the raft snapshot.
-            if let Some(facts) = host.member.as_mut().filter(|_| names.contains(&view.name)) {
+            if let Some(facts) = host.member.as_mut().filter(|_| corrected.contains(&view.name)) {
                 facts.data_dir.snapshot_members = None;
             }
             if !host.processes.iter().any(|process| process.is_declared_member) {

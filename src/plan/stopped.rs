@@ -25,8 +25,10 @@ pub(super) fn plan(input: &Input<'_>, replace: &[MemberName]) -> Option<Plan> {
     let obstacles = obstacles(input, &survey);
     let is_blocked =
         |name: &MemberName| obstacles.iter().any(|refusal| refusal.member.as_ref().is_none_or(|own| own == name));
+    let left_out = raft_voters::precautions(&survey).map(|precautions| precautions.left_out).unwrap_or_default();
     let started: Vec<SurveyedMember<'_>> = survey
         .stopped()
+        .filter(|member| left_out.iter().all(|other| other.view.name != member.view.name))
         .filter(|member| !replace.contains(&member.view.name) && !is_blocked(&member.view.name))
         .filter(|member| is_only_stopped(input, &survey, member))
         .collect();

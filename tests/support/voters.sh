@@ -1,12 +1,11 @@
 # shellcheck shell=bash
-# Helpers for the tests of stale raft voters. Source it after tests/support/lib.sh and tests/support/maintenance.sh.
+# Helpers for the tests of stale raft voters. Source it after lib.sh, maintenance.sh and members.sh of tests/support.
 
 # create_for_replay NAME: creates a 3.6 cluster of processes. Its log soon has more entries than the lowered snapshot-count,
 # so a restart with that count saves a snapshot after the first megabyte of the replay.
 create_for_replay() {
   "$TESTS/fixtures/release-dir" "$RELEASES" 3.6.18
-  use_process_spec "$1" 'release = "3.6.18"' 'soak = "0s"' 'verify = "hash"' 'settings_policy = "rewrite"' \
-    'settings = { snapshot-count = "1500" }'
+  use_members_spec "$1" 3.6.18 'verify = "hash"' 'settings_policy = "rewrite"' 'settings = { snapshot-count = "1500" }'
   run_expect 0 quorate apply -auto-approve
 }
 
@@ -42,8 +41,21 @@ restart_by_hand() {
     kill_member "$member"
     sed -i 's/^--snapshot-count=.*/--snapshot-count=500/' "$SPEC/members/$member/args"
     start_manually "$member"
-    wait_for 20 "$member is healthy" responds "$member"
+    # It is not healthy if its raft does not know the leader.
+    wait_for 20 "$member serves" curl -fsS -m 2 "$(endpoint "$member")/version"
   done
+}
+
+# lead MEMBER: makes it the leader.
+lead() { wait_for 20 "$1 leads" transfer_to "$1"; }
+transfer_to() {
+  local etcdctl id member
+  etcdctl=$("$TESTS/fixtures/get" 3.5.37)/etcdctl
+  id=$("$etcdctl" --endpoints "$(endpoint "$1")" endpoint status | cut -d ' ' -f 2 | tr -d ,)
+  for member in "$SPEC"/members/m?; do
+    if "$etcdctl" --endpoints "$(endpoint "${member##*/}")" move-leader "$id"; then return; fi
+  done
+  false
 }
 
 listed_voters() { m1_etcdctl member list | cut -d, -f1 | sort | xargs; }

@@ -25,7 +25,7 @@ fn a_voter_that_the_leader_has_behind_is_no_spare() {
     let situation = cluster().with_progress(|progress| {
         progress.behind.insert(behind, 3);
     });
-    let status = assert_causes(&situation, &[(Kind::NotReplicating, "RepairNetwork")]);
+    let status = assert_causes(&situation, &[(Kind::NotReplicating, "RepairNetwork | SpeedUp")]);
     assert_eq!(status.quorum.unwrap().may_fail, Some(0));
     situation.to("3.6.18").refused_by(&["member-replicates"]);
 }

@@ -45,7 +45,9 @@ impl Performer<'_> {
         }
         let each = members.iter().map(async |name| {
             let member = self.world.member(name)?;
-            stale_voters::correct_snapshot(self, name).await?;
+            if self.plan.corrected_at_start.contains(name) {
+                stale_voters::correct_snapshot(self, name).await?;
+            }
             let stop_timeout = self.world.cluster.rollout.stop_timeout.duration();
             Ok::<_, ExecuteError>((name, start_or_restart(self.world.clock, name, member, stop_timeout).await?))
         });

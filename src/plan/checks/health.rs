@@ -1,7 +1,7 @@
 //! Refuses unless the cluster is healthy enough to change. The checks themselves are those of [`crate::health`]. This module
 //! says why a plan needs each, and defers those that pass once the plan has started the stopped members.
 
-use crate::health::{self, Problem, capacity, links, member, raft_voters, replication, traces};
+use crate::health::{self, capacity, links, member, raft_voters, replication, traces};
 use crate::plan::checks::external;
 use crate::plan::checks::{member_list, own_data};
 use crate::plan::findings::names_with_verb;
@@ -50,12 +50,8 @@ fn check_raft_voters(survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut 
                     .member(member.view)
                     .warn(format!("raft's voters are unknown: {why}"));
             }
-            Ok(problems) if !member.has_process() => {
-                for Problem { observed, .. } in problems {
-                    let text = format!("{observed}. Its raft snapshot is corrected before it is started");
-                    findings.rule(PlanRule::RaftVoters).member(member.view).warn(text);
-                }
-            }
+            // Starting it can only help. A plan that corrects it says so.
+            Ok(_) if !member.has_process() => {}
             judged => {
                 findings.require(PlanRule::RaftVoters, Some(member.view), judged, expected);
             }

@@ -235,6 +235,10 @@ fn quorum(status: &Status) -> String {
     };
     let votes =
         format!("{} of {} up, {} needed", quorum.serving, count(quorum.voters, "voter", "voters"), quorum.needed);
+    let votes = match status.causes.iter().any(|cause| cause.kind == CauseKind::StaleVoters) {
+        true => format!("{} of {} listed voters up, but raft counts other ones", quorum.serving, quorum.voters),
+        false => votes,
+    };
     if quorum.out_of_sight > 0 {
         let verdict = match quorum.held {
             Some(true) => "the others report a quorum",

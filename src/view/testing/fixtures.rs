@@ -205,6 +205,7 @@ fn plan(kind: Kind, basis: Basis, from: Option<&str>, to: &str) -> Plan {
         is_unattended: false,
         reboots_if_required: false,
         corrects_voters: false,
+        corrected_at_start: Vec::new(),
         state_dir: "/work/.quorate".into(),
         modules_dir: None,
         cluster: "prod".parse().unwrap(),

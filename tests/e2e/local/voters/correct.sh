@@ -6,12 +6,15 @@
 . "$TESTS/support/lib.sh"
 # shellcheck source=tests/support/maintenance.sh
 . "$TESTS/support/maintenance.sh"
+# shellcheck source=tests/support/members.sh
+. "$TESTS/support/members.sh"
 # shellcheck source=tests/support/voters.sh
 . "$TESTS/support/voters.sh"
 
 create_for_replay stale
 add_and_remove_voter
 restart_by_hand m3
+wait_for 20 "m3 is healthy" responds m3
 
 log "one restart leaves a snapshot that gives m3 stale voters at the next"
 assert_raft_has_listed_voters
@@ -20,6 +23,7 @@ assert_eq "$(jq -c '.status.causes[0] | [.kind, .members]' <<<"$OUT")" '["stale-
 
 log "two restarts"
 restart_by_hand m1 m2 m1 m2 m3
+wait_for 20 "m3 is healthy" responds m3
 assert_eq "$(raft_voters_of m1 | wc -w)" 4 "the voters of m1"
 run_expect 2 briefly status
 assert_pages_show <(sed -E 's/member [0-9a-f]{12,}/member 0/; s/ -chdir=[^ ]*//' <<<"$OUT") stale-voters

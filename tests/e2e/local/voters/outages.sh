@@ -7,20 +7,38 @@
 . "$TESTS/support/lib.sh"
 # shellcheck source=tests/support/maintenance.sh
 . "$TESTS/support/maintenance.sh"
+# shellcheck source=tests/support/members.sh
+. "$TESTS/support/members.sh"
 # shellcheck source=tests/support/voters.sh
 . "$TESTS/support/voters.sh"
 
+# replace_m3_by_hand NAME
+replace_m3_by_hand() {
+  create_for_replay "$1"
+  fill_first_batch
+  stop_manually m3
+  wait_for 30 "m3 is removed" m1_etcdctl member remove "$(m1_etcdctl member list | awk -F , '/ m3,/ { print $1 }')"
+  wait_for 30 "m3 is added" m1_etcdctl member add m3 "$(sed -n 's/^--initial-advertise-/--/p' "$SPEC/members/m3/args")"
+  rm -r "$SPEC/members/m3/data/member"
+  sed -i '/^--initial-cluster-state=/d; $a --initial-cluster-state=existing' "$SPEC/members/m3/args"
+  start_manually m3
+  wait_for 40 "m3 is healthy" responds m3
+}
+
+log "the leader is the replacement, which the raft of its followers does not know"
+replace_m3_by_hand leading
+restart_by_hand m3
+lead m3
+restart_by_hand m1 m2 m1 m2
+run_expect 0 quorate restart -correct-voters -auto-approve
+assert_raft_has_listed_voters
+run_expect 0 quorate status
+"$TESTS/cluster/stop" "$SPEC"
+
 log "raft has a replaced member, and not its replacement"
-create_for_replay replaced
-fill_first_batch
-stop_manually m3
-wait_for 30 "m3 is removed" m1_etcdctl member remove "$(m1_etcdctl member list | awk -F , '/ m3,/ { print $1 }')"
-wait_for 30 "m3 is added" m1_etcdctl member add m3 "$(sed -n 's/^--initial-advertise-/--/p' "$SPEC/members/m3/args")"
-rm -r "$SPEC/members/m3/data/member"
-sed -i '/^--initial-cluster-state=/d; $a --initial-cluster-state=existing' "$SPEC/members/m3/args"
-start_manually m3
-wait_for 40 "m3 is healthy" responds m3
+replace_m3_by_hand replaced
 restart_by_hand m1 m2 m3 m1 m2
+lead m1
 kill_member m3
 start_manually m3
 [[ $(raft_voters_of m1) != "$(listed_voters)" ]] || fail "m1 has the listed voters"

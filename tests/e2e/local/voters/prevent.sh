@@ -7,6 +7,8 @@
 . "$TESTS/support/lib.sh"
 # shellcheck source=tests/support/maintenance.sh
 . "$TESTS/support/maintenance.sh"
+# shellcheck source=tests/support/members.sh
+. "$TESTS/support/members.sh"
 # shellcheck source=tests/support/voters.sh
 . "$TESTS/support/voters.sh"
 
