@@ -129,7 +129,7 @@ impl<'a> Driver<'a> {
         if matches!(ending, Ending::Succeeded | Ending::Held { .. }) && stop.borrow().is_none() {
             tokio::select! {
                 biased;
-                () = self.clear_all_logs() => {}
+                () = stale_voters::clear_after_run(&self.performer, &mut self.observer) => {}
                 _ = stop_requested(stop) => {}
             }
         }
@@ -145,13 +145,8 @@ impl<'a> Driver<'a> {
 
     /// Makes sure that the step's member does not restart on a log that can give it stale voters.
     async fn clear_log(&mut self, step: &Step) -> Result<(), ExecuteError> {
-        let Some(member) = stale_voters::restarted_by(step) else {
-            self.log_cleared_for = Some(step.id);
-            return Ok(());
-        };
-        let (observation, started) = (self.observer.fresh(false).await, self.clock.elapsed());
-        let progress = (self.performer.events, step.id);
-        let cleared = stale_voters::clear_logs(self.world, progress, &observation, |name| name == member).await;
+        let started = self.clock.elapsed();
+        let cleared = stale_voters::clear_before(&self.performer, step, &mut self.observer).await;
         self.log_cleared_for = Some(step.id);
         match cleared {
             Ok(cleared) => {
@@ -163,17 +158,6 @@ impl<'a> Driver<'a> {
                 let waited = self.clock.elapsed().saturating_sub(started);
                 self.write(gates_failed_entry(GateStage::Before, step.id, judgement, waited))
             }
-        }
-    }
-
-    /// Leaves no such log to a restart that is not quorate's.
-    async fn clear_all_logs(&mut self) {
-        let plan = self.performer.plan;
-        let Some(last) = plan.steps().last().filter(|_| stale_voters::may_leave_changes(plan)) else { return };
-        let observation = self.observer.fresh(false).await;
-        let progress = (self.performer.events, last.id);
-        if let Err(NotCleared(reason)) = stale_voters::clear_logs(self.world, progress, &observation, |_| true).await {
-            self.performer.notice(format!("{reason}. `quorate restart` clears it"));
         }
     }
 

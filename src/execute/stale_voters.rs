@@ -23,16 +23,34 @@ pub(super) enum Cleared {
 /// Why a log was not cleared.
 pub(super) struct NotCleared(pub String);
 
-/// Returns the member that the step stops and starts, if it does.
-pub(super) fn restarted_by(step: &Step) -> Option<&MemberName> {
+/// Clears the log of the member that the step stops and starts, if it does.
+pub(super) async fn clear_before(
+    performer: &Performer<'_>,
+    step: &Step,
+    observer: &mut Observer<'_>,
+) -> Result<Cleared, NotCleared> {
     match &step.action {
-        Action::Member(action) if !action.only_starts() => Some(&action.member),
-        _ => None,
+        Action::Member(action) if !action.only_starts() => {
+            let observation = observer.fresh(false).await;
+            clear_logs(performer.world, (performer.events, step.id), &observation, |name| *name == action.member).await
+        }
+        _ => Ok(Cleared::NotNeeded),
+    }
+}
+
+/// Leaves no log that needs clearing to a restart that is not quorate's.
+pub(super) async fn clear_after_run(performer: &Performer<'_>, observer: &mut Observer<'_>) {
+    let Some(last) = performer.plan.steps().last().filter(|_| may_leave_changes(performer.plan)) else { return };
+    let observation = observer.fresh(false).await;
+    if let Err(NotCleared(reason)) =
+        clear_logs(performer.world, (performer.events, last.id), &observation, |_| true).await
+    {
+        performer.notice(format!("{reason}. `quorate restart` clears it"));
     }
 }
 
 /// Whether the run adds a membership change to the logs, or starts a member whose log it could not clear first.
-pub(super) fn may_leave_changes(plan: &Plan) -> bool {
+fn may_leave_changes(plan: &Plan) -> bool {
     let leaves = |step: &Step| match &step.action {
         Action::Member(action) => action.only_starts(),
         Action::StartTogether { .. } => !plan.kind.creates_cluster(),

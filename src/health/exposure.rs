@@ -83,7 +83,8 @@ impl Exposure {
         let is_end_of_life = oldest_line.support == Support::EndOfLife;
         let supported = supported.filter(|_| is_end_of_life).map(|line| (&line.latest).max(newest).clone());
         let advised = supported.as_ref().unwrap_or(patch);
-        let (mut flaws, mut unfixed) = (Vec::new(), Vec::new());
+        let mut flaws = Vec::new();
+        let mut unfixed = Vec::new();
         for known in knowledge.flaws() {
             let Some(flaw) = applicable(known, survey) else { continue };
             if known.versions.contains(advised) {

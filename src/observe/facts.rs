@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use time::OffsetDateTime;
 
-use crate::etcd::RaftSnapshotFile;
 use crate::facts::identity::HostMarker;
 use crate::facts::inventory::{
     BinaryFacts, CertificateFacts, DataDirFacts, EtcdProcess, FreeSpace, LaunchFacts, MemberFacts, NextStart,
@@ -18,6 +17,7 @@ use crate::observe::member::{AUTHORITIES, CERTIFICATES, Declared, Resolved, decl
 use crate::observe::prelude::*;
 use crate::observe::probe_output::{DataDir, Point};
 use crate::observe::runtimes::{observer, text_file};
+use crate::observe::snap_file::RaftSnapshotFile;
 use crate::observe::{exit, silent, wal};
 use crate::pki::Certificate;
 use crate::units::{ClusterId, MemberId, Version, absolute, host_text};

@@ -38,6 +38,7 @@ mod records;
 mod restart;
 mod runtimes;
 mod silent;
+pub(crate) mod snap_file;
 mod specifiers;
 #[cfg(test)]
 mod tests;

@@ -6,16 +6,20 @@
 
 use crate::health::raft_voters::Precautions;
 use crate::health::{member_list, raft_voters, replication};
+use crate::plan::checks::external::{self, HostCommand};
 use crate::plan::checks::{health, restart, safe_start};
 use crate::plan::model::{HandOver, MemberAction, Operation};
 use crate::plan::needs::{Gathered, Outcome};
 use crate::plan::pass::check_binaries_on_disk;
 use crate::plan::prelude::*;
 use crate::plan::steps::rolling;
-use crate::plan::{backup, data_swap, projection, stopped};
+use crate::plan::{backup, data_swap, hooks, projection, stopped};
 use crate::spec::listed;
 
-pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome {
+pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome {
+    if input.cluster.runtime.is_external() {
+        external::check_command(input.cluster, HostCommand::Restart)?;
+    }
     data_swap::check(input.inventory)?;
     check_precautions(&Survey::from_inventory(input.inventory))?;
     // An interrupted run may have left a member stopped, and the cluster without a quorum.
@@ -82,7 +86,10 @@ pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome {
 }
 
 fn finish(draft: Draft, input: &Input<'_>, findings: Findings) -> Plan {
-    Plan { corrects_voters: true, ..draft.finish(input, &Survey::from_inventory(input.inventory), findings) }
+    let mut plan = draft.finish(input, &Survey::from_inventory(input.inventory), findings);
+    plan.corrects_voters = true;
+    hooks::attach(&mut plan);
+    plan
 }
 
 fn check_precautions(survey: &Survey<'_>) -> Result<(), Vec<Refusal>> {

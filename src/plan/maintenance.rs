@@ -38,16 +38,6 @@ pub(crate) fn decide(input: &Input<'_>, job: Job, gathered: &Gathered) -> Outcom
     Ok(plan)
 }
 
-/// Plans the restart of the members whose raft counts stale voters.
-pub(crate) fn decide_correction(input: &Input<'_>, gathered: &Gathered) -> Outcome {
-    if input.cluster.runtime.is_external() {
-        external::check_command(input.cluster, HostCommand::Restart)?;
-    }
-    let mut plan = super::correct_voters::decide(input, gathered)?;
-    hooks::attach(&mut plan);
-    Ok(plan)
-}
-
 pub(super) fn without_hooks(input: &Input<'_>, job: Job, gathered: &Gathered) -> Outcome {
     if input.cluster.runtime.is_external() {
         if job == Job::Restart {

@@ -12,7 +12,7 @@ pub mod basis;
 pub(crate) mod certificates;
 pub(crate) mod checks;
 mod compat;
-mod correct_voters;
+pub(crate) mod correct_voters;
 pub(crate) mod create;
 pub(crate) mod data_swap;
 pub(crate) mod destroy;

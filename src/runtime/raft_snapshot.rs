@@ -6,8 +6,8 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 
 use super::response::run_script_with_input;
-use crate::etcd::RaftSnapshotFile;
 use crate::host::Command;
+use crate::observe::snap_file::RaftSnapshotFile;
 use crate::runtime::prelude::*;
 use crate::units::RaftIndex;
 

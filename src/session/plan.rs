@@ -9,7 +9,7 @@ use crate::plan::model::{Action, Note};
 use crate::plan::needs::{Gathered, refused_anyway};
 use crate::plan::rules::PlanRule;
 use crate::plan::summary::pace::{self, StepTook};
-use crate::plan::{Input, basis, data_swap, refused_creation};
+use crate::plan::{Input, basis, correct_voters, data_swap, refused_creation};
 use crate::session::observe::Scope;
 use crate::session::prelude::*;
 use crate::session::records::{changing_runs, has_succeeded};
@@ -102,7 +102,7 @@ impl Session {
     /// Observes the cluster, and plans the restart of the members whose raft counts stale voters.
     pub(crate) async fn plan_voter_correction(&self, events: Events<'_>) -> Result<Planned, SessionError> {
         let mut live = self.observe(Toggle::Off).await?;
-        let plan = self.decide(&mut live, events, maintenance::decide_correction).await;
+        let plan = self.decide(&mut live, events, correct_voters::decide).await;
         Ok(Planned { plan: plan.map_err(|error| self.with_diagnosis(error, &live))?, live })
     }
 

@@ -14,6 +14,7 @@
 #
 # Expected: three voters, which tolerate one failure. Observed on 3.6.14 and 3.6.18: four voters, and no write with one member
 # down. 3.7 builds the ConfState from the backend, and is not affected.
+# shellcheck disable=SC2317 # retry calls these functions
 set -u
 bin=${1:?the directory of etcd and etcdctl}
 first_port=${FIRST_PORT:-23790}
