@@ -86,6 +86,9 @@ fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Optio
         member.restart = Default::default();
         (member.environment_unread, member.binary.unseen, member.started_by_other) = (false, false, false);
     }
+    if let Some(data) = &mut kept.data_without_member {
+        data.snapshot_members = None;
+    }
     assert_eq!(serde_json::from_str::<HostFacts>(&stored).expect("a plan deserializes"), kept);
     let hosts = std::iter::once(facts).chain(others).enumerate();
     let inventory = Inventory {

@@ -19,12 +19,16 @@ cp "$REPO/examples/terraform-module/main.tf" "$root/module/"
 sed -e "/become/a config_file = \"$LAB_DIR/ssh_config\"" -e '/unlisted_members/a soak = "0s"' \
   -e "\$i release { url = \"file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz\" }" \
   "$REPO/examples/terraform-module/cluster.hcl" >"$SPEC/cluster.hcl"
-printf '#!/bin/sh\nexec %s "%s" "$@"\n' "${IN_NET[*]}" "$QUORATE" | install /dev/stdin "$WORK/bin/quorate"
-# Only h6 is off, and it comes up well after Terraform has created it.
+install /dev/stdin "$WORK/bin/quorate" <<SCRIPT
+#!/bin/bash
+set -o pipefail
+${IN_NET[*]} "$QUORATE" "\$@" 2>&1 | tee -a "$WORK/printed"
+SCRIPT
+# Only h6 is off, and it comes up once Quorate waits for it.
 "$TESTS/lab/power" h6 off
 install /dev/stdin "$WORK/bin/power" <<SCRIPT
 #!/bin/sh
-[ "\$1" != h6 ] || (sleep 15 && "$TESTS/lab/power" h6 on) >/dev/null 2>&1 &
+[ "\$1" != h6 ] || (timeout 90 sh -c 'until grep -q "for new hosts" "$WORK/printed"; do sleep 1; done' && "$TESTS/lab/power" h6 on) >/dev/null 2>&1 &
 SCRIPT
 tofu() { PATH=$WORK/bin:$PATH TF_VAR_power=$WORK/bin/power "$TESTS/tools/from-conda" tofu -chdir="$root" "$@" -no-color; }
 tofu_apply() { tofu apply -auto-approve -var "generation=$1"; }
