@@ -1,4 +1,4 @@
-# Prometheus alerting rules. Findings are suppressed while a run is changing the cluster. While drift checks fail,
+# Prometheus alerting rules. A finding is suppressed while a run in progress explains it. While drift checks fail,
 # alerts that are already firing keep firing, because nothing has shown that they are resolved.
 groups:
   - name: quorate-drift
@@ -21,7 +21,7 @@ groups:
           description: "The timer, job or service that runs quorate drift has stopped, or its spec is invalid. Run quorate drift on the controller."
       - alert: QuorateDriftCritical
         expr: |
-          quorate_drift_finding{severity="critical"} > 0 unless on (cluster) quorate_drift_run_under_way == 1
+          quorate_drift_finding{severity="critical"} > 0 unless quorate_drift_finding_muted == 1
           or max without (alertname, alertstate) (ALERTS{alertname="QuorateDriftCritical"}) and on (cluster) quorate_drift_up == 0
         for: 5m
         labels:
@@ -31,7 +31,7 @@ groups:
           description: "Run quorate explain {{ $labels.check }} for the cause and the fix."
       - alert: QuorateDrift
         expr: |
-          quorate_drift_finding{severity="warning"} > 0 unless on (cluster) quorate_drift_run_under_way == 1
+          quorate_drift_finding{severity="warning"} > 0 unless quorate_drift_finding_muted == 1
           or max without (alertname, alertstate) (ALERTS{alertname="QuorateDrift"}) and on (cluster) quorate_drift_up == 0
         for: 1h
         labels:
@@ -46,3 +46,46 @@ groups:
         annotations:
           summary: "{{ $labels.path }} of {{ $labels.member }} in cluster {{ $labels.cluster }} {{ if gt $value 0.0 }}expires in {{ $value | humanizeDuration }}{{ else }}has expired{{ end }}"
           description: "Renew the certificate. It is rejected once it expires."
+  - name: quorate-maintenance
+    rules:
+      - alert: QuorateMaintenanceBlocked
+        expr: quorate_maintenance_blocked == 1
+        for: 15m
+        labels:
+          severity: warning
+        annotations:
+          summary: "maintenance of etcd cluster {{ $labels.cluster }} needs a person"
+          description: "A job was refused or has failed, or something is owed. Run quorate maintain on the controller."
+      - alert: QuorateMaintenanceStopped
+        # A round may reboot many hosts.
+        expr: time() - last_over_time(quorate_maintenance_checked_at_seconds[2d]) > 12 * 3600
+        labels:
+          severity: warning
+        annotations:
+          summary: "etcd cluster {{ $labels.cluster }} has not been maintained for {{ $value | humanizeDuration }}"
+          description: "The service that runs quorate maintain has stopped or hangs, or its spec is invalid."
+      - alert: QuorateMaintenanceOverdue
+        # Longer than a weekly window makes a job wait.
+        expr: quorate_maintenance_pending == 1
+        for: 8d
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.task }} in etcd cluster {{ $labels.cluster }} has waited for over a week"
+          description: "A pause, a veto, a busy host or an earlier wave holds it back. Run quorate maintain on the controller."
+      - alert: QuorateMaintenancePaused
+        expr: quorate_maintenance_paused == 1
+        for: 7d
+        labels:
+          severity: warning
+        annotations:
+          summary: "maintenance of etcd cluster {{ $labels.cluster }} has been paused for a week"
+          description: "Run quorate status to see who paused it, and why."
+      - alert: QuorateRunStuck
+        expr: quorate_drift_run_under_way == 1
+        for: 6h
+        labels:
+          severity: critical
+        annotations:
+          summary: "a run has held etcd cluster {{ $labels.cluster }} for six hours"
+          description: "Its controller may hang, with a member down. Run quorate status."

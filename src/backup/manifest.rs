@@ -58,6 +58,9 @@ pub struct Manifest {
     /// The target version, if the run that took the backup then continued to change the cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub before: Option<Version>,
+    /// A run took it before its first change, as opposed to `backup`. Earlier releases recorded only `before`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) precedes_change: bool,
     /// When the backup was taken, as RFC 3339 in UTC.
     pub taken_at: String,
     pub duration_ms: u64,
@@ -189,6 +192,11 @@ impl StoredBackup {
 }
 
 impl Manifest {
+    /// Whether a person or a schedule has asked for this backup, and not for a change that begins with one.
+    pub(crate) fn is_scheduled(&self) -> bool {
+        !self.precedes_change && self.before.is_none()
+    }
+
     /// The value of `format`. A manifest with another value is rejected.
     pub const FORMAT: u32 = FORMAT;
 
@@ -381,14 +389,16 @@ pub struct Pruning {
 /// What has been seen of one cluster's backups so far, going from newest to oldest.
 #[derive(Default)]
 struct Newer {
-    count: usize,
+    scheduled: usize,
+    by_runs: usize,
     /// One of them was verified by a test restore.
     restored: bool,
     minors: BTreeSet<Minor>,
     newest: Option<OffsetDateTime>,
 }
 
-/// Decides which backups of `cluster` to remove. It keeps the newest `keep`, the newest with a test restore, the newest
+/// Decides which backups of `cluster` to remove. It keeps the newest `keep` scheduled ones, as many of those that runs
+/// have taken, the newest with a test restore, the newest
 /// of each minor version for a limited time, and those that a run may still need (`needed` maps an ID to the reason).
 /// Each etcd cluster ID is pruned separately, because different clusters may share a name and a restore changes the ID.
 pub fn decide_pruning(
@@ -409,12 +419,16 @@ pub fn decide_pruning(
         let newest = newer.newest.get_or_insert(taken_at.unwrap_or(OffsetDateTime::UNIX_EPOCH));
         let is_newest_of_minor =
             newer.minors.insert(minor) && taken_at.is_some_and(|taken_at| *newest - taken_at < MINOR_RETENTION);
-        let rank = newer.count;
-        newer.count += 1;
+        let (count, group) = match backup.manifest.is_scheduled() {
+            true => (&mut newer.scheduled, "with its cluster ID"),
+            false => (&mut newer.by_runs, "that runs have taken"),
+        };
+        let rank = *count;
+        *count += 1;
         if let Some(why) = needed.get(&backup.manifest.id) {
             pruning.keep.push((backup, why.clone()));
         } else if rank < keep.max(1) as usize {
-            pruning.keep.push((backup, format!("one of the newest {keep} with its cluster ID")));
+            pruning.keep.push((backup, format!("one of the newest {keep} {group}")));
         } else if is_newest_restored {
             pruning.keep.push((backup, "the newest verified by a test restore".to_owned()));
         } else if is_newest_of_minor {
@@ -508,6 +522,7 @@ mod tests {
             cluster_version: Some(Version::new(3, 1, 0)),
             tools_version: Version::new(3, 2, 32),
             before: None,
+            precedes_change: false,
             taken_at: taken_at.to_owned(),
             duration_ms: 1200,
             verify: Verify::Restore,

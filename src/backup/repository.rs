@@ -91,12 +91,13 @@ impl Repository {
         &self,
         request: Request<'_>,
         follower: Option<LiveMember<'_>>,
+        precedes_change: bool,
         scope: &BackupScope,
         scratch: &Path,
     ) -> Result<(Taken, Option<PlainCopy>), BackupError> {
         let mut record = scope.record.clone();
         if self.bucket.is_none() && self.recipients.is_empty() {
-            let stored = take::take_unpruned(&request, follower, record).await?;
+            let stored = take::take_unpruned(&request, follower, record, precedes_change).await?;
             return Ok((Taken::new(stored, self.prune(scope, request.keep, request.needed)), None));
         }
         // The manifest is not encrypted, so it must reveal nothing about single keys.
@@ -107,7 +108,7 @@ impl Repository {
         }
         let scratch = Arc::new(PartDir::temporary(scratch)?);
         let request = Request { dir: scratch.path(), ..request };
-        let plain = take::take_unpruned(&request, follower, record).await?;
+        let plain = take::take_unpruned(&request, follower, record, precedes_change).await?;
         let of = plain.manifest.size();
         let stored = self.store(&plain, &|done| (request.progress)(Progress::Storing { done, of })).await?;
         let taken = Taken::new(stored, self.prune(scope, request.keep, request.needed));

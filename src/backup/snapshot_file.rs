@@ -51,6 +51,7 @@ pub(super) async fn open(path: &Path, scratch: &Path) -> Result<Opened, BackupEr
         cluster_version,
         tools_version: version,
         before: None,
+        precedes_change: false,
         taken_at: take::rfc3339(OffsetDateTime::from(modified)),
         duration_ms: 0,
         verify: Verify::Hash,

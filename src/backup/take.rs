@@ -51,7 +51,7 @@ struct Parts {
 
 /// Takes one backup. On error, nothing is left behind.
 pub async fn take(request: &Request<'_>) -> Result<Taken, BackupError> {
-    let backup = take_unpruned(request, None, None).await?;
+    let backup = take_unpruned(request, None, None, false).await?;
     Ok(Taken::new(backup, manifest::prune(request.dir, request.cluster, request.keep, request.needed)))
 }
 
@@ -69,6 +69,7 @@ pub(super) async fn take_unpruned(
     request: &Request<'_>,
     follower: Option<LiveMember<'_>>,
     record: Option<IdentityRecord>,
+    precedes_change: bool,
 ) -> Result<StoredBackup, BackupError> {
     let started = Instant::now();
     let part = PartDir::create(request.dir, request.id)?;
@@ -90,6 +91,7 @@ pub(super) async fn take_unpruned(
         cluster_version: identity.version.cluster,
         tools_version: request.tools.version.clone(),
         before: request.before.cloned(),
+        precedes_change,
         taken_at: rfc3339(request.now),
         duration_ms: u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX),
         verify: request.verify,

@@ -69,7 +69,9 @@ impl Exit {
     /// Returns the exit status for a run's outcome. A paused run counts as a success.
     pub fn of(ending: &Ending) -> Self {
         match ending {
-            Ending::Succeeded | Ending::Held { .. } | Ending::WindowClosed { .. } => Self::Success,
+            Ending::Succeeded | Ending::Held { .. } | Ending::WindowClosed { .. } | Ending::Postponed { .. } => {
+                Self::Success
+            }
             Ending::Failed { .. } => Self::Error,
             Ending::Interrupted { signal } => Self::Interrupted(match signal.trim_start_matches("SIG") {
                 "TERM" => Signal::Terminate,

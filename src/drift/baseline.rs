@@ -11,7 +11,7 @@ use crate::drift::prelude::*;
 use crate::facts::identity::{Identification, IdentityRecord};
 use crate::facts::inventory::{Addresses, BOOTSTRAP_OPTIONS, Inventory, MemberFacts, OptionSource};
 use crate::knowledge::Knowledge;
-use crate::spec::model::{Cluster, Connection, Member};
+use crate::spec::model::{Cluster, Connection, DriftPolicy, Member};
 use crate::units::whole_second;
 use crate::units::{ClusterId, ClusterName, Sha256};
 
@@ -211,6 +211,27 @@ impl Baseline {
         let mut next = Self::default().renewed(inventory, knowledge);
         next.members.extend(self.members.clone());
         Self { members: next.members, ..self.clone() }
+    }
+
+    /// Whether the member's next start would use a unit or options that are not those of the baseline. The options of a running
+    /// member are in effect already.
+    pub(crate) fn has_pending_edit(
+        &self,
+        member: &SurveyedMember<'_>,
+        policy: &DriftPolicy,
+        knowledge: &Knowledge,
+    ) -> bool {
+        let Some(before) = self.members.get(&member.view.name) else { return false };
+        let unit = member.host().and_then(|host| host.unit.as_ref()?.sha256);
+        let has_other_unit = before.unit_sha256.zip(unit).is_some_and(|(then, now)| then != now);
+        let has_other_options = |facts: &MemberFacts| {
+            let mut then = before.options.clone();
+            then.retain(|name, _| !facts.is_guessed(name));
+            !member.has_process() && !before.environment_unread && then != options_of(facts, knowledge)
+        };
+        let is_checked = |check: Check| !policy.ignore.contains(check.name());
+        (has_other_unit && is_checked(Check::UnitUnchanged))
+            || (member.facts().is_some_and(has_other_options) && is_checked(Check::OptionsUnchanged))
     }
 
     /// Returns the members whose entries differ in `next`.

@@ -60,13 +60,9 @@ impl Change {
     }
 }
 
-/// Returns the current findings, plus earlier findings whose checks could not be run this time. While a run is in
-/// progress, returns the findings from before it: whatever the run changes is reported after it ends, if it still
-/// applies.
+/// Returns the current findings, plus earlier findings whose checks could not be run this time. A finding that a run in progress
+/// explains is left out, unless it is known already. It is reported after that run, if it still applies.
 pub fn known(before: &Notified, drift: &Drift) -> BTreeMap<Key, Finding> {
-    if drift.under_way.is_some() {
-        return before.findings.clone();
-    }
     let is_unchecked = |key: &Key| {
         let same = drift.checks.iter().find(|made| made.check == key.check && made.member == key.member);
         same.is_some_and(|made| matches!(made.outcome, Outcome::NotMade { .. }))
@@ -76,7 +72,8 @@ pub fn known(before: &Notified, drift: &Drift) -> BTreeMap<Key, Finding> {
         .iter()
         .filter(|(key, _)| is_unchecked(key))
         .map(|(key, finding)| (key.clone(), finding.clone()));
-    open.chain(drift.findings.iter().map(|finding| (Key::of(finding), finding.clone()))).collect()
+    let is_reported = |finding: &&Finding| !drift.is_muted(finding) || before.findings.contains_key(&Key::of(finding));
+    open.chain(drift.findings.iter().filter(is_reported).map(|finding| (Key::of(finding), finding.clone()))).collect()
 }
 
 /// Compares the last notification with the latest check. A failed check leaves the findings as they were.
@@ -118,7 +115,9 @@ crate::units::renamed!(self: NotificationState as Told, Notified as Heard);
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::drift::muting::RunScope;
     use crate::drift::tests::scenario;
+    use crate::plan::testing::name;
     use crate::plan::tests::builders::{Situation, healthy};
 
     fn drift(situation: Situation) -> Drift {
@@ -169,13 +168,30 @@ mod tests {
     }
 
     #[test]
-    fn changes_during_a_run_are_reported_after_it_ends() {
-        let mut during = drift(healthy("3.5.37").down("m3"));
-        during.under_way = Some("20260102T030000Z-aaaaaaaa".to_owned());
-        assert!(change(&Notified::default(), Ok(&during)).is_none());
-        let notified = heard(&Notified::default(), Ok(&during));
-        during.under_way = None;
-        assert_eq!(change(&notified, Ok(&during)).appeared.len(), 1);
+    fn what_a_run_explains_is_reported_after_it_ends() {
+        let after = drift(healthy("3.5.37").down("m3"));
+        for scope in [RunScope::Members(vec![name("m3")]), RunScope::AnyOneMember, RunScope::Everything] {
+            let mut during = after.clone();
+            during.mute(&scope);
+            assert!(change(&Notified::default(), Ok(&during)).is_none(), "{scope:?}");
+            let notified = heard(&Notified::default(), Ok(&during));
+            assert_eq!(change(&notified, Ok(&after)).appeared.len(), 1);
+        }
+    }
+
+    #[test]
+    fn what_a_run_does_not_explain_is_reported_at_once() {
+        let down_members = |situation, scope| {
+            let mut during = drift(situation);
+            during.mute(&scope);
+            let appeared = change(&Notified::default(), Ok(&during)).appeared;
+            appeared.iter().filter(|finding| finding.check == Check::MemberRunning).count()
+        };
+        let (one, two) = (healthy("3.5.37").down("m3"), healthy("3.5.37").down("m2").down("m3"));
+        assert_eq!(down_members(one.clone(), RunScope::Members(vec![name("m2")])), 1);
+        assert_eq!(down_members(one, RunScope::Nothing), 1);
+        assert_eq!(down_members(two.clone(), RunScope::Members(vec![name("m2")])), 2);
+        assert_eq!(down_members(two, RunScope::AnyOneMember), 2);
     }
 
     #[test]

@@ -47,6 +47,7 @@ checks! {
     DataEqual: "data-equal", Critical, Unwell;
     ReplacementUnderWay: "replacement-under-way", Critical, Unwell;
     RunFinished: "run-finished", Warning, Undeclared;
+    NothingOwed: "nothing-owed", Critical, Undeclared;
     BackupRecent: "backup-recent", Warning, Undeclared;
     LogCurrent: "log-current", Warning, Undeclared;
     LogIntact: "log-intact", Warning, Undeclared;

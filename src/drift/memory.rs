@@ -12,6 +12,7 @@ use crate::health::{Judged, NotMade, Problem, one};
 use crate::plan::data_swap::{self, Notes};
 use crate::plan::model::Refusal;
 use crate::plan::options_differ;
+use crate::plan::unattended::Owed;
 use crate::units::{Age, Span};
 
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
@@ -24,6 +25,18 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
         judge.record(Check::LogCurrent, None, log_current(input, until));
         judge.record(Check::LogIntact, None, log_intact(input));
     }
+}
+
+pub fn nothing_owed(owed: &Result<Vec<Owed>, String>) -> Judged {
+    let problem = |owed: &Owed| {
+        let subject = match owed {
+            Owed::Turn(turn) => turn.member.as_str(),
+            Owed::Job { task, .. } => task.word(),
+            Owed::UnreadableRun { run } => run,
+        };
+        Problem::new("every turn and every job is finished", owed.to_string()).about(subject).hint(owed.hint())
+    };
+    Ok(owed.as_ref().map_err(NotMade::unknown)?.iter().map(problem).collect())
 }
 
 /// A store that cannot be read is a finding, because nothing can be restored from it either.

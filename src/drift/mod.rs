@@ -16,6 +16,7 @@ mod host;
 mod judge;
 pub(crate) mod latest;
 pub(crate) mod memory;
+pub(crate) mod muting;
 mod prelude;
 mod restart;
 mod runtimes;
@@ -47,6 +48,7 @@ use crate::facts::inventory::Inventory;
 use crate::health::exposure::Exposure;
 use crate::knowledge::Knowledge;
 use crate::plan::model::ReleasePin;
+use crate::plan::unattended::Owed;
 use crate::spec::model::{Cluster, DriftPolicy, ExposurePolicy, ToolPolicy};
 use judge::Judge;
 use restart::RestartBlockers;
@@ -139,6 +141,9 @@ pub struct Drift {
     pub looked_at: String,
     /// The ID of a run in progress, if any. Whatever it is changing is in an intermediate state.
     pub under_way: Option<String>,
+    /// The findings that this run explains. No notification is sent about them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) muted: Vec<muting::Muted>,
     /// Every check and its outcome: the cluster's checks first, then each member's in the order of the spec.
     pub checks: Vec<CheckResult>,
     pub findings: Vec<Finding>,
@@ -260,11 +265,20 @@ impl Drift {
 
 /// Compares the observed cluster with the spec and checks its health.
 pub fn find(input: &Input<'_>) -> Drift {
-    find_with_certificates(input, None)
+    find_with(input, &Extras::default())
 }
 
-/// Like [`find`]. `certificates` are the members' files and the declared CAs, or why they could not be read.
-pub(crate) fn find_with_certificates(input: &Input<'_>, certificates: Option<&Result<Observed, String>>) -> Drift {
+/// What only some callers observe. Each is either its value, or why it could not be read.
+#[derive(Default)]
+pub(crate) struct Extras<'a> {
+    /// The members' files and the declared CAs.
+    pub certificates: Option<&'a Result<Observed, String>>,
+    /// `None` if the cluster has never had hooks or maintenance.
+    pub owed: Option<Result<Vec<Owed>, String>>,
+}
+
+pub(crate) fn find_with(input: &Input<'_>, extras: &Extras<'_>) -> Drift {
+    let certificates = extras.certificates;
     let diff = Diff::between(&crate::diff::Input {
         cluster: input.cluster,
         inventory: input.inventory,
@@ -278,6 +292,9 @@ pub(crate) fn find_with_certificates(input: &Input<'_>, certificates: Option<&Re
     let mut judge = Judge::new(input.policy);
     cluster::check(input, &survey, &mut judge);
     memory::check(input, &survey, &mut judge);
+    if let Some(owed) = &extras.owed {
+        judge.record(Check::NothingOwed, None, memory::nothing_owed(owed));
+    }
     auth::check(input, &diff, &mut judge);
     let exposure = Exposure::find(&input.cluster.version, &survey, input.knowledge);
     if input.policy.releases == ExposurePolicy::Warn || input.policy.ignore.contains(Check::ReleaseExposure.name()) {
@@ -332,6 +349,7 @@ pub(crate) fn find_with_certificates(input: &Input<'_>, certificates: Option<&Re
         running: survey.members.iter().filter_map(|it| Some(it.etcd()?.server_version.clone())).collect(),
         looked_at: input.inventory.taken_at.clone(),
         under_way: last_run.filter(|run| run.outcome == RunOutcome::UnderWay).map(|run| run.id.clone()),
+        muted: Vec::new(),
         checks,
         findings,
         causes,

@@ -6,6 +6,7 @@ use time::OffsetDateTime;
 use crate::diagnosis::Cause;
 use crate::drift::checks::Nature;
 use crate::drift::{self, Baseline, Check, CheckResult, Drift, Finding, Memory};
+use crate::facts::holds::Hold;
 use crate::facts::inventory::{EtcdFacts, Inventory};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::health::{capacity, links, replication};
@@ -25,6 +26,9 @@ pub struct Status {
     pub looked_at: String,
     /// The ID of a run in progress, if any. Whatever it is changing is in an intermediate state.
     pub under_way: Option<String>,
+    /// The pauses of unattended work, and the reservation of a stop.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) holds: Vec<Hold>,
     /// `None` if no member responds, or if the members serve different clusters and it is unclear which is the declared
     /// one.
     pub cluster_id: Option<ClusterId>,
@@ -186,6 +190,7 @@ pub(crate) fn with_baseline(
         declared: cluster.version.clone(),
         looked_at: inventory.taken_at.clone(),
         under_way: None,
+        holds: inventory.pause_files().collect(),
         cluster_id: survey.cluster_id(),
         identity: inventory.identity.as_ref().and_then(|found| Some(found.record.as_ref()?.identity)),
         cluster_version: survey.agreed(|etcd| etcd.cluster_version.clone()).flatten(),

@@ -22,6 +22,8 @@ pub struct Metrics {
     /// Heartbeats that the member sent late while it was the leader.
     pub(crate) late_heartbeats: u64,
     pub(crate) slow_applies: u64,
+    /// The databases that a leader has sent it.
+    pub(crate) snapshots_received: u64,
     pub(crate) watch_streams: Option<u64>,
     pub(crate) quota: Option<Bytes>,
     /// Rises with each change to users and roles.
@@ -68,6 +70,9 @@ impl Metrics {
             }
             "etcd_server_leader_changes_seen_total" => self.leader_changes = value,
             "etcd_server_heartbeat_send_failures_total" => self.late_heartbeats = value,
+            "etcd_network_snapshot_receive_success" => {
+                self.snapshots_received = self.snapshots_received.saturating_add(value);
+            }
             "etcd_server_slow_apply_total" => self.slow_applies = value,
             "etcd_debugging_mvcc_watch_stream_total" => self.watch_streams = Some(value),
             "etcd_server_quota_backend_bytes" => self.quota = Some(Bytes(value)).filter(|_| value > 0),

@@ -8,7 +8,7 @@ use tokio::sync::watch;
 use crate::execute::availability::probe::FinalStats;
 use crate::execute::clock::{Clock, Stopwatch};
 use crate::execute::engine::{Directive, Engine};
-use crate::execute::environment::{AvailabilityProbe, Events, JournalWriter};
+use crate::execute::environment::{AvailabilityProbe, Events, JournalWriter, TurnMoment};
 use crate::execute::gates::{Judgement, judge};
 use crate::execute::heartbeat::{Activity, AwaitedMember, Heartbeat};
 use crate::execute::log_watch::{LogWatch, READ_INTERVAL};
@@ -70,6 +70,7 @@ pub(crate) async fn drive(
         ready_at: None,
         must_observe_again: false,
         log_cleared_for: None,
+        unopposed: None,
         watcher,
         stall_written: false,
         suspended_wait: None,
@@ -112,6 +113,8 @@ struct Driver<'a> {
     must_observe_again: bool,
     /// The last step whose member was shown to have a log that is safe to restart on.
     log_cleared_for: Option<StepId>,
+    /// The last moment at which no person and no host had an objection.
+    unopposed: Option<(StepId, TurnMoment)>,
     watcher: &'a mut dyn AvailabilityProbe,
     stall_written: bool,
     /// A wait that was interrupted to journal a stop request or a stall.
@@ -242,6 +245,15 @@ impl<'a> Driver<'a> {
                         }
                         continue;
                     }
+                    if let Some(moment) = self.engine.turn_moment(&effect)
+                        && self.unopposed != Some((step.id, moment))
+                    {
+                        match self.find_objection(step, moment).await {
+                            Some(reason) => return Ok(self.engine.yielding(step.id, reason)),
+                            None => self.unopposed = Some((step.id, moment)),
+                        }
+                        continue;
+                    }
                     if self.observation_is_stale() {
                         let entry = self.await_gates(step, GateStage::Before, &step.before, stop, stop_written).await;
                         if let Some(entry) = entry {
@@ -341,6 +353,12 @@ impl<'a> Driver<'a> {
                 return EffectResult::LeftOff;
             }
         }
+    }
+
+    /// What cannot be checked counts as an objection.
+    async fn find_objection(&self, step: &Step, moment: TurnMoment) -> Option<String> {
+        let found = self.world.host_work?.find_objection(self.performer.plan, step, moment).await;
+        found.unwrap_or_else(|error| Some(format!("it cannot be checked whether the step may go on now: {error}")))
     }
 
     fn is_window_closed(&self) -> bool {

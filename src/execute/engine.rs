@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use crate::journal::{Effect, EffectResult, Ending, Entry, GateStage};
 use crate::knowledge::RestoreMeans;
-use crate::plan::model::{Action, Gate, MemberAction, MembershipChange, Operation, Plan, Step, StepId};
+use crate::plan::model::{Action, Gate, HookCall, MemberAction, MembershipChange, Operation, Plan, Step, StepId};
 use crate::spec::hooks::HookPoint;
 use crate::spec::model::OnFailure;
 use crate::units::{MemberName, Minor};
@@ -557,6 +557,11 @@ pub fn effects(step: &Step) -> Vec<Effect> {
             };
             let work = transfer.into_iter().chain([Effect::Defragment { member: member() }]);
             hooks(HookPoint::BeforeStop).chain(work).chain(hooks(HookPoint::AfterStart)).collect()
+        }
+        Action::EndTurn { member, hooks } => {
+            let run =
+                |call: &HookCall| Effect::Operate { member: member.clone(), operation: Operation::Hook(call.clone()) };
+            hooks.iter().map(run).collect()
         }
         Action::Certificates(_) => vec![Effect::Certificates],
         Action::DisarmNoSpace { .. } => vec![Effect::DisarmNoSpace],

@@ -119,6 +119,21 @@ pub(crate) trait HostWork: Send + Sync {
     async fn run_hook(&self, turn: &Turn<'_>, call: &HookCall) -> Performed;
     async fn reboot(&self, turn: &Turn<'_>, reboot: &Reboot) -> Performed;
     async fn await_neighbors(&self, turn: &Turn<'_>, neighbors: &[Neighbor]) -> Performed;
+    /// Returns why the step must not go on now.
+    async fn find_objection(
+        &self,
+        plan: &Plan,
+        step: &Step,
+        moment: TurnMoment,
+    ) -> Result<Option<String>, ExecuteError>;
+}
+
+/// A moment at which a member still runs, so that its turn can be postponed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum TurnMoment {
+    Start,
+    /// The `before_stop` hooks have run, which may have taken long.
+    AfterHooks,
 }
 
 /// One member's step of a run.

@@ -58,4 +58,5 @@ pub use effects::NONE_CAME_UP;
 pub use error::ExecuteError;
 pub(crate) use live::prepare_stop::prepare_stop;
 pub(crate) use live::signing::sign;
+pub(crate) use live::veto::ask_hooks;
 pub use live::{Controller, execute};

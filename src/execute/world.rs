@@ -37,6 +37,10 @@ pub struct World {
     pub(crate) key_writes: Option<std::sync::Arc<super::restore_keys::KeyWrites>>,
     /// The other clusters on the hosts that the run reboots.
     pub(crate) neighbors: Vec<World>,
+    /// Has the pauses and the reservation.
+    pub(crate) state: crate::state::State,
+    /// The members whose unit was already stopped, disabled or masked when the plan was made.
+    pub(crate) units_out_of_service: Vec<MemberName>,
     pub(crate) signed_ahead: super::live::issuing::SignedAhead,
 }
 

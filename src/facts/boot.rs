@@ -28,9 +28,20 @@ pub(crate) enum BootObstacle {
     NotMounted { mount: String },
     #[error("it needs {mount}, which is in memory")]
     InMemory { mount: String },
+    #[error("{process} is changing the packages of its host")]
+    PackageManager { process: String },
+    #[error("its host has a shutdown inhibitor ({holder})")]
+    Inhibited { holder: String },
+    #[error("its host has a shutdown pending")]
+    ShutdownPending,
 }
 
 impl BootObstacle {
+    /// Whether it ends without anyone's help.
+    pub fn is_temporary(&self) -> bool {
+        matches!(self, Self::PackageManager { .. } | Self::Inhibited { .. } | Self::ShutdownPending)
+    }
+
     pub fn hint(&self) -> String {
         match self {
             Self::ControllerHost => "run quorate from a machine outside the cluster".to_owned(),
@@ -46,6 +57,11 @@ impl BootObstacle {
                 format!("list {mount} in /etc/fstab, with a device that exists and without noauto")
             }
             Self::InMemory { .. } => "move the member's files to a disk".to_owned(),
+            Self::PackageManager { .. } => "wait until it has finished".to_owned(),
+            Self::Inhibited { .. } => {
+                "wait until it is released. `systemd-inhibit --list` on the host shows it".to_owned()
+            }
+            Self::ShutdownPending => "wait for it, or cancel it with `shutdown -c` on the host".to_owned(),
         }
     }
 }

@@ -3,6 +3,7 @@
 pub(crate) mod auth;
 pub(crate) mod boot;
 mod compat;
+pub(crate) mod holds;
 pub(crate) mod identity;
 pub mod inventory;
 pub(crate) mod keys;

@@ -14,11 +14,13 @@ const WRAPPER: &str = "LC_ALL=C; export LC_ALL; { read -r s < /proc/$$/stat; } 2
     echo \"$1 $s\"; echo \"$1\" >&2; shift; exec \"$@\"";
 
 /// Stops the process group of a command that timed out: TERM, then KILL two seconds later. The arguments are the PID,
-/// its start time (so that a reused PID is left alone), and the process group.
+/// its start time (so that a reused PID is left alone), and the process group. If the command has made a group of its own
+/// since, that one is stopped.
 pub(super) const STOP: &str = "[ -r /proc/$1/stat ] || exit 0; read -r s < /proc/$1/stat; s=${s##*) }; \
-    set -- \"$1\" \"$2\" \"$3\" $s; [ \"${23}\" = \"$2\" ] || exit 0; kill -TERM \"-$3\"; i=0; \
-    while [ $i -lt 20 ] && kill -0 \"-$3\" 2> /dev/null; do sleep 0.1; i=$((i+1)); done; \
-    kill -KILL \"-$3\" 2> /dev/null; exit 0";
+    set -- \"$1\" \"$2\" \"$3\" $s; [ \"${23}\" = \"$2\" ] || exit 0; g=$3; if [ \"$6\" = \"$1\" ]; then g=$1; fi; \
+    kill -TERM \"-$g\"; i=0; \
+    while [ $i -lt 20 ] && kill -0 \"-$g\" 2> /dev/null; do sleep 0.1; i=$((i+1)); done; \
+    kill -KILL \"-$g\" 2> /dev/null; exit 0";
 
 /// The prefix of a command that runs as root. A connection with a password replaces it.
 pub(super) const SUDO: &[&str] = &["env", "LC_ALL=C", "sudo", "-n", "--"];

@@ -511,4 +511,9 @@ pub enum Ending {
     WindowClosed {
         before: StepId,
     },
+    /// An unattended run has yielded to a person, a host or another tool, before it stopped the next member.
+    Postponed {
+        before: StepId,
+        reason: String,
+    },
 }

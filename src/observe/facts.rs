@@ -44,6 +44,7 @@ pub fn host_facts(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>, 
             .is_some_and(|facts| output.data.get(&facts.data_dir.path).is_some_and(|data| data.is_hidden)),
         account: setup.account.as_ref().map(|account| account.user.clone()),
         peer_chain: certificates_in("peer-cert-file").unwrap_or_default(),
+        pause: output.pause.clone(),
         peer_authorities: certificates_in("peer-trusted-ca-file").unwrap_or_default(),
         log: silent::recent_log(output, declared.knowledge),
         ..Vitals::default()

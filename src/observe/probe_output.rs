@@ -30,6 +30,8 @@ pub struct ProbeOutput {
     pub election_log: Vec<u8>,
     /// The holder of the member's lock, as the holder describes itself.
     pub held_by: Option<String>,
+    /// The first line of the pause file.
+    pub(crate) pause: Option<String>,
     /// Releases cannot be staged in the store.
     pub store_read_only: bool,
     /// The probe did not run as root.
@@ -351,6 +353,7 @@ impl ProbeOutput {
             "listening" => {
                 self.listening.extend(record.text.split(' ').filter_map(|port| u16::from_str_radix(port, 16).ok()));
             }
+            "pause" => self.pause = Some(crate::units::escape::escape(record.text.trim())),
             "held" => self.held_by = Some(record.text.clone()),
             "ended" => {
                 let number = rest.parse().unwrap_or_default();

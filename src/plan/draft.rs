@@ -104,6 +104,7 @@ impl Draft {
             differences_left: 0,
             precedes_refusal: false,
             is_unattended: false,
+            ignores_window: false,
             reboots_if_required: false,
             corrects_voters: false,
             corrected_at_start,

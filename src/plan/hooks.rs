@@ -1,5 +1,7 @@
 //! Puts the spec's hooks around each member of a rolling pass.
 
+use std::collections::BTreeSet;
+
 use crate::plan::model::{HookCall, MemberAction, Operation};
 use crate::plan::prelude::*;
 use crate::spec::hooks::{Hook, HookPoint, RollingOperation};
@@ -52,4 +54,59 @@ fn surround(action: &mut MemberAction, hooks: &[Hook], kind: Kind) {
     // These come before any change to the member, so that after a failure it only has to be started again.
     action.operations.splice(stop + 1..stop + 1, at(HookPoint::WhileStopped));
     action.operations.splice(..0, at(HookPoint::BeforeStop));
+}
+
+/// Returns the `before_job` hooks to ask, for each member that the job works on.
+pub(crate) fn before_job(plan: &Plan) -> Vec<(&MemberName, HookCall)> {
+    let is_repair = plan.tolerates_no_space() || plan.corrects_voters;
+    let operation = match plan.kind {
+        Kind::Membership if plan.is_unattended => RollingOperation::Replace,
+        Kind::Certificates if plan.is_unattended => RollingOperation::Certificates,
+        // A person's repair must not depend on a hook.
+        _ if plan.only_ends_turns() || (is_repair && !plan.is_unattended) => return Vec::new(),
+        Kind::Restart => RollingOperation::Restart,
+        Kind::Reboot => RollingOperation::Reboot,
+        Kind::Defrag => RollingOperation::Defrag,
+        _ => return Vec::new(),
+    };
+    let only_starts = |step: &&Step| match &step.action {
+        Action::Member(action) => action.only_starts(),
+        action => matches!(action, Action::StartTogether { .. }),
+    };
+    // A member that is down is started first, which is a repair too.
+    if plan.steps().any(|step| only_starts(&step)) && !plan.is_unattended && plan.kind == Kind::Restart {
+        return Vec::new();
+    }
+    let members: BTreeSet<_> =
+        plan.steps().filter(|step| !only_starts(step)).flat_map(|step| step.action.members()).collect();
+    let for_member =
+        |member| calls(&plan.declared.hooks, HookPoint::BeforeJob, operation).map(move |call| (member, call));
+    members.into_iter().flat_map(for_member).collect()
+}
+
+/// A `before_job` hook has not succeeded.
+pub(crate) struct Veto {
+    pub member: MemberName,
+    /// It has said "not now", as opposed to being broken.
+    pub is_deliberate: bool,
+    /// Continues "the hook".
+    pub failure: String,
+    pub last_line: Option<String>,
+}
+
+impl Veto {
+    pub fn refusals(&self) -> Vec<Refusal> {
+        let (rule, what, hint) = match self.is_deliberate {
+            true => (PlanRule::NotVetoed, "has vetoed the job", "try again later"),
+            false => (PlanRule::VetoHookWorks, self.failure.as_str(), "fix the hook"),
+        };
+        let output = self.last_line.as_ref().map(|line| format!(": {line}")).unwrap_or_default();
+        let mut findings = Findings::default();
+        findings.rule(rule).member(&self.member).refuse(Finding {
+            observed: format!("the before_job hook of {} {what}{output}", self.member),
+            expected: "every before_job hook must exit with 0",
+            hint,
+        });
+        findings.refusals
+    }
 }

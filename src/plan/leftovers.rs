@@ -40,6 +40,7 @@ impl RunEffect {
             Action::Member(action) => action.operations.iter().all(is_start),
             Action::DisarmNoSpace { .. }
             | Action::StartTogether { .. }
+            | Action::EndTurn { .. }
             | Action::CompareData { .. }
             | Action::Finish { .. }
             | Action::Backup(_)

@@ -24,7 +24,7 @@ pub(crate) mod fleet;
 pub(crate) mod going_back;
 pub mod grounds;
 mod hold;
-mod hooks;
+pub(crate) mod hooks;
 pub(crate) mod identity;
 mod images;
 mod input;

@@ -93,6 +93,9 @@ pub struct Plan {
     /// `maintain` made the plan, so it may run without a person.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_unattended: bool,
+    /// Certificates would expire before the next window, and their renewal restarts no member.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) ignores_window: bool,
     /// The plan reboots only the hosts that ask for it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) reboots_if_required: bool,
@@ -215,8 +218,17 @@ impl Plan {
 
     /// Returns the window outside which no member's turn may begin. A repair has none.
     pub(crate) fn window(&self) -> Option<&crate::spec::maintenance::Window> {
-        let is_routine = self.is_unattended && !self.kind.changes_members();
+        let is_routine = self.is_unattended && !self.kind.changes_members() && !self.ignores_window;
         self.declared.maintenance.as_ref().filter(|_| is_routine)?.window.as_ref()
+    }
+
+    pub(crate) fn members_worked_on(&self) -> BTreeSet<&MemberName> {
+        self.steps().flat_map(|step| step.action.members()).collect()
+    }
+
+    /// Whether the plan only finishes turns that earlier runs have left.
+    pub(crate) fn only_ends_turns(&self) -> bool {
+        self.steps().any(|step| matches!(step.action, Action::EndTurn { .. }))
     }
 
     /// Returns whether any step stages a release on a host.

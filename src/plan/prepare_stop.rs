@@ -1,11 +1,37 @@
 //! Decides whether something other than Quorate may stop a member now.
 
+use crate::facts::holds::{Hold, Reservation};
 use crate::plan::checks::{health, quorum, safe_start};
 use crate::plan::data_swap;
 use crate::plan::model::StopConditions;
 use crate::plan::prelude::*;
 use crate::plan::steps::rolling;
 use crate::plan::steps::upgrade::{CAUGHT_UP_ENTRIES, StepInputs};
+use crate::plan::unattended::Owed;
+
+/// Refuses while another member may be about to stop, or may still be out of service.
+pub(crate) fn check_turn(name: &MemberName, holds: &[Hold], owed: &[Owed]) -> Result<(), Vec<Refusal>> {
+    let mut findings = Findings::default();
+    for hold in holds {
+        let Hold::Reservation(Reservation { member, .. }) = hold else { continue };
+        if member != name {
+            findings.rule(PlanRule::NotReserved).member(member).refuse(Finding {
+                observed: hold.to_string(),
+                expected: "only one member may stop at a time",
+                hint: format!("wait, or if {member} is back, run `quorate prepare-stop -release {member}`"),
+            });
+        }
+    }
+    for other in owed.iter().filter(|owed| owed.turn().is_some_and(|turn| turn.member != *name && turn.hooks.is_some()))
+    {
+        findings.rule(PlanRule::NothingOwed).refuse(Finding {
+            observed: other.to_string(),
+            expected: "every other member must be back in service",
+            hint: other.hint(),
+        });
+    }
+    findings.stop_if_refused()
+}
 
 /// Returns the gates to check right before the stop. The members may run different versions, because the other tool may be in the
 /// middle of an upgrade.

@@ -168,7 +168,7 @@ fn check_host(member: &SurveyedMember<'_>, request: &RebootRequest<'_>, findings
     if request.if_required && boot.is_required.is_none() {
         findings.rule(PlanRule::RebootRequired).member(member.view).refuse(Finding {
             observed: format!("the host of {name} does not report whether it needs a reboot"),
-            expected: "it must be based on Debian, or have a working needs-restarting",
+            expected: "it must be based on Debian or SUSE, or have a working needs-restarting",
             hint: "install dnf-plugins-core or yum-utils there, or reboot every host with `quorate reboot`",
         });
     }
@@ -186,7 +186,10 @@ fn refuse_obstacles(member: &SurveyedMember<'_>, subject: &str, obstacles: &[Boo
     for obstacle in obstacles {
         findings.rule(PlanRule::RebootSafe).member(member.view).refuse(Finding {
             observed: format!("{subject} is not ready for a reboot: {obstacle}"),
-            expected: "the member must come back by itself, and the run must outlive the reboot",
+            expected: match obstacle.is_temporary() {
+                true => "a reboot must not interrupt other work on the host",
+                false => "the member must come back by itself, and the run must outlive the reboot",
+            },
             hint: obstacle.hint(),
         });
     }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use crate::facts::boot::{BootFacts, BootObstacle};
 use crate::facts::inventory::{Engine, HostFacts};
+use crate::runtime::activity;
 use crate::runtime::prelude::*;
 use crate::spec::model::Runtime;
 
@@ -55,6 +56,7 @@ pub(crate) async fn check(host: &Host, runtime: &Runtime, observed: &HostFacts) 
     obstacles.extend(response.texts("disabled").into_iter().map(|unit| BootObstacle::UnitDisabled { unit }));
     obstacles.extend(response.texts("not-mounted").into_iter().map(|mount| BootObstacle::NotMounted { mount }));
     obstacles.extend(response.texts("in-memory").into_iter().map(|mount| BootObstacle::InMemory { mount }));
+    obstacles.extend(activity::obstacles(&response));
     Ok(BootFacts { boot_id, is_required: response.get("required").map(|answer| answer == "yes"), obstacles })
 }
 
@@ -64,7 +66,9 @@ pub(crate) async fn status(host: &Host) -> Result<BootStatus, RuntimeError> {
     Ok(BootStatus { boot_id: response.require("boot")?.to_owned(), is_booting })
 }
 
-/// Asks a host that still has this boot ID to reboot. The connection may end before the answer arrives.
-pub(crate) async fn request_reboot(host: &Host, boot_id: &str) -> Result<(), RuntimeError> {
-    run_script(host, scripts::REBOOT, &[boot_id, &controller_boot_id()], MARGIN).await.map(drop)
+/// Asks a host that still has this boot ID to reboot, or returns why it is too busy. The connection may end before the answer
+/// arrives.
+pub(crate) async fn request_reboot(host: &Host, boot_id: &str) -> Result<Option<BootObstacle>, RuntimeError> {
+    let response = run_script(host, scripts::REBOOT, &[boot_id, &controller_boot_id()], MARGIN).await?;
+    Ok(activity::obstacles(&response).next())
 }

@@ -10,13 +10,16 @@ use crate::units::escape::escape;
 
 /// Arguments: SECONDS DIRECTORY NAME=VALUE... -- PROGRAM ARGUMENT...
 ///
-/// The loop in the background kills the hook after SECONDS, in case the controller has died and cannot.
+/// The hook gets a process group of its own, which under sudo it would not have, so that its children can be killed with it.
+/// The loop in the background does that after SECONDS, in case the controller has died and cannot.
 const LAUNCHER: &str = "exec 2>&1; \
     (cd /; left=$1; while sleep 1 && kill -0 $$; do \
         left=$((left - 1)); [ $left -gt 0 ] || { kill -9 -$$ || kill -9 $$; exit; }; \
     done &) </dev/null >/dev/null 2>&1; \
     cd \"$2\" || exit; shift 2; \
-    until [ \"$1\" = -- ]; do export \"$1\"; shift; done; shift; exec \"$@\"";
+    until [ \"$1\" = -- ]; do export \"$1\"; shift; done; shift; \
+    if kill -0 -$$ 2>/dev/null || [ -z \"$(command -v setsid)\" ]; then exec \"$@\"; fi; \
+    exec setsid \"$@\"";
 
 /// Lets a living controller act on the timeout first, so that it reports the cause.
 const GRACE: Duration = Duration::from_secs(5);

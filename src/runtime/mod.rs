@@ -8,6 +8,7 @@
 //! This module never decides whether or when to do something, never talks to etcd, never sends SIGKILL, and never
 //! replaces a file or directory that it cannot identify.
 
+pub(crate) mod activity;
 mod bare;
 mod binary;
 pub(crate) mod boot;

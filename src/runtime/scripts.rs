@@ -39,9 +39,11 @@ scripts! {
     COMMIT_SWAP = "swap the binary", ["commit-swap.sh"];
     RESTORE_BINARY = "restore the old binary", ["rollback-binary.sh"];
     DISCARD_SWAP = "discard a prepared swap", ["discard-swap.sh"];
-    CHECK_BOOT = "check the next boot", ["lib-boot.sh", "check-boot.sh"];
+    CHECK_BOOT = "check the next boot", ["lib-boot.sh", "lib-activity.sh", "check-boot.sh"];
+    CHECK_ACTIVITY = "check what the host is doing", ["lib-activity.sh", "check-activity.sh"];
+    FIND_DATA_USERS = "find the users of the data", ["lib-activity.sh", "find-data-users.sh"];
     BOOT_STATUS = "read the boot ID", ["lib-boot.sh", "boot-status.sh"];
-    REBOOT = "reboot", ["lib-boot.sh", "reboot.sh"];
+    REBOOT = "reboot", ["lib-boot.sh", "lib-activity.sh", "reboot.sh"];
     FIND_TOOL = "check a tool", ["lib-tools.sh", "find-tool.sh"];
     INSTALL_TOOL = "install a tool", ["lib-tools.sh", "install-tool.sh"];
     RESTORE_TOOL = "restore a tool", ["lib-tools.sh", "restore-tool.sh"];

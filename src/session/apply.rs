@@ -1,6 +1,7 @@
 //! The path of every change to a cluster: plan, approve, execute.
 
 use crate::execute::StopSignal;
+use crate::plan::hooks;
 use crate::plan::model::Kind;
 use crate::session::frontend::{ApplyError, Approval, Approver, Completed, Frontend, Progress};
 use crate::session::prelude::*;
@@ -32,6 +33,9 @@ impl Session {
             return Ok(Ending::Succeeded);
         }
         self.obtain_approval(&planned, frontend).await?;
+        if !hooks::before_job(&planned.plan).is_empty() {
+            frontend.show_planning(async |events| self.ask_hooks(&planned.plan, &planned.live, events).await).await?;
+        }
         self.run_plan(&planned.plan, planned.live, Completed::default(), frontend.stop_signal()?, frontend).await
     }
 

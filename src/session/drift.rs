@@ -15,7 +15,7 @@ use crate::health::cluster::is_without_data;
 use crate::journal::{Ending, Entry, stop_signal};
 use crate::observe::{Purpose, auth};
 use crate::plan::declared_releases;
-use crate::plan::model::ReleasePin;
+use crate::plan::model::{Plan, ReleasePin};
 use crate::session::observe::Scope;
 use crate::session::records::changing_runs;
 use crate::session::releases::pin;
@@ -40,6 +40,7 @@ enum Depth {
 }
 
 struct Found {
+    started_at: Timestamp,
     inventory: Inventory,
     certificates: Option<Result<crate::diff::certificates::Observed, String>>,
 }
@@ -92,6 +93,7 @@ impl Session {
         let mut status = status::with_baseline(&self.cluster, &self.drift, inventory, knowledge, self.baseline(), now);
         // A user who cannot read the state can still check the cluster.
         status.under_way = run_under_way(&self.state).unwrap_or_default().or_else(|| run_on_hosts(inventory));
+        status.holds.extend(self.stored_holds().unwrap_or_default());
         self.advise_waiting(inventory, &mut status.causes, &mut status.wrong);
         status
     }
@@ -111,6 +113,7 @@ impl Session {
     }
 
     async fn observe_health(&self, depth: Depth) -> Result<Found, SessionError> {
+        let started_at = Timestamp::now();
         let mut live = self.observe_in(Purpose::Check, Scope::Present, Toggle::Off).await?;
         if depth == Depth::Spec {
             Box::pin(self.consult_backups(&mut live)).await;
@@ -130,7 +133,7 @@ impl Session {
         if !self.cluster.absent.is_empty() && is_without_data(&Survey::from_inventory(&inventory)) {
             inventory.running_absent = self.running_absent_members().await?;
         }
-        Ok(Found { inventory, certificates })
+        Ok(Found { started_at, inventory, certificates })
     }
 
     async fn running_absent_members(&self) -> Result<Vec<MemberName>, SessionError> {
@@ -155,9 +158,14 @@ impl Session {
         self.drift_of(&self.observe_until_settled(found, Depth::Spec).await?).await
     }
 
-    async fn drift_of(&self, Found { inventory, certificates }: &Found) -> Result<Drift, SessionError> {
+    async fn drift_of(&self, Found { started_at, inventory, certificates }: &Found) -> Result<Drift, SessionError> {
         let releases = self.releases_in_cache(inventory).await?;
-        let memory = self.load_memory(inventory);
+        let owed = self.owed().map_err(reason).transpose();
+        let memory =
+            self.load_memory(inventory, owed.as_ref().is_some_and(|owed| owed.as_ref().is_ok_and(Vec::is_empty)));
+        if let Err(error) = self.track_dispute(inventory) {
+            tracing::debug!(%error, "cannot record how the members differ");
+        }
         let input = drift::Input {
             cluster: &self.cluster,
             policy: &self.drift,
@@ -167,8 +175,11 @@ impl Session {
             memory: &memory,
             now: OffsetDateTime::now_utc(),
         };
-        let mut drift = drift::find_with_certificates(&input, certificates.as_ref());
+        let mut drift = drift::find_with(&input, &drift::Extras { certificates: certificates.as_ref(), owed });
         drift.under_way = drift.under_way.or_else(|| run_on_hosts(inventory));
+        if let Some(run) = &drift.under_way {
+            drift.mute(&self.scope_of_run(run, inventory, *started_at));
+        }
         self.advise_waiting(inventory, &mut drift.causes, &mut drift.findings);
         if drift.no_host_reached() {
             return Err(self.nothing_observed_error(inventory));
@@ -218,11 +229,11 @@ impl Session {
         Ok(found)
     }
 
-    fn load_memory(&self, inventory: &Inventory) -> Memory {
+    fn load_memory(&self, inventory: &Inventory, is_nothing_owed: bool) -> Memory {
         let newest_backup = newest_backup(inventory);
         // First, because only the next read reports a store that has gone away.
         let as_left = self.baseline();
-        let last_run = self.last_changing_run().map_err(|error| error.explain().seen);
+        let last_run = self.last_changing_run(is_nothing_owed).map_err(|error| error.explain().seen);
         // A store that has just failed is not waited for again.
         let log = match &newest_backup {
             Ok(_) => self.change_log().restorable().map_err(|error| error.advised()),
@@ -242,12 +253,17 @@ impl Session {
     }
 
     /// An unreadable run counts, because it could belong to this cluster and could have changed it.
-    fn last_changing_run(&self) -> Result<Option<LastRun>, SessionError> {
+    fn last_changing_run(&self, is_nothing_owed: bool) -> Result<Option<LastRun>, SessionError> {
         let under_way = run_under_way(&self.state)?;
         let newest = changing_runs(&self.state, &self.cluster.name)?.next();
         Ok(newest.map(|(id, run)| {
             let outcome = match run {
-                Ok(run) => outcome(&run, under_way.as_deref() == Some(id.as_str())),
+                Ok(run) => match outcome(&run, under_way.as_deref() == Some(id.as_str())) {
+                    RunOutcome::UnderWay => RunOutcome::UnderWay,
+                    // Routine work changes nothing that a person would have to accept.
+                    _ if is_nothing_owed && run.plan.as_ref().is_ok_and(is_routine) => RunOutcome::Succeeded,
+                    outcome => outcome,
+                },
                 Err(error) => RunOutcome::Unreadable { reason: SessionError::from(error).explain().seen },
             };
             LastRun { id, outcome }
@@ -272,10 +288,14 @@ pub(super) fn run_on_hosts(inventory: &Inventory) -> Option<String> {
     hosts.filter_map(|host| Holder::read(host.held_by.as_ref()?)?.run).next()
 }
 
+fn is_routine(plan: &Plan) -> bool {
+    plan.is_unattended && !plan.kind.changes_members()
+}
+
 fn outcome(run: &StoredRun, is_under_way: bool) -> RunOutcome {
     match run.journal.lines.last().map(|line| &line.entry) {
         Some(Entry::RunEnded { ending }) => match ending {
-            Ending::Succeeded | Ending::WindowClosed { .. } => RunOutcome::Succeeded,
+            Ending::Succeeded | Ending::WindowClosed { .. } | Ending::Postponed { .. } => RunOutcome::Succeeded,
             Ending::Held { .. } => RunOutcome::Held,
             Ending::Interrupted { signal } => RunOutcome::Interrupted { signal: signal.clone() },
             Ending::Failed { reason, .. } => RunOutcome::Failed { reason: reason.clone() },

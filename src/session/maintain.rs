@@ -7,19 +7,13 @@ use crate::diff::certificates::Observed;
 use crate::drift::compares_hashes;
 use crate::observe::Purpose;
 use crate::plan::reboot::Boots;
-use crate::plan::unattended::{self, Agenda, Chore, Fault, FaultKind, Situation};
+use crate::plan::unattended::{self, Agenda, Cadence, Chore, Dispute, DueChore, Fault, FaultKind, Owed, Situation};
 use crate::session::drift::{RECHECK_DELAY, run_on_hosts};
 use crate::session::observe::Scope;
 use crate::session::prelude::*;
 use crate::session::{Planned, RebootScope, run_under_way};
 use crate::spec::maintenance::Maintenance;
-
-/// Whether `maintain` runs once, or repeats by itself.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Cadence {
-    Once,
-    Service,
-}
+use crate::state::MaintenanceRecord;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum MaintenanceCheck {
@@ -27,6 +21,8 @@ pub(crate) enum MaintenanceCheck {
     NotDeclared,
     RunUnderWay {
         run: String,
+        /// What the cluster needs, as far as that can be seen during the run.
+        agenda: Agenda,
     },
     Agenda(Agenda),
 }
@@ -35,60 +31,93 @@ struct Inspection {
     live: Live,
     certificates: Option<Observed>,
     boots: Boots,
+    owed: Vec<Owed>,
     agenda: Agenda,
 }
 
 impl Session {
     /// Finds out what is due. It takes no lock, so that a frequent check keeps no other command waiting.
     pub(crate) async fn check_maintenance(&self, cadence: Cadence) -> Result<MaintenanceCheck, SessionError> {
-        let Some(policy) = &self.cluster.maintenance else { return Ok(MaintenanceCheck::NotDeclared) };
-        let Inspection { live, agenda, .. } = self.inspect(policy, cadence, None).await?;
+        let Some(policy) = self.maintenance_policy(cadence)? else { return Ok(MaintenanceCheck::NotDeclared) };
+        let Inspection { live, agenda, .. } = self.inspect(&policy, cadence, None).await?;
         let on_hosts = run_on_hosts(&live.observation.inventory);
         live.close().await;
         Ok(match run_under_way(&self.state)?.or(on_hosts) {
-            Some(run) if agenda != Agenda::default() => MaintenanceCheck::RunUnderWay { run },
+            Some(run) if !agenda.is_idle() => MaintenanceCheck::RunUnderWay { run, agenda },
             _ => MaintenanceCheck::Agenda(agenda),
         })
     }
 
-    /// Plans a chore under the locks. If it is no longer due, returns the agenda as it is now.
+    /// Plans a chore under the locks, for the members that need it by now. Also returns the agenda as it is now.
     pub(crate) async fn plan_chore(
         &self,
         chore: Chore,
         cadence: Cadence,
         events: Events<'_>,
-    ) -> Result<Result<Planned, Agenda>, SessionError> {
-        let Some(policy) = &self.cluster.maintenance else { return Ok(Err(Agenda::default())) };
-        let Inspection { mut live, certificates, boots, agenda } = self.inspect(policy, cadence, Some(chore)).await?;
-        let members = agenda.due.iter().find(|due| due.chore == chore).map(|due| due.members.as_slice());
-        let plan = match (chore, members, certificates.as_ref()) {
-            (Chore::Replace, Some([member]), certificates) => {
-                let decided = self.decide(&mut live, events, |input, gathered| {
-                    unattended::decide_replacement(input, member, certificates, gathered)
-                });
-                Some(decided.await?)
-            }
-            (Chore::Renew, Some(_), Some(certificates)) => {
-                let decided = self.decide(&mut live, events, |input, gathered| {
-                    unattended::decide_renewal(input, certificates, gathered)
-                });
-                Some(decided.await?)
-            }
-            (Chore::Defrag, Some(members), _) => {
-                let decided = self
-                    .decide(&mut live, events, |input, gathered| unattended::decide_defrag(input, members, gathered));
-                Some(decided.await?)
-            }
-            (Chore::Reboot, Some(_), _) => {
-                self.decide_reboot(&mut live, &boots, RebootScope::Unattended, events).await?
-            }
-            _ => None,
+    ) -> Result<(Option<Planned>, Agenda), SessionError> {
+        let Some(policy) = self.maintenance_policy(cadence)? else { return Ok((None, Agenda::default())) };
+        let mut inspection = self.inspect(&policy, cadence, Some(chore)).await?;
+        let due = inspection.agenda.due.iter().find(|due| due.chore == chore).cloned();
+        let plan = match &due {
+            Some(due) => self.decide_chore(due, &mut inspection, events).await?,
+            None => None,
         };
-        let Some(plan) = plan else {
+        let Inspection { live, agenda, .. } = inspection;
+        let Some(mut plan) = plan else {
             live.close().await;
-            return Ok(Err(agenda));
+            return Ok((None, agenda));
         };
-        Ok(Ok(Planned { plan: Plan { is_unattended: true, ..self.with_adjusted_estimates(plan) }, live }))
+        plan.is_unattended = true;
+        plan.ignores_window =
+            due.is_some_and(|due| due.is_urgent) && plan.steps().all(|step| step.action.disrupts().is_none());
+        unattended::refuse_unread(&plan).map_err(SessionError::Refused)?;
+        Ok((Some(Planned { plan: self.with_adjusted_estimates(plan), live }), agenda))
+    }
+
+    /// A person may have the owed turns finished in a cluster that allows no unattended work.
+    fn maintenance_policy(&self, cadence: Cadence) -> Result<Option<Maintenance>, SessionError> {
+        if self.cluster.maintenance.is_some() || cadence != Cadence::Attended {
+            return Ok(self.cluster.maintenance.clone());
+        }
+        Ok(self.owed()?.filter(|owed| !owed.is_empty()).map(|_| Maintenance::default()))
+    }
+
+    async fn decide_chore(
+        &self,
+        DueChore { chore, members, .. }: &DueChore,
+        Inspection { live, certificates, boots, owed, .. }: &mut Inspection,
+        events: Events<'_>,
+    ) -> Result<Option<Plan>, SessionError> {
+        let decided = match (chore, members.as_slice(), certificates.as_ref()) {
+            (Chore::Replace, [member], certificates) => {
+                self.decide(live, events, |input, gathered| {
+                    unattended::decide_replacement(input, member, certificates, gathered)
+                })
+                .await
+            }
+            (Chore::Finish, _, _) => {
+                let turns: Vec<_> = owed.iter().filter_map(Owed::turn).collect();
+                self.decide(live, events, |input, gathered| unattended::decide_finish(input, &turns, gathered)).await
+            }
+            (Chore::Renew, _, Some(certificates)) => {
+                self.decide(live, events, |input, gathered| unattended::decide_renewal(input, certificates, gathered))
+                    .await
+            }
+            (Chore::Defrag, _, _) => {
+                self.decide(live, events, |input, gathered| unattended::decide_defrag(input, members, gathered)).await
+            }
+            (Chore::Reboot, _, _) => {
+                // The other hosts that ask for it have to wait.
+                for (name, boot) in boots.iter_mut() {
+                    if let Ok(boot) = boot {
+                        boot.is_required = Some(members.contains(name));
+                    }
+                }
+                return self.decide_reboot(live, boots, RebootScope::Unattended, events).await;
+            }
+            _ => return Ok(None),
+        };
+        decided.map(Some)
     }
 
     /// `chore` is the one that is about to be planned.
@@ -106,8 +135,12 @@ impl Session {
             false => None,
         };
         let boots = if policy.reboot_if_required { self.observe_boots(&live).await } else { Boots::new() };
+        let holds = self.observe_holds(&live).await?;
         let faults: Vec<Fault> = self.diagnose(inventory).into_iter().map(fault_of).collect();
         let unfinished_run = self.unfinished_attended_run()?;
+        let ledger = self.ledger()?.unwrap_or_default();
+        let owed = ledger.owed_in(&self.cluster);
+        let dispute = self.track_dispute(inventory)?;
         let situation = Situation {
             cluster: &self.cluster,
             inventory,
@@ -115,13 +148,34 @@ impl Session {
             faults: &faults,
             certificates: certificates.as_ref(),
             boots: &boots,
+            holds: &holds,
+            edited: &self.edited_members(inventory),
+            owed: &owed,
+            replacements: &ledger.replacements,
+            dispute: dispute.as_ref(),
             recent: &self.recent_runs()?,
             unfinished_run: unfinished_run.as_deref(),
-            is_service: cadence == Cadence::Service,
+            cadence,
             now: OffsetDateTime::now_utc(),
         };
         let agenda = unattended::agenda(policy, &situation);
-        Ok(Inspection { live, certificates, boots, agenda })
+        Ok(Inspection { live, certificates, boots, owed, agenda })
+    }
+
+    /// Adds an observation to the record of how the members' data differs, if the cluster heals itself.
+    pub(super) fn track_dispute(&self, inventory: &Inventory) -> Result<Option<Dispute>, SessionError> {
+        if !self.cluster.maintenance.as_ref().is_some_and(|policy| policy.replace_damaged) {
+            return Ok(None);
+        }
+        let (cluster, record) = (&self.cluster.name, MaintenanceRecord::Dispute);
+        let before = self.state.read_record(cluster, record)?;
+        let now = Dispute::track(before.clone(), inventory);
+        match &now {
+            _ if now == before => {}
+            Some(dispute) => self.state.write_record(cluster, record, dispute)?,
+            None => self.state.delete_record(cluster, record)?,
+        }
+        Ok(now)
     }
 
     /// Observes again during an election, and while a member may be between two crashes.
@@ -146,12 +200,8 @@ impl Session {
     async fn observe_for(&self, chore: Option<Chore>) -> Result<Live, SessionError> {
         let purpose = if chore.is_some() { Purpose::Plan } else { Purpose::Check };
         let mut live = self.observe_in(purpose, Scope::Present, Toggle::Off).await?;
-        let is_compared = match chore {
-            None => compares_hashes(&self.drift, &live.observation.inventory),
-            Some(Chore::Replace) => true,
-            Some(_) => self.cluster.rollout.compare_hashes == Toggle::On,
-        };
-        if is_compared {
+        // A job that is refused or vetoed is planned in every round, so the comparison of a large database is left to its run.
+        if chore == Some(Chore::Replace) || compares_hashes(&self.drift, &live.observation.inventory) {
             live.observation.compare_hashes(&self.modules.knowledge).await;
         }
         Ok(live)

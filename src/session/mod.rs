@@ -24,6 +24,7 @@ pub(crate) mod fleet;
 pub(crate) mod follow;
 pub(crate) mod frontend;
 mod history;
+mod holds;
 pub(crate) mod identity;
 mod images;
 mod import;

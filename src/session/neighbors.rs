@@ -32,6 +32,7 @@ impl Session {
         &self,
         live: &mut Live,
         rebooted: &Boots,
+        is_unattended: bool,
     ) -> Result<Vec<ObservedNeighbor>, SessionError> {
         let Some(registry) = &self.registry else { return Ok(Vec::new()) };
         let others: Vec<&Cluster> = registry.clusters.iter().filter(|other| other.name != self.cluster.name).collect();
@@ -51,8 +52,10 @@ impl Session {
             for SharedHost { member, beside, .. } in members {
                 let is_serving =
                     other.observation.inventory.member(member).is_some_and(|view| view.etcd.known().is_some());
+                let objection = if is_unattended { session.objection_to_reboot(&other, member).await? } else { None };
                 let stop = match boots.get(*member) {
                     Some(Err(why)) => Err(why.clone()),
+                    _ if let Some(objection) = objection => Err(objection),
                     _ if !is_serving => Err("it is not serving".to_owned()),
                     _ => session.stop_conditions(&mut other, member).await.map_err(reason),
                 };

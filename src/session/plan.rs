@@ -75,6 +75,7 @@ impl Session {
         let mut plan =
             if is_partly_destroyed { plan? } else { plan.map_err(|error| self.with_diagnosis(error, &live))? };
         self.warn_of_undone_runs(&mut plan, &live.observation.inventory);
+        self.warn_of_pending_work(&mut plan);
         if !plan.kind.changes_members() {
             self.drop_absent(&mut live);
         }
@@ -95,7 +96,8 @@ impl Session {
     pub(crate) async fn plan_maintenance(&self, job: Job, events: Events<'_>) -> Result<Planned, SessionError> {
         let mut live = self.observe(self.cluster.rollout.compare_hashes).await?;
         let plan = self.decide(&mut live, events, |input, gathered| maintenance::decide(input, job, gathered)).await;
-        let plan = plan.map_err(|error| self.with_diagnosis(error, &live))?;
+        let mut plan = plan.map_err(|error| self.with_diagnosis(error, &live))?;
+        self.warn_of_pending_work(&mut plan);
         Ok(Planned { plan: self.with_adjusted_estimates(plan), live })
     }
 

@@ -28,7 +28,9 @@ impl Session {
         let boots = self.observe_boots(&live).await;
         let plan = self.decide_reboot(&mut live, &boots, scope, events).await;
         let plan = plan.map_err(|error| self.with_diagnosis(error, &live))?;
-        Ok(plan.map(|plan| Planned { plan: self.with_adjusted_estimates(plan), live }))
+        let Some(mut plan) = plan else { return Ok(None) };
+        self.warn_of_pending_work(&mut plan);
+        Ok(Some(Planned { plan: self.with_adjusted_estimates(plan), live }))
     }
 
     pub(super) async fn decide_reboot(
@@ -38,16 +40,19 @@ impl Session {
         scope: RebootScope,
         events: Events<'_>,
     ) -> Result<Option<Plan>, SessionError> {
+        let is_unattended = scope == RebootScope::Unattended;
+        // `maintain` has finished what earlier runs owe in a run of its own.
+        let earlier = if is_unattended { Vec::new() } else { self.unfinished_reboots()? };
         let request = RebootRequest {
             if_required: scope != RebootScope::AllHosts,
-            is_unattended: scope == RebootScope::Unattended,
+            is_unattended,
             boots,
-            earlier: &self.unfinished_reboots()?,
+            earlier: &earlier,
             neighbors: &[],
         };
         let mut rebooted = boots.clone();
         rebooted.retain(|name, _| request.turn(name) == Turn::Reboot);
-        let neighbors = &Box::pin(self.open_neighbors(live, &rebooted)).await?;
+        let neighbors = &Box::pin(self.open_neighbors(live, &rebooted, is_unattended)).await?;
         let request = RebootRequest { neighbors, ..request };
         self.decide(live, events, |input, gathered| reboot::decide(input, &request, gathered)).await
     }

@@ -245,7 +245,10 @@ pub(super) fn needed_backups(
             .entry((*id).to_owned())
             .or_insert_with(|| "it has what a restore of keys overwrote, and is kept for 7 days".to_owned());
     }
-    let times: Vec<_> = pending.map(|now| ("", now)).into_iter().chain(stored.into_iter().rev()).collect();
+    // The backups of runs would take the places of scheduled ones, if there are any.
+    let scheduled: Vec<StoredBackup> = taken.iter().filter(|kept| kept.manifest.is_scheduled()).cloned().collect();
+    let counted = if scheduled.is_empty() { stored } else { retention::times_of(&scheduled) };
+    let times: Vec<_> = pending.map(|now| ("", now)).into_iter().chain(counted.into_iter().rev()).collect();
     for (id, why) in retention::kept(cluster.backup.retention, &times) {
         needed.entry(id.to_owned()).or_insert(why);
     }
@@ -306,5 +309,8 @@ pub(super) fn cluster_of(run: &StoredRun) -> Option<ClusterName> {
 
 pub(super) fn has_succeeded(run: &StoredRun) -> bool {
     let last = run.journal.lines.last().map(|line| &line.entry);
-    matches!(last, Some(Entry::RunEnded { ending: Ending::Succeeded | Ending::WindowClosed { .. } }))
+    matches!(
+        last,
+        Some(Entry::RunEnded { ending: Ending::Succeeded | Ending::WindowClosed { .. } | Ending::Postponed { .. } })
+    )
 }

@@ -53,6 +53,9 @@ impl Session {
             _ => self.state.next_run_id()?,
         };
         Box::pin(self.mark_before_run(plan, live, &id, events)).await;
+        if !plan.kind.only_reads() {
+            self.update_ledger();
+        }
         let run = self.state.begin_run_as(&id, plan)?;
         lock.note_run(&run.id)?;
         let hosts_settled = Notify::new();
@@ -77,6 +80,15 @@ impl Session {
             self.report_lost_passwords(plan, live, events).await;
         }
         Ok(Ran { run, ending })
+    }
+
+    /// Fails if a `before_job` hook vetoes the plan.
+    pub(super) async fn ask_hooks(&self, plan: &Plan, live: &Live, events: Events<'_>) -> Result<(), SessionError> {
+        let run = self.lock.as_ref().and_then(|lock| lock.holder.run.as_deref()).unwrap_or_default();
+        match crate::execute::ask_hooks(&self.world(plan, live)?, plan, run, events).await? {
+            Some(veto) => Err(SessionError::Refused(veto.refusals())),
+            None => Ok(()),
+        }
     }
 
     /// Awaits the run, and records the members' startup options as the drift baseline if it succeeds. To save time, it
@@ -176,7 +188,8 @@ impl Session {
             // A run that takes no backup must work while their store is down.
             needed_backups: match plan.backup_member() {
                 Some(_) => {
-                    records::needed_backups(&self.state, &self.cluster, &self.backup_scope(), Some(Timestamp::now()))?
+                    let scheduled_at = plan.kind.only_reads().then(Timestamp::now);
+                    records::needed_backups(&self.state, &self.cluster, &self.backup_scope(), scheduled_at)?
                         .into_iter()
                         .chain(source)
                         .collect()
@@ -201,6 +214,9 @@ impl Session {
     fn world_of(&self, members: BTreeMap<MemberName, MemberWorld>, live: &Live) -> Result<World, SessionError> {
         let by_version =
             |release: &Release| ((release.version.clone(), release.platform.arch.clone()), release.dir.clone());
+        let views = live.observation.inventory.members.iter();
+        let out_of_service =
+            views.filter(|view| view.host.known().is_some_and(|host| host.unit_out_of_service().is_some()));
         Ok(World {
             cluster: self.cluster.clone(),
             knowledge: self.modules.knowledge.clone(),
@@ -214,6 +230,8 @@ impl Session {
             backup_scope: self.backup_scope(),
             locks: live.locks.held.clone(),
             neighbors: Vec::new(),
+            state: self.state.clone(),
+            units_out_of_service: out_of_service.map(|view| view.name.clone()).collect(),
             signed_ahead: Default::default(),
         })
     }

@@ -31,14 +31,17 @@ pub(crate) enum HookPoint {
     WhileStopped,
     /// The member is healthy again, and has caught up.
     AfterStart,
+    /// Nothing has changed yet, and the hook may veto the job.
+    BeforeJob,
 }
 
 impl HookPoint {
-    pub const ALL: [Self; 3] = [Self::BeforeStop, Self::WhileStopped, Self::AfterStart];
+    pub const ALL: [Self; 4] = [Self::BeforeJob, Self::BeforeStop, Self::WhileStopped, Self::AfterStart];
 
     /// The label of the block.
     pub fn word(self) -> &'static str {
         match self {
+            Self::BeforeJob => "before_job",
             Self::BeforeStop => "before_stop",
             Self::WhileStopped => "while_stopped",
             Self::AfterStart => "after_start",
@@ -69,10 +72,12 @@ pub(crate) enum RollingOperation {
     Restart,
     Reboot,
     Defrag,
+    /// The replacement of a damaged member by `maintain`, which runs only `before_job` hooks.
+    Replace,
 }
 
 impl RollingOperation {
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Upgrade,
         Self::Downgrade,
         Self::Rollback,
@@ -82,7 +87,13 @@ impl RollingOperation {
         Self::Restart,
         Self::Reboot,
         Self::Defrag,
+        Self::Replace,
     ];
+
+    /// Whether `maintain` or a command of its own does it, and so asks the `before_job` hooks.
+    pub fn is_job(self) -> bool {
+        matches!(self, Self::Restart | Self::Reboot | Self::Defrag | Self::Certificates | Self::Replace)
+    }
 
     /// Its name in `during`, and in `QUORATE_OPERATION`.
     pub fn word(self) -> &'static str {
@@ -96,6 +107,7 @@ impl RollingOperation {
             Self::Restart => "restart",
             Self::Reboot => "reboot",
             Self::Defrag => "defrag",
+            Self::Replace => "replace",
         }
     }
 }

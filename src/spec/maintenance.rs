@@ -7,7 +7,7 @@ use time::OffsetDateTime;
 use crate::units::Bytes;
 
 /// The `maintenance` block.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub(crate) struct Maintenance {
     pub window: Option<Window>,
@@ -60,6 +60,12 @@ impl Window {
         }
         let opened_yesterday = self.days.contains(&local.weekday().previous().to_monday_zero_offset());
         opened_today || (opened_yesterday && second < self.to)
+    }
+
+    /// Returns the first minute from `start` on at which it is open, if there is one within two weeks.
+    pub fn next_open(&self, start: OffsetDateTime) -> Option<OffsetDateTime> {
+        const MINUTES: i64 = 15 * 24 * 60;
+        (0..MINUTES).map(|minute| start + time::Duration::minutes(minute)).find(|time| self.is_open(*time))
     }
 }
 

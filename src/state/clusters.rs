@@ -37,6 +37,7 @@ impl State {
                 self.put_object(&renamed, &verdict)?;
             }
         }
+        self.copy_maintenance(new, self, old)?;
         let runs = self.store.move_runs(old, Some(new))?;
         self.put_object(&baseline_key(new), baseline)?;
         self.forget(old).map(|_| runs)
@@ -46,6 +47,7 @@ impl State {
     pub(crate) fn forget(&self, cluster: &ClusterName) -> Result<usize, StateError> {
         let runs = self.store.move_runs(cluster, None)?;
         self.verdict_keys(cluster)?.iter().try_for_each(|key| self.delete_object(key))?;
+        self.forget_maintenance(cluster)?;
         self.unmark_served(cluster)?;
         let seen_files = self.for_cluster(cluster).seen_files_name();
         self.local.delete(&seen_files)?;

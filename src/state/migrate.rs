@@ -38,6 +38,7 @@ impl State {
         if !baseline.is_empty() && self.get_object(&baseline_key(cluster))?.is_none() {
             self.put_object(&baseline_key(cluster), &baseline)?;
         }
+        self.copy_maintenance(cluster, local, cluster)?;
         let present: BTreeSet<String> = self.run_ids()?.into_iter().collect();
         let missing: Vec<&String> = runs.iter().filter(|id| !present.contains(*id)).collect();
         for id in &missing {

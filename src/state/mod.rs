@@ -10,6 +10,7 @@ mod holder;
 mod journal_file;
 mod local;
 mod lock;
+mod maintenance;
 mod migrate;
 pub(crate) mod plan_file;
 mod runs;
@@ -29,6 +30,7 @@ use time::{OffsetDateTime, PrimitiveDateTime};
 pub use holder::Holder;
 pub use journal_file::{JournalFile, ReadBack, read_journal};
 pub use lock::{LockSeen, StateLock};
+pub(crate) use maintenance::MaintenanceRecord;
 pub use runs::{RunHead, StoredRun, ids_in};
 
 use self::local::LocalStore;

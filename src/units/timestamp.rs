@@ -28,6 +28,10 @@ impl Timestamp {
         u64::try_from(nanos / 1_000_000).ok().map(Self)
     }
 
+    pub(crate) fn plus(self, duration: Duration) -> Self {
+        Self(self.0.saturating_add(millis(duration)))
+    }
+
     pub(crate) fn minus(self, duration: Duration) -> Self {
         Self(self.0.saturating_sub(millis(duration)))
     }

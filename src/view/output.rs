@@ -8,15 +8,17 @@ use crate::doctor::Report;
 use crate::drift::status::Status;
 use crate::drift::sweep::Shards;
 use crate::drift::{Drift, Finding};
+use crate::facts::holds::{Hold, Reservation};
 use crate::plan::grounds::Grounds;
 use crate::plan::model::Refusal;
 use crate::plan::rollback::PointSet;
+use crate::plan::unattended::{Chore, Owed};
 use crate::session::BackupSummary;
 use crate::session::rehearse::Rehearsal;
 use crate::state::Holder;
 use crate::units::{ClusterName, Minor, Revision, Sha256};
 use crate::view::explain::Explained;
-use crate::view::fleet::{FleetCommand, Row};
+use crate::view::fleet::{FleetCommand, Outcome, Row};
 use crate::view::json::JSON_FORMAT;
 use crate::view::prelude::*;
 use crate::view::records::history::RunRecord;
@@ -41,7 +43,28 @@ pub(crate) enum Output<'a> {
         rehearsal: Option<&'a Rehearsal>,
     },
     /// The member can stop now: `prepare-stop`.
-    StopPrepared { cluster: &'a ClusterName, member: &'a MemberName, leader: Option<&'a MemberName> },
+    StopPrepared {
+        cluster: &'a ClusterName,
+        member: &'a MemberName,
+        leader: Option<&'a MemberName>,
+        /// From `-reserve`.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        reservation: Option<&'a Reservation>,
+    },
+    /// The pauses and the reservation that the state now has: `maintain pause`, `maintain resume`, `prepare-stop -release`.
+    Holds { cluster: &'a ClusterName, holds: &'a [Hold] },
+    /// What was taken off the record: `maintain dismiss`.
+    Dismissed { cluster: &'a ClusterName, dismissed: &'a [Owed] },
+    /// What a webhook receives when a job has ended or cannot be done: `maintain`.
+    Maintenance {
+        cluster: &'a ClusterName,
+        at: crate::units::Timestamp,
+        /// A one-line summary.
+        text: &'a str,
+        /// Null if it is about the cluster as a whole.
+        task: Option<Chore>,
+        outcome: Outcome,
+    },
     /// No host asks for a reboot: `reboot -if-required`.
     NoReboot { cluster: &'a ClusterName },
     /// The result of a rehearsal on a clone: `rehearse`.

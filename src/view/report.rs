@@ -218,6 +218,7 @@ fn next(input: &ReportInput<'_>, summary: Option<&RunSummary>) -> Vec<String> {
         Some(Ending::Held { .. }) => {
             vec![format!("run {again} to continue from the pause"), format!("or roll back: {}", rollback_hint(summary))]
         }
+        Some(Ending::Postponed { .. }) => vec![format!("run {again} later")],
         Some(Ending::WindowClosed { .. }) => vec![format!("run {again} in the next maintenance window")],
         Some(Ending::Interrupted { .. }) => vec![format!("run {again} to finish from the current state")],
         Some(Ending::Failed { todo, rolled_back, .. }) => {

@@ -2,9 +2,10 @@
 
 use serde_json::Value;
 
-use crate::plan::unattended::{Agenda, Chore, DueChore, Hindrance};
+use crate::facts::holds::{Hold, OutOfService, Reservation};
+use crate::plan::unattended::{Agenda, Chore, Delay, DueChore, Expiring, Hindrance, MAX_REPLACEMENTS, Owed};
 use crate::session::maintain::MaintenanceCheck;
-use crate::units::{ClusterName, Timestamp};
+use crate::units::{ClusterName, Timestamp, whole_second};
 use crate::view::fleet::{Outcome, Row};
 use crate::view::output::Output;
 use crate::view::prelude::*;
@@ -24,17 +25,52 @@ pub(crate) fn no_reboot_text(cluster: &ClusterName, style: Style) -> String {
     line(Tone::Strong, &format!("No host of cluster {cluster} asks for a reboot."), style)
 }
 
-pub(crate) fn stop_prepared_json(cluster: &ClusterName, member: &MemberName, leader: Option<&MemberName>) -> Value {
-    Output::StopPrepared { cluster, member, leader }.to_value()
+pub(crate) fn stop_prepared_json(
+    cluster: &ClusterName,
+    member: &MemberName,
+    leader: Option<&MemberName>,
+    reservation: Option<&Reservation>,
+) -> Value {
+    Output::StopPrepared { cluster, member, leader, reservation }.to_value()
 }
 
-pub(crate) fn stop_prepared_text(member: &MemberName, leader: Option<&MemberName>, style: Style) -> String {
+pub(crate) fn stop_prepared_text(
+    member: &MemberName,
+    leader: Option<&MemberName>,
+    reservation: Option<&Reservation>,
+    style: Style,
+) -> String {
     let leadership = match leader {
         Some(leader) if leader == member => " It stays the leader until then.".to_owned(),
         Some(leader) => format!(" The leader is {leader}."),
         None => String::new(),
     };
-    line(Tone::Good, &format!("{member} can stop now.{leadership}"), style)
+    let reserved = reservation.map(|reservation| {
+        format!(" No other member may stop until {}.", whole_second(&reservation.until.to_string()))
+    });
+    line(Tone::Good, &format!("{member} can stop now.{leadership}{}", reserved.unwrap_or_default()), style)
+}
+
+pub(crate) fn holds_json(cluster: &ClusterName, holds: &[Hold]) -> Value {
+    Output::Holds { cluster, holds }.to_value()
+}
+
+pub(crate) fn holds_text(cluster: &ClusterName, holds: &[Hold], style: Style) -> String {
+    if holds.is_empty() {
+        return line(Tone::Good, &format!("Cluster {cluster}: the state has no pause and no reservation."), style);
+    }
+    holds.iter().map(|hold| line(Tone::Warn, &format!("Cluster {cluster}: {hold}."), style)).collect()
+}
+
+pub(crate) fn dismissed_json(cluster: &ClusterName, dismissed: &[Owed]) -> Value {
+    Output::Dismissed { cluster, dismissed }.to_value()
+}
+
+pub(crate) fn dismissed_text(dismissed: &[Owed], style: Style) -> String {
+    if dismissed.is_empty() {
+        return line(Tone::Strong, "There is nothing to dismiss.", style);
+    }
+    dismissed.iter().map(|owed| line(Tone::Strong, &format!("Dismissed: {owed}."), style)).collect()
 }
 
 /// The result of `maintain` for one cluster. The service passes the time.
@@ -49,7 +85,7 @@ pub(crate) fn maintenance_row(cluster: &ClusterName, done: &[DueChore], left: &M
         MaintenanceCheck::NotDeclared => {
             (Outcome::NoChanges, "nothing is due, because it has no maintenance block".to_owned())
         }
-        MaintenanceCheck::RunUnderWay { run } => (Outcome::Skipped, format!("maintenance waits for run {run}")),
+        MaintenanceCheck::RunUnderWay { run, .. } => (Outcome::Skipped, format!("maintenance waits for run {run}")),
         MaintenanceCheck::Agenda(agenda) => describe_agenda(done, agenda),
     };
     Row::new(cluster, outcome, None, detail)
@@ -62,31 +98,42 @@ fn describe_agenda(done: &[DueChore], agenda: &Agenda) -> (Outcome, String) {
         outcome = Outcome::Applied;
         parts.push(format!("finished {}", describe_all(done)));
     }
-    if !agenda.waiting.is_empty() {
+    let mut delays: Vec<&Delay> = Vec::new();
+    for (_, delay) in &agenda.waiting {
+        if !delays.contains(&delay) {
+            delays.push(delay);
+        }
+    }
+    for delay in delays {
+        let reason = match delay {
+            Delay::Window => " for the window".to_owned(),
+            Delay::Held(hold) => format!(", because {hold}"),
+            Delay::HostBusy(obstacle) => format!(", because {obstacle}"),
+            Delay::Postponed { reason } => format!(", because {reason}"),
+            // The hindrances say why.
+            Delay::OtherWork => continue,
+        };
+        let waiting = agenda.waiting.iter().filter(|(_, other)| other == delay);
+        let chores: Vec<DueChore> = waiting.map(|(chore, _)| chore.clone()).collect();
         outcome = Outcome::Paused;
-        parts.push(format!("{} must wait for the window", describe_all(&agenda.waiting)));
+        parts.push(format!("{} must wait{reason}", describe_all(&chores)));
     }
     if !agenda.hindrances.is_empty() {
         outcome = Outcome::Blocked;
         let reasons: Vec<String> = agenda.hindrances.iter().map(describe_hindrance).collect();
         parts.push(format!("left to a person: {}", reasons.join("; ")));
     }
-    (outcome, if parts.is_empty() { "nothing is due".to_owned() } else { parts.join("; ") })
-}
-
-fn noun(chore: Chore) -> &'static str {
-    match chore {
-        Chore::Replace => "replacement",
-        Chore::Renew => "certificate renewal",
-        Chore::Defrag => "defragmentation",
-        Chore::Reboot => "reboot",
+    if parts.is_empty() {
+        parts.push("nothing is due".to_owned());
+        parts.extend(agenda.pauses.iter().map(Hold::to_string));
     }
+    (outcome, parts.join("; "))
 }
 
-fn describe_chore(DueChore { chore, members }: &DueChore) -> String {
+fn describe_chore(DueChore { chore, members, .. }: &DueChore) -> String {
     match members.as_slice() {
-        [] => format!("the rest of the {}", noun(*chore)),
-        members => format!("the {} of {}", noun(*chore), names(members)),
+        [] => format!("the rest of the {}", chore.noun()),
+        members => format!("the {} of {}", chore.noun(), names(members)),
     }
 }
 
@@ -98,7 +145,38 @@ fn describe_hindrance(hindrance: &Hindrance) -> String {
         Hindrance::SecondFailure { member, run } => {
             format!("{member} is damaged, less than a day after run {run} set out to replace it")
         }
-        Hindrance::FailedBefore { chore, run } => format!("the {} has failed in run {run}", noun(*chore)),
+        Hindrance::Owed(owed @ Owed::Turn(_)) => {
+            format!("{owed} (`quorate maintain` or `quorate maintain dismiss` ends that)")
+        }
+        Hindrance::Owed(owed) => format!("{owed} (`quorate maintain dismiss` lets maintenance go on)"),
+        Hindrance::TooManyReplacements { member } => {
+            format!("{member} is damaged, and {MAX_REPLACEMENTS} members were already replaced within a week")
+        }
+        Hindrance::CopiedMajority { member, copies } => format!(
+            "{member} may be the member with the right data, because the members have differed with no majority, and {} may \
+             have copied the leader's database since",
+            names(copies)
+        ),
+        Hindrance::UnitByHand { member, state } => {
+            let state = match state {
+                OutOfService::Stopped => "stopped",
+                OutOfService::Disabled => "disabled",
+                OutOfService::Masked => "masked",
+            };
+            format!("{member} needs a repair, but its unit was {state} by hand")
+        }
+        Hindrance::UnreviewedEdit { chore, member, doubt } => {
+            let edit = "its unit or its options were edited, and no apply has accepted that";
+            format!("the {} of {member} is not done unattended: {}", chore.noun(), doubt.as_deref().unwrap_or(edit))
+        }
+        Hindrance::Expires { what, at } => {
+            let date = at.date();
+            match what {
+                Expiring::Members => format!("certificates expire on {date}, so renew them now with `quorate apply`"),
+                Expiring::Authority => format!("the CA expires on {date}, and no certificate outlasts it"),
+                Expiring::Controller => format!("the certificate of the `client` block expires on {date}"),
+            }
+        }
         Hindrance::RebootedBefore { member, run } => {
             format!("the host of {member} asks for a reboot, less than a day after run {run} rebooted it")
         }
@@ -106,6 +184,6 @@ fn describe_hindrance(hindrance: &Hindrance) -> String {
         Hindrance::Unknown { chore: Chore::Defrag, member } => {
             format!("{member} does not report how much of its database is free, which takes etcd 3.4")
         }
-        Hindrance::Unknown { chore, member } => format!("it is unknown whether {member} needs a {}", noun(*chore)),
+        Hindrance::Unknown { chore, member } => format!("it is unknown whether {member} needs a {}", chore.noun()),
     }
 }

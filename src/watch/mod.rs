@@ -8,6 +8,7 @@
 pub(crate) mod backups;
 mod compat;
 pub(crate) mod fleet;
+pub(crate) mod jobs;
 mod schedule;
 mod send;
 mod serve;

@@ -20,7 +20,7 @@ const MAX_ATTEMPTS: u32 = 3;
 /// The delay before the second attempt. It doubles before the third.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 /// The path of Alertmanager's alerts API.
-const ALERTS: &str = "api/v2/alerts";
+pub(super) const ALERTS: &str = "api/v2/alerts";
 
 #[derive(Default)]
 pub struct Sender {
@@ -94,7 +94,13 @@ impl Sender {
     }
 
     /// Posts a notification, with retries. `whom` names the recipient in errors.
-    async fn post(&self, url: &NoticeUrl, subpath: Option<&str>, body: &Value, whom: &str) -> Result<(), String> {
+    pub(super) async fn post(
+        &self,
+        url: &NoticeUrl,
+        subpath: Option<&str>,
+        body: &Value,
+        whom: &str,
+    ) -> Result<(), String> {
         let address = match subpath {
             Some(path) => format!("{}/{path}", url.0.trim_end_matches('/')),
             None => url.0.clone(),

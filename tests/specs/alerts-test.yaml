@@ -107,7 +107,7 @@ tests:
         values: "0x30"
       - series: quorate_drift_finding{cluster="prod",check="member-running",severity="critical",member="m3"}
         values: "1x8 _x20"
-      - series: quorate_drift_run_under_way{cluster="busy"}
+      - series: quorate_drift_finding_muted{cluster="busy",check="member-running",severity="critical",member="m1"}
         values: "1x30"
       - series: quorate_drift_finding{cluster="busy",check="member-running",severity="critical",member="m1"}
         values: "1x30"
@@ -131,17 +131,19 @@ tests:
       - eval_time: 20m
         alertname: QuorateDriftCritical
 
-  - name: a finding is suppressed while a run changes its cluster, and fires if it remains afterward
+  - name: a finding is suppressed while a run explains it, and fires if it remains afterward
     interval: 1m
     input_series:
-      - series: quorate_drift_run_under_way{cluster="prod"}
-        values: "0x2 1x19 0x140"
+      - series: quorate_drift_finding_muted{cluster="prod",check="member-running",severity="critical",member="m3"}
+        values: "_x3 1x19 stale"
+      - series: quorate_drift_finding_muted{cluster="prod",check="one-version",severity="warning",member=""}
+        values: "_x3 1x19 stale"
       - series: quorate_drift_finding{cluster="prod",check="member-running",severity="critical",member="m3"}
         values: "1x160"
       - series: quorate_drift_finding{cluster="prod",check="one-version",severity="warning",member=""}
         values: "1x160"
-      # A run in another cluster has no effect on this one.
-      - series: quorate_drift_run_under_way{cluster="other"}
+      # That the run explains another member's finding has no effect on these.
+      - series: quorate_drift_finding_muted{cluster="prod",check="member-running",severity="critical",member="m1"}
         values: "1x160"
     alert_rule_test:
       - eval_time: 27m
@@ -219,3 +221,93 @@ tests:
             exp_annotations:
               summary: /etc/etcd/m3.crt of m3 in cluster prod has expired
               description: "Renew the certificate. It is rejected once it expires."
+
+  - name: blocked maintenance fires after a quarter of an hour
+    interval: 1m
+    input_series:
+      - series: quorate_maintenance_blocked{cluster="prod"}
+        values: "1x30"
+      - series: quorate_maintenance_blocked{cluster="well"}
+        values: "0x30"
+    alert_rule_test:
+      - eval_time: 14m
+        alertname: QuorateMaintenanceBlocked
+      - eval_time: 15m
+        alertname: QuorateMaintenanceBlocked
+        exp_alerts:
+          - exp_labels: { cluster: prod, severity: warning }
+            exp_annotations:
+              summary: maintenance of etcd cluster prod needs a person
+              description: "A job was refused or has failed, or something is owed. Run quorate maintain on the controller."
+
+  - name: a maintenance service that has exited fires after twelve hours
+    interval: 5m
+    input_series:
+      - series: quorate_maintenance_checked_at_seconds{cluster="prod"}
+        values: "0 stale"
+      - series: quorate_maintenance_checked_at_seconds{cluster="well"}
+        values: "0+300x150"
+    alert_rule_test:
+      - eval_time: 12h
+        alertname: QuorateMaintenanceStopped
+      - eval_time: 12h1m
+        alertname: QuorateMaintenanceStopped
+        exp_alerts:
+          - exp_labels: { cluster: prod, severity: warning }
+            exp_annotations:
+              summary: etcd cluster prod has not been maintained for 12h 1m 0s
+              description: "The service that runs quorate maintain has stopped or hangs, or its spec is invalid."
+
+  - name: a job fires once it has missed a weekly window
+    interval: 5m
+    input_series:
+      - series: quorate_maintenance_pending{cluster="prod",task="reboot"}
+        values: "1x2400"
+      - series: quorate_maintenance_pending{cluster="prod",task="defrag"}
+        values: "0x2400"
+    alert_rule_test:
+      - eval_time: 191h
+        alertname: QuorateMaintenanceOverdue
+      - eval_time: 192h
+        alertname: QuorateMaintenanceOverdue
+        exp_alerts:
+          - exp_labels: { cluster: prod, task: reboot, severity: warning }
+            exp_annotations:
+              summary: reboot in etcd cluster prod has waited for over a week
+              description: "A pause, a veto, a busy host or an earlier wave holds it back. Run quorate maintain on the controller."
+
+  - name: a pause fires after a week
+    interval: 5m
+    input_series:
+      - series: quorate_maintenance_paused{cluster="prod"}
+        values: "1x2100"
+      - series: quorate_maintenance_paused{cluster="well"}
+        values: "0x2100"
+    alert_rule_test:
+      - eval_time: 167h
+        alertname: QuorateMaintenancePaused
+      - eval_time: 168h
+        alertname: QuorateMaintenancePaused
+        exp_alerts:
+          - exp_labels: { cluster: prod, severity: warning }
+            exp_annotations:
+              summary: maintenance of etcd cluster prod has been paused for a week
+              description: "Run quorate status to see who paused it, and why."
+
+  - name: a run fires after six hours
+    interval: 5m
+    input_series:
+      - series: quorate_drift_run_under_way{cluster="prod"}
+        values: "1x80"
+      - series: quorate_drift_run_under_way{cluster="well"}
+        values: "0x80"
+    alert_rule_test:
+      - eval_time: 359m
+        alertname: QuorateRunStuck
+      - eval_time: 360m
+        alertname: QuorateRunStuck
+        exp_alerts:
+          - exp_labels: { cluster: prod, severity: critical }
+            exp_annotations:
+              summary: a run has held etcd cluster prod for six hours
+              description: "Its controller may hang, with a member down. Run quorate status."

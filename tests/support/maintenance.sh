@@ -55,3 +55,16 @@ declare_blocks() {
 
 # briefly ARG...: runs quorate with its default output, as the how-to pages show it.
 briefly() { "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" "$@"; }
+
+size_of() { stat -c %s "$SPEC/members/$1/data/member/snap/db"; }
+large_members() { for member in m1 m2 m3; do (($(size_of "$member") < 4000000)) || echo "$member"; done | xargs; }
+# Freed pages count as free only after later transactions.
+is_mostly_free() {
+  m1_etcdctl put small value >/dev/null
+  m1_etcdctl endpoint status --cluster -w json | jq -e 'all(.Status | .dbSizeInUse < .dbSize / 2)'
+}
+fragment() {
+  for _ in {1..8}; do put_megabyte filler; done
+  m1_etcdctl compact --physical "$(m1_etcdctl put kept first -w json | jq .header.revision)" >/dev/null
+  wait_for 30 "most of each database is free" is_mostly_free
+}

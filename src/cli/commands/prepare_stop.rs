@@ -8,6 +8,7 @@ use crate::units::{MemberName, Span};
 use crate::view::upkeep::{stop_prepared_json, stop_prepared_text};
 
 const RETRY_DELAY: Duration = Duration::from_secs(2);
+const RELEASE_TIMEOUT: Duration = Duration::from_secs(60);
 const REPORT_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Move leadership away from a member, and succeed only if it can stop now.
@@ -19,6 +20,12 @@ pub(in crate::cli) struct PrepareStopArgs {
     /// Keep trying for this long, such as 10m.
     #[arg(long, value_name = "DURATION")]
     wait: Option<Span>,
+    /// Say no to every other member for this long, and keep `maintain` waiting.
+    #[arg(long, value_name = "DURATION")]
+    reserve: Option<Span>,
+    /// Only end the member's reservation.
+    #[arg(long, conflicts_with = "reserve")]
+    release: bool,
     #[command(flatten)]
     json: Json,
     #[command(flatten)]
@@ -29,6 +36,8 @@ impl Command for PrepareStopArgs {
     const EXAMPLES: &[Example] = &[
         example("quorate prepare-stop m2", "Exit with 0 only if the cluster can do without m2."),
         example("quorate prepare-stop -wait=10m m2", "Wait until the previous member is back and has caught up."),
+        example("quorate prepare-stop -reserve=30m m2", "Also keep every other member from stopping."),
+        example("quorate prepare-stop -release m2", "End that reservation, once m2 is back."),
     ];
     const DOES_WORK: bool = true;
 
@@ -40,16 +49,25 @@ impl Command for PrepareStopArgs {
 async fn prepare(args: &PrepareStopArgs, context: &Context) -> Result<Exit, Failure> {
     let mut session = session::open(context)?;
     let member = find_member(&session.cluster, &args.member)?;
+    if args.release {
+        // Other callers hold the lock for a moment each time that they ask.
+        let lock_timeout = args.wait.map_or(RELEASE_TIMEOUT, Span::duration);
+        session::lock_for_task(&Context { lock_timeout, ..context.clone() }, &mut session, "prepare-stop")?;
+        session.release(&member).map_err(failure_of)?;
+        return super::maintain::show_holds(context, &session);
+    }
     let (started, mut next_report) = (Instant::now(), Duration::ZERO);
-    let leader = loop {
+    let (leader, reservation) = loop {
         let attempt = match session::lock_for_task(context, &mut session, "prepare-stop") {
-            Ok(()) => session.prepare_stop(&member).await.map_err(|error| session_failure(error, &session)),
+            Ok(()) => {
+                session.prepare_stop(&member, args.reserve).await.map_err(|error| session_failure(error, &session))
+            }
             Err(locked) => Err(locked),
         };
         // The command that repairs the cluster needs the lock.
         session.unlock();
         let failure = match attempt {
-            Ok(leader) => break leader,
+            Ok(prepared) => break prepared,
             Err(failure) if started.elapsed() >= args.wait.unwrap_or_default().duration() => return Err(failure),
             Err(failure) => failure,
         };
@@ -62,13 +80,13 @@ async fn prepare(args: &PrepareStopArgs, context: &Context) -> Result<Exit, Fail
         tokio::time::sleep(RETRY_DELAY).await;
     };
     context.screen.print(
-        || stop_prepared_json(&session.cluster.name, &member, leader.as_ref()),
-        |style| stop_prepared_text(&member, leader.as_ref(), style),
+        || stop_prepared_json(&session.cluster.name, &member, leader.as_ref(), reservation.as_ref()),
+        |style| stop_prepared_text(&member, leader.as_ref(), reservation.as_ref(), style),
     );
     Ok(Exit::Success)
 }
 
-fn find_member(cluster: &crate::spec::model::Cluster, given: &str) -> Result<MemberName, Failure> {
+pub(super) fn find_member(cluster: &crate::spec::model::Cluster, given: &str) -> Result<MemberName, Failure> {
     let named = cluster.members.iter().find(|member| member.name.as_str() == given);
     let at_address: Vec<_> = cluster.members.iter().filter(|member| member.address == given).collect();
     match (named, at_address.as_slice()) {

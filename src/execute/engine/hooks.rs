@@ -1,7 +1,8 @@
 //! The engine's decisions about hooks and reboots, which surround a member's change without being part of it.
 
 use super::{Engine, Failure, Phase, effects};
-use crate::journal::{Effect, EffectResult};
+use crate::execute::environment::TurnMoment;
+use crate::journal::{Effect, EffectResult, Ending};
 use crate::plan::model::{Action, CertificateChange, Operation, Step, StepId};
 use crate::spec::hooks::HookPoint;
 
@@ -13,6 +14,28 @@ impl Engine<'_> {
             Some(Action::Certificates(action)) => action.change == CertificateChange::Renew,
             _ => self.is_before_a_stop(),
         }
+    }
+
+    /// Returns the moment at which the run is, if it is one at which a person or a host may still say "not now".
+    pub(in crate::execute) fn turn_moment(&self, effect: &Effect) -> Option<TurnMoment> {
+        let Phase::Effects { step, next } = self.phase else { return None };
+        let changes_members = |step: &&Step| matches!(step.action, Action::Membership(_));
+        let mut changes = self.plan.steps().filter(changes_members);
+        // A replacement is one turn, however many steps it has.
+        if self.begins_a_turn() || (next == 0 && changes.next().is_some_and(|first| first.id == step)) {
+            return Some(TurnMoment::Start);
+        }
+        let is_stop = matches!(effect, Effect::Operate { operation: Operation::Stop { .. }, .. });
+        (is_stop && self.leading_hooks_done(self.plan.step(step)?) > 0).then_some(TurnMoment::AfterHooks)
+    }
+
+    /// Returns how the run ends if it must not go on now. A person's command has then not done what it was asked for.
+    pub(in crate::execute) fn yielding(&self, before: StepId, reason: String) -> Ending {
+        if self.plan.is_unattended {
+            return Ending::Postponed { before, reason };
+        }
+        let todo = vec!["wait until that has ended".to_owned(), self.rerun_hint()];
+        Ending::Failed { step: Some(before), reason, rolled_back: None, todo }
     }
 
     /// Returns how many of the step's `before_stop` hooks have run.

@@ -71,7 +71,9 @@ impl Backups for World {
         };
         let follower = follower(self, plan, action, request.source.cluster_id).await;
         let repository = Repository::of(&self.cluster.backup);
-        let (taken, plain) = repository.take(request, follower, &self.backup_scope, &self.scratch_dir).await?;
+        let precedes_change = !plan.kind.only_reads();
+        let (taken, plain) =
+            repository.take(request, follower, precedes_change, &self.backup_scope, &self.scratch_dir).await?;
         let manifest = taken.manifest;
         let detail = Detail::Backup {
             size: manifest.size(),

@@ -13,31 +13,23 @@ use crate::runtime::hook::{self, HookCommand, HookOutcome};
 use crate::runtime::{RuntimeError, Swap, member_runtime};
 use crate::spec::hooks::{HookPlace, HookPoint, RollingOperation};
 use crate::spec::model::{Become, Connection};
-use crate::units::{Advised, one_line};
+use crate::units::{Advised, Span, one_line};
 
 pub(super) async fn run(world: &World, turn: &Turn<'_>, call: &HookCall) -> Performed {
     let before = match world.cluster.runtime.is_external() {
         true => None,
         false => Some(Before::observe(world, turn.member).await?),
     };
-    let subject = format!("the {} hook of {}", call.hook.point.word(), turn.member);
-    let timeout = call.hook.timeout;
-    let HookOutcome { exit, output } =
-        turn.wait_for(subject.clone(), timeout.duration(), launch(world, turn, call)).await?;
-    let failure = match exit {
-        Ok(Some(0)) => None,
-        Ok(Some(code)) => Some(format!("exited with status {code}")),
-        Ok(None) => Some("was killed by a signal".to_owned()),
-        Err(HostError::Deadline { .. }) => Some(format!("did not finish within {timeout}, and was killed")),
-        Err(error) => Some(format!("did not finish: {error}")),
-    };
+    let subject = subject(turn, call);
+    let HookOutcome { exit, output } = launch(world, turn, call).await?;
+    let failure = describe_failure(exit, call.hook.timeout);
     let interference = match &before {
         Some(before) => before.find_interference(world, turn.member, call.hook.point).await,
         None => None,
     };
     let (what, todo, cause) = match (interference, failure) {
         (None, None) => return Ok(done(Detail::HookOutput { lines: output })),
-        (None, Some(failure)) => (failure, advice_after_failure(call, turn.member), None),
+        (None, Some(failure)) => (failure, advice_after_failure(turn, call), None),
         (Some(Interference::Harmless(problem)), _) => (problem.seen, problem.advice, None),
         (Some(Interference::PreventsStart(problem)), _) if call.hook.point == HookPoint::WhileStopped => (
             format!("{}, so the member is left stopped", problem.seen),
@@ -49,17 +41,35 @@ pub(super) async fn run(world: &World, turn: &Turn<'_>, call: &HookCall) -> Perf
     Ok(EffectResult::Failed { reason: one_line(&format!("{subject} {what}")), log: output, todo, cause })
 }
 
-fn advice_after_failure(call: &HookCall, member: &MemberName) -> Vec<String> {
+fn subject(turn: &Turn<'_>, call: &HookCall) -> String {
+    format!("the {} hook of {}", call.hook.point.word(), turn.member)
+}
+
+/// The text continues "the hook".
+pub(super) fn describe_failure(exit: Result<Option<i32>, HostError>, timeout: Span) -> Option<String> {
+    match exit {
+        Ok(Some(0)) => None,
+        Ok(Some(code)) => Some(format!("exited with status {code}")),
+        Ok(None) => Some("was killed by a signal".to_owned()),
+        Err(HostError::Deadline { .. }) => Some(format!("did not finish within {timeout}, and was killed")),
+        Err(error) => Some(format!("did not finish: {error}")),
+    }
+}
+
+fn advice_after_failure(turn: &Turn<'_>, call: &HookCall) -> Vec<String> {
     let mut advice = vec!["fix the hook. Its output is in the run's report".to_owned()];
     let is_repeated =
         matches!(call.operation, RollingOperation::Restart | RollingOperation::Reboot | RollingOperation::Defrag);
-    if call.hook.point == HookPoint::AfterStart && !is_repeated {
-        advice.push(format!("run its command for {member} yourself, because the next run skips that member"));
+    if call.hook.point == HookPoint::AfterStart && !is_repeated && !turn.plan.is_unattended {
+        advice.push(format!(
+            "run its command for {0} yourself and then `quorate maintain dismiss {0}`, because the next run skips that member",
+            turn.member
+        ));
     }
     advice
 }
 
-async fn launch(world: &World, turn: &Turn<'_>, call: &HookCall) -> Result<HookOutcome, ExecuteError> {
+pub(super) async fn launch(world: &World, turn: &Turn<'_>, call: &HookCall) -> Result<HookOutcome, ExecuteError> {
     let (host, dir) = match call.hook.on {
         HookPlace::Host => (world.member(turn.member)?.host.clone(), "/"),
         HookPlace::Controller => {
@@ -80,7 +90,7 @@ async fn launch(world: &World, turn: &Turn<'_>, call: &HookCall) -> Result<HookO
     ];
     let command =
         HookCommand { words: &call.hook.command, dir, variables: &variables, timeout: call.hook.timeout.duration() };
-    Ok(hook::run(&host, &command).await)
+    Ok(turn.wait_for(subject(turn, call), command.timeout, hook::run(&host, &command)).await)
 }
 
 /// What a hook has done to the member. The text continues "the hook".
@@ -164,7 +174,7 @@ impl Before {
 }
 
 /// Returns the names of the options that differ at the next start. Their values may be secret.
-fn changed_options(before: &MemberFacts, after: &MemberFacts) -> Vec<String> {
+pub(super) fn changed_options(before: &MemberFacts, after: &MemberFacts) -> Vec<String> {
     let at_next_start = |facts: &MemberFacts| -> BTreeSet<(String, String)> {
         let options = facts.next_start.as_ref().map_or(&facts.options, |next| &next.options);
         options

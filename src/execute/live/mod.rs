@@ -5,10 +5,12 @@ mod certificates;
 mod hooks;
 pub(super) mod issuing;
 mod links;
+mod objections;
 mod peers;
 pub(crate) mod prepare_stop;
 mod reboot;
 pub(crate) mod signing;
+pub(crate) mod veto;
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -22,7 +24,9 @@ use crate::execute::availability::probe::{self, Watcher};
 use crate::execute::availability::{Answers, Stalled};
 use crate::execute::clock::{Clock, SystemClock};
 use crate::execute::driver::{RunRecords, drive};
-use crate::execute::environment::{AvailabilityProbe, Events, HostWork, JournalWriter, MemberHandle, Observer, Turn};
+use crate::execute::environment::{
+    AvailabilityProbe, Events, HostWork, JournalWriter, MemberHandle, Observer, Turn, TurnMoment,
+};
 use crate::execute::prelude::*;
 use crate::execute::wait::millis;
 use crate::execute::world::{MemberWorld, World};
@@ -143,6 +147,15 @@ impl HostWork for World {
 
     async fn await_neighbors(&self, turn: &Turn<'_>, neighbors: &[Neighbor]) -> Performed {
         reboot::await_neighbors(self, turn, neighbors).await
+    }
+
+    async fn find_objection(
+        &self,
+        plan: &Plan,
+        step: &Step,
+        moment: TurnMoment,
+    ) -> Result<Option<String>, ExecuteError> {
+        objections::find(self, plan, step, moment).await
     }
 }
 

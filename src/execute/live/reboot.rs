@@ -6,6 +6,7 @@ use super::prepare_stop::{await_gates, prepare_stop};
 use crate::execute::environment::Turn;
 use crate::execute::prelude::*;
 use crate::execute::world::World;
+use crate::facts::boot::BootObstacle;
 use crate::host::Host;
 use crate::journal::FailureCause;
 use crate::plan::model::{Neighbor, Reboot};
@@ -16,12 +17,15 @@ const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How long systemd gets to start the other units, such as a container engine. One that hangs must not hold up the member.
 const MAX_BOOT_WAIT: Duration = Duration::from_secs(120);
 
+/// How long a stopped member waits for its host, if that has become busy since the stop.
+const MAX_BUSY_WAIT: Duration = Duration::from_secs(60);
+
 pub(super) async fn reboot(world: &World, turn: &Turn<'_>, reboot: &Reboot) -> Performed {
     let (name, host) = (turn.member, &world.member(turn.member)?.host);
     // A hook may have changed the host since the plan checked it.
     let next_boot = boot::check(host, &world.cluster.runtime_of(name), &world.observe_host(name).await?).await?;
-    if let Some(obstacle) = next_boot.obstacles.first() {
-        return Ok(failure(format!("the host of {name} was not rebooted: {obstacle}"), obstacle.hint(), None));
+    if let Some(obstacle) = next_boot.obstacles.iter().find(|obstacle| !obstacle.is_temporary()) {
+        return Ok(not_rebooted(name, obstacle));
     }
     for neighbor in &reboot.neighbors {
         let other = world_of(world, neighbor)?;
@@ -31,12 +35,15 @@ pub(super) async fn reboot(world: &World, turn: &Turn<'_>, reboot: &Reboot) -> P
         other.member(&neighbor.stop.member)?.client.close().await;
     }
 
+    let requesting = request(host, &reboot.boot_id);
+    if let Some(obstacle) = turn.wait_for(format!("the host of {name} to be idle"), MAX_BUSY_WAIT, requesting).await? {
+        return Ok(not_rebooted(name, &obstacle));
+    }
     let timeout = reboot.timeout.duration();
-    let restarting = tokio::time::timeout(timeout, restart(host, &reboot.boot_id));
+    let restarting = tokio::time::timeout(timeout, await_new_boot(host, &reboot.boot_id));
     let Ok(boot_id) = turn.wait_for(format!("the host of {name} to reboot"), timeout, restarting).await else {
         return Ok(timed_out(host, name, reboot).await);
     };
-    let boot_id = boot_id?;
     turn.wait_for(format!("the host of {name} to finish booting"), MAX_BOOT_WAIT, await_end_of_boot(host)).await;
     if let Err(error) = world.locks.take_again(host).await {
         return Ok(EffectResult::from_error(&error, Vec::new()));
@@ -44,18 +51,33 @@ pub(super) async fn reboot(world: &World, turn: &Turn<'_>, reboot: &Reboot) -> P
     Ok(done(Detail::Rebooted { boot_id }))
 }
 
-/// Returns the new boot ID. It fails only if the host refuses, because a reboot ends the connection in all kinds of ways.
-async fn restart(host: &Host, old_boot_id: &str) -> Result<String, RuntimeError> {
-    if let Err(refusal @ RuntimeError::Refused { .. }) = boot::request_reboot(host, old_boot_id).await {
-        return Err(refusal);
+/// Returns what keeps the host busy for too long. It fails only if the host refuses, because a reboot ends the connection in
+/// all kinds of ways.
+async fn request(host: &Host, boot_id: &str) -> Result<Option<BootObstacle>, RuntimeError> {
+    let started = Instant::now();
+    loop {
+        match boot::request_reboot(host, boot_id).await {
+            Ok(Some(_)) if started.elapsed() < MAX_BUSY_WAIT => tokio::time::sleep(POLL_INTERVAL).await,
+            Ok(obstacle) => return Ok(obstacle),
+            Err(refusal @ RuntimeError::Refused { .. }) => return Err(refusal),
+            Err(_) => return Ok(None),
+        }
     }
+}
+
+/// Returns the new boot ID.
+async fn await_new_boot(host: &Host, old_boot_id: &str) -> String {
     loop {
         tokio::time::sleep(POLL_INTERVAL).await;
         match boot::status(host).await {
-            Ok(status) if status.boot_id != old_boot_id => return Ok(status.boot_id),
+            Ok(status) if status.boot_id != old_boot_id => return status.boot_id,
             Ok(_) | Err(_) => {}
         }
     }
+}
+
+fn not_rebooted(name: &MemberName, obstacle: &BootObstacle) -> EffectResult {
+    failure(format!("the host of {name} was not rebooted: {obstacle}"), obstacle.hint(), None)
 }
 
 async fn await_end_of_boot(host: &Host) {

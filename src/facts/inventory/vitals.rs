@@ -27,6 +27,8 @@ pub(crate) struct Vitals {
     pub log: Option<RecentLog>,
     /// When it logged its last new leaders, in seconds since the Unix epoch. Only looked up if it has seen many.
     pub elections: Vec<i64>,
+    /// The first line of the host's pause file, if it has one.
+    pub pause: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

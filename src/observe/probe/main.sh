@@ -88,6 +88,11 @@ report_host() {
     while IFS=" 	" read -r word _ own_uid _ && [ "$word" != Uid: ]; do :; done 2>/dev/null </proc/self/status
     [ "$own_uid" = 0 ] || emit unprivileged
     [ ! -d /run/systemd/system ] || emit systemd
+    if [ -e /etc/quorate/pause ]; then
+        reason=
+        [ ! -f /etc/quorate/pause ] || reason=$(head -n 1 /etc/quorate/pause 2>/dev/null | head -c 200)
+        emit pause "$reason"
+    fi
 }
 
 report_wanted() {

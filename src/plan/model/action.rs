@@ -1,6 +1,6 @@
 //! The actions that a step can perform, each with its parameters.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -25,6 +25,11 @@ pub enum Action {
     },
     /// Rewrite one member's database without its free pages. The member serves no requests meanwhile.
     Defragment(DefragAction),
+    /// Finish a turn that an earlier run has left: wait until the member serves, and run its `after_start` hooks.
+    EndTurn {
+        member: MemberName,
+        hooks: Vec<super::maintenance::HookCall>,
+    },
     /// Disarm NOSPACE, provided that each of these members is below its quota.
     DisarmNoSpace {
         quotas: BTreeMap<MemberName, Bytes>,
@@ -146,6 +151,7 @@ impl Action {
                 None
             }
             Self::Member(member) => Some(&member.member),
+            Self::EndTurn { member, .. } => Some(member),
             Self::CreateMember(create) => Some(&create.member),
             Self::ReplaceData(replace) => Some(&replace.member),
             Self::RepairBinary(repair) => Some(&repair.member),
@@ -176,6 +182,7 @@ impl Action {
     pub(crate) fn hooks(&self) -> Vec<&super::HookCall> {
         match self {
             Self::Defragment(action) => action.hooks.iter().collect(),
+            Self::EndTurn { hooks, .. } => hooks.iter().collect(),
             Self::Member(action) => {
                 let calls = action.operations.iter().filter_map(|operation| match operation {
                     super::Operation::Hook(call) => Some(call),
@@ -184,6 +191,23 @@ impl Action {
                 calls.collect()
             }
             _ => Vec::new(),
+        }
+    }
+
+    /// Returns the members that a step changes one at a time, or whose certificates it changes.
+    pub(crate) fn members(&self) -> BTreeSet<&MemberName> {
+        match self {
+            Self::Certificates(action) => action.files.iter().map(|file| &file.member).collect(),
+            Self::StartTogether { members } => members.iter().collect(),
+            _ => self.subject().into_iter().collect(),
+        }
+    }
+
+    /// Returns the member whose turn this is, or whose turn it finishes.
+    pub(crate) fn turn_of(&self) -> Option<&MemberName> {
+        match self {
+            Self::EndTurn { member, .. } => Some(member),
+            _ => self.disrupts(),
         }
     }
 
@@ -196,6 +220,7 @@ impl Action {
             // Its steps must not be reordered, and it checks its gates again before each request.
             Self::Membership(_) => None,
             Self::Compact { .. }
+            | Self::EndTurn { .. }
             | Self::Certificates(_)
             | Self::DisarmNoSpace { .. }
             | Self::Stage { .. }

@@ -378,6 +378,19 @@ plan_rules! {
         "An older binary refuses to start on newer data, or starts and misbehaves.",
         "Declare the newest running release. To return to an older one, use `quorate rollback`, or restore a backup \
          with `quorate restore`.";
+    NotReserved: "not-reserved",
+        "No other member has a reservation from `prepare-stop -reserve`.",
+        "The reserved member may go down at any moment, although it still looks healthy.",
+        "Wait until the reservation ends, or end it with `quorate prepare-stop -release NAME`.";
+    NotVetoed: "not-vetoed",
+        "No `before_job` hook exits with 1.",
+        "That is how a hook says that the job must not be done now.",
+        "Try again later. `maintain` asks again in its next round.";
+    NothingOwed: "nothing-owed",
+        "No run has left a member's turn or its `after_start` hooks unfinished, and no job of `maintain` has failed.",
+        "A member may still be out of service, and the same failure may hit the next one. So `maintain` disrupts no further \
+         member.",
+        "Fix the cause, and run `quorate maintain`. If you have dealt with it by hand, run `quorate maintain dismiss`.";
     NothingToHoldBefore: "nothing-to-hold-before",
         "hold_before pauses a run only before it completes a minor version upgrade.",
         "A patch upgrade can be rolled back at any time, so it has no point of no return to pause before.",
@@ -567,6 +580,14 @@ plan_rules! {
         "`maintain` replaces a member only if the others are healthy, hold the same data, and match the spec.",
         "Without a person, nothing may be rebuilt from doubtful data, and no edit of the spec may be applied.",
         "Check `quorate status`, then run `quorate apply -replace=NAME`.";
+    UnattendedWarning: "unattended-warning",
+        "A plan of `maintain` has no warning that calls for a decision.",
+        "Nobody reads the warnings of an unattended run.",
+        "Remove the cause of the warning, or do the job yourself with its own command.";
+    VetoHookWorks: "veto-hook-works",
+        "Each `before_job` hook exits in time, with 0 or 1.",
+        "A hook that cannot answer may have had a reason to veto the job.",
+        "Fix the hook.";
     UnitTakesAlong: "unit-takes-along",
         "No other service on the host should stop with a member's unit.",
         "When a unit stops, systemd also stops the units that require it, and does not start them again.",

@@ -1,100 +1,194 @@
-//! The limits on unattended work, which depend on earlier runs.
+//! The limits on unattended work, which depend on earlier runs and on what people have said.
 
 use std::time::Duration;
 
-use time::OffsetDateTime;
-
 use super::builders::{KNOWLEDGE, Situation, healthy};
-use crate::facts::boot::BootFacts;
+use crate::facts::boot::{BootFacts, BootObstacle};
+use crate::facts::holds::{Hold, Reservation};
 use crate::plan::membership::RunOutcome;
+use crate::plan::model::Note;
+use crate::plan::rules::PlanRule;
 use crate::plan::testing::name;
-use crate::plan::unattended::{self, Agenda, Chore, Fault, FaultKind, Hindrance, RecentRun};
-use crate::spec::maintenance::Maintenance;
-
-const POLICY: Maintenance = Maintenance {
-    window: None,
-    defrag: None,
-    renew_certificates: false,
-    reboot_if_required: true,
-    replace_damaged: true,
+use crate::plan::unattended::{
+    self, Agenda, Cadence, Chore, Fault, FaultKind, Hindrance, Owed, OwedTurn, RecentRun, refuse_unread,
 };
+use crate::spec::hooks::RollingOperation;
+use crate::spec::maintenance::{Maintenance, Window};
+use crate::units::Timestamp;
 
-/// Returns the service's agenda for a cluster in which the host of m2 asks for a reboot.
-fn agenda(case: &Situation, faults: &[Fault], recent: &[RecentRun]) -> Agenda {
-    let boot = |member: &str| BootFacts {
-        boot_id: member.to_owned(),
-        is_required: Some(member == "m2"),
-        obstacles: Vec::new(),
-    };
-    let situation = unattended::Situation {
-        cluster: &case.cluster,
-        inventory: &case.inventory,
-        knowledge: &KNOWLEDGE,
-        faults,
-        certificates: None,
-        boots: &["m1", "m2", "m3"].map(|member| (name(member), Ok(boot(member)))).into(),
-        recent,
-        unfinished_run: None,
-        is_service: true,
-        now: OffsetDateTime::UNIX_EPOCH,
-    };
-    unattended::agenda(&POLICY, &situation)
+const DAY: Duration = Duration::from_secs(24 * 3600);
+const NOW: Timestamp = Timestamp(1_800_000_000_000);
+
+/// A cluster in which the hosts of m2 and m3 ask for a reboot.
+struct Case {
+    cluster: Situation,
+    faults: Vec<Fault>,
+    recent: Vec<RecentRun>,
+    owed: Vec<Owed>,
+    holds: Vec<Hold>,
+    replacements: Vec<Timestamp>,
+    obstacles_of_m2: Vec<BootObstacle>,
+    window: Option<Window>,
+    cadence: Cadence,
 }
 
-fn due(agenda: Agenda) -> Vec<Chore> {
-    agenda.due.iter().map(|due| due.chore).collect()
+impl Case {
+    fn healthy() -> Self {
+        Self {
+            cluster: healthy("3.5.33"),
+            faults: Vec::new(),
+            recent: Vec::new(),
+            owed: Vec::new(),
+            holds: Vec::new(),
+            replacements: Vec::new(),
+            obstacles_of_m2: Vec::new(),
+            window: None,
+            cadence: Cadence::Service,
+        }
+    }
+
+    fn down(member: &str, kind: FaultKind) -> Self {
+        Self { cluster: healthy("3.5.33").down(member), faults: vec![fault(kind, member)], ..Self::healthy() }
+    }
+
+    fn agenda(&self) -> Agenda {
+        let boot = |member: &str| BootFacts {
+            boot_id: member.to_owned(),
+            is_required: Some(member != "m1"),
+            obstacles: if member == "m2" { self.obstacles_of_m2.clone() } else { Vec::new() },
+        };
+        let situation = unattended::Situation {
+            cluster: &self.cluster.cluster,
+            inventory: &self.cluster.inventory,
+            knowledge: &KNOWLEDGE,
+            faults: &self.faults,
+            certificates: None,
+            boots: &["m1", "m2", "m3"].map(|member| (name(member), Ok(boot(member)))).into(),
+            holds: &self.holds,
+            edited: &[],
+            owed: &self.owed,
+            replacements: &self.replacements,
+            dispute: None,
+            recent: &self.recent,
+            unfinished_run: None,
+            cadence: self.cadence,
+            now: NOW.to_utc(),
+        };
+        let policy = Maintenance {
+            window: self.window.clone(),
+            reboot_if_required: true,
+            replace_damaged: true,
+            ..Maintenance::default()
+        };
+        unattended::agenda(&policy, &situation)
+    }
+
+    /// Returns each chore that is due with its members, such as `reboot m2 m3`.
+    fn due(&self) -> String {
+        let words = |due: &unattended::DueChore| {
+            let members = due.members.iter().map(ToString::to_string);
+            std::iter::once(due.chore.word().to_owned()).chain(members).collect::<Vec<_>>()
+        };
+        self.agenda().due.iter().flat_map(words).collect::<Vec<_>>().join(" ")
+    }
 }
 
 fn fault(kind: FaultKind, member: &str) -> Fault {
     Fault { kind, members: vec![name(member)], summary: String::new() }
 }
 
-fn run_on_m2(chore: Chore, outcome: RunOutcome) -> RecentRun {
-    let handled = if chore == Chore::Replace { vec![name("m2")] } else { Vec::new() };
-    RecentRun {
-        id: "run".to_owned(),
-        chore: Some(chore),
-        age: Duration::ZERO,
-        outcome,
-        handled,
-        current: Some(name("m2")),
-    }
+fn replacement_of_m2(outcome: RunOutcome, age: Duration) -> Vec<RecentRun> {
+    let (id, chore) = ("run".to_owned(), Some(Chore::Replace));
+    vec![RecentRun { id, chore, age, outcome, handled: vec![name("m2")], has_failed_to_finish: false }]
+}
+
+fn turn_of_m2(may_start: bool) -> Vec<Owed> {
+    let hooks = Some(RollingOperation::Reboot);
+    vec![Owed::Turn(OwedTurn { run: "run".to_owned(), member: name("m2"), hooks, may_start, rebooted_from: None })]
 }
 
 #[test]
 fn damage_is_repaired_only_if_it_is_the_only_fault() {
-    let (case, damaged) = (healthy("3.5.33").down("m2"), fault(FaultKind::Damaged, "m2"));
-    assert_eq!(due(agenda(&case, std::slice::from_ref(&damaged), &[])), [Chore::Replace]);
+    let damaged = || Case::down("m2", FaultKind::Damaged);
+    assert_eq!(damaged().due(), "replace m2");
     for kind in [FaultKind::Damaged, FaultKind::Stopped, FaultKind::QuotaReached, FaultKind::Other] {
-        assert_eq!(due(agenda(&case, &[damaged.clone(), fault(kind, "m3")], &[])), [], "{kind:?}");
+        let faults = vec![fault(FaultKind::Damaged, "m2"), fault(kind, "m3")];
+        assert_eq!(Case { faults, ..damaged() }.due(), "", "{kind:?}");
     }
-    let without_wal = case.facts("m2", |facts| facts.data_dir.lacks_log = true);
-    assert_eq!(due(agenda(&without_wal, &[damaged], &[])), []);
+    let cluster = damaged().cluster.facts("m2", |facts| facts.data_dir.lacks_log = true);
+    assert_eq!(Case { cluster, ..damaged() }.due(), "");
 }
 
 #[test]
-fn an_interrupted_replacement_is_finished_and_a_failed_one_is_not_repeated() {
-    let (case, faults) = (healthy("3.5.33").down("m2"), [fault(FaultKind::HalfReplaced, "m2")]);
-    assert_eq!(due(agenda(&case, &faults, &[run_on_m2(Chore::Replace, RunOutcome::Unfinished)])), [Chore::Replace]);
-    assert_eq!(due(agenda(&case, &faults, &[run_on_m2(Chore::Replace, RunOutcome::Failed)])), []);
-    assert_eq!(due(agenda(&case, &faults, &[])), []);
+fn an_interrupted_replacement_is_finished_however_late_and_a_failed_one_is_not_repeated() {
+    let after = |recent| Case { recent, ..Case::down("m2", FaultKind::HalfReplaced) }.due();
+    assert_eq!(after(replacement_of_m2(RunOutcome::Unfinished, 30 * DAY)), "replace m2");
+    assert_eq!(after(replacement_of_m2(RunOutcome::Failed, Duration::ZERO)), "");
+    assert_eq!(after(Vec::new()), "");
+}
+
+#[test]
+fn replacements_in_a_week_have_a_cap() {
+    let after = |days: [u32; 2]| Case {
+        replacements: days.map(|days| NOW.minus(days * DAY)).into(),
+        ..Case::down("m3", FaultKind::Damaged)
+    };
+    assert_eq!(after([6, 2]).agenda().hindrances, [Hindrance::TooManyReplacements { member: name("m3") }]);
+    assert_eq!(after([6, 2]).due(), "");
+    assert_eq!(after([8, 2]).due(), "replace m3");
 }
 
 #[test]
 fn only_a_member_that_the_interrupted_run_has_stopped_is_started() {
-    let killed = [run_on_m2(Chore::Reboot, RunOutcome::Unfinished)];
-    let with_stopped =
-        |member, recent| due(agenda(&healthy("3.5.33").down(member), &[fault(FaultKind::Stopped, member)], recent));
-    assert_eq!(with_stopped("m2", &killed[..]), [Chore::Reboot]);
-    assert_eq!(with_stopped("m3", &killed[..]), []);
-    assert_eq!(with_stopped("m2", &[]), []);
+    let with_stopped = |member, owed| Case { owed, ..Case::down(member, FaultKind::Stopped) }.due();
+    assert_eq!(with_stopped("m2", turn_of_m2(true)), "finish m2");
+    assert_eq!(with_stopped("m2", turn_of_m2(false)), "");
+    assert_eq!(with_stopped("m3", turn_of_m2(true)), "");
+    assert_eq!(with_stopped("m2", Vec::new()), "");
 }
 
 #[test]
-fn the_service_does_not_repeat_a_failed_chore() {
-    let case = healthy("3.5.33");
-    assert_eq!(due(agenda(&case, &[], &[])), [Chore::Reboot]);
-    let after_failure = agenda(&case, &[], &[run_on_m2(Chore::Reboot, RunOutcome::Failed)]);
-    assert_eq!(after_failure.hindrances, [Hindrance::FailedBefore { chore: Chore::Reboot, run: "run".to_owned() }]);
-    assert_eq!(due(after_failure), []);
+fn an_owed_turn_comes_first_and_ignores_the_window() {
+    let closed = || Some(Window { days: Vec::new(), from: 0, to: 0, zone: "UTC".to_owned() });
+    assert_eq!(Case::healthy().due(), "reboot m2 m3");
+    assert_eq!(Case { window: closed(), ..Case::healthy() }.due(), "");
+    assert_eq!(Case { owed: turn_of_m2(false), ..Case::healthy() }.due(), "finish m2");
+    assert_eq!(Case { owed: turn_of_m2(false), window: closed(), ..Case::healthy() }.due(), "finish m2");
+}
+
+#[test]
+fn only_a_person_repeats_a_failed_job_and_no_other_job_goes_on() {
+    let after =
+        |task, cadence| Case { owed: vec![Owed::Job { run: "run".to_owned(), task }], cadence, ..Case::healthy() };
+    for cadence in [Cadence::Once, Cadence::Service] {
+        let case = after(Chore::Reboot, cadence);
+        assert_eq!(case.agenda().hindrances, [Hindrance::Owed(case.owed[0].clone())]);
+        assert_eq!(case.due(), "");
+        assert!(case.agenda().is_held_back(Chore::Reboot));
+    }
+    assert_eq!(after(Chore::Reboot, Cadence::Attended).due(), "reboot m2 m3");
+    assert_eq!(after(Chore::Defrag, Cadence::Attended).due(), "");
+}
+
+#[test]
+fn a_hold_keeps_back_the_members_that_it_covers() {
+    let file = || vec![Hold::PauseFile { member: name("m2"), reason: String::new() }];
+    assert_eq!(Case { holds: file(), ..Case::healthy() }.due(), "reboot m3");
+    assert_eq!(Case { obstacles_of_m2: vec![BootObstacle::ShutdownPending], ..Case::healthy() }.due(), "reboot m3");
+    let reservation = Reservation { member: name("m1"), who: String::new(), until: NOW.plus(DAY) };
+    assert_eq!(Case { holds: vec![Hold::Reservation(reservation)], ..Case::healthy() }.due(), "");
+    let paused_damage = Case { holds: file(), ..Case::down("m2", FaultKind::Damaged) };
+    assert_eq!((paused_damage.due().as_str(), paused_damage.agenda().hindrances.len()), ("", 1));
+}
+
+#[test]
+fn a_warning_passes_unattended_only_if_it_is_listed() {
+    let with_warning = |warning| {
+        let plan = crate::plan::model::Plan { warnings: vec![warning], ..crate::view::testing::fixtures::upgrade() };
+        refuse_unread(&plan).is_ok()
+    };
+    assert!(with_warning(Note::new(PlanRule::OddVoters, "")));
+    assert!(!with_warning(Note::new(PlanRule::NextStart, "")));
+    assert!(!with_warning(Note { rule: "of-a-later-release".to_owned(), ..Note::new(PlanRule::OddVoters, "") }));
+    assert!(with_warning(Note { member: Some(name("untouched")), ..Note::new(PlanRule::NextStart, "") }));
 }

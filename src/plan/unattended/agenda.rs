@@ -1,61 +1,45 @@
-//! Decides which maintenance is due, and what has to be left to a person.
+//! Decides which maintenance is due, which has to wait, and what is left to a person.
 
 use std::time::Duration;
 
 use time::OffsetDateTime;
 
-use super::{Chore, DueChore, RecentRun};
-use crate::diff::certificates::{Needs, Observed};
-use crate::plan::membership::RunOutcome;
+use super::routine::{self, Renewal};
+use super::{Cadence, Chore, DueChore, Fault, FaultKind, Owed, Situation, healing};
+use crate::facts::boot::BootObstacle;
+use crate::facts::holds::{Hold, OutOfService};
 use crate::plan::prelude::*;
-use crate::plan::reboot::Boots;
-use crate::spec::maintenance::{DefragThreshold, Maintenance};
+use crate::spec::maintenance::Maintenance;
 
-/// The service defragments a member at most this often, however fast its database frees space.
-const MIN_DEFRAG_INTERVAL: Duration = Duration::from_secs(3600);
+/// The service repeats a failed `after_start` hook at most this often.
+const MIN_FINISH_INTERVAL: Duration = Duration::from_secs(15 * 60);
 
-pub(crate) struct Situation<'a> {
-    pub cluster: &'a Cluster,
-    pub inventory: &'a Inventory,
-    pub knowledge: &'a Knowledge,
-    pub faults: &'a [Fault],
-    /// `None` if the spec has no `certificates` block, or the files cannot be read.
-    pub certificates: Option<&'a Observed>,
-    pub boots: &'a Boots,
-    /// Newest first.
-    pub recent: &'a [RecentRun],
-    /// The latest run, if another command has left it unfinished.
-    pub unfinished_run: Option<&'a str>,
-    /// The command repeats by itself, so it must limit its own attempts.
-    pub is_service: bool,
-    pub now: OffsetDateTime,
-}
-
-/// A cause that the diagnosis has found.
-#[derive(Debug, Clone)]
-pub(crate) struct Fault {
-    pub kind: FaultKind,
-    pub members: Vec<MemberName>,
-    pub summary: String,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum FaultKind {
-    /// The database or the WAL is damaged, or the data differs from that of the others.
-    Damaged,
-    Stopped,
-    /// What an interrupted replacement leaves.
-    HalfReplaced,
-    QuotaReached,
-    Other,
-}
+/// A renewal cannot wait if a certificate would have less than this left afterwards, because that attempt may fail.
+const EXPIRY_MARGIN: Duration = Duration::from_secs(2 * 24 * 3600);
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Agenda {
     pub due: Vec<DueChore>,
-    /// What would be due if the window were open.
-    pub waiting: Vec<DueChore>,
+    /// What is needed, but cannot be done now.
+    pub waiting: Vec<(DueChore, Delay)>,
     pub hindrances: Vec<Hindrance>,
+    /// What is owed, and ends if the chores that are due succeed.
+    pub settled: Vec<Owed>,
+    pub pauses: Vec<Hold>,
+}
+
+/// What a chore waits for.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Delay {
+    Window,
+    Held(Hold),
+    HostBusy(BootObstacle),
+    /// A hook has vetoed the job, or its run has yielded.
+    Postponed {
+        reason: String,
+    },
+    /// A hindrance, or more urgent work.
+    OtherWork,
 }
 
 /// Why maintenance needs a person.
@@ -68,15 +52,29 @@ pub(crate) enum Hindrance {
     UnfinishedRun {
         run: String,
     },
+    Owed(Owed),
     /// The member has failed again within a day of this run's replacement.
     SecondFailure {
         member: MemberName,
         run: String,
     },
-    /// The service has tried the chore within the last day.
-    FailedBefore {
+    TooManyReplacements {
+        member: MemberName,
+    },
+    /// The members that outvote the damaged one may only have copied their data.
+    CopiedMajority {
+        member: MemberName,
+        copies: Vec<MemberName>,
+    },
+    UnitByHand {
+        member: MemberName,
+        state: OutOfService,
+    },
+    /// The chore would start the member. `doubt` is the planner's warning, if it has one.
+    UnreviewedEdit {
         chore: Chore,
-        run: String,
+        member: MemberName,
+        doubt: Option<String>,
     },
     /// The host asks for another reboot within a day.
     RebootedBefore {
@@ -85,6 +83,10 @@ pub(crate) enum Hindrance {
     },
     /// A renewal would also apply an edit of the `certificates` block, or a certificate has already expired.
     MoreThanRenewal,
+    Expires {
+        what: Expiring,
+        at: OffsetDateTime,
+    },
     /// It cannot be found out whether the member needs the chore.
     Unknown {
         chore: Chore,
@@ -92,180 +94,227 @@ pub(crate) enum Hindrance {
     },
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Expiring {
+    /// Their renewal has to wait for too long.
+    Members,
+    Authority,
+    /// That of the `client` block.
+    Controller,
+}
+
 pub(crate) fn agenda(policy: &Maintenance, situation: &Situation<'_>) -> Agenda {
     let survey = Survey::from_inventory(situation.inventory);
     let mut agenda = Agenda::default();
-    if let Some(run) = situation.unfinished_run {
-        agenda.hindrances.push(Hindrance::UnfinishedRun { run: run.to_owned() });
-        agenda.hindrances.extend(situation.faults.iter().map(Fault::hindrance));
-        return agenda;
+    agenda.add_repair(policy, situation, &survey);
+    let is_healthy = agenda.is_idle();
+    if is_healthy {
+        agenda.add_finish(situation, &survey);
     }
-    if policy.replace_damaged {
-        match replacement(situation, &survey) {
-            Ok(None) => {}
-            Ok(Some(member)) => agenda.due.push(DueChore { chore: Chore::Replace, members: vec![member.clone()] }),
-            Err(hindrance) => agenda.hindrances.push(hindrance),
-        }
-        if agenda != Agenda::default() {
-            return agenda;
-        }
-    }
+    let is_free = agenda.is_idle();
 
-    // A stopped member is left to a person, unless an interrupted run of this command has stopped it.
-    let interrupted = situation.interrupted().filter(|run| run.chore != Some(Chore::Replace));
-    let is_stopped = |name: &&MemberName| survey.stopped().any(|member| member.view.name == **name);
-    let left_stopped = interrupted.and_then(|run| run.current.as_ref()).filter(is_stopped);
-    agenda.hindrances = health_problems(situation, &survey, left_stopped);
-    if !agenda.hindrances.is_empty() {
-        return agenda;
+    let routine = routine::find(policy, situation, &survey);
+    let scheduler = Scheduler { policy, situation, survey: &survey, is_free };
+    if let Some(renewal) = routine.renewal {
+        scheduler.add_renewal(renewal, &mut agenda);
     }
-    let is_open = policy.window.as_ref().is_none_or(|window| window.is_open(situation.now));
-    for chore in [Chore::Renew, Chore::Defrag, Chore::Reboot] {
-        let is_resumed = interrupted.is_some_and(|run| run.chore == Some(chore));
-        let mut members = match (chore, &policy.defrag) {
-            _ if left_stopped.is_some() && !is_resumed => continue,
-            (Chore::Renew, _) if policy.renew_certificates => to_renew(situation, &survey),
-            (Chore::Defrag, Some(threshold)) => to_defragment(threshold, situation, &survey),
-            (Chore::Reboot, _) if policy.reboot_if_required => to_reboot(situation, &survey),
-            _ => continue,
-        };
-        let latest = situation.recent.iter().find(|run| run.chore.is_none_or(|other| other == chore));
-        let failed = latest.filter(|run| run.chore.is_some() && run.outcome == RunOutcome::Failed);
-        // A member may have its last hooks left, although it is no longer fragmented.
-        if chore == Chore::Defrag
-            && !situation.cluster.hooks.is_empty()
-            && let Some(current) = latest.filter(|run| run.chore.is_some()).and_then(|run| run.current.as_ref())
-            && let Ok(members) = &mut members
-            && !members.contains(current)
-        {
-            members.push(current.clone());
-        }
-        // A reboot may have its last hooks left, although no host asks for it any more.
-        let has_rest = chore == Chore::Reboot && (is_resumed || failed.is_some());
-        match (members, failed) {
-            (Err(hindrance), _) => agenda.hindrances.push(hindrance),
-            (Ok(members), _) if members.is_empty() && !has_rest => {}
-            (Ok(_), Some(run)) if situation.is_service => {
-                agenda.hindrances.push(Hindrance::FailedBefore { chore, run: run.id.clone() });
-            }
-            (Ok(members), _) if is_open || left_stopped.is_some() => agenda.due.push(DueChore { chore, members }),
-            (Ok(members), _) => agenda.waiting.push(DueChore { chore, members }),
-        }
+    scheduler.add(Chore::Defrag, routine.defrag, &mut agenda);
+    scheduler.add(Chore::Reboot, routine.reboot, &mut agenda);
+    if is_free {
+        agenda.hindrances.extend(routine.hindrances);
     }
-    if agenda.due.is_empty() {
-        agenda.hindrances.extend(situation.faults.iter().map(Fault::hindrance));
+    if is_free && agenda.due.is_empty() {
+        agenda.hindrances.extend(situation.fault_hindrances());
     }
+    let (settled, left): (Vec<Owed>, Vec<Owed>) = situation.owed.iter().cloned().partition(|owed| agenda.settles(owed));
+    agenda.settled = settled;
+    agenda.hindrances.extend(left.into_iter().map(Hindrance::Owed));
+    agenda.pauses = situation.holds.iter().filter(|hold| hold.is_pause()).cloned().collect();
     agenda
 }
 
-impl Fault {
-    fn hindrance(&self) -> Hindrance {
-        Hindrance::Fault { summary: self.summary.clone() }
+impl Agenda {
+    pub fn is_idle(&self) -> bool {
+        self.due.is_empty() && self.waiting.is_empty() && self.hindrances.is_empty()
     }
 
-    fn is_only_of(&self, member: &MemberName) -> bool {
-        self.members == std::slice::from_ref(member)
+    /// Whether a chore that cannot be done now is needed, or may be.
+    pub fn is_held_back(&self, chore: Chore) -> bool {
+        let is_about_chore = |hindrance: &Hindrance| match hindrance {
+            Hindrance::Owed(owed) => owed.is_failure_of(chore) || (owed.turn().is_some() && chore != Chore::Renew),
+            Hindrance::Unknown { chore: unknown, .. } => *unknown == chore,
+            // The patch that the later waves would get may be the cause.
+            Hindrance::Fault { .. } | Hindrance::NotServing(_) | Hindrance::RebootedBefore { .. } => {
+                chore == Chore::Reboot
+            }
+            _ => false,
+        };
+        self.waiting.iter().any(|(waiting, _)| waiting.chore == chore) || self.hindrances.iter().any(is_about_chore)
     }
-}
 
-impl Situation<'_> {
-    /// Returns the latest run, if it is one of `maintain` that was killed or interrupted.
-    fn interrupted(&self) -> Option<&RecentRun> {
-        self.recent.first().filter(|run| run.chore.is_some() && run.outcome == RunOutcome::Unfinished)
+    fn settles(&self, owed: &Owed) -> bool {
+        self.due.iter().any(|due| match owed.turn() {
+            Some(turn) => due.chore == Chore::Finish && due.members.contains(&turn.member),
+            None => owed.is_failure_of(due.chore),
+        })
     }
 
-    fn runs_on(&self, chore: Chore, member: &MemberName) -> impl Iterator<Item = &RecentRun> {
-        self.recent.iter().filter(move |run| run.chore == Some(chore) && run.handled.contains(member))
+    /// Adds the replacement of a damaged member, or whatever else is wrong with the cluster.
+    fn add_repair(&mut self, policy: &Maintenance, situation: &Situation<'_>, survey: &Survey<'_>) {
+        if let Some(run) = situation.unfinished_run {
+            self.hindrances.push(Hindrance::UnfinishedRun { run: run.to_owned() });
+            self.hindrances.extend(situation.fault_hindrances());
+            return;
+        }
+        let replacement = if policy.replace_damaged { healing::replacement(situation, survey) } else { Ok(None) };
+        match replacement {
+            Ok(None) => self.hindrances = health_problems(situation, survey),
+            Ok(Some(member)) => {
+                let due = DueChore::new(Chore::Replace, vec![member.clone()]);
+                match situation.hold_on(member) {
+                    None => self.due.push(due),
+                    Some(hold) => {
+                        self.waiting.push((due, Delay::Held(hold.clone())));
+                        self.hindrances = situation.fault_hindrances();
+                    }
+                }
+            }
+            Err(hindrance) => self.hindrances.push(hindrance),
+        }
     }
-}
 
-/// Returns the member to replace, if its damage is the only fault of the cluster.
-fn replacement<'a>(situation: &Situation<'a>, survey: &Survey<'_>) -> Result<Option<&'a MemberName>, Hindrance> {
-    let [fault] = situation.faults else { return Ok(None) };
-    let [member] = fault.members.as_slice() else { return Ok(None) };
-    let interrupted = situation.interrupted();
-    let is_resumed = interrupted.is_some_and(|run| run.chore == Some(Chore::Replace) && run.handled.contains(member));
-    // A WAL that is gone may be on a disk that is not mounted.
-    let lacks_wal = survey.member(member).and_then(SurveyedMember::facts).is_some_and(|facts| facts.data_dir.lacks_log);
-    match fault.kind {
-        FaultKind::Damaged | FaultKind::HalfReplaced if is_resumed => Ok(Some(member)),
-        FaultKind::Damaged if !lacks_wal => match situation.runs_on(Chore::Replace, member).next() {
-            Some(run) => Err(Hindrance::SecondFailure { member: member.clone(), run: run.id.clone() }),
-            None => Ok(Some(member)),
-        },
-        _ => Ok(None),
+    /// Adds the rest of the turns that are owed. No window applies to it.
+    fn add_finish(&mut self, situation: &Situation<'_>, survey: &Survey<'_>) {
+        let is_owed = |member: &&SurveyedMember<'_>| {
+            situation.owed.iter().filter_map(Owed::turn).any(|turn| turn.member == member.view.name)
+        };
+        let members: Vec<MemberName> =
+            survey.members.iter().filter(is_owed).map(|member| member.view.name.clone()).collect();
+        if members.is_empty() {
+            return;
+        }
+        let has_just_failed =
+            situation.recent.first().is_some_and(|run| run.has_failed_to_finish && run.age < MIN_FINISH_INTERVAL);
+        let delay = match members.iter().find_map(|member| situation.hold_on(member)) {
+            Some(hold) => Some(Delay::Held(hold.clone())),
+            None => (has_just_failed && situation.cadence == Cadence::Service).then_some(Delay::OtherWork),
+        };
+        let due = DueChore::new(Chore::Finish, members);
+        match delay {
+            Some(delay) => self.waiting.push((due, delay)),
+            None => self.due.push(due),
+        }
     }
 }
 
 /// Returns what keeps routine maintenance from starting. A full database does not, because a defragmentation may be its cure.
-fn health_problems(
-    situation: &Situation<'_>,
-    survey: &Survey<'_>,
-    left_stopped: Option<&MemberName>,
-) -> Vec<Hindrance> {
+fn health_problems(situation: &Situation<'_>, survey: &Survey<'_>) -> Vec<Hindrance> {
+    // A stopped member is left to a person, unless an interrupted run of this command has stopped it.
+    let may_start = |member: &SurveyedMember<'_>| {
+        situation.owed.iter().filter_map(Owed::turn).any(|turn| turn.may_start && turn.member == member.view.name)
+    };
+    let left_stopped = survey.stopped().find(may_start);
+    let is_left_stopped = |name: &MemberName| left_stopped.is_some_and(|member| member.view.name == *name);
     let is_tolerated = |fault: &Fault| match fault.kind {
         FaultKind::QuotaReached => true,
-        FaultKind::Stopped => left_stopped.is_some_and(|member| fault.is_only_of(member)),
+        FaultKind::Stopped => fault.members.iter().all(is_left_stopped),
         FaultKind::Damaged | FaultKind::HalfReplaced | FaultKind::Other => false,
     };
     if !situation.faults.iter().all(is_tolerated) {
-        return situation.faults.iter().map(Fault::hindrance).collect();
+        return situation.fault_hindrances();
     }
-    let unseen =
-        survey.members.iter().filter(|member| member.etcd().is_none() && Some(&member.view.name) != left_stopped);
-    unseen.map(|member| Hindrance::NotServing(member.view.name.clone())).collect()
+    let unseen = survey.members.iter().filter(|member| member.etcd().is_none() && !is_left_stopped(&member.view.name));
+    let by_hand = left_stopped.and_then(|member| match member.host().and_then(HostFacts::unit_out_of_service) {
+        None | Some(OutOfService::Stopped) => situation.unreviewed_edit(Chore::Finish, &member),
+        Some(state) => Some(Hindrance::UnitByHand { member: member.view.name.clone(), state }),
+    });
+    unseen.map(|member| Hindrance::NotServing(member.view.name.clone())).chain(by_hand).collect()
 }
 
-fn to_defragment(
-    threshold: &DefragThreshold,
-    situation: &Situation<'_>,
-    survey: &Survey<'_>,
-) -> Result<Vec<MemberName>, Hindrance> {
-    let mut members = Vec::new();
-    for (view, etcd) in survey.serving() {
-        let (Some(size), Some(in_use)) = (etcd.db_size, etcd.db_size_in_use) else {
-            return Err(Hindrance::Unknown { chore: Chore::Defrag, member: view.name.clone() });
-        };
-        let is_too_soon = situation.is_service
-            && situation.runs_on(Chore::Defrag, &view.name).any(|run| run.age < MIN_DEFRAG_INTERVAL);
-        if threshold.is_reached(size, in_use) && !is_too_soon {
-            members.push(view.name.clone());
-        }
-    }
-    Ok(members)
+/// Decides when the routine chores are done.
+struct Scheduler<'a> {
+    policy: &'a Maintenance,
+    situation: &'a Situation<'a>,
+    survey: &'a Survey<'a>,
+    /// The cluster is healthy, and no turn has to be finished first.
+    is_free: bool,
 }
 
-fn to_reboot(situation: &Situation<'_>, survey: &Survey<'_>) -> Result<Vec<MemberName>, Hindrance> {
-    let mut members = Vec::new();
-    for name in survey.members.iter().map(|member| &member.view.name) {
-        let is_required = situation.boots.get(name).and_then(|boot| boot.as_ref().ok()?.is_required);
-        match (is_required, situation.runs_on(Chore::Reboot, name).next()) {
-            (None, _) => return Err(Hindrance::Unknown { chore: Chore::Reboot, member: name.clone() }),
-            (Some(false), _) => {}
-            (Some(true), None) => members.push(name.clone()),
-            (Some(true), Some(run)) => {
-                return Err(Hindrance::RebootedBefore { member: name.clone(), run: run.id.clone() });
+impl Scheduler<'_> {
+    /// Adds a chore that can be done for some members and not for others.
+    fn add(&self, chore: Chore, members: Vec<MemberName>, agenda: &mut Agenda) {
+        for member in members {
+            let edit = (chore == Chore::Reboot && self.is_free).then(|| self.unreviewed_edit(chore, &member)).flatten();
+            let delay = if !self.is_free || edit.is_some() || self.is_barred_by_owed(chore) {
+                Some(Delay::OtherWork)
+            } else if let Some(hold) = self.situation.hold_on(&member) {
+                Some(Delay::Held(hold.clone()))
+            } else if !self.is_window_open() {
+                Some(Delay::Window)
+            } else {
+                self.host_activity(chore, &member).map(Delay::HostBusy)
+            };
+            agenda.hindrances.extend(edit);
+            let same = match &delay {
+                None => agenda.due.iter_mut().find(|due| due.chore == chore),
+                Some(delay) => {
+                    let mut waiting = agenda.waiting.iter_mut();
+                    waiting.find(|(other, reason)| other.chore == chore && reason == delay).map(|(other, _)| other)
+                }
+            };
+            match (same, delay) {
+                (Some(same), _) => same.members.push(member),
+                (None, None) => agenda.due.push(DueChore::new(chore, vec![member])),
+                (None, Some(delay)) => agenda.waiting.push((DueChore::new(chore, vec![member]), delay)),
             }
         }
     }
-    Ok(members)
-}
 
-fn to_renew(situation: &Situation<'_>, survey: &Survey<'_>) -> Result<Vec<MemberName>, Hindrance> {
-    let Situation { cluster, inventory, knowledge, certificates, .. } = *situation;
-    let compared = crate::diff::Input { cluster, inventory, knowledge, certificates };
-    let mut members = Vec::new();
-    for member in &survey.members {
-        let needs = certificates.and_then(|observed| Needs::find(&compared, observed, *member));
-        let Some(needs) = needs.filter(|needs| needs.files.iter().all(|file| !file.content.is_empty())) else {
-            return Err(Hindrance::Unknown { chore: Chore::Renew, member: member.view.name.clone() });
+    /// A renewal has one plan for all members. One that restarts none disrupts nothing, so it may ignore the window.
+    fn add_renewal(&self, Renewal { members, restarted, expiry }: Renewal, agenda: &mut Agenda) {
+        let now = self.situation.now;
+        let hold = members.iter().find_map(|member| self.situation.hold_on(member));
+        let free_from = hold.and_then(Hold::until).map_or(now, |end| end.to_utc());
+        let next_chance = self.policy.window.as_ref().map_or(Some(free_from), |window| window.next_open(free_from));
+        let is_urgent = next_chance.is_none_or(|chance| expiry <= chance + EXPIRY_MARGIN);
+
+        let edits: Vec<_> = restarted.iter().filter_map(|member| self.unreviewed_edit(Chore::Renew, member)).collect();
+        let has_failed = self.situation.owed.iter().any(|owed| owed.is_failure_of(Chore::Renew));
+        let is_barred = (has_failed || !restarted.is_empty()) && self.is_barred_by_owed(Chore::Renew);
+        let delay = if !self.is_free || !edits.is_empty() || is_barred {
+            Some(Delay::OtherWork)
+        } else if let Some(hold) = hold {
+            Some(Delay::Held(hold.clone()))
+        } else if self.is_window_open() || (is_urgent && restarted.is_empty()) {
+            None
+        } else {
+            Some(Delay::Window)
         };
-        if needs.is_more_than_renewal() {
-            return Err(Hindrance::MoreThanRenewal);
-        }
-        if !needs.renewals.is_empty() || !needs.kubeadm.clients.is_empty() || needs.needs_restart_to_serve {
-            members.push(member.view.name.clone());
+        agenda.hindrances.extend(edits);
+        let due = DueChore { chore: Chore::Renew, members, is_urgent };
+        let Some(delay) = delay else { return agenda.due.push(due) };
+        agenda.waiting.push((due, delay));
+        if is_urgent {
+            agenda.hindrances.push(Hindrance::Expires { what: Expiring::Members, at: expiry });
         }
     }
-    Ok(members)
+
+    /// While something is owed, no member is disrupted. Only a person may approve another attempt at the job that has failed.
+    fn is_barred_by_owed(&self, chore: Chore) -> bool {
+        let may_retry = |owed: &Owed| self.situation.cadence == Cadence::Attended && owed.is_failure_of(chore);
+        !self.situation.owed.is_empty() && !self.situation.owed.iter().any(may_retry)
+    }
+
+    fn is_window_open(&self) -> bool {
+        self.policy.window.as_ref().is_none_or(|window| window.is_open(self.situation.now))
+    }
+
+    fn unreviewed_edit(&self, chore: Chore, member: &MemberName) -> Option<Hindrance> {
+        self.situation.unreviewed_edit(chore, self.survey.member(member)?)
+    }
+
+    fn host_activity(&self, chore: Chore, member: &MemberName) -> Option<BootObstacle> {
+        let boot = self.situation.boots.get(member).filter(|_| chore == Chore::Reboot)?.as_ref().ok()?;
+        boot.obstacles.iter().find(|obstacle| obstacle.is_temporary()).cloned()
+    }
 }

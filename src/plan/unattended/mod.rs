@@ -1,11 +1,26 @@
 //! The decisions of `quorate maintain`: what is due, and a plan that does only that.
 
 mod agenda;
+mod dispute;
+mod finish;
+mod healing;
+mod owed;
 mod repair;
+mod routine;
+mod situation;
+mod warnings;
 
 use std::time::Duration;
 
-pub(crate) use agenda::{Agenda, Fault, FaultKind, Hindrance, Situation, agenda};
+use serde::{Deserialize, Serialize};
+
+pub(crate) use agenda::{Agenda, Delay, Expiring, Hindrance, agenda};
+pub(crate) use dispute::Dispute;
+pub(crate) use finish::decide as decide_finish;
+pub(crate) use healing::MAX_REPLACEMENTS;
+pub(crate) use owed::{Owed, OwedTurn};
+pub(crate) use situation::{Cadence, Fault, FaultKind, Situation};
+pub(crate) use warnings::{doubt_about_next_start, refuse_unread};
 
 use crate::diff::certificates::Observed;
 use crate::plan::draft::edit_steps;
@@ -18,38 +33,83 @@ use crate::plan::{certificates, hooks};
 pub(crate) use repair::decide as decide_replacement;
 
 /// The kinds of work, in the order in which they are done.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(rename_all = "kebab-case")]
 pub(crate) enum Chore {
     Replace,
+    /// The rest of the turns that earlier runs owe.
+    Finish,
     Renew,
     Defrag,
     Reboot,
 }
 
 impl Chore {
-    pub const ALL: [Self; 4] = [Self::Replace, Self::Renew, Self::Defrag, Self::Reboot];
+    pub const ALL: [Self; 5] = [Self::Replace, Self::Finish, Self::Renew, Self::Defrag, Self::Reboot];
 
     /// Returns `None` unless `maintain` made the plan.
     pub fn of(plan: &Plan) -> Option<Self> {
-        match plan.kind {
-            _ if !plan.is_unattended => None,
-            Kind::Membership => Some(Self::Replace),
-            Kind::Certificates => Some(Self::Renew),
-            Kind::Defrag => Some(Self::Defrag),
-            Kind::Reboot => Some(Self::Reboot),
-            _ => None,
+        Self::ALL.into_iter().find(|chore| plan.is_unattended && chore.kind() == plan.kind)
+    }
+
+    /// Whether a run of this kind leaves nothing of the chore to do.
+    pub fn is_done_by(self, kind: Kind) -> bool {
+        self.kind() == kind || (self == Self::Replace && (kind.recovers() || kind.restores()))
+    }
+
+    /// Its name in metrics and alerts.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Replace => "replace",
+            Self::Finish => "finish",
+            Self::Renew => "renew",
+            Self::Defrag => "defrag",
+            Self::Reboot => "reboot",
+        }
+    }
+
+    pub fn noun(self) -> &'static str {
+        match self {
+            Self::Replace => "replacement",
+            Self::Finish => "interrupted turn",
+            Self::Renew => "certificate renewal",
+            Self::Defrag => "defragmentation",
+            Self::Reboot => "reboot",
+        }
+    }
+
+    fn kind(self) -> Kind {
+        match self {
+            Self::Replace => Kind::Membership,
+            Self::Finish => Kind::Restart,
+            Self::Renew => Kind::Certificates,
+            Self::Defrag => Kind::Defrag,
+            Self::Reboot => Kind::Reboot,
         }
     }
 }
 
-/// A chore, and the members that need it. It has none if only an interrupted run has to be finished.
+/// A chore, and the members that need it. It has none if it stands for the rest of a run that has yielded.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct DueChore {
     pub chore: Chore,
     pub members: Vec<MemberName>,
+    /// Certificates would expire if it waited.
+    pub is_urgent: bool,
 }
 
-/// A run of the last day.
+impl DueChore {
+    pub fn new(chore: Chore, members: Vec<MemberName>) -> Self {
+        Self { chore, members, is_urgent: false }
+    }
+
+    /// A repair waits for no other cluster.
+    pub fn waits_for_earlier_waves(&self) -> bool {
+        !matches!(self.chore, Chore::Replace | Chore::Finish) && !self.is_urgent
+    }
+}
+
 #[derive(Debug, Clone)]
 pub(crate) struct RecentRun {
     pub id: String,
@@ -59,8 +119,12 @@ pub(crate) struct RecentRun {
     pub outcome: RunOutcome,
     /// The members that it has defragmented or rebooted, or has set out to replace.
     pub handled: Vec<MemberName>,
-    /// The member whose turn it has begun and not finished.
-    pub current: Option<MemberName>,
+    /// An `after_start` hook has failed, or an attempt to finish a turn.
+    pub has_failed_to_finish: bool,
+}
+
+impl RecentRun {
+    pub const MAX_AGE: Duration = Duration::from_secs(24 * 3600);
 }
 
 /// Plans the defragmentation of some members. It never compacts.

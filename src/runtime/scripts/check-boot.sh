@@ -7,6 +7,7 @@ main() {
     read_boot_id
     emit boot "$boot_id"
     report_requirement
+    report_activity
     [ "$(id -u)" = 0 ] || emit not-root yes
     if [ ! -d /run/systemd/system ]; then
         emit no-systemd yes
@@ -27,8 +28,10 @@ main() {
 }
 
 report_requirement() {
-    if [ -e /run/reboot-required ] || [ -e /var/run/reboot-required ]; then
+    if [ -e /run/reboot-required ] || [ -e /var/run/reboot-required ] || [ -e /run/reboot-needed ]; then
         emit required yes
+    elif command -v zypper >/dev/null 2>&1; then
+        emit required no
     elif command -v needs-restarting >/dev/null 2>&1; then
         ask_package_manager needs-restarting -r
     elif [ -e /etc/debian_version ]; then

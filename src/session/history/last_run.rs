@@ -8,7 +8,9 @@ use crate::session::records::{changing_runs, has_succeeded};
 /// Returns the outcome of a run whose journal ends with this entry.
 pub(crate) fn outcome_after(entry: &Entry) -> RunOutcome {
     match entry {
-        Entry::RunEnded { ending: Ending::Succeeded | Ending::WindowClosed { .. } } => RunOutcome::Succeeded,
+        Entry::RunEnded { ending: Ending::Succeeded | Ending::WindowClosed { .. } | Ending::Postponed { .. } } => {
+            RunOutcome::Succeeded
+        }
         Entry::RunEnded { ending: Ending::Failed { .. } } => RunOutcome::Failed,
         _ => RunOutcome::Unfinished,
     }

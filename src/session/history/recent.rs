@@ -1,66 +1,48 @@
 //! What the runs of the last day have done to each member.
 
-use std::time::Duration;
-
-use super::last_run::outcome_after;
-use crate::journal::{Detail, Effect, EffectResult};
+use super::read_run::ReadRun;
 use crate::plan::membership::RunOutcome;
-use crate::plan::model::{Kind, Operation, StepId};
+use crate::plan::model::Kind;
 use crate::plan::reboot::EarlierTurn;
-use crate::plan::unattended::{Chore, RecentRun};
+use crate::plan::unattended::{Chore, Owed, RecentRun};
 use crate::session::prelude::*;
 use crate::session::records::{changing_runs, has_succeeded};
 use crate::units::Timestamp;
 
-const DAY: Duration = Duration::from_secs(24 * 3600);
-
-struct ReadRun {
-    id: String,
-    plan: Plan,
-    entries: Vec<Entry>,
-    age: Duration,
-    outcome: RunOutcome,
-}
-
 impl Session {
-    /// Newest first. An unreadable run is an error, because the limits on unattended work depend on these.
-    fn runs_of_last_day(&self) -> Result<Vec<ReadRun>, SessionError> {
+    /// Returns the runs of the last day and the latest run, newest first. An unreadable run is an error, because the limits on
+    /// unattended work depend on these.
+    fn read_recent_runs(&self) -> Result<Vec<ReadRun>, SessionError> {
         let mut runs = Vec::new();
-        for (id, run) in changing_runs(&self.state, &self.cluster.name)? {
-            let run = run?;
-            let (Some(last), Ok(plan)) = (run.journal.lines.last(), run.plan) else { continue };
-            let age = Timestamp::parse(&last.at).map_or(Duration::ZERO, |at| Timestamp::now().since(at));
-            if age > DAY {
+        for (_, run) in changing_runs(&self.state, &self.cluster.name)? {
+            let Some(run) = ReadRun::new(run?) else { continue };
+            if !is_of_last_day(&run) && !runs.is_empty() {
                 break;
             }
-            let outcome = outcome_after(&last.entry);
-            runs.push(ReadRun {
-                id,
-                plan,
-                entries: run.journal.lines.into_iter().map(|line| line.entry).collect(),
-                age,
-                outcome,
-            });
+            runs.push(run);
         }
         Ok(runs)
     }
 
     pub(in crate::session) fn recent_runs(&self) -> Result<Vec<RecentRun>, SessionError> {
-        let summarize = |run: ReadRun| RecentRun {
-            chore: Chore::of(&run.plan),
-            handled: run.handled_members(),
-            current: run.current_member().cloned(),
-            id: run.id,
-            age: run.age,
-            outcome: run.outcome,
+        let summarize = |run: ReadRun| {
+            let has_failed = run.outcome == RunOutcome::Failed;
+            RecentRun {
+                chore: Chore::of(&run.plan),
+                handled: run.handled_members(),
+                has_failed_to_finish: run.has_failed_at_last_hook() || (has_failed && run.plan.only_ends_turns()),
+                age: Timestamp::now().since(run.ended_at),
+                outcome: run.outcome,
+                id: run.id,
+            }
         };
-        Ok(self.runs_of_last_day()?.into_iter().map(summarize).collect())
+        Ok(self.read_recent_runs()?.into_iter().map(summarize).collect())
     }
 
-    /// Returns the members' turns in the reboots since the last one that succeeded.
+    /// Returns the members' turns in the last day's reboots since one has succeeded, and those that older reboots still owe.
     pub(in crate::session) fn unfinished_reboots(&self) -> Result<Vec<EarlierTurn>, SessionError> {
-        let runs = self.runs_of_last_day()?;
-        let reboots = runs.iter().filter(|run| run.plan.kind == Kind::Reboot);
+        let runs = self.read_recent_runs()?;
+        let reboots = runs.iter().filter(|run| run.plan.kind == Kind::Reboot && is_of_last_day(run));
         let mut turns = Vec::new();
         for run in reboots.take_while(|run| run.outcome != RunOutcome::Succeeded) {
             for step in run.plan.steps() {
@@ -70,6 +52,16 @@ impl Session {
                 let counts = rebooted_from.is_some() || !step.action.hooks().is_empty();
                 turns.push(EarlierTurn { member, rebooted_from, is_done: counts && run.has_done(step.id) });
             }
+        }
+        let owed = self.owed()?.unwrap_or_default();
+        for turn in
+            owed.iter().filter_map(Owed::turn).filter(|turn| turn.rebooted_from.is_some() && turn.hooks.is_some())
+        {
+            turns.push(EarlierTurn {
+                member: turn.member.clone(),
+                rebooted_from: turn.rebooted_from.clone(),
+                is_done: false,
+            });
         }
         Ok(turns)
     }
@@ -85,40 +77,6 @@ impl Session {
     }
 }
 
-impl ReadRun {
-    fn has_done(&self, id: StepId) -> bool {
-        self.entries.iter().any(|entry| matches!(entry, Entry::StepDone { step, .. } if *step == id))
-    }
-
-    fn rebooted_from(&self, id: StepId) -> Option<String> {
-        self.entries.iter().find_map(|entry| match entry {
-            Entry::Intent { step, effect: Effect::Operate { operation: Operation::Reboot(reboot), .. } }
-                if *step == id =>
-            {
-                Some(reboot.boot_id.clone())
-            }
-            _ => None,
-        })
-    }
-
-    fn current_member(&self) -> Option<&MemberName> {
-        let latest = self.entries.iter().rev().find_map(|entry| match entry {
-            Entry::Intent { step, .. } => Some(*step),
-            _ => None,
-        });
-        self.plan.step(latest.filter(|step| !self.has_done(*step))?)?.action.disrupts()
-    }
-
-    fn handled_members(&self) -> Vec<MemberName> {
-        let replaced = self.plan.declared.members.iter().map(|member| &member.name).filter(|name| self.plan.adds(name));
-        let others = self.entries.iter().filter_map(|entry| match entry {
-            Entry::Outcome {
-                step,
-                result: EffectResult::Done { detail: Detail::Defragmented { .. } | Detail::Rebooted { .. } },
-                ..
-            } => self.plan.step(*step)?.action.disrupts(),
-            _ => None,
-        });
-        replaced.chain(others).cloned().collect()
-    }
+fn is_of_last_day(run: &ReadRun) -> bool {
+    Timestamp::now().since(run.ended_at) <= RecentRun::MAX_AGE
 }

@@ -28,13 +28,24 @@ fn read(file: FileId, block: &Block, runtime: &Runtime, cx: &mut Cx) -> Option<H
         let detail = "Runtime \"external\" has no access to the hosts. Set on = \"controller\".";
         cx.reports.error(SpecRule::NoEffect, section.site, "Hook needs a host", detail);
     }
-    if point == HookPoint::WhileStopped
-        && during.iter().flatten().any(|operation| *operation == RollingOperation::Defrag)
-    {
-        let detail = "A defragmentation stops no member. Use a before_stop or an after_start hook for it.";
+    if let Some(detail) = during.iter().flatten().find_map(|operation| why_not_run(point, *operation)) {
         cx.reports.error(SpecRule::NoEffect, section.site_of_attribute("during"), "Hook would not run", detail);
     }
     Some(Hook { point, command: command?, on, timeout, during })
+}
+
+fn why_not_run(point: HookPoint, operation: RollingOperation) -> Option<&'static str> {
+    match (point, operation) {
+        (HookPoint::BeforeJob, _) if operation.is_job() => None,
+        (HookPoint::BeforeJob, _) => Some(
+            "A before_job hook runs only during restart, reboot and defrag, and the certificates and replace of maintain.",
+        ),
+        (_, RollingOperation::Replace) => Some("A replacement is a repair, which runs only before_job hooks."),
+        (HookPoint::WhileStopped, RollingOperation::Defrag) => {
+            Some("A defragmentation stops no member. Use a before_stop or an after_start hook for it.")
+        }
+        _ => None,
+    }
 }
 
 fn point<'a>(section: &Section<'a>, block: &'a Block, cx: &mut Cx) -> Option<HookPoint> {
@@ -42,7 +53,9 @@ fn point<'a>(section: &Section<'a>, block: &'a Block, cx: &mut Cx) -> Option<Hoo
     let point = HookPoint::ALL.into_iter().find(|point| point.word() == label);
     if point.is_none() {
         let label = text::quoted(label);
-        let detail = format!("{label} is not a hook. Use \"before_stop\", \"while_stopped\" or \"after_start\".");
+        let detail = format!(
+            "{label} is not a hook. Use \"before_job\", \"before_stop\", \"while_stopped\" or \"after_start\"."
+        );
         cx.reports.error(SpecRule::Label, section.site, "Invalid hook", detail);
     }
     point

@@ -170,7 +170,9 @@ impl Row {
                 (Outcome::Applied, format!("took {}; it still differs from the spec", format_duration(took)))
             }
             Ending::Succeeded => (Outcome::Applied, format!("took {}", format_duration(took))),
-            Ending::Held { .. } | Ending::WindowClosed { .. } => (Outcome::Paused, described()),
+            Ending::Held { .. } | Ending::WindowClosed { .. } | Ending::Postponed { .. } => {
+                (Outcome::Paused, described())
+            }
             Ending::Interrupted { .. } => (Outcome::Interrupted, described()),
             Ending::Failed { .. } => (Outcome::Failed, described()),
         };

@@ -157,6 +157,7 @@ fn counters(counts: Counts) -> String {
 pub(crate) struct MaintenanceMetrics {
     pub checked_at: Option<Timestamp>,
     pub needs_person: bool,
+    pub is_paused: bool,
     pub pending: Vec<Chore>,
     pub successes: BTreeMap<Chore, u64>,
     pub failures: BTreeMap<Chore, u64>,
@@ -166,6 +167,7 @@ pub(crate) fn maintenance_metrics(clusters: &BTreeMap<ClusterName, MaintenanceMe
     let mut page = Metrics::default();
     page.head("quorate_maintenance_checked_at_seconds", "Unix time at which the last round of maintenance ended.");
     page.head("quorate_maintenance_blocked", "Whether maintenance has failed or needs a person (1) or not (0).");
+    page.head("quorate_maintenance_paused", "Whether a person has paused the cluster or a member (1) or not (0).");
     page.head("quorate_maintenance_pending", "Whether a job is needed and not done yet (1) or not (0).");
     page.head("quorate_maintenance_successes_total", "Total number of jobs that were finished.");
     page.head("quorate_maintenance_failures_total", "Total number of jobs that were refused or have failed.");
@@ -177,14 +179,10 @@ pub(crate) fn maintenance_metrics(clusters: &BTreeMap<ClusterName, MaintenanceMe
             &metrics.checked_at.map_or(0, |at| at.0 / 1000).to_string(),
         );
         page.line("quorate_maintenance_blocked", "", &u8::from(metrics.needs_person).to_string());
+        page.line("quorate_maintenance_paused", "", &u8::from(metrics.is_paused).to_string());
         for chore in Chore::ALL {
             // Prometheus reserves the label `job`.
-            let labels = match chore {
-                Chore::Replace => "task=\"replace\"",
-                Chore::Renew => "task=\"renew\"",
-                Chore::Defrag => "task=\"defrag\"",
-                Chore::Reboot => "task=\"reboot\"",
-            };
+            let labels = &format!("task=\"{}\"", chore.word());
             let total = |counts: &BTreeMap<Chore, u64>| counts.get(&chore).unwrap_or(&0).to_string();
             page.line("quorate_maintenance_pending", labels, &u8::from(metrics.pending.contains(&chore)).to_string());
             page.line("quorate_maintenance_successes_total", labels, &total(&metrics.successes));
@@ -260,7 +258,11 @@ impl Metrics {
                 result.check.name(),
                 result.check.severity().word()
             );
-            self.line("quorate_drift_finding", &labels, &own.count().to_string());
+            self.line("quorate_drift_finding", &labels, &own.clone().count().to_string());
+            if own.clone().all(|finding| drift.is_muted(finding)) {
+                self.head("quorate_drift_finding_muted", "The run in progress explains these findings (always 1).");
+                self.line("quorate_drift_finding_muted", &labels, "1");
+            }
         }
         self.head("quorate_drift_checks", "Number of individual checks in the last drift check, by outcome.");
         let word_of = |outcome: &Outcome| match outcome {

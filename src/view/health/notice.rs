@@ -6,6 +6,9 @@ use time::{Duration, OffsetDateTime};
 
 use crate::drift::change::{Change, Key, Sight};
 use crate::drift::{Drift, Finding, Severity};
+use crate::plan::unattended::Chore;
+use crate::units::{ClusterName, Timestamp};
+use crate::view::fleet::{Outcome, Row};
 use crate::view::health::drift::{headline, subject};
 use crate::view::output::{Output, Reachability};
 
@@ -116,6 +119,52 @@ fn alert_json(cluster: &str, alert: &Alert<'_>, until: OffsetDateTime) -> Value 
             })
         }
     }
+}
+
+/// What has become of a job of `maintain`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct JobNotice {
+    pub cluster: ClusterName,
+    /// `None` if it is about the cluster as a whole.
+    pub task: Option<Chore>,
+    pub outcome: Outcome,
+    text: String,
+}
+
+impl JobNotice {
+    pub fn new(task: Option<Chore>, row: &Row) -> Self {
+        let detail = row.error.as_ref().map_or(&row.detail, |error| &error.seen).trim_end_matches('.');
+        let text = match (task, row.outcome) {
+            (Some(task), Outcome::Failed | Outcome::Refused | Outcome::Interrupted) => {
+                format!("Cluster {}: {} {}: {detail}.", row.cluster, task.noun(), row.outcome.word())
+            }
+            _ => format!("Cluster {}: {detail}.", row.cluster),
+        };
+        Self { cluster: row.cluster.clone(), task, outcome: row.outcome, text }
+    }
+}
+
+pub(crate) fn job_json(JobNotice { cluster, task, outcome, text }: &JobNotice, at: Timestamp) -> Value {
+    Output::Maintenance { cluster, at, text, task: *task, outcome: *outcome }.to_value()
+}
+
+/// Renders one alert, which Alertmanager resolves at `ends_at`.
+pub(crate) fn job_alert_json(notice: &JobNotice, ends_at: Timestamp) -> Value {
+    let severity = match notice.outcome {
+        Outcome::Failed => Severity::Critical.word(),
+        Outcome::Refused | Outcome::Blocked => Severity::Warning.word(),
+        _ => "info",
+    };
+    let mut labels = json!({
+        "alertname": "QuorateMaintenance",
+        "cluster": notice.cluster,
+        "outcome": notice.outcome,
+        "severity": severity,
+    });
+    if let Some(task) = notice.task {
+        labels["task"] = json!(task);
+    }
+    json!({ "labels": labels, "annotations": { "summary": notice.text }, "endsAt": ends_at })
 }
 
 fn timestamp(at: OffsetDateTime) -> String {

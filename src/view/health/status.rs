@@ -42,6 +42,9 @@ fn render(status: &Status, verbose: bool, style: Style) -> String {
         write_row(&mut page, "version", &versions(status));
         write_row(&mut page, "revision", &status.revision.map(|revision| grouped(revision.0)).unwrap_or_default());
     }
+    for hold in &status.holds {
+        write_row(&mut page, if hold.is_pause() { "paused" } else { "reserved" }, &hold.to_string());
+    }
     // A cause already says why the checks that depend on it are unknown.
     if verbose || status.causes.is_empty() {
         by_reason(status.unknown.iter()).iter().for_each(|line| write_row(&mut page, "unknown", line));

@@ -204,6 +204,9 @@ fn write_changes(page: &mut Page, plan: &Plan) {
     if plan.declared.certificates.is_some() && plan.steps().any(|step| matches!(step.action, Action::CreateMember(_))) {
         write_attribute(page, 2, "+", "tls", "certificates from ca_cert for each new member");
     }
+    for text in super::hooks::before_job(plan) {
+        write_attribute(page, 2, "!", "hook", &text);
+    }
     write_options(page, 2, plan.steps());
 }
 

@@ -21,6 +21,12 @@ pub(super) fn of_steps(steps: &[&Step]) -> Vec<String> {
     fullest.into_iter().flatten().map(describe).collect()
 }
 
+pub(super) fn before_job(plan: &Plan) -> Vec<String> {
+    let calls = crate::plan::hooks::before_job(plan);
+    let first_member = calls.first().map(|(member, _)| *member);
+    calls.iter().filter(|(member, _)| Some(*member) == first_member).map(|(_, call)| describe(call)).collect()
+}
+
 pub(super) fn shared_hosts(steps: &[&Step]) -> Vec<String> {
     let mut lines = Vec::new();
     for step in steps {

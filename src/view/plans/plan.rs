@@ -122,6 +122,7 @@ pub(in crate::view) fn change_summary(plan: &Plan) -> String {
             changes(|action| !action.only_starts() && action.from == action.to),
             if plan.kind == Kind::Reboot { "to reboot" } else { "to restart" },
         ),
+        (tally(|action| usize::from(matches!(action, Action::EndTurn { .. }))), "to put back into service"),
         (tally(|action| tools::members(tools::of_action(action)).len()), "to get other tools"),
     ]
     .into_iter()
@@ -166,6 +167,7 @@ fn write_head(page: &mut Page, plan: &Plan) {
 pub(in crate::view) fn title(plan: &Plan) -> String {
     let summary = &plan.summary;
     match (&plan.kind, &summary.from) {
+        (Kind::Restart, _) if plan.only_ends_turns() => format!("Cluster {}: finish interrupted turns", plan.cluster),
         (Kind::Restart, _) => format!("Cluster {}: restart at {}", plan.cluster, summary.to),
         (Kind::Reboot, _) => format!("Cluster {}: reboot the hosts", plan.cluster),
         (Kind::Defrag, _) => format!("Cluster {}: defragment at {}", plan.cluster, summary.to),

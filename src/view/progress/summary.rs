@@ -47,6 +47,8 @@ pub struct RunSummary {
     /// The run only starts members that were all down.
     #[serde(skip)]
     pub only_starts: bool,
+    #[serde(skip)]
+    pub(crate) only_ends_turns: bool,
     /// The run only brings back data for a recovery.
     #[serde(skip)]
     pub only_moves_back: bool,
@@ -143,6 +145,7 @@ impl RunSummary {
             only_starts: plan.kind.upgrades()
                 && plan.summary.from.as_ref() == Some(&plan.summary.to)
                 && plan.steps().any(|step| matches!(step.action, Action::StartTogether { .. })),
+            only_ends_turns: plan.only_ends_turns(),
             only_moves_back: plan.moves_back().is_some(),
             only_options: plan.changes_options_alone(),
             deletes_keys: plan.steps().any(|step| matches!(step.action, Action::DeleteV2Keys { .. })),
@@ -351,6 +354,7 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
     match &summary.ending {
         Some(Ending::Succeeded) => {
             let what = match summary.kind {
+                Kind::Restart if summary.only_ends_turns => "has all its members back in service".to_owned(),
                 Kind::Restart => "is restarted".to_owned(),
                 Kind::Reboot => "is healthy after the reboots".to_owned(),
                 Kind::Defrag => "is defragmented".to_owned(),
@@ -377,6 +381,9 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
         }
         Some(Ending::Held { before }) => {
             (Tone::Warn, format!("Paused after {took}, before {}: the spec sets hold_before.", named(*before)))
+        }
+        Some(Ending::Postponed { before, reason }) => {
+            (Tone::Warn, format!("Paused after {took}, before {}: {reason}.", named(*before)))
         }
         Some(Ending::WindowClosed { before }) => {
             (Tone::Warn, format!("Paused after {took}, before {}: the maintenance window has closed.", named(*before)))
@@ -471,6 +478,7 @@ fn write_outcome(page: &mut Page, summary: &RunSummary, verbose: bool) {
             row(page, "continue", &format!("run {again}, which continues past this point"));
             row(page, "roll back", &rollback_hint(summary));
         }
+        Some(Ending::Postponed { .. }) => row(page, "continue", &format!("later, run {}", summary.again.inline())),
         Some(Ending::WindowClosed { .. }) => {
             row(page, "continue", &format!("in the next window, run {}", summary.again.inline()));
         }

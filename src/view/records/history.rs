@@ -199,6 +199,9 @@ pub(in crate::view) fn describe_state(state: &RunState) -> (Tone, String) {
         RunState::Ended { ending: Ending::WindowClosed { before } } => {
             (Tone::Plain, format!("window closed before step {}", before.0))
         }
+        RunState::Ended { ending: Ending::Postponed { before, .. } } => {
+            (Tone::Plain, format!("postponed before step {}", before.0))
+        }
         RunState::Ended { ending: Ending::Held { before } } => (Tone::Warn, format!("paused before step {}", before.0)),
         RunState::Ended { ending: Ending::Interrupted { signal } } => (Tone::Warn, format!("interrupted by {signal}")),
         RunState::Ended { ending: Ending::Failed { step, reason, rolled_back, .. } } => {

@@ -203,6 +203,7 @@ fn plan(kind: Kind, basis: Basis, from: Option<&str>, to: &str) -> Plan {
         made_by: "0.1.0".to_owned(),
         kind,
         is_unattended: false,
+        ignores_window: false,
         reboots_if_required: false,
         corrects_voters: false,
         corrected_at_start: Vec::new(),

@@ -1,10 +1,14 @@
 //! `quorate maintain`: does the maintenance that the spec allows, once or as a service.
 
+mod controls;
 mod round;
 mod service;
+mod visit;
 
 use std::net::SocketAddr;
+use std::sync::Mutex;
 
+pub(super) use self::controls::show_holds;
 use self::round::Round;
 use crate::cli::approve::ApprovalRequest;
 use crate::cli::fleet::args::FleetOptions;
@@ -14,14 +18,18 @@ use crate::cli::fleet::report;
 use crate::cli::prelude::*;
 use crate::cli::service::{parse_interval, parse_listen_address};
 use crate::journal::Ending;
-use crate::session::maintain::Cadence;
+use crate::plan::unattended::Cadence;
 use crate::units::Span;
 use crate::view::fleet::{FleetCommand, Outcome, fleet_json, fleet_text};
 use crate::view::upkeep::maintenance_line;
+use crate::watch::jobs::JobNotifier;
 
 /// Do the maintenance that is due, as far as the spec's maintenance block allows it.
 #[derive(Debug, Args)]
+#[command(args_conflicts_with_subcommands = true)]
 pub(in crate::cli) struct MaintainArgs {
+    #[command(subcommand)]
+    subcommand: Option<MaintainCommand>,
     /// Repeat at this interval, such as 5m, until SIGTERM. Also checks for drift, and sends its notifications.
     #[arg(long, value_name = "DURATION", value_parser = parse_interval, requires = "auto_approve")]
     every: Option<Span>,
@@ -34,6 +42,14 @@ pub(in crate::cli) struct MaintainArgs {
     fleet: FleetOptions,
 }
 
+subcommands! {
+    enum MaintainCommand {
+        Pause(controls::PauseArgs),
+        Resume(controls::ResumeArgs),
+        Dismiss(controls::DismissArgs),
+    }
+}
+
 impl Command for MaintainArgs {
     const EXAMPLES: &[Example] = &[
         example("quorate maintain", "Plan what is due, and do it after approval."),
@@ -42,7 +58,14 @@ impl Command for MaintainArgs {
     const DOES_WORK: bool = true;
 
     fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
-        invocation.on_spec(&self.run.declared, |context| run(self, context))
+        match &self.subcommand {
+            Some(subcommand) => subcommand.run(invocation),
+            None => invocation.on_spec(&self.run.declared, |context| run(self, context)),
+        }
+    }
+
+    fn subcommand_examples(path: &str) -> &'static [Example] {
+        MaintainCommand::examples(path)
     }
 }
 
@@ -62,7 +85,12 @@ fn run(args: &MaintainArgs, context: &Context) -> Result<Exit, Failure> {
         signals: driver.listen()?,
         driver,
         request: ApprovalRequest::new("maintain", [], &args.run),
-        cadence: if args.every.is_some() { Cadence::Service } else { Cadence::Once },
+        cadence: match args.every {
+            Some(_) => Cadence::Service,
+            None if args.run.auto_approve => Cadence::Once,
+            None => Cadence::Attended,
+        },
+        notifier: Mutex::new(JobNotifier::new(args.every.unwrap_or_default())),
         is_fleet,
     };
     if let Some(every) = args.every {
@@ -70,7 +98,7 @@ fn run(args: &MaintainArgs, context: &Context) -> Result<Exit, Failure> {
     }
 
     let screen = &context.screen;
-    let rows = report::show_details(screen, round.run(&fleet).into_iter().map(round::Visit::into_report).collect());
+    let rows = report::show_details(screen, round.run(&fleet).into_iter().map(visit::Visit::into_report).collect());
     // The table shortens its details, and an error has been shown in full.
     let has_line = |outcome| {
         if is_fleet {

@@ -1,96 +1,69 @@
 //! One round of maintenance: checks the clusters in parallel, and then changes them one at a time, so that two runs never meet on
 //! a shared host.
 
+use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
+use super::visit::Visit;
 use crate::cli::approve::ApprovalRequest;
 use crate::cli::fleet::driver::{Driver, READS};
 use crate::cli::fleet::report::Report;
+use crate::cli::fleet::sweep::show_troubles;
 use crate::cli::frontend::TerminalFrontend;
 use crate::cli::prelude::*;
 use crate::cli::signals::Signals;
 use crate::journal::Ending;
-use crate::plan::unattended::{Agenda, Chore, DueChore, Hindrance};
+use crate::plan::rules::PlanRule;
+use crate::plan::unattended::{Agenda, Cadence, Chore, Delay, DueChore};
 use crate::session::Session;
 use crate::session::fleet::waves::Skip;
 use crate::session::fleet::{Fleet, Selected, pool};
 use crate::session::frontend::Frontend as _;
-use crate::session::maintain::{Cadence, MaintenanceCheck};
+use crate::session::maintain::MaintenanceCheck;
 use crate::view::fleet::{Outcome, Row};
+use crate::view::health::notice::JobNotice;
 use crate::view::upkeep::maintenance_row;
+use crate::watch::jobs::JobNotifier;
 
 pub(super) struct Round<'a> {
     pub driver: Driver<'a>,
     pub signals: Signals,
     pub request: ApprovalRequest,
     pub cadence: Cadence,
+    pub notifier: Mutex<JobNotifier>,
     pub is_fleet: bool,
 }
 
-/// What a round finds and does in one cluster.
-pub(super) struct Visit<'f> {
-    pub selected: &'f Selected,
-    check: MaintenanceCheck,
-    pub done: Vec<DueChore>,
-    pub failed: Vec<Chore>,
-    /// Set if something has gone wrong, or the cluster was skipped.
-    report: Option<Report>,
-}
-
-impl Visit<'_> {
-    fn agenda(&self) -> Option<&Agenda> {
-        match &self.check {
-            MaintenanceCheck::Agenda(agenda) => Some(agenda),
-            MaintenanceCheck::NotDeclared | MaintenanceCheck::RunUnderWay { .. } => None,
-        }
-    }
-
-    fn due(&self, chore: Chore) -> Option<&DueChore> {
-        self.agenda()?.due.iter().find(|due| due.chore == chore)
-    }
-
-    pub fn pending(&self) -> Vec<Chore> {
-        let needed = self.agenda().into_iter().flat_map(|agenda| agenda.due.iter().chain(&agenda.waiting));
-        needed.filter(|due| !self.done.contains(due)).map(|due| due.chore).collect()
-    }
-
-    /// Whether the same chore may go wrong in the clusters of later waves, as after a bad patch.
-    fn holds_later_waves(&self, chore: Chore) -> bool {
-        let is_warning = |hindrance: &Hindrance| match hindrance {
-            Hindrance::FailedBefore { chore: failed, .. } => *failed == chore,
-            Hindrance::Fault { .. } | Hindrance::NotServing(_) => chore == Chore::Reboot,
-            _ => false,
-        };
-        self.failed.contains(&chore) || self.agenda().is_some_and(|agenda| agenda.hindrances.iter().any(is_warning))
-    }
-
-    pub fn into_report(self) -> Report {
-        let row = || maintenance_row(&self.selected.cluster.name, &self.done, &self.check);
-        let mut report = self.report.unwrap_or_else(|| Report::new(row(), String::new()));
-        report.row.wave = self.selected.wave.0;
-        report
-    }
+/// What has become of a chore that was due.
+enum Attempt {
+    NoLongerDue,
+    Done(DueChore),
+    /// Nothing is wrong, and the rest is tried again in the next round.
+    Yielded(DueChore, Delay),
+    Failed(Box<Report>),
 }
 
 impl Round<'_> {
     /// The most urgent chore is done in all clusters before the next one begins.
     pub fn run<'f>(&self, fleet: &'f Fleet) -> Vec<Visit<'f>> {
         let selected: Vec<&Selected> = fleet.clusters.iter().collect();
-        let mut visits = pool::each(&selected, self.driver.parallelism(READS), |selected| self.check(fleet, selected));
+        let mut visits = pool::each(&selected, self.driver.parallelism(READS), |selected| {
+            let mut visit = Visit::new(selected);
+            self.check(fleet, &mut visit);
+            visit
+        });
         visits.sort_by_key(|visit| visit.selected.wave);
         for chore in Chore::ALL {
             let mut blocker: Option<&Selected> = None;
             for visit in &mut visits {
-                // A repair and a renewal cannot wait for another cluster.
-                let waits = matches!(chore, Chore::Defrag | Chore::Reboot);
-                let earlier = blocker.filter(|blocker| waits && blocker.wave < visit.selected.wave);
-                let skip = earlier.map(|earlier| Skip::EarlierWave(earlier.cluster.name.clone()));
-                self.visit(fleet, visit, chore, skip);
+                let earlier = blocker.filter(|blocker| blocker.wave < visit.selected.wave);
+                self.visit(fleet, visit, chore, earlier);
                 if visit.holds_later_waves(chore) {
                     blocker = blocker.or(Some(visit.selected));
                 }
             }
         }
+        visits.iter().for_each(|visit| self.notify_of_rest(visit));
         visits
     }
 
@@ -103,78 +76,139 @@ impl Round<'_> {
         context
     }
 
-    fn check<'f>(&self, fleet: &Fleet, selected: &'f Selected) -> Visit<'f> {
-        let (name, session) = (&selected.cluster.name, fleet.session(selected));
-        let mut visit = Visit {
-            selected,
-            check: MaintenanceCheck::NotDeclared,
-            done: Vec::new(),
-            failed: Vec::new(),
-            report: None,
-        };
+    fn check(&self, fleet: &Fleet, visit: &mut Visit<'_>) {
+        let (name, session) = (&visit.selected.cluster.name, fleet.session(visit.selected));
         if let Some(signal) = self.signals.requested() {
-            visit.report = Some(Report::new(Row::of_skip(name, &Skip::Signal(signal)), String::new()));
-            return visit;
+            visit.report.get_or_insert_with(|| Report::new(Row::of_skip(name, &Skip::Signal(signal)), String::new()));
+            return;
         }
         let checking =
             async { session.check_maintenance(self.cadence).await.map_err(|error| session_failure(error, &session)) };
         match self.driver.run(checking) {
-            Ok(check) => visit.check = check,
+            Ok(check) => visit.check = Some(check),
             Err(failure) => {
-                visit.report = Some(Report::of_failure(name, failure, &self.context_of(selected), &session.sensitive))
+                let context = self.context_of(visit.selected);
+                visit.check = None;
+                visit.report = Some(Report::of_failure(name, failure, &context, &session.sensitive));
             }
         }
-        visit
     }
 
-    fn visit(&self, fleet: &Fleet, visit: &mut Visit<'_>, chore: Chore, skip: Option<Skip>) {
-        // A refusal has changed nothing, so it does not keep the other chores from being done.
-        let has_failed = visit.report.as_ref().is_some_and(|report| report.row.outcome == Outcome::Failed);
-        let Some(due) = visit.due(chore).filter(|_| !has_failed).cloned() else { return };
+    /// `earlier` is a cluster of an earlier wave that still needs the chore.
+    fn visit(&self, fleet: &Fleet, visit: &mut Visit<'_>, chore: Chore, earlier: Option<&Selected>) {
+        let Some(due) = visit.due(chore) else { return };
         let name = &visit.selected.cluster.name;
-        if let Some(skip) = self.signals.requested().map(Skip::Signal).or(skip) {
+        let wave = earlier.filter(|_| due.waits_for_earlier_waves());
+        let wave = wave.map(|earlier| Skip::EarlierWave(earlier.cluster.name.clone()));
+        if let Some(skip) = self.signals.requested().map(Skip::Signal).or(wave) {
             visit.report.get_or_insert_with(|| Report::new(Row::of_skip(name, &skip), String::new()));
             return;
         }
-        let (mut session, context) = (fleet.session(visit.selected), self.context_of(visit.selected));
-        if let Err(failure) = self.driver.run(Box::pin(self.perform(&context, &mut session, due, visit))) {
-            visit.failed.push(chore);
-            visit.report = Some(Report::of_failure(name, failure, &context, &session.sensitive));
+        let row_of = |done: &[DueChore], agenda| maintenance_row(name, done, &MaintenanceCheck::Agenda(agenda));
+        match self.attempt(fleet, visit, chore) {
+            Attempt::NoLongerDue => {}
+            Attempt::Done(done) => {
+                self.notify(visit, Some(chore), &row_of(std::slice::from_ref(&done), Agenda::default()));
+                visit.done.push(done);
+                if chore == Chore::Finish {
+                    // The other chores have waited for this one.
+                    self.check(fleet, visit);
+                }
+            }
+            Attempt::Yielded(rest, delay) => {
+                let waiting = vec![(rest.clone(), delay.clone())];
+                self.notify(visit, Some(chore), &row_of(&[], Agenda { waiting, ..Agenda::default() }));
+                if rest.members.is_empty() {
+                    // The run may have yielded after the hooks that take a member out of service.
+                    self.check(fleet, visit);
+                    self.visit(fleet, visit, Chore::Finish, None);
+                }
+                visit.postpone(rest, delay);
+            }
+            Attempt::Failed(report) => {
+                self.notify(visit, Some(chore), &report.row);
+                visit.failed.push(chore);
+                if chore == Chore::Finish && report.row.outcome == Outcome::Failed && report.row.error.is_none() {
+                    // Nothing has changed: the turn is still owed.
+                    visit.keep_owed();
+                } else {
+                    visit.report = Some(*report);
+                }
+            }
         }
+    }
+
+    fn attempt(&self, fleet: &Fleet, visit: &mut Visit<'_>, chore: Chore) -> Attempt {
+        let (mut session, context) = (fleet.session(visit.selected), self.context_of(visit.selected));
+        self.driver.run(Box::pin(self.perform(&context, &mut session, chore, visit))).unwrap_or_else(|failure| {
+            let report = Report::of_failure(&session.cluster.name, failure, &context, &session.sensitive);
+            Attempt::Failed(Box::new(report))
+        })
     }
 
     async fn perform(
         &self,
         context: &Context,
         session: &mut Session,
-        due: DueChore,
+        chore: Chore,
         visit: &mut Visit<'_>,
-    ) -> Result<(), Failure> {
+    ) -> Result<Attempt, Failure> {
         session.lock_wait.stop = Some(self.signals.stop());
         session::lock_for_run(context, session, self.request.command)?;
         let terminal = TerminalFrontend::new(context, session, Some(&self.request)).with_signals(&self.signals);
-        let planned = match terminal
-            .show_planning(async |events| session.plan_chore(due.chore, self.cadence, events).await)
-            .await?
-        {
-            Ok(planned) => planned,
-            Err(agenda) => {
-                visit.check = MaintenanceCheck::Agenda(agenda);
-                return Ok(());
-            }
-        };
+        let (planned, agenda) =
+            terminal.show_planning(async |events| session.plan_chore(chore, self.cadence, events).await).await?;
+        visit.check = Some(MaintenanceCheck::Agenda(agenda));
+        let (Some(planned), Some(due)) = (planned, visit.due(chore).cloned()) else { return Ok(Attempt::NoLongerDue) };
         let (plan, started) = (planned.plan.clone(), Instant::now());
-        match (session.apply_once(planned, &terminal).await?, &mut visit.check) {
-            (Ending::Succeeded, _) => visit.done.push(due),
-            (Ending::WindowClosed { .. }, MaintenanceCheck::Agenda(agenda)) => {
-                agenda.waiting.push(DueChore { members: Vec::new(), ..due });
-                agenda.waiting.extend(agenda.due.extract_if(.., |later| later.chore > due.chore));
+        let rest = DueChore::new(chore, Vec::new());
+        Ok(match session.apply_once(planned, &terminal).await {
+            Ok(Ending::Succeeded) => Attempt::Done(due),
+            Ok(Ending::WindowClosed { .. }) => Attempt::Yielded(rest, Delay::Window),
+            Ok(Ending::Postponed { reason, .. }) => Attempt::Yielded(rest, Delay::Postponed { reason }),
+            Ok(ending) => {
+                Attempt::Failed(Box::new(Report::new(Row::of_run(&plan, &ending, started.elapsed()), String::new())))
             }
-            (ending, _) => {
-                visit.failed.push(due.chore);
-                visit.report = Some(Report::new(Row::of_run(&plan, &ending, started.elapsed()), String::new()));
+            // A repair or an urgent renewal that is vetoed needs a person.
+            Err(failure) if let Some(reason) = veto_in(&failure).filter(|_| due.waits_for_earlier_waves()) => {
+                Attempt::Yielded(due, Delay::Postponed { reason })
             }
-        }
-        Ok(())
+            Err(failure) => return Err(failure),
+        })
     }
+
+    /// A person at the terminal needs no notification.
+    fn notify(&self, visit: &Visit<'_>, task: Option<Chore>, row: &Row) {
+        if self.cadence != Cadence::Attended {
+            let mut notifier = self.notifier.lock().unwrap_or_else(PoisonError::into_inner);
+            let sending = notifier.notify(&visit.selected.drift, JobNotice::new(task, row));
+            show_troubles(&self.driver.runtime.block_on(sending), &self.driver.context.screen);
+        }
+    }
+
+    /// Notifies of what is left to a person, and resolves the alerts that no longer apply.
+    fn notify_of_rest(&self, visit: &Visit<'_>) {
+        let row = match (&visit.check, &visit.report) {
+            (None, Some(report)) => report.row.clone(),
+            (Some(MaintenanceCheck::Agenda(Agenda { hindrances, .. })), _) => {
+                let agenda = Agenda { hindrances: hindrances.clone(), ..Agenda::default() };
+                maintenance_row(&visit.selected.cluster.name, &[], &MaintenanceCheck::Agenda(agenda))
+            }
+            _ => visit.row(),
+        };
+        match row.outcome {
+            // Nothing new is known.
+            Outcome::Skipped => return,
+            Outcome::Blocked | Outcome::Failed | Outcome::Refused => self.notify(visit, None, &row),
+            _ => {}
+        }
+        let mut notifier = self.notifier.lock().unwrap_or_else(PoisonError::into_inner);
+        let sending = notifier.end_round(&visit.selected.drift, &visit.selected.cluster.name);
+        show_troubles(&self.driver.runtime.block_on(sending), &self.driver.context.screen);
+    }
+}
+
+fn veto_in(failure: &Failure) -> Option<String> {
+    let Failure::Refused { refusals, .. } = failure else { return None };
+    refusals.iter().find(|refusal| refusal.is(PlanRule::NotVetoed)).map(|veto| veto.seen.clone())
 }

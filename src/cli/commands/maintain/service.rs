@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 use std::sync::PoisonError;
 use std::sync::mpsc::{SyncSender, sync_channel};
 
-use super::round::{Round, Visit};
+use super::round::Round;
+use super::visit::Visit;
 use crate::cli::fleet::report::{self, Report};
 use crate::cli::fleet::sweep::{show_troubles, sweep_quietly};
 use crate::cli::prelude::*;
@@ -82,6 +83,7 @@ fn publish(visits: Vec<Visit<'_>>, board: &MaintenanceBoard) -> Vec<Report> {
             *metrics.failures.entry(*chore).or_default() += 1;
         }
         metrics.pending = visit.pending();
+        metrics.is_paused = visit.is_paused();
         metrics.checked_at = Some(Timestamp::now());
         let report = visit.into_report();
         metrics.needs_person = matches!(report.row.outcome, Outcome::Blocked | Outcome::Refused | Outcome::Failed);

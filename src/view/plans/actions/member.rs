@@ -124,3 +124,15 @@ pub(super) fn stop_all(plan: &Plan, members: &[MemberName], timeout: Span) -> De
         ..Description::default()
     }
 }
+
+pub(super) fn end_turn(member: &MemberName, hooks: &[crate::plan::model::HookCall]) -> Description {
+    Description {
+        verb: "finish",
+        object: member.to_string(),
+        summary: format!("finish the turn of {member}"),
+        headline: format!("{member}: wait until it serves, and run the hooks that its turn has left"),
+        details: hooks.iter().map(|call| ("hook", crate::view::plans::hooks::describe(call))).collect(),
+        marker: Some(Marker::Changes),
+        ..Description::default()
+    }
+}

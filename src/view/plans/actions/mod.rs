@@ -89,6 +89,7 @@ pub(in crate::view) fn describe(plan: &Plan, action: &Action) -> Description {
         Action::Compact { revision, within } => space::compact(*revision, *within),
         Action::Defragment(action) => space::defragment(action),
         Action::DisarmNoSpace { quotas } => space::disarm(quotas),
+        Action::EndTurn { member, hooks } => member::end_turn(member, hooks),
 
         Action::ReadyData { id, members } => replacement::stage_rollback_points(plan, id.as_deref(), members),
         Action::LayRestored(action) => replacement::stage_backup(plan, action),

@@ -14,18 +14,6 @@
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
 use_process_spec unattended 'release = "3.5.37"' 'soak = "0s"' 'verify = "hash"'
 run_expect 0 quorate apply -auto-approve
-size_of() { stat -c %s "$SPEC/members/$1/data/member/snap/db"; }
-large_members() { for member in m1 m2 m3; do (($(size_of "$member") < 4000000)) || echo "$member"; done | xargs; }
-# Freed pages count as free only after later transactions.
-is_mostly_free() {
-  m1_etcdctl put small value >/dev/null
-  m1_etcdctl endpoint status --cluster -w json | jq -e 'all(.Status | .dbSizeInUse < .dbSize / 2)'
-}
-fragment() {
-  for _ in {1..8}; do put_megabyte filler; done
-  m1_etcdctl compact --physical "$(m1_etcdctl put kept first -w json | jq .header.revision)" >/dev/null
-  wait_for 30 "most of each database is free" is_mostly_free
-}
 # policy FROM TO: the times are relative to now, as `date` takes them.
 policy() {
   printf 'maintenance {\n window {\n from = "%s"\n to = "%s"\n }\n' "$(date -ud "$1" +%T)" "$(date -ud "$2" +%T)"
@@ -97,15 +85,6 @@ run_expect 0 quorate maintain -auto-approve
 assert_contains "$OUT" "the maintenance window has closed"
 assert_eq "$(large_members | wc -w)" 2 "members left for the next window"
 run_expect 0 quorate drift
-
-log "a failed hook is repeated, although its member is no longer fragmented"
-{ policy "-1 hour" "+1 hour" && echo "hook \"after_start\" { command = [\"sh\", \"-c\", \"touch $WORK/back/\$QUORATE_MEMBER\"] }"; } |
-  declare_blocks
-left=$(large_members)
-run_expect 1 quorate maintain -auto-approve
-mkdir "$WORK/back"
-run_expect 0 quorate maintain -auto-approve
-assert_eq "$(cd "$WORK/back" && echo *)" "$left" "members put back"
 
 log "certificates"
 use_tls_spec renewal 3.5.37

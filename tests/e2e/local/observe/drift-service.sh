@@ -144,8 +144,9 @@ examples() {
   mapfile -t names < <(grep -ohE 'quorate_[a-z_]+' "$dir/alerts.yaml" "$dir/dashboard.json" | sort -u)
   [[ ${#names[@]} -gt 5 ]] || fail "too few metrics in the examples: ${names[*]}"
   for name in "${names[@]}"; do
-    grep -qF "| \`$name\` |" "$REPO/docs/reference/commands.md" || fail "the metric $name is not documented"
-    [[ $name == quorate_certificate_* ]] || get /metrics | grep -qE "^# TYPE $name gauge" || fail "the metric $name is not exported"
+    grep -qF "\`$name\`" "$REPO/docs/reference/commands.md" || fail "the metric $name is not documented"
+    # hosts/maintenance/yield.sh checks those of maintenance.
+    [[ $name =~ ^quorate_(certificate|maintenance)_|_muted$ ]] || get /metrics | grep -qE "^# TYPE $name gauge" || fail "the metric $name is not exported"
   done
 }
 

@@ -44,11 +44,17 @@ s/for: 1h/for: 59m/
 s/for: 1h/for: 61m/
 s/{severity="critical"} > 0 unless.*/{severity="critical"} > 0/
 s/{severity="warning"} > 0 unless.*/{severity="warning"} > 0/
-/="critical"} > 0/s/unless on (cluster)/unless on ()/
-/="warning"} > 0/s/unless on (cluster)/unless on ()/
-/="critical"} > 0/s/unless on (cluster)/unless/
-/="critical"} > 0/s/way == 1/way == 0/
-/="warning"} > 0/s/way == 1/way == 0/
+/="critical"} > 0/s/unless/unless on (cluster)/
+/="warning"} > 0/s/unless/unless on (cluster)/
+/="critical"} > 0/s/muted == 1/muted == 0/
+/="warning"} > 0/s/muted == 1/muted == 0/
+s/blocked == 1/blocked >= 0/
+s/for: 15m/for: 16m/
+s/> 12 \*/>= 12 */
+s/pending == 1/pending >= 0/
+s/for: 8d/for: 7d/
+s/paused == 1/paused >= 0/
+s/for: 6h/for: 7h/
 s/{severity="critical"} > 0/{severity="critical"} >= 0/
 s/{severity="warning"} > 0/{severity="warning"} > 2/
 s/finding{severity="warning"} > 0/finding > 0/

@@ -1,0 +1,88 @@
+//! What one round of maintenance finds and does in one cluster.
+
+use crate::cli::fleet::report::Report;
+use crate::plan::unattended::{Agenda, Chore, Delay, DueChore, Hindrance};
+use crate::session::fleet::Selected;
+use crate::session::maintain::MaintenanceCheck;
+use crate::view::fleet::{Outcome, Row};
+use crate::view::upkeep::maintenance_row;
+
+pub(super) struct Visit<'f> {
+    pub selected: &'f Selected,
+    /// `None` if the cluster could not be checked.
+    pub check: Option<MaintenanceCheck>,
+    pub done: Vec<DueChore>,
+    pub failed: Vec<Chore>,
+    /// Set if something has gone wrong, or the cluster was skipped.
+    pub report: Option<Report>,
+}
+
+impl<'f> Visit<'f> {
+    pub fn new(selected: &'f Selected) -> Self {
+        Self { selected, check: None, done: Vec::new(), failed: Vec::new(), report: None }
+    }
+
+    fn agenda(&self) -> Option<&Agenda> {
+        match self.check.as_ref()? {
+            MaintenanceCheck::Agenda(agenda) | MaintenanceCheck::RunUnderWay { agenda, .. } => Some(agenda),
+            MaintenanceCheck::NotDeclared => None,
+        }
+    }
+
+    pub fn due(&self, chore: Chore) -> Option<&DueChore> {
+        // A refusal has changed nothing, so it does not keep the other chores from being done.
+        let has_failed = self.report.as_ref().is_some_and(|report| report.row.outcome == Outcome::Failed);
+        match &self.check {
+            Some(MaintenanceCheck::Agenda(agenda)) if !has_failed => agenda.due.iter().find(|due| due.chore == chore),
+            _ => None,
+        }
+    }
+
+    /// Returns the chores that are needed and not done.
+    pub fn pending(&self) -> Vec<Chore> {
+        let Some(agenda) = self.agenda() else { return Vec::new() };
+        let due = agenda.due.iter().filter(|due| !self.done.contains(due));
+        due.chain(agenda.waiting.iter().map(|(waiting, _)| waiting)).map(|due| due.chore).collect()
+    }
+
+    pub fn is_paused(&self) -> bool {
+        self.agenda().is_some_and(|agenda| !agenda.pauses.is_empty())
+    }
+
+    /// Whether the chore is still to be done here, or may be. A later wave must not be the first to try it.
+    pub fn holds_later_waves(&self, chore: Chore) -> bool {
+        let is_unknown = self.check.is_none() && self.selected.cluster.maintenance.is_some();
+        is_unknown || self.pending().contains(&chore) || self.agenda().is_some_and(|agenda| agenda.is_held_back(chore))
+    }
+
+    /// Records that the rest of a chore has to wait.
+    pub fn postpone(&mut self, rest: DueChore, delay: Delay) {
+        let Some(MaintenanceCheck::Agenda(agenda)) = &mut self.check else { return };
+        agenda.due.retain(|due| due.chore != rest.chore);
+        agenda.waiting.push((rest, delay));
+    }
+
+    /// Records that the turns that were to be finished are still owed.
+    pub fn keep_owed(&mut self) {
+        let Some(MaintenanceCheck::Agenda(agenda)) = &mut self.check else { return };
+        agenda.due.clear();
+        agenda.hindrances.extend(agenda.settled.drain(..).map(Hindrance::Owed));
+    }
+
+    /// Describes what is done and what is left, apart from anything that has gone wrong.
+    pub fn row(&self) -> Row {
+        let check = self.check.as_ref().unwrap_or(&MaintenanceCheck::NotDeclared);
+        maintenance_row(&self.selected.cluster.name, &self.done, check)
+    }
+
+    pub fn into_report(self) -> Report {
+        let row = self.row();
+        let mut report = match self.report {
+            // What needs a person matters more than that the rest waits for another wave.
+            Some(report) if report.row.outcome != Outcome::Skipped || row.outcome != Outcome::Blocked => report,
+            _ => Report::new(row, String::new()),
+        };
+        report.row.wave = self.selected.wave.0;
+        report
+    }
+}

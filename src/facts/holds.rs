@@ -1,0 +1,129 @@
+//! The ways in which a person or another tool says "not now" to unattended work.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::inventory::{HostFacts, Inventory};
+use crate::units::{MemberName, Timestamp, whole_second};
+
+/// A file that pauses unattended work on its host. `probe/main.sh` reads it.
+pub(crate) const PAUSE_FILE: &str = "/etc/quorate/pause";
+
+/// What `maintain pause` stores.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Pause {
+    /// `None` for the whole cluster.
+    pub member: Option<MemberName>,
+    pub reason: String,
+    pub who: String,
+    pub since: Timestamp,
+    /// `None` if it lasts until it is resumed.
+    pub until: Option<Timestamp>,
+}
+
+/// What `prepare-stop -reserve` stores: no other member may stop until then.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Reservation {
+    pub member: MemberName,
+    pub who: String,
+    pub until: Timestamp,
+}
+
+/// What keeps unattended work away from a member, or from all.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+#[serde(tag = "type", rename_all = "kebab-case")]
+pub(crate) enum Hold {
+    Pause(Pause),
+    Reservation(Reservation),
+    /// The member's host has /etc/quorate/pause. The reason is its first line.
+    PauseFile {
+        member: MemberName,
+        reason: String,
+    },
+    /// Another process than etcd has the member's data open.
+    DataOpen {
+        member: MemberName,
+        process: String,
+    },
+}
+
+impl Hold {
+    pub fn covers(&self, name: &MemberName) -> bool {
+        match self {
+            Self::Pause(pause) => pause.member.as_ref().is_none_or(|member| member == name),
+            // The reserved member may go down at any moment, so no other may.
+            Self::Reservation(_) => true,
+            Self::PauseFile { member, .. } | Self::DataOpen { member, .. } => member == name,
+        }
+    }
+
+    pub fn until(&self) -> Option<Timestamp> {
+        match self {
+            Self::Pause(pause) => pause.until,
+            Self::Reservation(reservation) => Some(reservation.until),
+            Self::PauseFile { .. } | Self::DataOpen { .. } => None,
+        }
+    }
+
+    pub fn is_pause(&self) -> bool {
+        matches!(self, Self::Pause(_) | Self::PauseFile { .. })
+    }
+
+    pub fn is_pause_of(&self, name: &MemberName) -> bool {
+        matches!(self, Self::Pause(pause) if pause.member.as_ref() == Some(name))
+    }
+}
+
+impl fmt::Display for Hold {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let until = self.until().map(|end| format!(" until {}", whole_second(&end.to_string()))).unwrap_or_default();
+        match self {
+            Self::Pause(Pause { member, reason, who, .. }) => {
+                let subject = member.as_ref().map_or("the cluster", MemberName::as_str);
+                write!(f, "{who} has paused {subject}{until} ({reason})")
+            }
+            Self::Reservation(Reservation { member, who, .. }) => {
+                write!(f, "{who} has reserved the stop of {member}{until}")
+            }
+            Self::PauseFile { member, reason } if reason.is_empty() => write!(f, "{PAUSE_FILE} pauses {member}"),
+            Self::PauseFile { member, reason } => write!(f, "{PAUSE_FILE} pauses {member} ({reason})"),
+            Self::DataOpen { member, process } => write!(f, "{process} has the data of {member} open"),
+        }
+    }
+}
+
+/// How a unit was taken out of service.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum OutOfService {
+    Stopped,
+    Disabled,
+    Masked,
+}
+
+impl HostFacts {
+    pub(crate) fn unit_out_of_service(&self) -> Option<OutOfService> {
+        let unit = self.unit.as_ref()?;
+        if unit.load_state == "masked" || unit.file_state.starts_with("masked") {
+            return Some(OutOfService::Masked);
+        }
+        if unit.file_state == "disabled" {
+            return Some(OutOfService::Disabled);
+        }
+        // A unit whose process has crashed is failed, or about to be restarted.
+        (unit.active_state == "inactive").then_some(OutOfService::Stopped)
+    }
+
+    pub(crate) fn pause_of(&self, member: &MemberName) -> Option<Hold> {
+        self.vitals.pause.clone().map(|reason| Hold::PauseFile { member: member.clone(), reason })
+    }
+}
+
+impl Inventory {
+    pub(crate) fn pause_files(&self) -> impl Iterator<Item = Hold> {
+        self.members.iter().filter_map(|view| view.host.known()?.pause_of(&view.name))
+    }
+}

@@ -1,0 +1,5 @@
+# Reports what a reboot would interrupt.
+main() {
+    report_activity
+    finish ok
+}
