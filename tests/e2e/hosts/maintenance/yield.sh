@@ -108,7 +108,7 @@ run_expect 1 quorate reboot -if-required -auto-approve
 assert_contains "$OUT" "was not rebooted: its host has a shutdown pending"
 assert_not_rebooted
 on_host h1 "shutdown -c && systemctl -q is-active etcd && rm /run/reboot-required /etc/quorate/pause"
-run_expect 0 quorate apply
+run_expect 0 quorate apply -auto-approve
 
 log "a damaged member whose unit a person has disabled is left alone"
 declare_policy </dev/null

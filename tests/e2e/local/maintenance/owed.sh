@@ -117,7 +117,7 @@ run_expect 0 quorate maintain resume
 
 log "the backups of runs leave the scheduled ones alone"
 declare_policy "-1 hour" "+2 hours" </dev/null
-sed -i 's/^ *verify *= var.verify/&\n    keep = 2/' "$SPEC/cluster.hcl"
+set_variable keep 2
 for _ in 1 2; do
   run_expect 0 quorate backup -json
   scheduled+=("$(jq -r 'select(.type == "backup").backup.id' <<<"$OUT")")
