@@ -161,8 +161,7 @@ impl Session {
     async fn drift_of(&self, Found { started_at, inventory, certificates }: &Found) -> Result<Drift, SessionError> {
         let releases = self.releases_in_cache(inventory).await?;
         let owed = self.owed().map_err(reason).transpose();
-        let memory =
-            self.load_memory(inventory, owed.as_ref().is_some_and(|owed| owed.as_ref().is_ok_and(Vec::is_empty)));
+        let memory = self.load_memory(inventory);
         if let Err(error) = self.track_dispute(inventory) {
             tracing::debug!(%error, "cannot record how the members differ");
         }
@@ -229,11 +228,11 @@ impl Session {
         Ok(found)
     }
 
-    fn load_memory(&self, inventory: &Inventory, is_nothing_owed: bool) -> Memory {
+    fn load_memory(&self, inventory: &Inventory) -> Memory {
         let newest_backup = newest_backup(inventory);
         // First, because only the next read reports a store that has gone away.
         let as_left = self.baseline();
-        let last_run = self.last_changing_run(is_nothing_owed).map_err(|error| error.explain().seen);
+        let last_run = self.last_changing_run().map_err(|error| error.explain().seen);
         // A store that has just failed is not waited for again.
         let log = match &newest_backup {
             Ok(_) => self.change_log().restorable().map_err(|error| error.advised()),
@@ -253,15 +252,15 @@ impl Session {
     }
 
     /// An unreadable run counts, because it could belong to this cluster and could have changed it.
-    fn last_changing_run(&self, is_nothing_owed: bool) -> Result<Option<LastRun>, SessionError> {
+    fn last_changing_run(&self) -> Result<Option<LastRun>, SessionError> {
         let under_way = run_under_way(&self.state)?;
         let newest = changing_runs(&self.state, &self.cluster.name)?.next();
         Ok(newest.map(|(id, run)| {
             let outcome = match run {
                 Ok(run) => match outcome(&run, under_way.as_deref() == Some(id.as_str())) {
                     RunOutcome::UnderWay => RunOutcome::UnderWay,
-                    // Routine work changes nothing that a person would have to accept.
-                    _ if is_nothing_owed && run.plan.as_ref().is_ok_and(is_routine) => RunOutcome::Succeeded,
+                    // Routine work changes nothing that a person would have to accept. The ledger has what it has left.
+                    _ if run.plan.as_ref().is_ok_and(is_routine) => RunOutcome::Succeeded,
                     outcome => outcome,
                 },
                 Err(error) => RunOutcome::Unreadable { reason: SessionError::from(error).explain().seen },

@@ -33,7 +33,7 @@ job_notified defrag failed || fail "no notification of the failure: $(<"$WORK/re
 later $((40 * DAY))
 run_expect 2 quorate maintain -auto-approve
 assert_eq "$(taken_out)" "$out" "members out of the balancer, 40 days later"
-run_expect 2 briefly drift
+run_expect 2 env -C "$SPEC" "$QUORATE" drift
 page_shows how-to/owed-work "quorate drift" '/^[0-9]+ checks/,$'
 other=$(large_members | cut -d' ' -f1)
 run_expect 1 quorate prepare-stop "$other"
