@@ -141,6 +141,12 @@ impl Diff {
         self.0.retain(|(aspect, _), _| is_wanted(*aspect));
         self
     }
+
+    /// Drops the comparisons that `is_removed` chooses by their aspect and member.
+    pub fn without(mut self, is_removed: impl Fn(Aspect, Option<&MemberName>) -> bool) -> Self {
+        self.0.retain(|(aspect, member), _| !is_removed(*aspect, member.as_ref()));
+        self
+    }
 }
 
 /// Whether the spec lets quorate edit the members' options.

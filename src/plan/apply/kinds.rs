@@ -121,6 +121,22 @@ impl<'a> Planned<'a> {
         let stage = Stage { plan, goes_ahead, is_emergency_start: kind == ChangeKind::Start };
         Self { kind, stage, after, checked: None }
     }
+
+    /// Whether the stage removes such a difference. This is all that is known if its result cannot be predicted.
+    pub fn removes(&self, aspect: Aspect, member: Option<&MemberName>) -> bool {
+        let plan = &self.stage.plan;
+        let restores_settings = |step: &Step| match &step.action {
+            Action::Member(action) => Some(&action.member) == member && action.settings.is_some(),
+            _ => false,
+        };
+        match aspect {
+            Aspect::Running => true,
+            // A rollback brings back what a member had before the upgrade, whatever else the spec declares by now.
+            Aspect::Options if plan.kind.rolls_back() => plan.steps().any(restores_settings),
+            Aspect::DataDir | Aspect::Membership if plan.kind.rolls_back() => false,
+            _ => self.kind.removes(aspect),
+        }
+    }
 }
 
 /// Plans one stage.

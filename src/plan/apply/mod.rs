@@ -10,8 +10,8 @@ use std::borrow::Cow;
 use kinds::{ChangeKind, Facts, Next, Planned, Planner};
 pub(crate) use past::{FormerName, Past};
 
+use crate::diff::Diff;
 use crate::diff::certificates::Observed;
-use crate::diff::{Aspect, Diff};
 use crate::plan::checks::min_members;
 use crate::plan::membership::{History, Replacements};
 use crate::plan::model::{Note, StageSubject};
@@ -151,15 +151,13 @@ fn plan_stages(
         let is_stopped = input.until.is_some()
             && planned.stage.plan.subject() == StageSubject::Version
             && *planned.stage.plan.goal() != input.cluster.version;
+        let remaining = diff.without(|aspect, member| planned.removes(aspect, member));
         plans.extend(planned.checked.map(|plan| Stage { plan, goes_ahead: true, is_emergency_start: false }));
         plans.push(planned.stage);
         match planned.after {
             _ if is_stopped => return Ok(Course { plans, remaining: Diff::default(), end: End::Stopped }),
             Some(after) => facts = after,
-            None => {
-                let remaining = diff.only(|aspect| aspect != Aspect::Running && !planned.kind.removes(aspect));
-                return Ok(Course { plans, remaining, end: End::Unforeseeable });
-            }
+            None => return Ok(Course { plans, remaining, end: End::Unforeseeable }),
         }
     }
     Err(leftovers::conflict(earlier.last().map(|backlog| &backlog.diff).into_iter()).into())

@@ -337,3 +337,16 @@ fn until_the_running_version_makes_every_change_before_the_upgrade() {
     assert!(plan.stop_at("3.5".parse().unwrap()));
     assert_eq!(plan.stages, [StageSubject::ServeTls, StageSubject::PeerTls, StageSubject::ClientTls]);
 }
+
+#[test]
+fn a_rollback_reports_the_settings_that_it_leaves() {
+    let half_upgraded = || editable("3.5.37", 3).runs("m1", "3.6.18");
+    let rollback = half_upgraded().apply(&[]).0.unwrap();
+    assert!(rollback.kind.rolls_back());
+    assert_eq!(rollback.differences_left, 0);
+
+    let rollback = half_upgraded().setting(SETTING, "50").apply(&[]).0.unwrap();
+    assert!(rollback.kind.rolls_back());
+    assert!(rollback.differences_left > 0);
+    assert!(rollback.warnings.iter().any(|warning| warning.is(PlanRule::SettingsAsDeclared)));
+}
