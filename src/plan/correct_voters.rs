@@ -13,7 +13,7 @@ use crate::plan::needs::{Gathered, Outcome};
 use crate::plan::pass::check_binaries_on_disk;
 use crate::plan::prelude::*;
 use crate::plan::steps::rolling;
-use crate::plan::{backup, data_swap, hooks, projection, stopped};
+use crate::plan::{backup, data_swap, projection, stopped};
 use crate::spec::listed;
 
 pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome {
@@ -85,10 +85,10 @@ pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome {
     Ok(finish(draft, input, findings))
 }
 
+/// No hook runs, because the cluster may have no quorum while a member is stopped.
 fn finish(draft: Draft, input: &Input<'_>, findings: Findings) -> Plan {
     let mut plan = draft.finish(input, &Survey::from_inventory(input.inventory), findings);
     plan.corrects_voters = true;
-    hooks::attach(&mut plan);
     plan
 }
 

@@ -24,6 +24,11 @@ const LAUNCHER: &str = "exec 2>&1; \
 /// Lets a living controller act on the timeout first, so that it reports the cause.
 const GRACE: Duration = Duration::from_secs(5);
 
+/// Returns for how long a hook can run without its controller. The launcher counts sleeps, which overrun on a busy host.
+pub(crate) fn max_duration(timeout: Duration) -> Duration {
+    (timeout + GRACE).mul_f32(1.1)
+}
+
 /// The output that is kept, counted from its end.
 const MAX_OUTPUT_BYTES: usize = 16 * 1024;
 

@@ -109,6 +109,9 @@ fn describe_agenda(done: &[DueChore], agenda: &Agenda) -> (Outcome, String) {
             Delay::Window => " for the window".to_owned(),
             Delay::Held(hold) => format!(", because {hold}"),
             Delay::HostBusy(obstacle) => format!(", because {obstacle}"),
+            Delay::OrphanedHook { ends_by } => {
+                format!(" until {ends_by}, because a hook of the killed run may still be at work")
+            }
             Delay::Postponed { reason } => format!(", because {reason}"),
             // The hindrances say why.
             Delay::OtherWork => continue,

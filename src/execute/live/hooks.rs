@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use crate::execute::environment::Turn;
 use crate::execute::prelude::*;
 use crate::execute::world::World;
+use crate::facts::holds::OutOfService;
 use crate::facts::inventory::{HostFacts, MemberFacts};
 use crate::host::{Host, HostError};
 use crate::journal::FailureCause;
@@ -24,7 +25,7 @@ pub(super) async fn run(world: &World, turn: &Turn<'_>, call: &HookCall) -> Perf
     let HookOutcome { exit, output } = launch(world, turn, call).await?;
     let failure = describe_failure(exit, call.hook.timeout);
     let interference = match &before {
-        Some(before) => before.find_interference(world, turn.member, call.hook.point).await,
+        Some(before) => before.find_interference(world, turn, call.hook.point).await,
         None => None,
     };
     let (what, todo, cause) = match (interference, failure) {
@@ -106,13 +107,16 @@ struct Before {
     facts: MemberFacts,
     /// A copy of its binary, because a package upgrade is both the commonest hook and the likeliest to replace it.
     saved_binary: Option<String>,
+    was_disabled: bool,
 }
 
 impl Before {
     async fn observe(world: &World, name: &MemberName) -> Result<Self, ExecuteError> {
         let missing =
             || ExecuteError::HostUnobserved { member: name.clone(), why: "the member is not there".to_owned() };
-        let facts = world.observe_host(name).await?.member.ok_or_else(missing)?;
+        let host = world.observe_host(name).await?;
+        let was_disabled = is_disabled(&host);
+        let facts = host.member.ok_or_else(missing)?;
         let (member, binary) = (world.member(name)?, &facts.binary);
         let saved_binary = match (binary.sha256, &binary.version) {
             (Some(digest), Some(version)) if !world.cluster.runtime.uses_images() => {
@@ -121,10 +125,11 @@ impl Before {
             }
             _ => None,
         };
-        Ok(Self { facts, saved_binary })
+        Ok(Self { facts, saved_binary, was_disabled })
     }
 
-    async fn find_interference(&self, world: &World, name: &MemberName, point: HookPoint) -> Option<Interference> {
+    async fn find_interference(&self, world: &World, turn: &Turn<'_>, point: HookPoint) -> Option<Interference> {
+        let name = turn.member;
         let unsafe_to_start = |seen: String, hint: &str| Some(Interference::PreventsStart(Advised::new(seen, hint)));
         let host = match world.observe_host(name).await {
             Ok(host) => host,
@@ -147,16 +152,33 @@ impl Before {
             let hint = "revert that on the host, unless it is intended. The next run starts the member as it then is";
             return unsafe_to_start(format!("has changed the member's options ({})", options.join(", ")), hint);
         }
+        let is_started_unattended = turn.plan.is_unattended && point == HookPoint::WhileStopped;
+        let unreviewed = self.find_unreviewed_change(&host).filter(|_| is_started_unattended);
         let (old, new) = (&self.facts.binary, &after.binary);
         if (&old.path, old.sha256) == (&new.path, new.sha256) {
-            return None;
+            return unreviewed;
         }
         let hint = "keep the hook from changing etcd, as with `apt-mark hold` or `dnf --exclude`";
         if self.reinstall_binary(world, name, &host).await.is_some() {
             let seen = format!("has replaced {}, so the previous binary was reinstalled", old.path);
-            return Some(Interference::Harmless(Advised::new(seen, hint)));
+            return unreviewed.or(Some(Interference::Harmless(Advised::new(seen, hint))));
         }
         unsafe_to_start(format!("has changed {}", old.path), &format!("reinstall the previous etcd, and {hint}"))
+    }
+
+    /// A person may work on the host during a long hook.
+    fn find_unreviewed_change(&self, host: &HostFacts) -> Option<Interference> {
+        let seen = if is_disabled(host) && !self.was_disabled {
+            "has ended with the member's unit disabled or masked"
+        } else if is_edited(&self.facts, host) {
+            "has ended with the member's configuration edited"
+        } else {
+            return None;
+        };
+        Some(Interference::PreventsStart(Advised::new(
+            seen,
+            "review that on the host, and start the member with `quorate apply`",
+        )))
     }
 
     /// Returns `None` if that fails, or if the new binary already runs and may have changed the data.
@@ -173,8 +195,20 @@ impl Before {
     }
 }
 
+fn is_disabled(host: &HostFacts) -> bool {
+    matches!(host.unit_out_of_service(), Some(OutOfService::Disabled | OutOfService::Masked))
+}
+
+/// Whether a file or an option of the member differs from `planned`.
+pub(super) fn is_edited(planned: &MemberFacts, host: &HostFacts) -> bool {
+    let Some(now) = &host.member else { return true };
+    let digests =
+        |facts: &MemberFacts| facts.files.iter().map(|file| (file.path.clone(), file.sha256())).collect::<Vec<_>>();
+    digests(planned) != digests(now) || !changed_options(planned, now).is_empty()
+}
+
 /// Returns the names of the options that differ at the next start. Their values may be secret.
-pub(super) fn changed_options(before: &MemberFacts, after: &MemberFacts) -> Vec<String> {
+fn changed_options(before: &MemberFacts, after: &MemberFacts) -> Vec<String> {
     let at_next_start = |facts: &MemberFacts| -> BTreeSet<(String, String)> {
         let options = facts.next_start.as_ref().map_or(&facts.options, |next| &next.options);
         options

@@ -1,10 +1,10 @@
 //! Finds out whether a person, a host or another tool has said "not now" since the plan was made.
 
-use super::hooks::changed_options;
+use super::hooks::is_edited;
 use crate::execute::environment::TurnMoment;
 use crate::execute::prelude::*;
 use crate::execute::world::World;
-use crate::facts::inventory::{HostFacts, MemberFacts};
+use crate::facts::inventory::HostFacts;
 use crate::runtime::activity;
 
 /// Returns why the step must not go on now.
@@ -63,11 +63,4 @@ async fn of_people(
     let is_out_of_service = host.as_ref().and_then(HostFacts::unit_out_of_service).is_some();
     let is_taken_over = is_out_of_service && !world.units_out_of_service.contains(name);
     Ok(is_taken_over.then(|| format!("the unit of {name} was stopped, disabled or masked during the run")))
-}
-
-fn is_edited(planned: &MemberFacts, host: &HostFacts) -> bool {
-    let Some(now) = &host.member else { return true };
-    let digests =
-        |facts: &MemberFacts| facts.files.iter().map(|file| (file.path.clone(), file.sha256())).collect::<Vec<_>>();
-    digests(planned) != digests(now) || !changed_options(planned, now).is_empty()
 }

@@ -48,7 +48,11 @@ impl Case {
     }
 
     fn down(member: &str, kind: FaultKind) -> Self {
-        Self { cluster: healthy("3.5.33").down(member), faults: vec![fault(kind, member)], ..Self::healthy() }
+        let mut cluster = healthy("3.5.33").down(member);
+        if kind == FaultKind::Damaged {
+            cluster = cluster.unit(member, |unit| unit.active_state = "failed".to_owned());
+        }
+        Self { cluster, faults: vec![fault(kind, member)], ..Self::healthy() }
     }
 
     fn agenda(&self) -> Agenda {
@@ -104,7 +108,14 @@ fn replacement_of_m2(outcome: RunOutcome, age: Duration) -> Vec<RecentRun> {
 
 fn turn_of_m2(may_start: bool) -> Vec<Owed> {
     let hooks = Some(RollingOperation::Reboot);
-    vec![Owed::Turn(OwedTurn { run: "run".to_owned(), member: name("m2"), hooks, may_start, rebooted_from: None })]
+    vec![Owed::Turn(OwedTurn {
+        run: "run".to_owned(),
+        member: name("m2"),
+        hooks,
+        may_start,
+        rebooted_from: None,
+        hook_ends_by: None,
+    })]
 }
 
 #[test]
@@ -115,6 +126,8 @@ fn damage_is_repaired_only_if_it_is_the_only_fault() {
         let faults = vec![fault(FaultKind::Damaged, "m2"), fault(kind, "m3")];
         assert_eq!(Case { faults, ..damaged() }.due(), "", "{kind:?}");
     }
+    let stopped_by_hand = healthy("3.5.33").down("m2");
+    assert_eq!(Case { cluster: stopped_by_hand, ..damaged() }.due(), "");
     let cluster = damaged().cluster.facts("m2", |facts| facts.data_dir.lacks_log = true);
     assert_eq!(Case { cluster, ..damaged() }.due(), "");
 }

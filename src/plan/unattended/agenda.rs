@@ -10,6 +10,7 @@ use crate::facts::boot::BootObstacle;
 use crate::facts::holds::{Hold, OutOfService};
 use crate::plan::prelude::*;
 use crate::spec::maintenance::Maintenance;
+use crate::units::Timestamp;
 
 /// The service repeats a failed `after_start` hook at most this often.
 const MIN_FINISH_INTERVAL: Duration = Duration::from_secs(15 * 60);
@@ -34,6 +35,10 @@ pub(crate) enum Delay {
     Window,
     Held(Hold),
     HostBusy(BootObstacle),
+    /// A hook whose controller has died may still run.
+    OrphanedHook {
+        ends_by: Timestamp,
+    },
     /// A hook has vetoed the job, or its run has yielded.
     Postponed {
         reason: String,
@@ -108,13 +113,18 @@ pub(crate) fn agenda(policy: &Maintenance, situation: &Situation<'_>) -> Agenda 
     let mut agenda = Agenda::default();
     agenda.add_repair(policy, situation, &survey);
     let is_healthy = agenda.is_idle();
-    if is_healthy {
+    // What a person's run owes is left to a person, who may have it finished here.
+    let is_asked_to_finish = situation.unfinished_run.is_some()
+        && situation.cadence == Cadence::Attended
+        && health_problems(situation, &survey).is_empty();
+    if is_healthy || is_asked_to_finish {
         agenda.add_finish(situation, &survey);
     }
     let is_free = agenda.is_idle();
+    let do_all_serve = is_healthy && survey.stopped().next().is_none();
 
     let routine = routine::find(policy, situation, &survey);
-    let scheduler = Scheduler { policy, situation, survey: &survey, is_free };
+    let scheduler = Scheduler { policy, situation, survey: &survey, is_free, do_all_serve };
     if let Some(renewal) = routine.renewal {
         scheduler.add_renewal(renewal, &mut agenda);
     }
@@ -195,9 +205,13 @@ impl Agenda {
         }
         let has_just_failed =
             situation.recent.first().is_some_and(|run| run.has_failed_to_finish && run.age < MIN_FINISH_INTERVAL);
-        let delay = match members.iter().find_map(|member| situation.hold_on(member)) {
-            Some(hold) => Some(Delay::Held(hold.clone())),
-            None => (has_just_failed && situation.cadence == Cadence::Service).then_some(Delay::OtherWork),
+        let hooks_end_by = situation.owed.iter().filter_map(|owed| owed.turn()?.hook_ends_by).max();
+        let delay = if let Some(hold) = members.iter().find_map(|member| situation.hold_on(member)) {
+            Some(Delay::Held(hold.clone()))
+        } else if let Some(ends_by) = hooks_end_by.filter(|end| situation.now < end.to_utc()) {
+            Some(Delay::OrphanedHook { ends_by })
+        } else {
+            (has_just_failed && situation.cadence == Cadence::Service).then_some(Delay::OtherWork)
         };
         let due = DueChore::new(Chore::Finish, members);
         match delay {
@@ -238,6 +252,8 @@ struct Scheduler<'a> {
     survey: &'a Survey<'a>,
     /// The cluster is healthy, and no turn has to be finished first.
     is_free: bool,
+    /// The cluster is healthy, although hooks may be owed.
+    do_all_serve: bool,
 }
 
 impl Scheduler<'_> {
@@ -280,8 +296,9 @@ impl Scheduler<'_> {
 
         let edits: Vec<_> = restarted.iter().filter_map(|member| self.unreviewed_edit(Chore::Renew, member)).collect();
         let has_failed = self.situation.owed.iter().any(|owed| owed.is_failure_of(Chore::Renew));
-        let is_barred = (has_failed || !restarted.is_empty()) && self.is_barred_by_owed(Chore::Renew);
-        let delay = if !self.is_free || !edits.is_empty() || is_barred {
+        let waits_for_owed = has_failed || !restarted.is_empty();
+        let is_barred = waits_for_owed && (!self.is_free || self.is_barred_by_owed(Chore::Renew));
+        let delay = if !self.do_all_serve || !edits.is_empty() || is_barred {
             Some(Delay::OtherWork)
         } else if let Some(hold) = hold {
             Some(Delay::Held(hold.clone()))

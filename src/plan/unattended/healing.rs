@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Chore, FaultKind, Hindrance, Situation};
+use super::{Chore, FaultKind, Hindrance, Owed, Situation};
 use crate::plan::membership::RunOutcome;
 use crate::plan::prelude::*;
 use crate::units::Timestamp;
@@ -40,7 +40,9 @@ fn objection(situation: &Situation<'_>, survey: &Survey<'_>, damaged: &SurveyedM
     if let Some(run) = situation.runs_on(Chore::Replace, &damaged.view.name).next() {
         return Some(Hindrance::SecondFailure { member, run: run.id.clone() });
     }
-    if situation.owed.iter().any(|owed| owed.is_failure_of(Chore::Replace)) {
+    let may_be_failed_replacement =
+        |owed: &Owed| owed.is_failure_of(Chore::Replace) || matches!(owed, Owed::UnreadableRun { .. });
+    if situation.owed.iter().any(may_be_failed_replacement) {
         return situation.fault_hindrances().pop();
     }
     let is_recent = |at: &&Timestamp| situation.now - at.to_utc() < REPLACEMENT_PERIOD;

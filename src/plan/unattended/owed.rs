@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::Chore;
 use crate::spec::hooks::RollingOperation;
-use crate::units::MemberName;
+use crate::units::{MemberName, Timestamp};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -36,6 +36,9 @@ pub(crate) struct OwedTurn {
     pub may_start: bool,
     /// The boot ID from which the run has started a reboot, if it got that far.
     pub rebooted_from: Option<String>,
+    /// The controller has died during a hook, which may run on until then.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub hook_ends_by: Option<Timestamp>,
 }
 
 impl Owed {

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::read_run::ReadRun;
 use crate::plan::membership::RunOutcome;
-use crate::plan::model::{Kind, Step};
+use crate::plan::model::{Action, Kind, Step};
 use crate::plan::unattended::{Chore, MAX_REPLACEMENTS, Owed, OwedTurn};
 use crate::session::prelude::*;
 use crate::session::records::{changing_runs, has_succeeded};
@@ -139,10 +139,14 @@ impl Ledger {
             let is_settled = |turn: &OwedTurn| turn.member == *member && turn.hooks.is_none_or(has_run_hooks_of);
             self.owed.retain(|owed| !owed.turn().is_some_and(is_settled));
         }
-        if is_finished || run.has_started(step.id) {
+        // Once the member has served again, whoever started it, a later stop is not this turn's.
+        let has_served = is_finished || matches!(step.action, Action::EndTurn { .. });
+        if has_served || run.has_started(step.id) {
             self.turns().filter(|turn| turn.member == *member).for_each(|turn| turn.may_start = false);
         }
-        if has_hooks_left || (is_left_stopped && run.plan.is_unattended) {
+        let hook_ends_by = run.orphaned_hook_ends_by(step.id);
+        let is_half_done = is_left_stopped || hook_ends_by.is_some();
+        if has_hooks_left || (is_half_done && run.plan.is_unattended) {
             let turn = OwedTurn {
                 run: run.id.clone(),
                 member: member.clone(),
@@ -150,10 +154,14 @@ impl Ledger {
                 // A run that has failed leaves a member stopped only if it must not start.
                 may_start: is_left_stopped && run.plan.is_unattended && run.outcome == RunOutcome::Unfinished,
                 rebooted_from: run.rebooted_from(step.id),
+                hook_ends_by,
             };
             let same = self.turns().find(|earlier| (&earlier.member, earlier.hooks) == (member, turn.hooks));
             match same {
-                Some(earlier) => earlier.may_start |= turn.may_start,
+                Some(earlier) => {
+                    earlier.may_start |= turn.may_start;
+                    earlier.hook_ends_by = earlier.hook_ends_by.max(turn.hook_ends_by);
+                }
                 None => self.owed.push(Owed::Turn(turn)),
             }
         }

@@ -4,6 +4,7 @@ use super::last_run::outcome_after;
 use crate::journal::{Detail, Effect, EffectResult, Line};
 use crate::plan::membership::RunOutcome;
 use crate::plan::model::{Operation, StepId};
+use crate::runtime::hook;
 use crate::session::prelude::*;
 use crate::spec::hooks::HookPoint;
 use crate::state::StoredRun;
@@ -57,6 +58,21 @@ impl ReadRun {
             matches!(entry, Entry::Outcome { effect, result: EffectResult::Failed { .. }, .. }
                 if effect.hook_point() == Some(HookPoint::AfterStart))
         })
+    }
+
+    /// Returns by when a hook of the step has ended, if the controller has died while it ran.
+    pub fn orphaned_hook_ends_by(&self, id: StepId) -> Option<Timestamp> {
+        let last = self.entries().rfind(|entry| matches!(entry, Entry::Intent { .. } | Entry::Outcome { .. }))?;
+        match last {
+            Entry::Intent { step, effect: Effect::Operate { operation: Operation::Hook(call), .. } } if *step == id => {
+                Some(self.ended_at.plus(hook::max_duration(call.hook.timeout.duration())))
+            }
+            _ => None,
+        }
+    }
+
+    pub fn has_begun_defragmenting(&self, id: StepId) -> bool {
+        self.intents(id).any(|effect| matches!(effect, Effect::Defragment { .. }))
     }
 
     pub fn was_postponed(&self) -> bool {

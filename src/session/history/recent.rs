@@ -7,15 +7,15 @@ use crate::plan::reboot::EarlierTurn;
 use crate::plan::unattended::{Chore, Owed, RecentRun};
 use crate::session::prelude::*;
 use crate::session::records::{changing_runs, has_succeeded};
+use crate::state::{StateError, StoredRun};
 use crate::units::Timestamp;
 
 impl Session {
-    /// Returns the runs of the last day and the latest run, newest first. An unreadable run is an error, because the limits on
-    /// unattended work depend on these.
+    /// Returns the runs of the last day and the latest run, newest first.
     fn read_recent_runs(&self) -> Result<Vec<ReadRun>, SessionError> {
         let mut runs = Vec::new();
         for (_, run) in changing_runs(&self.state, &self.cluster.name)? {
-            let Some(run) = ReadRun::new(run?) else { continue };
+            let Some(run) = unless_damaged(run)?.and_then(ReadRun::new) else { continue };
             if !is_of_last_day(&run) && !runs.is_empty() {
                 break;
             }
@@ -69,11 +69,20 @@ impl Session {
     /// Returns the latest run if a person has started it, and has neither finished it nor accepted what it left.
     pub(in crate::session) fn unfinished_attended_run(&self) -> Result<Option<String>, SessionError> {
         let Some((id, run)) = changing_runs(&self.state, &self.cluster.name)?.next() else { return Ok(None) };
-        let run = run?;
+        let Some(run) = unless_damaged(run)? else { return Ok(None) };
         let is_settled = has_succeeded(&run)
             || run.plan.as_ref().is_ok_and(|plan| plan.is_unattended)
             || self.baseline().is_some_and(|baseline| baseline.is_after_run(&id));
         Ok((!is_settled).then_some(id))
+    }
+}
+
+/// The ledger has a damaged run on record until a person dismisses it. A store that is down is an error, because the limits on
+/// unattended work depend on the runs.
+fn unless_damaged(run: Result<StoredRun, StateError>) -> Result<Option<StoredRun>, StateError> {
+    match run {
+        Err(error @ StateError::Store(_)) => Err(error),
+        run => Ok(run.ok()),
     }
 }
 

@@ -49,8 +49,12 @@ fn scope_of(run: &ReadRun, since: Timestamp) -> RunScope {
                 && Timestamp::parse(&line.at).is_some_and(|at| at < since)
         })
     };
-    let is_current = |step: &&Step| {
-        matches!(step.action, Action::Membership(_)) || (run.has_begun(step.id) && !was_done_before(step))
+    let is_current = |step: &&Step| match step.action {
+        Action::Membership(_) => true,
+        // The member serves while these hooks run.
+        Action::EndTurn { .. } => false,
+        Action::Defragment(_) if !run.has_begun_defragmenting(step.id) => false,
+        _ => run.has_begun(step.id) && !was_done_before(step),
     };
     let members: Vec<MemberName> =
         plan.steps().filter(is_current).filter_map(|step| step.action.subject()).cloned().collect();

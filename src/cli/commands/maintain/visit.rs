@@ -65,7 +65,7 @@ impl<'f> Visit<'f> {
     /// Records that the turns that were to be finished are still owed.
     pub fn keep_owed(&mut self) {
         let Some(MaintenanceCheck::Agenda(agenda)) = &mut self.check else { return };
-        agenda.due.clear();
+        agenda.due.retain(|due| due.chore != Chore::Finish);
         agenda.hindrances.extend(agenda.settled.drain(..).map(Hindrance::Owed));
     }
 

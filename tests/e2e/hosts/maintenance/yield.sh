@@ -110,9 +110,44 @@ assert_not_rebooted
 on_host h1 "shutdown -c && systemctl -q is-active etcd && rm /run/reboot-required /etc/quorate/pause"
 run_expect 0 quorate apply -auto-approve
 
+log "a unit that is edited while its member is stopped is not started"
+controller_hook while_stopped "touch stopped; until test -e go-on; do sleep 0.2; done" | declare_policy
+# begin_turn HOST: starts maintain, and returns while the member is stopped.
+begin_turn() {
+  rm -f "$SPEC/stopped" "$SPEC/go-on"
+  on_host "$1" "touch /run/reboot-required"
+  in_background maintain -auto-approve
+  wait_for 120 "$1 is stopped" test -e "$SPEC/stopped"
+}
+begin_turn h2
+on_host h2 "mkdir /etc/systemd/system/etcd.service.d && printf '[Service]\nNice=5\n' >/etc/systemd/system/etcd.service.d/edit.conf &&
+  systemctl daemon-reload"
+touch "$SPEC/go-on"
+run_ended 1
+assert_not_rebooted
+on_host h2 "! systemctl -q is-active etcd && rm /run/reboot-required"
+run_expect 0 quorate apply -auto-approve
+run_expect 0 quorate maintain dismiss
+
+log "a member that has served since a killed turn, and is then stopped by hand, stays stopped"
+{ balancer && controller_hook while_stopped "touch stopped; until test -e go-on; do sleep 0.2; done"; } | declare_policy
+begin_turn h1
+kill -KILL "$RUN"
+run_ended 137
+touch "$SPEC/go-on" "$SPEC/broken"
+on_host h1 "rm /run/reboot-required && systemctl start etcd"
+later 3600
+run_expect 2 quorate maintain -auto-approve
+on_host h1 "systemctl stop etcd"
+rm "$SPEC/broken"
+run_expect 2 quorate maintain -auto-approve
+on_host h1 "! systemctl -q is-active etcd && systemctl start etcd"
+run_expect 0 quorate maintain -auto-approve
+
 log "a damaged member whose unit a person has disabled is left alone"
 declare_policy </dev/null
-on_host h2 "kill -STOP \$(pidof etcd) && truncate -s 16384 /var/lib/etcd/member/snap/db && kill -9 \$(pidof etcd)"
+# A database that has no keys may need only its first pages.
+on_host h2 "kill -STOP \$(pidof etcd) && truncate -s 8192 /var/lib/etcd/member/snap/db && kill -9 \$(pidof etcd)"
 wait_for 60 "h2 has crashed" on_host h2 "journalctl -u etcd --since -60s | grep -E 'SIGBUS|panic|\"fatal\"'"
 on_host h2 "systemctl -q disable --now etcd && touch /var/lib/etcd/notes"
 run_expect 2 quorate maintain -auto-approve

@@ -144,7 +144,7 @@ for page in shared-state encrypt-backups; do commands "$page" | sed "s/^/$page: 
 commands external | sed "s/^/external: /" >>"$WORK/typed"
 
 # The scripts in local/maintenance and hosts/maintenance run these.
-for page in hooks reboot prepare-stop maintain self-healing; do commands "$page" | sed "s/^/$page: /" >>"$WORK/typed"; done
+for page in hooks reboot prepare-stop maintain owed-work pause self-healing; do commands "$page" | sed "s/^/$page: /" >>"$WORK/typed"; done
 
 # hosts/members/terraform.sh runs these.
 commands terraform | sed "s/^/terraform: /" >>"$WORK/typed"

@@ -126,14 +126,32 @@ for _ in 1 2 3; do run_expect 0 quorate defrag -auto-approve; done
 for id in "${scheduled[@]}"; do assert_file "$SPEC/.quorate/backups/$id/manifest.json"; done
 assert_eq "$(find "$SPEC/.quorate/backups" -name manifest.json | wc -l)" 4 backups
 
+log "a person has the turn of their own failed run finished"
+touch "$SPEC/broken"
+run_expect 1 quorate restart -auto-approve
+rm "$SPEC/broken"
+run_expect 2 quorate maintain -auto-approve
+script -qec "$QUORATE -chdir=$SPEC maintain" /dev/null >"$WORK/attended" < <(wait_for 60 "the prompt" grep -q yes "$WORK/attended" >&2 && echo yes)
+assert_eq "$(taken_out)" "" "members out of the balancer"
+
+log "a damaged journal holds maintenance back only until it is dismissed"
+run_expect 0 quorate defrag -auto-approve
+sed -i '2s/^./#/' "$(find "$SPEC/.quorate/runs" -name 'journal*' | sort | tail -n 1)"
+run_expect 2 quorate maintain -auto-approve
+run_expect 0 quorate maintain dismiss
+run_expect 0 quorate maintain -auto-approve
+
 log "a killed turn is finished a week later, also after the cluster was renamed"
 fragment
-controller_hook before_stop "sleep 5" | declare_policy "-1 hour" "+2 hours"
+controller_hook before_stop "touch draining; sleep 5" | declare_policy "-1 hour" "+2 hours"
 in_background maintain -auto-approve
 is_out() { [[ -n $(taken_out) ]]; }
-wait_for 60 "a member is out of the balancer" is_out
+wait_for 60 "the last hook runs" test -e "$SPEC/draining"
 kill -KILL "$RUN"
 run_ended 137
+run_expect 2 quorate maintain -auto-approve
+assert_contains "$OUT" "a hook of the killed run may still be at work"
+is_out || fail "the turn was finished while its hook could still run"
 later $((87 * DAY + 5 * 3600))
 sed -i 's/^cluster "test"/cluster "renamed"/' "$SPEC/cluster.hcl"
 run_expect 0 quorate state mv test renamed

@@ -62,9 +62,13 @@ run_expect 2 quorate maintain -auto-approve
 assert_contains "$OUT" "certificates expire on"
 run_expect 0 quorate maintain resume
 later 0
+log "also while a hook is owed"
+controller_hook after_start false | sed -i '/^cluster /r /dev/stdin' "$SPEC/cluster.hcl"
+run_expect 1 quorate defrag -auto-approve
+run_expect 0 quorate apply -auto-approve
 # The members check certificates by the real clock, so the spec makes them due instead.
 declare_ca ca 'validity = "30d"' 'renew_before = "10d"'
-run_expect 0 quorate maintain -auto-approve
+run_expect 2 quorate maintain -auto-approve
 for port in $PORTS; do lasts_six_days "$port" || fail "$port has its old certificate"; done
 
 log "a later wave waits for an earlier one, whatever holds that back"

@@ -37,6 +37,8 @@ for command in "prepare-stop m3" "restart -auto-approve" "apply -auto-approve -r
   assert_contains "$OUT$ERR" "(raft-voters)"
 done
 
+log "the correction runs no hook, which would prolong each loss of quorum"
+declare_blocks <<<'hook "while_stopped" { command = ["false"] }'
 start_writer writer "$(endpoints)"
 run_expect 0 briefly restart -correct-voters -auto-approve
 stop_writer writer
