@@ -57,7 +57,8 @@ mod tests {
     #[test]
     fn replaces_the_target_of_a_link_with_the_right_mode() {
         let dir = tempfile::tempdir().unwrap();
-        let (file, link) = (dir.path().join("file"), dir.path().join("link"));
+        let file = dir.path().join("file");
+        let link = dir.path().join("link");
         write(&file, b"first", WriteMode::Private).unwrap();
         std::os::unix::fs::symlink("file", &link).unwrap();
         for (kind, mode) in [
@@ -78,7 +79,8 @@ mod tests {
     #[test]
     fn refuses_to_replace_anything_but_a_file() {
         let dir = tempfile::tempdir().unwrap();
-        let (socket, dangling) = (dir.path().join("socket"), dir.path().join("dangling"));
+        let socket = dir.path().join("socket");
+        let dangling = dir.path().join("dangling");
         let _listener = std::os::unix::net::UnixListener::bind(&socket).unwrap();
         std::os::unix::fs::symlink("nowhere", &dangling).unwrap();
         for path in [dir.path(), &socket, &dangling] {

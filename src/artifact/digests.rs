@@ -181,7 +181,8 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("etcd");
         std::fs::write(&path, "one").unwrap();
-        let (digests, meta) = (Digests::new(), std::fs::metadata(&path).unwrap());
+        let digests = Digests::new();
+        let meta = std::fs::metadata(&path).unwrap();
         digests.digest(&path).unwrap();
         assert!(is_older_than_a_tick(&meta) || digests.state().files.is_empty());
     }

@@ -36,7 +36,9 @@ impl Image {
         };
         let place = cache::release_dir(&cache.canonicalize().map_err(local)?, &self.version, &self.platform);
         let Self { name, digest, version, platform } = self;
-        let (dir, archive_sha256, checked) = (place.clone(), Some(digest), Checked::Image);
+        let dir = place.clone();
+        let archive_sha256 = Some(digest);
+        let checked = Checked::Image;
         let release = Release { version, platform, dir, binaries, source: name, archive_sha256, checked };
         cache::install(&prepared, &place, release).map_err(local)
     }

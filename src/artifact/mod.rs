@@ -96,7 +96,8 @@ pub async fn in_cache(
     platform: &Platform,
     cache: &Path,
 ) -> Option<Release> {
-    let (bounds, client) = (DownloadLimits::default(), OnceLock::new());
+    let bounds = DownloadLimits::default();
+    let client = OnceLock::new();
     let search = Search { version, platform, cache, client, download_limits: bounds, limits: Limits::default() };
     let found = search.in_cache(sources).await;
     DIGESTS.save(cache);

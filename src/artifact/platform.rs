@@ -94,7 +94,8 @@ pub(super) mod tests {
         let machine = machine_of(arch).unwrap();
         let mut head = vec![0x7f, b'E', b'L', b'F', machine.class, machine.order, 1];
         head.resize(16, 0);
-        let (kind, number) = (2u16, machine.number);
+        let kind = 2u16;
+        let number = machine.number;
         for field in [kind, number] {
             head.extend(if machine.order == 1 { field.to_le_bytes() } else { field.to_be_bytes() });
         }

@@ -84,7 +84,9 @@ impl Search<'_> {
         wanted: impl Iterator<Item = &ResolvedSource>,
     ) -> Result<Option<Release>, ArtifactError> {
         let place = cache::release_dir(self.cache, self.version, self.platform);
-        let (version, platform, cache) = (self.version.clone(), self.platform.clone(), self.cache.to_owned());
+        let version = self.version.clone();
+        let platform = self.platform.clone();
+        let cache = self.cache.to_owned();
         let load = move || {
             DIGESTS.load(&cache);
             Ok(cache::load(&place, &version, &platform))
@@ -95,7 +97,8 @@ impl Search<'_> {
                 continue;
             }
             if let Location::File(path) = &wanted.place {
-                let (path, known) = (path.clone(), release.clone());
+                let path = path.clone();
+                let known = release.clone();
                 if !self.blocking(move || Ok(source_is_unchanged(&path, &known))).await? {
                     continue;
                 }
@@ -119,7 +122,9 @@ impl Search<'_> {
         let fetched = match &wanted.place {
             Location::File(path) if path.is_dir() => return self.import_directory(wanted, path, staging_dir).await,
             Location::File(path) => {
-                let (from, to, max_size) = (path.clone(), archive.clone(), self.download_limits.archive);
+                let from = path.clone();
+                let to = archive.clone();
+                let max_size = self.download_limits.archive;
                 self.blocking(move || Ok(copy_in(&from, &to, max_size))).await?
             }
             Location::Web(url) => {
@@ -144,7 +149,9 @@ impl Search<'_> {
             }
             Ok(Some((expected, checked))) => return Err(wrong_digest(wanted, digest, expected, checked)),
         };
-        let (top, platform, limits) = (top_dir(self.version, self.platform), self.platform.clone(), self.limits);
+        let top = top_dir(self.version, self.platform);
+        let platform = self.platform.clone();
+        let limits = self.limits;
         let dir = staging_dir.path().join("release");
         let unpacking = tokio::task::spawn_blocking(move || {
             std::fs::DirBuilder::new().mode(0o700).create(&dir).map_err(UnpackError::Local)?;
@@ -168,7 +175,9 @@ impl Search<'_> {
                 fix: "point the source at the .tar.gz file, or remove `sha256` and `sha256sums`".into(),
             });
         }
-        let (path, platform, limits) = (path.to_owned(), self.platform.clone(), self.limits);
+        let path = path.to_owned();
+        let platform = self.platform.clone();
+        let limits = self.limits;
         let dir = staging_dir.path().join("release");
         let copying = tokio::task::spawn_blocking(move || {
             std::fs::DirBuilder::new().mode(0o700).create(&dir).map_err(UnpackError::Local)?;

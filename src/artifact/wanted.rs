@@ -196,7 +196,8 @@ mod tests {
 
     #[test]
     fn parses_checksum_files_from_release_pages() {
-        let (a, b) = (Sha256::of(b"a"), Sha256::of(b"b"));
+        let a = Sha256::of(b"a");
+        let b = Sha256::of(b"b");
         let text = format!("{a}  etcd-a.tar.gz\r\n{b} *./etcd-b.tar.gz\nnonsense\nabcd  etcd-c.tar.gz\n");
         assert_eq!(find_in_sums(&text, "etcd-a.tar.gz"), Some(a));
         assert_eq!(find_in_sums(&text, "etcd-b.tar.gz"), Some(b));

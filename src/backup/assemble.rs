@@ -167,7 +167,8 @@ impl Scratch<'_> {
         // Bind both ports at once, so that they differ.
         let listeners = [(Ipv4Addr::LOCALHOST, 0); 2].map(TcpListener::bind);
         let [client, peer] = listeners;
-        let (client, peer) = (client.map_err(file_error)?, peer.map_err(file_error)?);
+        let client = client.map_err(file_error)?;
+        let peer = peer.map_err(file_error)?;
         let client_address = client.local_addr().map_err(file_error)?;
         let peer_url = format!("http://{}", peer.local_addr().map_err(file_error)?);
         let client = Client::new(Endpoint {
@@ -178,7 +179,8 @@ impl Scratch<'_> {
             login: self.release.login.clone(),
             deadline: self.limit,
         });
-        let (data_dir, log) = (self.work_dir.join(name.as_str()), self.work_dir.join(format!("{name}.log")));
+        let data_dir = self.work_dir.join(name.as_str());
+        let log = self.work_dir.join(format!("{name}.log"));
         Ok(Node { name: name.clone(), data_dir, client_address, peer_url, client, process: None, log })
     }
 
@@ -214,7 +216,8 @@ impl Scratch<'_> {
     /// Triggers a raft snapshot of everything so far by making quorum reads, which are raft entries that change
     /// nothing.
     async fn await_raft_snapshot(&self, node: &mut Node) -> Result<(), BackupError> {
-        let (snap, before) = (node.data_dir.join("member/snap"), node.client.v2_status().await?.raft_index);
+        let snap = node.data_dir.join("member/snap");
+        let before = node.client.v2_status().await?.raft_index;
         let mut tick = tokio::time::interval(Duration::from_millis(5));
         for _ in 0..MAX_READS {
             tick.tick().await;

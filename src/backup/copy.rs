@@ -166,7 +166,8 @@ impl StoredPart<'_> {
     /// Writes the file to `to`, which is at `to_path`, and verifies it against the manifest. An encrypted file is decrypted
     /// if there are identities. Returns the digest of what was written.
     pub fn copy(&self, identities: &Identities, to: &mut dyn Write, to_path: PathBuf) -> Result<Sha256, BackupError> {
-        let (part, path) = (self.part, self.folder.path(&self.part.stored_name()));
+        let part = self.part;
+        let path = self.folder.path(&self.part.stored_name());
         let damaged =
             |reason: String| BackupError::Damaged { path: path.clone(), reason: format!("damaged: {reason}") };
         let read_error = |error: io::Error| match error.downcast::<S3Error>() {

@@ -71,7 +71,8 @@ impl Drop for PartDir {
 /// Removes a stored backup. It is renamed first, so that a half-removed one is never mistaken for a backup.
 pub(super) fn remove(dir: &Path, id: &str) -> Result<(), BackupError> {
     check_id(id)?;
-    let (path, renamed) = (dir.join(id), hidden(dir, id));
+    let path = dir.join(id);
+    let renamed = hidden(dir, id);
     std::fs::rename(&path, &renamed).map_err(|error| BackupError::file(&path, &error))?;
     std::fs::remove_dir_all(&renamed).map_err(|error| BackupError::file(&renamed, &error))
 }

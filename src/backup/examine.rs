@@ -85,7 +85,8 @@ async fn examine_v3(opened: &Opened, release: &Release, work_dir: &Path) -> Resu
 
 async fn read_v3(trial: &TestRestore) -> Result<ExaminedV3, BackupError> {
     let status = trial.client.status().await.map_err(BackupError::from_restored_copy)?;
-    let (revision, told_down_to) = (status.revision, status.downgrade_to);
+    let revision = status.revision;
+    let told_down_to = status.downgrade_to;
     let keys = trial.client.digest_at(Some(revision)).await.map_err(BackupError::from_restored_copy)?;
     let hash_kv = match trial.client.hash_kv(revision).await {
         Ok(hash) => Some(hash),

@@ -175,8 +175,10 @@ impl StoredBackup {
         }
         let mut is_marked = marker.is_some();
         for part in self.manifest.parts() {
-            let (name, size) = (part.stored_name(), part.stored_size());
-            let (path, found) = (self.path.join(&name), stamp_of(&name)?);
+            let name = part.stored_name();
+            let size = part.stored_size();
+            let path = self.path.join(&name);
+            let found = stamp_of(&name)?;
             if found.size != size.0 {
                 let reason = format!("damaged: {} bytes, but {} were written", found.size, size.0);
                 return Err(BackupError::Damaged { path, reason });
@@ -280,7 +282,8 @@ fn read_checksum(sum: &Path) -> Result<Option<Vec<u8>>, String> {
 /// Verifies a manifest against its checksum file. The backup's files are verified against the manifest, so it must be
 /// intact itself.
 fn verify_checksum(text: &[u8], line: &[u8], sum: &Path) -> Result<(), String> {
-    let (name, line) = (sum.display(), String::from_utf8_lossy(line));
+    let name = sum.display();
+    let line = String::from_utf8_lossy(line);
     let actual = Sha256::of(text);
     match line.split_whitespace().next().and_then(|word| word.parse::<Sha256>().ok()) {
         None => Err(format!("{name} contains no digest")),
@@ -484,7 +487,9 @@ pub(super) async fn verify_plain(backup: &StoredBackup) -> Result<(), BackupErro
 pub(super) async fn file_digest(path: &Path) -> Result<(Bytes, Sha256), BackupError> {
     let file_error = |error: std::io::Error| BackupError::file(path, &error);
     let mut file = tokio::fs::File::open(path).await.map_err(file_error)?;
-    let (mut hash, mut size, mut buffer) = (Hasher::default(), 0, vec![0; 256 * 1024]);
+    let mut hash = Hasher::default();
+    let mut size = 0;
+    let mut buffer = vec![0; 256 * 1024];
     loop {
         let read = file.read(&mut buffer).await.map_err(file_error)?;
         if read == 0 {
@@ -582,7 +587,8 @@ mod tests {
     async fn modified_manifest_is_rejected() {
         let root = tempfile::tempdir().unwrap();
         put(root.path(), &manifest("a", "prod", "2026-11-21T01:00:00Z")).await;
-        let (path, sum) = (root.path().join("a/manifest.json"), root.path().join("a/manifest.json.sha256"));
+        let path = root.path().join("a/manifest.json");
+        let sum = root.path().join("a/manifest.json.sha256");
         let text = std::fs::read_to_string(&path).unwrap();
         std::fs::write(&path, text.replace("\"m1\"", "\"m2\"")).unwrap();
         let listing = list(root.path()).unwrap();

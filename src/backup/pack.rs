@@ -24,7 +24,8 @@ pub struct Packed {
 
 /// Packs `member/` of a data directory that is not in use into a new file.
 pub(super) async fn pack(data_dir: &Path, to: &Path) -> Result<Packed, BackupError> {
-    let (from, path) = (data_dir.to_owned(), to.to_owned());
+    let from = data_dir.to_owned();
+    let path = to.to_owned();
     let work =
         tokio::task::spawn_blocking(move || pack_into(&from, &path).map_err(|error| BackupError::file(&path, &error)));
     let unpacked =

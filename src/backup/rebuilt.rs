@@ -44,7 +44,8 @@ pub(super) fn write(
 
 /// Returns the final size, the digest of the database, and that of the whole file.
 fn add_trailer(mut file: File) -> io::Result<(Bytes, Sha256, Sha256)> {
-    let (mut hash, mut buffer) = (Hasher::default(), vec![0; 256 * 1024]);
+    let mut hash = Hasher::default();
+    let mut buffer = vec![0; 256 * 1024];
     file.rewind()?;
     while let read @ 1.. = file.read(&mut buffer)? {
         hash.update(&buffer[..read]);

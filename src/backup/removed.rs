@@ -18,7 +18,8 @@ const CHUNK: usize = 1 << 20;
 
 /// Returns those of `members` that the snapshot of the backup in `dir` records as removed.
 pub async fn removed_members(dir: &Path, members: &[MemberId]) -> Result<Vec<MemberId>, BackupError> {
-    let (path, members) = (dir.join(SNAPSHOT), members.to_vec());
+    let path = dir.join(SNAPSHOT);
+    let members = members.to_vec();
     let searched = path.clone();
     let task = tokio::task::spawn_blocking(move || search(std::fs::File::open(&searched)?, &members, CHUNK));
     let found = task.await.map_err(std::io::Error::other).and_then(|found| found);

@@ -17,7 +17,8 @@ pub(crate) struct Owner<'a> {
 
 /// Returns the number of backups. Those in a bucket are copied and verified before they are removed.
 pub(crate) fn rename(old: Owner<'_>, new: Owner<'_>) -> Result<usize, BackupError> {
-    let (from, to) = (Repository::of(old.policy), Repository::of(new.policy));
+    let from = Repository::of(old.policy);
+    let to = Repository::of(new.policy);
     let mut backups = from.list()?.complete;
     backups.retain(|backup| old.scope.may_own(&backup.manifest));
     let restoring = from.unfinished_restores(&backups)?;

@@ -121,7 +121,8 @@ impl Repository {
         local: &StoredBackup,
         progress: &(dyn Fn(Bytes) + Send + Sync),
     ) -> Result<StoredBackup, BackupError> {
-        let (this, StoredBackup { path, manifest }) = (self.clone(), local.clone());
+        let this = self.clone();
+        let StoredBackup { path, manifest } = local.clone();
         in_background(progress, move |job| {
             let write = |to: Folder| -> Result<StoredBackup, BackupError> {
                 let copied = copy::copy_parts((&Folder::Dir(path), &to), &manifest, &this.recipients, job)?;
@@ -174,7 +175,9 @@ impl Repository {
         if self.is_plain_and_local(backup) {
             return manifest::verify_plain(backup).await;
         }
-        let (this, backup, identities) = (self.clone(), backup.clone(), identities.clone());
+        let this = self.clone();
+        let backup = backup.clone();
+        let identities = identities.clone();
         in_background(&|_| (), move |job| this.read_files(&backup, &identities, job)).await
     }
 
@@ -240,7 +243,8 @@ impl Repository {
             return Err(BackupError::no_identity(&backup));
         }
         let scratch = Arc::new(PartDir::temporary(scratch)?);
-        let (folder, identities) = (self.folder(&backup), identities.clone());
+        let folder = self.folder(&backup);
+        let identities = identities.clone();
         in_background(progress, move |job| {
             let dir = scratch.path().to_owned();
             let plain = Some(PlainCopy::in_scratch(scratch));

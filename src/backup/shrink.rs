@@ -50,7 +50,8 @@ pub(crate) async fn fit_quota(
             (snapshot, sha256) = rebuilt::write(&history, history.revision(), paths)?;
         }
         if let Some(v3) = &mut opened.kept.manifest.v3 {
-            (v3.size, v3.sha256) = (snapshot.size, sha256);
+            v3.size = snapshot.size;
+            v3.sha256 = sha256;
         }
         let plain = Some(PlainCopy::in_scratch(scratch));
         Ok((Opened { snapshot: Some(snapshot), plain, ..opened }, shrunk))

@@ -64,7 +64,8 @@ pub(super) fn deadline_for(size: Bytes) -> Duration {
 
 impl Release {
     pub(super) async fn find(tools: &Tools<'_>) -> Result<Self, BackupError> {
-        let (version, dir) = (tools.version.clone(), tools.local_release_dir.to_owned());
+        let version = tools.version.clone();
+        let dir = tools.local_release_dir.to_owned();
         let release = Self { version, dir, listens_on: tools.listens_on, login: tools.login.clone() };
         let program = release.dir.join("etcd");
         let printed = run(&program, &["--version"], TOOL_TIMEOUT).await?;
@@ -86,7 +87,8 @@ impl Release {
         // Since 3.6 only etcdutl can restore, and before 3.5 it does not exist.
         let etcdutl = self.dir.join("etcdutl");
         let tool = if etcdutl.is_file() { etcdutl } else { self.dir.join("etcdctl") };
-        let (snapshot, data_dir) = (path_text(snapshot)?, path_text(data_dir)?);
+        let snapshot = path_text(snapshot)?;
+        let data_dir = path_text(data_dir)?;
         let args = [
             "snapshot",
             "restore",
@@ -168,7 +170,8 @@ async fn run_command(
     let output = match tokio::time::timeout(deadline, command.output()).await {
         Ok(output) => output.map_err(|error| cannot_run(error.to_string()))?,
         Err(_) => {
-            let (status, message) = (format!("timed out after {deadline:?}"), "nothing".to_owned());
+            let status = format!("timed out after {deadline:?}");
+            let message = "nothing".to_owned();
             return Err(BackupError::Tool { command: line, status, said: message });
         }
     };
@@ -360,9 +363,10 @@ impl Addresses {
             });
         }
         // Bind both ports at once, so that they differ.
-        let (client, peer) =
-            (TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?, TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?);
-        let (client, peer) = (client.local_addr()?, peer.local_addr()?);
+        let client = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+        let peer = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+        let client = client.local_addr()?;
+        let peer = peer.local_addr()?;
         Ok(Self { client: format!("http://{client}"), peer: format!("http://{peer}"), dialer: dialer_to(client) })
     }
 }

@@ -126,7 +126,8 @@ enum Api {
 
 impl Writer {
     fn start(client: &Client, api: Api) -> Self {
-        let (stop, client) = (Arc::new(AtomicBool::new(false)), client.clone());
+        let stop = Arc::new(AtomicBool::new(false));
+        let client = client.clone();
         let stopped = stop.clone();
         let task = tokio::spawn(async move {
             let mut count = 0;
@@ -169,7 +170,8 @@ fn files(path: &Path) -> Vec<String> {
 }
 
 async fn backs_up_v3(live: &str, tools: &str, compare: V3Compare, expected: &str) {
-    let (live, tools) = (release(live), release(tools));
+    let live = release(live);
+    let tools = release(tools);
     let fixture = Fixture::new(&live, &tools, &[]).await;
     for number in 0..200 {
         write(&fixture.client, Api::V3, "key", number).await;
@@ -254,7 +256,8 @@ async fn fully_compacted_on_3_4() {
 }
 
 async fn backs_up_v2(live: &str, tools: &str, with_snap: bool) {
-    let (live, tools) = (release(live), release(tools));
+    let live = release(live);
+    let tools = release(tools);
     let snapshot_count = if with_snap { "1500" } else { "100000" };
     let fixture = Fixture::new(&live, &tools, &["--snapshot-count", snapshot_count]).await;
     for number in 0..if with_snap { 1600 } else { 100 } {
@@ -305,7 +308,8 @@ async fn v2_of_2_2_restored_under_2_3() {
 
 /// Backs up both key spaces of a member with a raft snapshot. Without the db, the restored copy would panic at startup.
 async fn backs_up_both(live: &str, tools: &str, v3_keys: u64, busy: Api) {
-    let (live, tools) = (release(live), release(tools));
+    let live = release(live);
+    let tools = release(tools);
     let mut options = vec!["--snapshot-count", "3000"];
     options.extend((version_of(&live) >= Version::new(3, 4, 0)).then_some("--enable-v2=true"));
     let fixture = Fixture::new(&live, &tools, &options).await;
@@ -320,7 +324,8 @@ async fn backs_up_both(live: &str, tools: &str, v3_keys: u64, busy: Api) {
     let taken = fixture.take("b1", |request| request.v2 = Some(V2Part { data_dir, wal_dir: None })).await.unwrap();
     assert!(writer.stop().await > 0);
     assert_eq!(files(&taken.path), ["manifest.json", "manifest.json.sha256", "snapshot.db", "v2.tar.gz"]);
-    let (v2, v3) = (taken.manifest.v2.unwrap(), taken.manifest.v3.unwrap());
+    let v2 = taken.manifest.v2.unwrap();
+    let v3 = taken.manifest.v3.unwrap();
     assert!(v2.snap_index.is_some());
     assert!(v2.keys.unwrap().keys >= 3100 && v3.keys.unwrap().keys >= v3_keys);
     println!("{:#?}", taken.manifest.checks);
@@ -360,7 +365,8 @@ async fn both_of_3_4_with_the_tools_of_3_5() {
 #[tokio::test]
 #[ignore = "needs etcd"]
 async fn dedicated_wal_directory() {
-    let (live, tools) = (release("2.2.5"), release("2.2.5"));
+    let live = release("2.2.5");
+    let tools = release("2.2.5");
     let wal = tempfile::tempdir().unwrap();
     let wal_dir = wal.path().join("wal");
     let wal_dir = wal_dir.to_str().unwrap();
@@ -380,7 +386,8 @@ async fn dedicated_wal_directory() {
 #[tokio::test]
 #[ignore = "needs etcd"]
 async fn concurrent_raft_snapshot_is_detected() {
-    let (live, tools) = (release("3.1.20"), release("3.2.32"));
+    let live = release("3.1.20");
+    let tools = release("3.2.32");
     let fixture = Fixture::new(&live, &tools, &["--snapshot-count", "5"]).await;
     for number in 0..20 {
         write(&fixture.client, Api::V2, "key", number).await;

@@ -56,7 +56,9 @@ fn with_short_numbers(tree: &V2Tree) -> V2Tree {
 }
 
 fn compare_as_named(before: &V2Tree, after: &V2Tree, restored: &V2Tree) -> Result<Compared, String> {
-    let (before_nodes, after_nodes, restored_nodes) = (by_path(before), by_path(after), by_path(restored));
+    let before_nodes = by_path(before);
+    let after_nodes = by_path(after);
+    let restored_nodes = by_path(restored);
     let unchanged: Vec<(&V2Key, &V2Key)> = before
         .nodes
         .iter()
@@ -103,7 +105,8 @@ fn compare_shifted(
     restored: &V2Tree,
     newest: u64,
 ) -> Result<Compared, String> {
-    let (before_nodes, restored_nodes) = (by_path(before), by_path(restored));
+    let before_nodes = by_path(before);
+    let restored_nodes = by_path(restored);
     let mut compared = Compared { equal: 0, changed_meanwhile: 0, expired: 0 };
     for key in &restored.nodes {
         let is_match = |live: Option<&&V2Key>| live.is_some_and(|live| live.node == key.node);
@@ -134,7 +137,8 @@ pub fn verify_restored(restored: &V2Tree, live: &V2Tree) -> Result<RestoredCount
 }
 
 fn verify_as_named(restored: &V2Tree, live: &V2Tree) -> Result<RestoredCounts, String> {
-    let (restored_nodes, live_nodes) = (by_path(restored), by_path(live));
+    let restored_nodes = by_path(restored);
+    let live_nodes = by_path(live);
     let mut counts = RestoredCounts::default();
     let mut removed = 0;
     for key in &restored.nodes {
@@ -366,7 +370,8 @@ mod tests {
         #[test]
         fn lost_write_before_the_first_read_is_detected((writes, a, b, lost) in a_writer()) {
             let states = history(&writes);
-            let (before, after) = (&states[a.min(b)], &states[a.max(b)]);
+            let before = &states[a.min(b)];
+            let after = &states[a.max(b)];
             // Remove a key that no later write touches from the restored copy.
             let kept: Vec<_> = before.nodes.iter().filter(|key| after.nodes.contains(key)).collect();
             prop_assume!(!kept.is_empty());

@@ -92,7 +92,9 @@ pub(super) async fn verify_by_restore(
     (release, dir): (&Release, &Path),
     saved: &Saved,
 ) -> Result<(V3Content, Vec<Check>), BackupError> {
-    let (path, size, data_dir) = (dir.join(SNAPSHOT), saved.facts.size, dir.join("trial-v3"));
+    let path = dir.join(SNAPSHOT);
+    let size = saved.facts.size;
+    let data_dir = dir.join("trial-v3");
     let plan = SnapshotDb::read(&path, |db| Ok(ReadPlan { revision: db.revisions()?.current, splits: db.splits()? }));
     let plan = plan.await.map_err(|error| BackupError::not_a_snapshot(&path, &error))?;
     let revision = plan.revision;
@@ -134,7 +136,8 @@ async fn check_revision(copy: &Client, snapshot_revision: Revision, saved: &Save
     let restored = copy.status().await.map_err(BackupError::from_restored_copy)?.revision.min(snapshot_revision);
     let wanted = snapshot_revision.max(saved.min_revision);
     if restored < wanted {
-        let (restored, live) = (restored.to_string(), format!("{wanted} at the time of the snapshot"));
+        let restored = restored.to_string();
+        let live = format!("{wanted} at the time of the snapshot");
         return Err(BackupError::Differs { what: "revision", restored, live });
     }
     Ok(())
@@ -164,7 +167,8 @@ async fn compare(
 
 /// Copies the database of a saved snapshot, without its trailing digest, to `member/snap/db` in a data directory.
 pub(super) async fn install_db(dir: &Path, data_dir: &Path, saved: &Saved) -> Result<(), BackupError> {
-    let (from, to) = (dir.join(SNAPSHOT), data_dir.join("member/snap/db"));
+    let from = dir.join(SNAPSHOT);
+    let to = data_dir.join("member/snap/db");
     if let Some(parent) = to.parent() {
         tokio::fs::create_dir_all(parent).await.map_err(|error| BackupError::file(parent, &error))?;
     }

@@ -78,7 +78,8 @@ impl LiveMember<'_> {
                     copy.digest_in_ranges(at, &plan.splits).await.map_err(BackupError::from_restored_copy)?;
                 if restored != live {
                     let at_revision = |digest| format!("{} at revision {at}", summary(digest));
-                    let (restored, live) = (at_revision(&restored), at_revision(&live));
+                    let restored = at_revision(&restored);
+                    let live = at_revision(&live);
                     return Err(BackupError::Differs { what: "keys", restored, live });
                 }
                 (restored, 0)

@@ -82,7 +82,8 @@ pub fn program(chdir: Option<&Path>) -> Again {
 
 /// Returns the variable and cluster options of the saved plan, followed by those of this command.
 pub fn given(context: &Context, sensitive: &[String]) -> Given {
-    let (mut options, mut untold) = (Vec::new(), Vec::new());
+    let mut options = Vec::new();
+    let mut untold = Vec::new();
     for input in &context.inputs {
         match input {
             VariableInput::Piped(..) => untold.push("-var-file".to_owned()),

@@ -112,7 +112,9 @@ pub(super) fn ask(
     sensitive: &[String],
 ) -> Result<Option<InterruptGuard>, Failure> {
     can_ask(context, request)?;
-    let (command, cluster, screen) = (request.command, plan.cluster.as_str(), &context.screen);
+    let command = request.command;
+    let cluster = plan.cluster.as_str();
+    let screen = &context.screen;
     let guard = exit_on_interrupt(command, screen);
     let asked = if plan.kind.ends_cluster() {
         let what = "Quorate will stop all of its members for good, and move their data aside.";
@@ -139,7 +141,8 @@ pub(super) fn ask_about(what: &str, command: &str, screen: &Screen) -> Result<()
 /// installed, Ctrl-C exits silently.
 fn exit_on_interrupt(command: &str, screen: &Screen) -> Option<InterruptGuard> {
     let mut interrupts = signal(SignalKind::interrupt()).ok()?;
-    let (message, screen) = (format!("{command} was interrupted before anything was changed"), screen.clone());
+    let message = format!("{command} was interrupted before anything was changed");
+    let screen = screen.clone();
     let watch = async move {
         if interrupts.recv().await.is_some() {
             screen.err.write("\n");

@@ -21,7 +21,8 @@ pub struct Given {
 impl Given {
     /// Returns the `-var` and `-var-file` options, in order.
     pub fn inputs(&self) -> Vec<VariableInput> {
-        let (mut inputs, mut words) = (Vec::new(), self.words.iter());
+        let mut inputs = Vec::new();
+        let mut words = self.words.iter();
         while let Some(word) = words.next() {
             inputs.extend(match word.as_str() {
                 "-var" => words.next().cloned().map(VariableInput::Value),

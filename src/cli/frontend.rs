@@ -153,7 +153,8 @@ impl Frontend for TerminalFrontend<'_> {
             }
             Progress::Finished { approved, completed } => {
                 if completed.rungs > 1 {
-                    let (goal, took) = (approved.goal(), Span::from_secs(completed.took.as_secs()));
+                    let goal = approved.goal();
+                    let took = Span::from_secs(completed.took.as_secs());
                     self.notice(format!("completed {} stages in {took}; the cluster runs {goal}", completed.rungs));
                 }
                 // This is the one warning about what to do after the run, and the plan may have scrolled away.

@@ -128,7 +128,8 @@ fn hosts(file: &Path, group: &str, args: &SshOptions) -> Result<Vec<(String, Ssh
         sudo: args.sudo,
         ssh_config: args.ssh_config.is_some(),
     };
-    let (mut hosts, mut files) = (Vec::new(), BTreeMap::new());
+    let mut hosts = Vec::new();
+    let mut files = BTreeMap::new();
     for name in names {
         let groups = inventory.groups_of(name).map_err(|error| invalid(file, error))?;
         for owner in groups.iter().copied().map(Owner::Group).chain([Owner::Host(name)]) {

@@ -94,7 +94,8 @@ pub(super) fn record_logs(state: &State, run: &str, logs: &[UnexpectedLines]) {
 }
 
 fn build_and_save(session: &Session, ran: &Ran, summary: &RunSummary, again: Again) -> Result<PathBuf, Advised> {
-    let (state, id) = (session.state(), &ran.run.id);
+    let state = session.state();
+    let id = &ran.run.id;
     record_logs(state, id, &summary.unexpected);
     let recorded = Recorded { id: id.clone(), run: state.run(id), is_under_way: false };
     let html = html(state, recorded, Some(again))?;

@@ -121,7 +121,8 @@ fn stop_on_signals(exit_summary: &Arc<Mutex<ActiveRuns>>) -> Result<StopSignal, 
         let mut signals = signal(kind).map_err(|error| {
             Failure::ruled(CommandRule::MachineFit, format!("cannot install a handler for {name}: {error}"))
         })?;
-        let (sender, exit_summary) = (sender.clone(), exit_summary.clone());
+        let sender = sender.clone();
+        let exit_summary = exit_summary.clone();
         tokio::spawn(async move {
             let mut last_received: Option<Instant> = None;
             while signals.recv().await.is_some() {

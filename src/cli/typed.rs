@@ -116,7 +116,8 @@ impl Typed {
     /// Returns the error message and its hints.
     fn describe(&self, error: &clap::Error) -> (String, Vec<String>) {
         let text = |kind| texts(error, kind).into_iter().next().unwrap_or_default();
-        let (argument, name) = (text(ContextKind::InvalidArg), &self.name);
+        let argument = text(ContextKind::InvalidArg);
+        let name = &self.name;
         let rejected = if argument.is_empty() { text(ContextKind::InvalidSubcommand) } else { argument.clone() };
         match error.kind() {
             ErrorKind::InvalidSubcommand | ErrorKind::UnknownArgument | ErrorKind::ArgumentConflict
@@ -147,7 +148,8 @@ impl Typed {
                         (_, Some(typed)) if *typed != argument => typed.clone(),
                         _ => self.with_value(&argument),
                     };
-                    let (option, typed) = (with_one_dash(&argument), with_one_dash(&typed));
+                    let option = with_one_dash(&argument);
+                    let typed = with_one_dash(&typed);
                     (format!("{option} must come after the command"), vec![format!("run `{name} {typed}`")])
                 }
                 Some(option) => {
@@ -156,9 +158,10 @@ impl Typed {
                 None => (format!("{name} does not accept the argument {}", quoted(&argument)), vec![]),
             },
             ErrorKind::InvalidValue | ErrorKind::ValueValidation => {
-                let (argument, value) = (plain(&argument), text(ContextKind::InvalidValue));
-                let (value, known) =
-                    (if value.is_empty() { value } else { quoted(&value) }, texts(error, ContextKind::ValidValue));
+                let argument = plain(&argument);
+                let value = text(ContextKind::InvalidValue);
+                let value = if value.is_empty() { value } else { quoted(&value) };
+                let known = texts(error, ContextKind::ValidValue);
                 let message = match std::error::Error::source(error).map(ToString::to_string) {
                     _ if value.is_empty() => format!("{argument} requires a value"),
                     Some(why) if why.contains(&value) => format!("{argument}: {why}"),
@@ -177,7 +180,8 @@ impl Typed {
                 (format!("{name} requires {}", listed(missing.iter().map(String::as_str))), vec![])
             }
             ErrorKind::ArgumentConflict => {
-                let (one, others) = (plain(&rejected), texts(error, ContextKind::PriorArg));
+                let one = plain(&rejected);
+                let others = texts(error, ContextKind::PriorArg);
                 let others: Vec<String> = others.iter().map(|one| plain(one)).collect();
                 match others.as_slice() {
                     [] => (format!("{one} cannot be used with the other arguments"), vec![]),

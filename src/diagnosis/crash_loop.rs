@@ -32,7 +32,8 @@ pub(crate) fn unsettled(inventory: &Inventory) -> BTreeMap<MemberName, Option<u3
 /// Carries the crashes of `earlier` over to the members that are unsettled in `later`. Returns whether each of those has
 /// either crashed or kept its process.
 pub(crate) fn settle(earlier: &Inventory, later: &mut Inventory) -> bool {
-    let (before, mut left) = (unsettled(earlier), unsettled(later));
+    let before = unsettled(earlier);
+    let mut left = unsettled(later);
     let crash = |view: &MemberView| view.host.known()?.crash;
     for view in &mut later.members {
         let Some(old) = earlier.member(&view.name).filter(|_| left.contains_key(&view.name)) else { continue };

@@ -155,7 +155,8 @@ impl Step {
     /// Sets the line that runs a `command` step.
     pub fn set_command(&mut self, line: String, note: Option<String>) {
         self.text = format!("run `{line}`{}", note.as_ref().map(|note| format!(" {note}")).unwrap_or_default());
-        (self.command, self.note) = (Some(line), note);
+        self.command = Some(line);
+        self.note = note;
     }
 
     pub fn on_hosts<'a>(

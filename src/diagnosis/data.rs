@@ -102,7 +102,8 @@ pub(super) fn outvoted(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> 
         survey.members.iter().filter(has_recorded).map(|member| &member.view.name).collect();
     keepers.first()?;
     let others: Vec<MemberName> = survey.serving_in_cluster().map(|(view, _)| view.name.clone()).collect();
-    let (kept, them) = (names(keepers.iter().copied()), names(&others));
+    let kept = names(keepers.iter().copied());
+    let them = names(&others);
     let text = format!("stop {them}, and correct their addresses or give them back their own data");
     let stop = Step::on_hosts(HostAction::Stop, keepers.iter().copied(), format!("stop {kept}"));
     let accept = Cure::of([stop, Step::apply(keepers.iter().copied())])

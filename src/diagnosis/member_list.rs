@@ -70,7 +70,8 @@ impl Stray<'_> {
 
     /// Returns the edit that declares it, if it needs one and can have one.
     pub fn declaration(&self, as_absent: bool) -> Option<Step> {
-        let (label, url) = (self.label.as_ref().filter(|_| !self.is_absent)?, self.entry.peer_urls.first()?);
+        let label = self.label.as_ref().filter(|_| !self.is_absent)?;
+        let url = self.entry.peer_urls.first()?;
         let mut attributes = vec![("address", host_of(url)?), ("peer_url", url.as_str())];
         attributes.extend(as_absent.then_some(("state", "absent")));
         let text = format!("add a block member \"{label}\" with {}", assignments(&attributes));

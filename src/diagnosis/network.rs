@@ -47,7 +47,9 @@ pub(super) fn mismatched_certificates(survey: &Survey<'_>) -> Option<Cause> {
         None if member.has_process() => member.view.failure.kind.is_unresponsive() || !survey.any_serving(),
         None => member.host().is_some_and(|host| host.crash == Some(Crash::StartTimedOut)),
     };
-    let (mut members, mut evidence, mut steps) = (Vec::new(), Vec::new(), Vec::new());
+    let mut members = Vec::new();
+    let mut evidence = Vec::new();
+    let mut steps = Vec::new();
     for member in survey.members.iter().filter(is_out_of_touch) {
         let Some(mismatch) = certificates::mismatch(survey, member) else { continue };
         let name = &member.view.name;
@@ -90,7 +92,8 @@ fn describe_mismatch(mismatch: &Mismatch<'_>) -> (String, String) {
 /// Finds the members whose peer connections hang, because their source address was removed while they ran.
 pub(super) fn removed_source_addresses(survey: &Survey<'_>) -> Option<Cause> {
     let affected = survey.members.iter().filter_map(|member| {
-        let (name, sources) = (&member.view.name, &member.host()?.vitals.stale_sources);
+        let name = &member.view.name;
+        let sources = &member.host()?.vitals.stale_sources;
         (!sources.is_empty())
             .then(|| (name.clone(), format!("{name} has peer connections from {}", sources.join(", "))))
     });

@@ -55,7 +55,8 @@ pub(super) fn causes<'a>(input: &Input<'_>, survey: &'a Survey<'a>, is_cut_off: 
 impl<'a> Outage<'a> {
     fn new(input: &Input<'_>, survey: &'a Survey<'a>) -> Self {
         let list = newest(survey);
-        let (mut ailments, mut survivors) = (Vec::new(), Vec::new());
+        let mut ailments = Vec::new();
+        let mut survivors = Vec::new();
         for member in &survey.members {
             let entry = list.map(|list| member_list::entry_of(input.cluster, member, list));
             let listing = entry.map_or(Listing::Unknown, |entry| entry.map_or(Listing::Absent, Listing::Listed));
@@ -106,7 +107,8 @@ impl<'a> Outage<'a> {
 
     fn of_members(&self, group: &[&Ailment<'a>]) -> Cause {
         let members: Vec<MemberName> = group.iter().map(|ailment| ailment.member.clone()).collect();
-        let (kind, outlook) = (group[0].kind, group[0].outlook);
+        let kind = group[0].kind;
+        let outlook = group[0].outlook;
         let cures = match outlook {
             Outlook::Hidden => vec![Cure::of([self.reach(&members)])],
             Outlook::Unknown => self.for_hosts(&members),
@@ -201,7 +203,8 @@ impl<'a> Outage<'a> {
     }
 
     fn for_hosts(&self, members: &[MemberName]) -> Vec<Cure> {
-        let (them, hosts) = (names(members), if members.len() == 1 { "host" } else { "hosts" });
+        let them = names(members);
+        let hosts = if members.len() == 1 { "host" } else { "hosts" };
         let entry = |name: &MemberName| self.list?.iter().find(|entry| entry.name == name.as_str());
         let reach = Cure::of([self.reach(members)]).when("to lose nothing");
         if self.quorum == Quorum::Lost {

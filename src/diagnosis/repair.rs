@@ -33,7 +33,8 @@ impl Repair {
     }
 
     pub fn step(&self, members: &[&MemberName]) -> Step {
-        let (hosts, text) = (names(members.iter().copied()), &self.text);
+        let hosts = names(members.iter().copied());
+        let text = &self.text;
         let command = self.command.as_ref().map(|command| format!(" with `{command}`")).unwrap_or_default();
         let step = Step::on_hosts(self.action, members.iter().copied(), format!("on {hosts}, {text}{command}"));
         Step { command: self.command.clone(), ..step }
@@ -163,7 +164,8 @@ fn of_limit(limit: &Limit, member: &SurveyedMember<'_>, unit: Option<&str>) -> O
             Repair::new(HostAction::Continue, format!("detach the debugger, which is process {by}"))
         }
         Limit::OpenFiles { max } => {
-            let (pid, wanted) = (member.own_process()?.pid, max.saturating_mul(2).max(ENOUGH_FILES));
+            let pid = member.own_process()?.pid;
+            let wanted = max.saturating_mul(2).max(ENOUGH_FILES);
             let lasting = unit.map(|unit| format!(" (and set LimitNOFILE={wanted} in {unit} for the next start)"));
             Repair::new(HostAction::RaiseLimit, format!("raise the limit{}", lasting.unwrap_or_default()))
                 .with_command(&["prlimit", &format!("--pid={pid}"), &format!("--nofile={wanted}")])
@@ -185,7 +187,8 @@ fn listen_urls(facts: &MemberFacts) -> Vec<String> {
 }
 
 fn free_port(member: &SurveyedMember<'_>) -> Option<Repair> {
-    let (urls, listening) = (listen_urls(member.facts()?), &member.host()?.listening);
+    let urls = listen_urls(member.facts()?);
+    let listening = &member.host()?.listening;
     let taken = urls.iter().filter_map(|url| Some(address_of(url)?.1)).find(|port| listening.contains(port));
     let port = taken.map_or_else(|| "that port".to_owned(), |port| format!("port {port}"));
     Some(Repair::new(HostAction::FreePort, format!("stop the process that listens on {port} (`ss -ltnp` shows it)")))

@@ -156,7 +156,8 @@ fn members_that_need_the_same_repair_share_one_step() {
     let as_etcd = |situation: Situation, name| {
         let denied = situation.crashing(name, Crash::PermissionDenied);
         denied.host(name, |host| host.vitals.account = Some("etcd".to_owned())).facts(name, |facts| {
-            (facts.data_dir.path, facts.data_dir.owner) = ("/var/lib/my etcd".to_owned(), "root".to_owned());
+            facts.data_dir.path = "/var/lib/my etcd".to_owned();
+            facts.data_dir.owner = "root".to_owned();
         })
     };
     let situation = ["m1", "m2"].into_iter().fold(cluster().without_leader(), as_etcd);
@@ -277,7 +278,8 @@ fn states_that_a_command_or_a_block_cures() {
     assert_causes(&healthy("3.4.45").runs("m1", "3.5.37"), &[(Kind::UnfinishedUpgrade, "apply | rollback")]);
     let expired = cluster().without_leader().every_facts(|facts| {
         let mut certificate = certificate("peer-cert-file", &[]);
-        (certificate.valid_now, certificate.not_after) = (false, "2025-12-31T00:00:00Z".to_owned());
+        certificate.valid_now = false;
+        certificate.not_after = "2025-12-31T00:00:00Z".to_owned();
         facts.certificates = vec![certificate];
     });
     assert_causes(&expired, &[(Kind::CertificateExpired, "AddCertificates, apply | FixCertificates")]);
@@ -289,7 +291,8 @@ fn empty_hosts_are_judged_by_where_the_cluster_was_last_seen() {
     let situation = empty_hosts("3.5.37");
     let cause = |url: Option<&str>| {
         let last_seen = Vec::from_iter(url.map(|url| ("m1".parse().unwrap(), url.to_owned())));
-        let (cluster, inventory) = (&situation.cluster, &situation.inventory);
+        let cluster = &situation.cluster;
+        let inventory = &situation.inventory;
         let cause = diagnose(&Input {
             cluster,
             inventory,
@@ -316,7 +319,8 @@ fn the_cluster_on_record_is_not_outvoted() {
     let recorded = crate::units::ClusterId(7);
     let situation = cluster().etcd("m1", |etcd| etcd.cluster_id = recorded);
     let blamed = |last_cluster_id| {
-        let (cluster, inventory) = (&situation.cluster, &situation.inventory);
+        let cluster = &situation.cluster;
+        let inventory = &situation.inventory;
         let causes =
             diagnose(&Input { cluster, inventory, knowledge: &KNOWLEDGE, last_seen: &[], last_cluster_id, now: NOW });
         (super::names(&causes[0].members), cures(&causes[0]))

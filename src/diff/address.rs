@@ -98,7 +98,8 @@ impl<'a> Locator<'a> {
     /// Returns `None` if the member's peer URL has the host that the spec has.
     pub fn mismatch(&self, member: &SurveyedMember<'_>) -> Option<Mismatch> {
         let Located { declared, facts } = self.find(member)?;
-        let (urls, declared) = (url_list::urls(facts, ADVERTISE_PEER), peer_host(declared));
+        let urls = url_list::urls(facts, ADVERTISE_PEER);
+        let declared = peer_host(declared);
         let live = urls.iter().find_map(|url| host_of(url)).filter(|_| !url_list::has_host(&urls, declared))?;
         Some(Mismatch { live: live.to_owned(), declared: declared.to_owned() })
     }
@@ -253,7 +254,8 @@ impl<'a> Locator<'a> {
     /// Returns the peer URLs of the member's options, if they are the ones that the member list should have.
     pub fn right_urls(&self, member: &SurveyedMember<'_>) -> Option<Vec<String>> {
         let Located { declared, facts } = self.find(member)?;
-        let (urls, listeners) = (url_list::urls(facts, ADVERTISE_PEER), url_list::urls(facts, LISTEN_PEER));
+        let urls = url_list::urls(facts, ADVERTISE_PEER);
+        let listeners = url_list::urls(facts, LISTEN_PEER);
         let is_served = |url: &String| {
             let host = host_of(url).filter(|host| url_list::is_ip(host));
             let has_address = |own: &str| {
@@ -272,8 +274,8 @@ impl<'a> Locator<'a> {
 
     /// Returns the change that gives the member list the URLs of the member's options.
     pub fn correction(&self, member: &SurveyedMember<'_>) -> Option<PeerUrlChange> {
-        let (entry, to) =
-            (self.entry(member).filter(|entry| !entry.is_learner && !entry.name.is_empty())?, self.right_urls(member)?);
+        let entry = self.entry(member).filter(|entry| !entry.is_learner && !entry.name.is_empty())?;
+        let to = self.right_urls(member)?;
         let is_own = member.etcd().is_some() || member.facts()?.data_dir.member_id.is_none_or(|id| id == entry.id);
         let has_data = member.facts()?.data_dir.has_member;
         (is_own && has_data && !url_list::are_same(&entry.peer_urls, &to)).then(|| PeerUrlChange {

@@ -106,7 +106,8 @@ pub(super) fn wanted_users(cluster: &Cluster, auth: &Auth, live: &AuthFacts) -> 
 pub(crate) fn changes(cluster: &Cluster, auth: &Auth, live: &AuthFacts) -> Vec<AuthChange> {
     let accounts = &live.accounts;
     let enables = auth.enabled && !accounts.is_enabled;
-    let (mut grants, mut revocations) = (Vec::new(), Vec::new());
+    let mut grants = Vec::new();
+    let mut revocations = Vec::new();
     if enables && !accounts.roles.contains_key(ROOT) && !auth.roles.contains_key(ROOT) {
         grants.push(AuthChange::AddRole { role: ROOT.to_owned() });
     }
@@ -119,7 +120,8 @@ pub(crate) fn changes(cluster: &Cluster, auth: &Auth, live: &AuthFacts) -> Vec<A
         }
     }
     for (user, wanted) in wanted_users(cluster, auth, live) {
-        let (has, has_password) = (accounts.users.get(&user), cluster.password_of(&user).is_some());
+        let has = accounts.users.get(&user);
+        let has_password = cluster.password_of(&user).is_some();
         match has {
             None => grants.push(AuthChange::AddUser { user: user.clone(), has_password }),
             // A password cannot be tried while authentication is disabled.

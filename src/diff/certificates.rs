@@ -107,7 +107,8 @@ pub struct Needs<'a> {
 
 impl<'a> Needs<'a> {
     pub fn find(input: &Input<'_>, observed: &'a Observed, member: SurveyedMember<'a>) -> Option<Self> {
-        let (facts, name) = (member.facts()?, &member.view.name);
+        let facts = member.facts()?;
+        let name = &member.view.name;
         let files = observed.files.get(name)?.as_slice();
         let is_running = matches!(member.status, MemberState::Serving { .. } | MemberState::Silent { .. });
         let version = member.etcd().map(|etcd| &etcd.server_version).or(facts.binary.version.as_ref());
@@ -221,7 +222,8 @@ pub fn renewal_reason(
     certificate: &Certificate,
     missing: &[String],
 ) -> Option<String> {
-    let (ca, expiry) = (&observed.authority(side).certificate, certificate.not_after);
+    let ca = &observed.authority(side).certificate;
+    let expiry = certificate.not_after;
     if expiry < observed.now {
         Some(format!("expired on {}", expiry.date()))
     } else if !certificate.is_signed_by(ca) {

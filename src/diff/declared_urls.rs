@@ -66,7 +66,8 @@ fn client<'a>(locator: Locator<'_>, member: &SurveyedMember<'_>, declared: &'a M
 impl Comparison<'_> {
     fn problem(&self, compares_scheme: bool) -> Option<Problem> {
         let Self { attribute, declared, live, host } = self;
-        let (first, (scheme, port)) = (live.first()?, scheme_and_port(declared)?);
+        let first = live.first()?;
+        let (scheme, port) = scheme_and_port(declared)?;
         let on_port = || live.iter().filter_map(|url| scheme_and_port(url)).filter(|(_, own)| *own == port);
         let declare = format!("set {attribute} = \"{first}\" in its block");
         let hint = if on_port().next().is_none() {

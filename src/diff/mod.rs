@@ -81,7 +81,8 @@ impl Diff {
     pub fn between(input: &Input<'_>) -> Self {
         let present = input.inventory.without_absent(input.cluster);
         let cluster = obsolete::without_obsolete_settings(input.cluster, &present, input.knowledge).cluster;
-        let (locator, survey) = (Locator { cluster: &cluster, inventory: &present }, Survey::from_inventory(&present));
+        let locator = Locator { cluster: &cluster, inventory: &present };
+        let survey = Survey::from_inventory(&present);
         let mut results = BTreeMap::new();
         results.insert((Aspect::Membership, None), members::compare(input, &survey));
         results.insert((Aspect::UnfinishedVersion, None), versions::unfinished(&survey));

@@ -37,7 +37,8 @@ pub fn without_obsolete_settings<'c>(
     inventory: &Inventory,
     knowledge: &Knowledge,
 ) -> PrunedSpec<'c> {
-    let (mut current, mut obsolete) = (Cow::Borrowed(cluster), Vec::new());
+    let mut current = Cow::Borrowed(cluster);
+    let mut obsolete = Vec::new();
     let members = || inventory.members.iter().filter_map(|view| view.host.known()?.member.as_ref());
     let Some(first) = members().next().filter(|_| cluster.rollout.settings == SettingsPolicy::Rewrite) else {
         return PrunedSpec { cluster: current, obsolete };
@@ -93,7 +94,8 @@ fn successors(
     version: &Version,
     knowledge: &Knowledge,
 ) -> Vec<(String, String)> {
-    let (name, value) = (option.to_owned(), value.to_owned());
+    let name = option.to_owned();
+    let value = value.to_owned();
     match knowledge.flag_state(option, version) {
         FlagState::Absent { .. } if value.trim().is_empty() => Vec::new(),
         FlagState::Absent { instead, .. } => {

@@ -48,7 +48,8 @@ impl UrlChange {
 
     /// Returns the options in which the member differs from this change. An empty value unsets one.
     pub fn options(self, locator: Locator<'_>, member: &SurveyedMember<'_>) -> Options {
-        let (cluster, mut options) = (locator.cluster, Options::new());
+        let cluster = locator.cluster;
+        let mut options = Options::new();
         let Some(facts) = member.facts().filter(|facts| facts.data_dir.has_member) else { return options };
         let Some(mode) = cluster.tls().filter(|_| self != Self::Addresses) else {
             return if self == Self::Addresses { locator.options(member) } else { options };
@@ -58,8 +59,8 @@ impl UrlChange {
         // What `settings` declares counts before the default, even if it turns an option off.
         let add = |options: &mut Options, names: &[&str]| {
             for name in names {
-                let (live, wanted) =
-                    (url_list::value(facts, name), cluster.settings.get(*name).or(defaults.get(*name)));
+                let live = url_list::value(facts, name);
+                let wanted = cluster.settings.get(*name).or(defaults.get(*name));
                 if let Some(wanted) = wanted.filter(|wanted| live.is_none_or(|live| live == "false" && live != *wanted))
                 {
                     options.insert((*name).to_owned(), wanted.clone());

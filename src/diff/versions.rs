@@ -4,7 +4,8 @@ use crate::diff::prelude::*;
 use crate::health::member::etcd;
 
 pub(super) fn running(cluster: &Cluster, member: &SurveyedMember<'_>) -> Judged {
-    let (declared, runs) = (&cluster.version, &etcd(member)?.server_version);
+    let declared = &cluster.version;
+    let runs = &etcd(member)?.server_version;
     one((runs != declared).then(|| Problem::new(declared.to_string(), runs.to_string())))
 }
 

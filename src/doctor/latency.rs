@@ -124,12 +124,14 @@ fn timeouts(input: &Input<'_>, survey: &Survey<'_>, links: &[Link]) -> Option<Fi
         let set = member.facts()?.option(OPTION).map(|option| option.value.as_str());
         input.knowledge.flag(OPTION)?.effective(set, &member.etcd()?.server_version)?.trim().parse().ok()
     });
-    let (timeout, needed) = (Duration::from_millis(configured.min()?), round_trip * ROUND_TRIPS_PER_ELECTION_TIMEOUT);
+    let timeout = Duration::from_millis(configured.min()?);
+    let needed = round_trip * ROUND_TRIPS_PER_ELECTION_TIMEOUT;
     if timeout >= needed {
         return None;
     }
     let election = needed.as_millis().next_multiple_of(500).min(MAX_ELECTION_TIMEOUT_MS);
-    let (heartbeat, election) = ((election / 10).to_string(), election.to_string());
+    let heartbeat = (election / 10).to_string();
+    let election = election.to_string();
     let edit = Step::settings(input.cluster, &[("heartbeat-interval", &heartbeat), (OPTION, &election)]);
     Some(Finding {
         check: Check::Timeouts,
@@ -194,7 +196,9 @@ fn slow_applies(members: &[Measured], slow: &[MemberName]) -> Option<Finding> {
 fn clocks(members: &[Measured]) -> Option<Finding> {
     let mut clocks: Vec<_> = members.iter().filter_map(|member| Some((&member.name, member.clock?))).collect();
     clocks.sort_by_key(|(_, clock)| clock.ahead_ms);
-    let (first, median, last) = (clocks.first()?.1, clocks.get(clocks.len() / 2)?.1, clocks.last()?.1);
+    let first = clocks.first()?.1;
+    let median = clocks.get(clocks.len() / 2)?.1;
+    let last = clocks.last()?.1;
     let spread = last.ahead_ms.saturating_sub(first.ahead_ms);
     if spread.saturating_sub_unsigned(first.uncertainty_ms + last.uncertainty_ms) <= MAX_CLOCK_DIFFERENCE_MS {
         return None;

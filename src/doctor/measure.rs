@@ -72,7 +72,8 @@ pub(crate) struct Latency {
 impl Latency {
     fn of(after: &Histogram, before: Option<&Histogram>, min_samples: u64) -> Option<Self> {
         let recent = before.map(|before| after.since(before)).filter(|recent| recent.count() >= min_samples);
-        let (since_start, histogram) = (recent.is_none(), recent.unwrap_or_else(|| after.clone()));
+        let since_start = recent.is_none();
+        let histogram = recent.unwrap_or_else(|| after.clone());
         let micros = |time: Duration| u64::try_from(time.as_micros()).unwrap_or(u64::MAX);
         Some(Self {
             p50_us: micros(histogram.quantile(0.5)?),
@@ -94,7 +95,8 @@ impl Latency {
 
     /// `p50 1.2 ms, p99 41 ms in 310 samples`.
     pub fn describe(&self) -> String {
-        let (p50, p99) = (format_latency(self.p50()), format_latency(self.p99()));
+        let p50 = format_latency(self.p50());
+        let p99 = format_latency(self.p99());
         format!(
             "p50 {p50}, p99 {p99} in {} samples{}",
             self.samples,
@@ -113,8 +115,10 @@ pub(crate) fn format_latency(time: Duration) -> String {
 }
 
 pub(super) fn all(input: &Input<'_>, survey: &Survey<'_>) -> (Vec<Measured>, Vec<Link>) {
-    let (mut members, mut all_links) = (Vec::new(), Vec::new());
-    let (none, broken) = (Metrics::default(), links::broken(survey));
+    let mut members = Vec::new();
+    let mut all_links = Vec::new();
+    let none = Metrics::default();
+    let broken = links::broken(survey);
     for (view, etcd) in survey.serving_in_cluster() {
         let earlier = input.before.member(&view.name).and_then(|view| view.etcd.known());
         let after = etcd.metrics.as_deref().unwrap_or(&none);
@@ -138,7 +142,8 @@ pub(super) fn all(input: &Input<'_>, survey: &Survey<'_>) -> (Vec<Measured>, Vec
             seconds_to_quota: left.zip(growth).and_then(|(left, growth)| left.checked_div(growth.0)),
         });
         for (peer, peer_etcd) in survey.serving_in_cluster().filter(|(peer, _)| peer.name != view.name) {
-            let (id, earlier) = (peer_etcd.member_id, before.map(|before| &before.round_trips));
+            let id = peer_etcd.member_id;
+            let earlier = before.map(|before| &before.round_trips);
             all_links.push(Link {
                 from: view.name.clone(),
                 to: peer.name.clone(),

@@ -36,7 +36,8 @@ struct Case {
 }
 
 fn case(change: impl FnOnce(Situation) -> Situation) -> Case {
-    let (before, keys) = (quiet("3.5.37"), KeyUsage::default());
+    let before = quiet("3.5.37");
+    let keys = KeyUsage::default();
     Case { after: change(before.clone()), before, keys, clocks_ms: [0; 3], backup_at: "2026-01-02T00:00:00Z" }
 }
 
@@ -128,7 +129,8 @@ fn a_busy_key_is_named_and_stays_text() {
     let keys =
         KeyUsage { total: key.clone(), busiest: vec![key.clone()], most_history: Some(key), ..KeyUsage::default() };
     let report = Case { keys, ..case(|it| it) }.finds(&[(Check::BusyKey, Severity::Warning, "")]);
-    let (text, html) = (doctor_text(&report, false, Style::plain(100)), doctor_html(&report).unwrap());
+    let text = doctor_text(&report, false, Style::plain(100));
+    let html = doctor_html(&report).unwrap();
     assert!(text.contains("/jobs/<script>") && !text.contains('\u{1b}'), "{text}");
     assert!(html.contains("&lt;script&gt;") && !html.contains("<script") && !html.contains('\u{1b}'), "{html}");
 }

@@ -66,7 +66,8 @@ pub(super) struct MemberBaseline {
 impl MemberBaseline {
     /// Returns `None` unless the member responds, because half of the facts would be unknown.
     fn observe(member: &SurveyedMember<'_>, seen_at: &str, knowledge: &Knowledge) -> Option<Self> {
-        let (facts, etcd) = (member.facts(), member.etcd()?);
+        let facts = member.facts();
+        let etcd = member.etcd()?;
         let service = member.host().and_then(|host| host.service());
         Some(Self {
             seen_at: seen_at.to_owned(),

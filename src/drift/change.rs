@@ -126,7 +126,8 @@ mod tests {
 
     #[test]
     fn only_new_and_resolved_findings_are_reported() {
-        let (up, down) = (drift(healthy("3.5.37")), drift(healthy("3.5.37").down("m3")));
+        let up = drift(healthy("3.5.37"));
+        let down = drift(healthy("3.5.37").down("m3"));
         let empty = Notified::default();
         assert!(change(&empty, Ok(&up)).is_none());
         let first = change(&empty, Ok(&down));
@@ -154,7 +155,8 @@ mod tests {
     fn a_finding_stays_while_its_check_cannot_run() {
         let outdated = healthy("3.4.23").to("3.5.37");
         let is_about_m3 = |finding: &Finding| finding.member.as_ref().is_some_and(|name| name.as_str() == "m3");
-        let (before, down) = (drift(outdated.clone()), drift(outdated.down("m3")));
+        let before = drift(outdated.clone());
+        let down = drift(outdated.down("m3"));
         let version_findings = before.findings.iter().filter(|finding| is_about_m3(finding)).count();
         assert!(version_findings > 0, "{before:?}");
         let notified = heard(&Notified::default(), Ok(&before));
@@ -187,7 +189,8 @@ mod tests {
             let appeared = change(&Notified::default(), Ok(&during)).appeared;
             appeared.iter().filter(|finding| finding.check == Check::MemberRunning).count()
         };
-        let (one, two) = (healthy("3.5.37").down("m3"), healthy("3.5.37").down("m2").down("m3"));
+        let one = healthy("3.5.37").down("m3");
+        let two = healthy("3.5.37").down("m2").down("m3");
         assert_eq!(down_members(one.clone(), RunScope::Members(vec![name("m2")])), 1);
         assert_eq!(down_members(one, RunScope::Nothing), 1);
         assert_eq!(down_members(two.clone(), RunScope::Members(vec![name("m2")])), 2);

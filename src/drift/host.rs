@@ -127,7 +127,9 @@ fn binary_on_disk(member: &SurveyedMember<'_>) -> Judged {
 
 /// Compares a binary with the release only if it reports the declared version. Another version has its own finding.
 fn binary_of_release(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Judged {
-    let (host, facts, declared) = (host(member)?, facts(member)?, &input.cluster.version);
+    let host = host(member)?;
+    let facts = facts(member)?;
+    let declared = &input.cluster.version;
     let pin = input.releases.iter().find(|pin| pin.version == *declared && pin.arch == host.arch);
     let Some(release) = pin.and_then(|pin| pin.binaries.get("etcd")) else {
         let known = require_usable_baseline(input).ok().and_then(|()| baseline::binary(input, member));
@@ -165,7 +167,8 @@ fn binary_of_release(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMe
 fn compare_binary_with_peers(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Option<Vec<Problem>> {
     let runs = |one: &SurveyedMember<'_>| Some((host(one).ok()?.arch.clone(), one.etcd()?.server_version.clone()));
     let digest = |one: &SurveyedMember<'_>| one.own_process()?.exe_sha256;
-    let (kind, own) = (runs(member), digest(member)?);
+    let kind = runs(member);
+    let own = digest(member)?;
     let same_kind = survey.members.iter().filter(|one| runs(one) == kind);
     let digests: Vec<Sha256> = same_kind.filter_map(digest).collect();
     let count = |wanted: &Sha256| digests.iter().filter(|digest| *digest == wanted).count();

@@ -72,7 +72,8 @@ fn is_covered(refusal: &Refusal, is_stopped: bool, judge: &Judge) -> bool {
 }
 
 fn judged(check: Check, member: &SurveyedMember<'_>, refusals: Vec<&Refusal>) -> Judged {
-    let (host, facts) = (member::host(member)?, member::facts(member)?);
+    let host = member::host(member)?;
+    let facts = member::facts(member)?;
     let (unchecked, failed): (Vec<_>, Vec<_>) =
         refusals.into_iter().partition(|refusal| host.unprivileged && NEED_ROOT.iter().any(|rule| refusal.is(*rule)));
     if failed.is_empty() {

@@ -215,7 +215,9 @@ fn quorum(survey: &Survey<'_>) -> Option<Quorum> {
     if survey.any_serving() && survey.cluster_id().is_none() {
         return None;
     }
-    let (voters, needed, serving) = (survey.voters(), survey.quorum(), survey.serving_voters().count());
+    let voters = survey.voters();
+    let needed = survey.quorum();
+    let serving = survey.serving_voters().count();
     Some(Quorum {
         voters,
         needed,
@@ -294,7 +296,8 @@ fn describe_other_cluster(survey: &Survey<'_>, etcd: &EtcdFacts) -> Option<Strin
 }
 
 fn member(cluster: &Cluster, survey: &Survey<'_>, member: &SurveyedMember<'_>, knowledge: &Knowledge) -> MemberStatus {
-    let (facts, etcd) = (member.facts(), member.etcd());
+    let facts = member.facts();
+    let etcd = member.etcd();
     let declared = cluster.members.iter().find(|declared| declared.name == member.view.name);
     let leader =
         survey.serving_in_cluster().find(|(_, etcd)| etcd.leader == Some(etcd.member_id)).map(|(_, etcd)| etcd);

@@ -31,7 +31,8 @@ pub(crate) struct Checked {
 
 impl Checked {
     pub(crate) fn to_last(&self) -> Last {
-        let (cluster, drift) = (Some(self.cluster.clone()), self.drift.clone());
+        let cluster = Some(self.cluster.clone());
+        let drift = self.drift.clone();
         Last { cluster, drift, took: self.took, at: self.at, counts: Counts::default() }
     }
 }
@@ -183,7 +184,8 @@ mod tests {
     const HOUR: Duration = Duration::from_secs(3600);
 
     fn stored(shard: &str, sweep: Option<&str>, minutes_ago: u64) -> StoredShard {
-        let (shard, at): (Shard, _) = (shard.parse().unwrap(), NOW - Duration::from_secs(minutes_ago * 60));
+        let shard: Shard = shard.parse().unwrap();
+        let at = NOW - Duration::from_secs(minutes_ago * 60);
         let cluster = format!("c{}", shard.index).parse().unwrap();
         let clusters = vec![Checked { cluster, drift: Err(Trouble::example("down")), took: Duration::ZERO, at }];
         let sweep = sweep.map(str::to_owned);

@@ -49,7 +49,8 @@ impl DriftScenario {
     }
 
     fn backup(mut self, taken_at: &str) -> Self {
-        let (id, taken_at) = ("20251231T000000Z-b".to_owned(), taken_at.to_owned());
+        let id = "20251231T000000Z-b".to_owned();
+        let taken_at = taken_at.to_owned();
         self.memory.newest_backup = Ok(Some(NewestBackup { id, taken_at }));
         self
     }
@@ -263,7 +264,8 @@ fn manual_changes_are_reported() {
 fn fragmentation_is_reported_only_if_much_space_can_be_reclaimed() {
     let with = |size, in_use| {
         healthy("3.5.37").etcd("m1", |etcd| {
-            (etcd.db_size, etcd.db_size_in_use) = (Some(Bytes::mebi(size)), Some(Bytes::mebi(in_use)));
+            etcd.db_size = Some(Bytes::mebi(size));
+            etcd.db_size_in_use = Some(Bytes::mebi(in_use));
         })
     };
     scenario(with(100, 1)).assert_findings(&[]);

@@ -85,7 +85,8 @@ impl Client {
         let response = match request {
             AuthRequest::AddUser { user, password } => {
                 let options = Some(pb::UserAddOptions { no_password: password.is_none() });
-                let (name, password) = (user.to_owned(), password.unwrap_or_default().to_owned());
+                let name = user.to_owned();
+                let password = password.unwrap_or_default().to_owned();
                 call!(self, "UserAdd", user_add, pb::AuthUserAddRequest { name, password, options }).await
             }
             AuthRequest::ChangePassword { user, password } => {

@@ -72,11 +72,14 @@ fn send_batches(
     revisions: RangeInclusive<Revision>,
     send: impl Fn(Vec<Transaction>) -> ControlFlow<()>,
 ) -> Result<Option<WatchEnd>, BoltError> {
-    let (start, compacted) = (*revisions.start(), db.compacted()?);
+    let start = *revisions.start();
+    let compacted = db.compacted()?;
     if compacted > start {
         return Ok(Some(WatchEnd::Compacted(compacted)));
     }
-    let (mut batch, mut batch_size, mut end) = (Vec::new(), 0, None);
+    let mut batch = Vec::new();
+    let mut batch_size = 0;
+    let mut end = None;
     db.visit_history(revisions, Direction::Forward, |transaction| {
         let size = transaction.encoded_len();
         if size as u64 > MAX_REVISION_SIZE.0 {

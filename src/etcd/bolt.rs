@@ -82,7 +82,8 @@ impl Bolt {
         let first = Meta::read(&file, 0)?;
         let rank = |meta: &Meta| (meta.is_intact, meta.transaction);
         let second = Meta::read(&file, first.page_size).ok().filter(|second| rank(second) > rank(&first));
-        let (Meta { root, used_pages, is_intact, .. }, page_size) = (second.unwrap_or(first), first.page_size);
+        let Meta { root, used_pages, is_intact, .. } = second.unwrap_or(first);
+        let page_size = first.page_size;
         Ok(Self { pages: file.metadata()?.len() / page_size, file, page_size, root, used_pages, is_intact })
     }
 
@@ -154,7 +155,9 @@ impl Bolt {
         direction: Direction,
         mut visit: impl FnMut(&[u8], &[u8]) -> ControlFlow<T>,
     ) -> Result<Option<T>, BoltError> {
-        let (mut page, mut pending, mut pages_read) = (bucket.0.clone(), Vec::new(), 0);
+        let mut page = bucket.0.clone();
+        let mut pending = Vec::new();
+        let mut pages_read = 0;
         loop {
             let count = usize::from(u16::from_ne_bytes(field(&page, 10)?));
             let elements = (0..count).map(|turn| match direction {

@@ -70,7 +70,8 @@ impl BoltWriter {
         for (name, root) in std::mem::take(&mut self.buckets) {
             self.put(&name, &[root.to_ne_bytes(), [0; 8]].concat())?;
         }
-        let (root, pages) = (self.end_tree()?, self.next_page);
+        let root = self.end_tree()?;
+        let pages = self.next_page;
         self.out.rewind()?;
         self.next_page = 0;
         for transaction in [0, 1] {
@@ -82,7 +83,8 @@ impl BoltWriter {
     }
 
     fn end_leaf(&mut self) -> io::Result<()> {
-        let (mut data, mut elements) = (std::mem::take(&mut self.data), Vec::new());
+        let mut data = std::mem::take(&mut self.data);
+        let mut elements = Vec::new();
         // Each offset counts from its own element.
         let mut offset = ELEMENT * self.sizes.len();
         let first = data[..self.sizes.first().map_or(0, |(key, _)| *key)].to_vec();
@@ -112,7 +114,8 @@ impl BoltWriter {
     }
 
     fn branch(&mut self, children: &[Child]) -> io::Result<Child> {
-        let (mut elements, mut keys) = (Vec::new(), Vec::new());
+        let mut elements = Vec::new();
+        let mut keys = Vec::new();
         for (index, (key, id)) in children.iter().enumerate() {
             let offset = ELEMENT * (children.len() - index) + keys.len();
             elements.extend([&word(offset)?[..], &word(key.len())?, &id.to_ne_bytes()].concat());
@@ -123,7 +126,8 @@ impl BoltWriter {
 
     /// Writes a page with the overflow pages that it needs, and returns its ID.
     fn page(&mut self, flags: u16, elements: &[u8], data: &[u8]) -> io::Result<u64> {
-        let (id, size) = (self.next_page, PAGE_HEADER + elements.len() + data.len());
+        let id = self.next_page;
+        let size = PAGE_HEADER + elements.len() + data.len();
         let pages = size.div_ceil(PAGE_SIZE);
         let count = u16::try_from(elements.len() / ELEMENT).map_err(io::Error::other)?;
         let header = [&id.to_ne_bytes()[..], &flags.to_ne_bytes(), &count.to_ne_bytes(), &word(pages - 1)?];
@@ -148,7 +152,8 @@ mod tests {
     #[test]
     fn values_of_any_size_waste_little_space() {
         for size in [100usize, 600, 2100, 3400, 4500, 10_000, 50_000] {
-            let (mut writer, count) = (BoltWriter::new(tempfile::tempfile().unwrap()).unwrap(), 4_000_000 / size);
+            let mut writer = BoltWriter::new(tempfile::tempfile().unwrap()).unwrap();
+            let count = 4_000_000 / size;
             (0..count).for_each(|key| writer.put(&key.to_be_bytes(), &vec![0; size]).unwrap());
             writer.end_bucket(b"key").unwrap();
             let written = writer.finish().unwrap().metadata().unwrap().len() as usize;
@@ -170,7 +175,8 @@ mod tests {
                 keys.iter().for_each(|(key, value)| writer.put(key, value).unwrap());
                 writer.end_bucket(name).unwrap();
             }
-            let (bolt, mut read) = (Bolt::open(writer.finish().unwrap()).unwrap(), BTreeMap::new());
+            let bolt = Bolt::open(writer.finish().unwrap()).unwrap();
+            let mut read = BTreeMap::new();
             for (name, bucket) in bolt.buckets().unwrap() {
                 let keys: &mut BTreeMap<_, _> = read.entry(name).or_default();
                 bolt.for_each(&bucket, |key, value| { keys.insert(key.to_vec(), value.to_vec()); Ok(()) }).unwrap();

@@ -64,7 +64,9 @@ impl Client {
         if targets.is_empty() {
             targets.push(HttpTarget { endpoint: endpoint.clone(), http: Http::default() });
         }
-        let (grpc, current, pass) = (Grpc::default(), AtomicUsize::new(0), AuthSession::default());
+        let grpc = Grpc::default();
+        let current = AtomicUsize::new(0);
+        let pass = AuthSession::default();
         Self { inner: Arc::new(Inner { endpoint, grpc, targets, current, pass, is_grpc_only }) }
     }
 

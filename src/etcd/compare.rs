@@ -86,8 +86,10 @@ pub(crate) async fn compare_copy(
     splits: &[Vec<u8>],
 ) -> Result<Comparison<CopyCoverage, KeyMismatch>, EtcdError> {
     let at = copy.signed("Range", revision)?;
-    let (mut copy, mut live) = (KeyStream::new(copy, revision, splits), KeyStream::new(live, revision, splits));
-    let (mut digest, mut changed_since) = (Digester::default(), 0);
+    let mut copy = KeyStream::new(copy, revision, splits);
+    let mut live = KeyStream::new(live, revision, splits);
+    let mut digest = Digester::default();
+    let mut changed_since = 0;
     loop {
         copy.fill().await?;
         match live.fill().await {
@@ -144,7 +146,9 @@ pub(crate) async fn compare_members(
     reference: &Client,
     others: &[&Client],
 ) -> Result<Comparison<KeyDigest, PageMismatch>, EtcdError> {
-    let (mut pages, mut digest, mut tries) = (Pages::new(reference, &[]), Digester::default(), 1);
+    let mut pages = Pages::new(reference, &[]);
+    let mut digest = Digester::default();
+    let mut tries = 1;
     loop {
         let mut advanced = pages.clone();
         let Some(page) = advanced.next(None).await? else { return Ok(Comparison::Equal(digest.finish(None))) };
@@ -160,7 +164,8 @@ pub(crate) async fn compare_members(
             return Ok(Comparison::Differs(PageMismatch { member, key, revision: page.revision }));
         }
         page.keys.iter().for_each(|kv| digest.update(kv));
-        (pages, tries) = (advanced, 1);
+        pages = advanced;
+        tries = 1;
     }
 }
 

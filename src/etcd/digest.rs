@@ -28,7 +28,8 @@ impl Client {
         revision: Revision,
         splits: &[Vec<u8>],
     ) -> Result<KeyDigest, EtcdError> {
-        let (mut pages, mut digest) = (Pages::new(self, splits), Digester::default());
+        let mut pages = Pages::new(self, splits);
+        let mut digest = Digester::default();
         while let Some(page) = pages.next(Some(revision)).await? {
             page.keys.iter().for_each(|kv| digest.update(kv));
         }

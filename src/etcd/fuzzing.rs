@@ -267,7 +267,8 @@ pub fn messages(messages: &[&[u8]]) -> Vec<u8> {
 /// Returns the frames of a gRPC response that has only a status. The input is the code, a space, and the message.
 pub fn status(text: &[u8]) -> Vec<u8> {
     let at = text.iter().position(|byte| *byte == b' ').unwrap_or(text.len());
-    let (code, message) = (&text[..at], text.get(at + 1..).unwrap_or_default());
+    let code = &text[..at];
+    let message = text.get(at + 1..).unwrap_or_default();
     let mut out = Vec::new();
     frame(&mut out, 4, 0, 0, &[]);
     let mut head = vec![0x88];

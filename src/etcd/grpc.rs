@@ -113,7 +113,8 @@ impl Grpc {
             Err(_) => {
                 // A stuck connection would block the next call too.
                 self.close().await;
-                let (endpoint, request) = (endpoint.label.clone(), request.to_owned());
+                let endpoint = endpoint.label.clone();
+                let request = request.to_owned();
                 Err(EtcdError::Deadline { endpoint, request, deadline })
             }
         }
@@ -153,10 +154,12 @@ pub(super) fn explain(endpoint: &Endpoint, fault: &Fault, request: &str, status:
     if let Some(denial) = Denial::from_message(message) {
         return denied::v3_error(endpoint, request, denial, message);
     }
-    let (endpoint, request) = (endpoint.label.clone(), request.to_owned());
+    let endpoint = endpoint.label.clone();
+    let request = request.to_owned();
     // gRPC maps a proxy's 404 page to `Unimplemented`, which says nothing about etcd.
     if message.starts_with("grpc-status header missing") || message.starts_with("protocol error: ") {
-        let (expected, seen) = ("a gRPC response", quote_untrusted(message.as_bytes()));
+        let expected = "a gRPC response";
+        let seen = quote_untrusted(message.as_bytes());
         return EtcdError::Malformed { endpoint, request, expected, seen };
     }
     match status.code() {

@@ -78,13 +78,15 @@ pub(crate) struct History {
 impl History {
     /// Reads and checks every record of `base`. `scratch` is an empty file.
     pub(crate) fn open(base: File, scratch: File) -> Result<Self, BoltError> {
-        let (base, mut index) = (SnapshotDb::open(base)?, Index::default());
+        let base = SnapshotDb::open(base)?;
+        let mut index = Index::default();
         base.bolt.for_each(&base.keys, |position, record| {
             let Head { key, lease } = Head::decode(record).map_err(|_| BoltError::Corrupt)?;
             index.add(revision_of(position)?, (&key, lease), is_deletion(position));
             Ok(())
         })?;
-        let (revision, compacted) = (base.revisions()?.current, base.compacted()?);
+        let revision = base.revisions()?.current;
+        let compacted = base.compacted()?;
         let appended = BufWriter::with_capacity(BUFFER_SIZE, scratch);
         Ok(Self { base, appended, index, ttls: BTreeMap::new(), revision, compacted, keeps_no_space: true })
     }
@@ -97,8 +99,8 @@ impl History {
     pub(crate) fn append(&mut self, transaction: &Transaction) -> Result<(), BoltError> {
         self.revision = Revision(transaction.revision);
         for (number, change) in (0..).zip(&transaction.changes) {
-            let (position, record) =
-                (position(self.revision, number, change.is_deletion), change.record.encode_to_vec());
+            let position = position(self.revision, number, change.is_deletion);
+            let record = change.record.encode_to_vec();
             for part in [&position.len().to_ne_bytes()[..], &record.len().to_ne_bytes(), &position, &record] {
                 self.appended.write_all(part)?;
             }
@@ -121,7 +123,8 @@ impl History {
         let mut file = self.appended.get_ref();
         file.rewind()?;
         let mut appended = BufReader::with_capacity(BUFFER_SIZE, file.chain(self.appended.buffer()));
-        let (mut sizes, mut bytes) = ([[0; size_of::<usize>()]; 2], Vec::new());
+        let mut sizes = [[0; size_of::<usize>()]; 2];
+        let mut bytes = Vec::new();
         while !appended.fill_buf()?.is_empty() {
             appended.read_exact(sizes.as_flattened_mut())?;
             let [position, record] = sizes.map(usize::from_ne_bytes);
@@ -211,7 +214,8 @@ impl History {
         let is_gone = |id: i64| self.index.used_leases.contains(&id) && !attached.contains(&id);
         leases.retain(|key, _| !field(key, 0).map(i64::from_be_bytes).is_ok_and(is_gone));
         for id in attached {
-            let (key, ttl) = (id.to_be_bytes().to_vec(), self.ttls.get(&id).copied());
+            let key = id.to_be_bytes().to_vec();
+            let ttl = self.ttls.get(&id).copied();
             if ttl.is_some() || !leases.contains_key(&key) {
                 leases.insert(key, Lease { id, ttl: ttl.unwrap_or(UNKNOWN_TTL) }.encode_to_vec());
             }

@@ -149,7 +149,8 @@ pub(super) fn unexpected_status(
     if status == StatusCode::UNAUTHORIZED {
         return denied::v2_error(endpoint, &sent.label(), body);
     }
-    let (endpoint, request) = (endpoint.label.clone(), sent.label());
+    let endpoint = endpoint.label.clone();
+    let request = sent.label();
     EtcdError::HttpStatus { endpoint, request, status: status.as_u16(), said: quote_untrusted(body) }
 }
 
@@ -222,7 +223,8 @@ async fn read_body(
         let frame = frame.map_err(|error| stream::broken(endpoint, fault, &sent.label(), &error))?;
         let Ok(data) = frame.into_data() else { continue };
         if (buffer.len() + data.len()) as u64 > RESPONSE_LIMIT.0 {
-            let (endpoint, request) = (endpoint.label.clone(), sent.label());
+            let endpoint = endpoint.label.clone();
+            let request = sent.label();
             return Err(EtcdError::TooLarge { endpoint, request, most: RESPONSE_LIMIT });
         }
         buffer.extend_from_slice(&data);

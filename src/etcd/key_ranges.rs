@@ -142,7 +142,9 @@ mod tests {
     /// Reads `keys` from a model of etcd's Range call, and asserts that each comes once, in order.
     fn read_all(keys: impl IntoIterator<Item = Vec<u8>>, limit: usize, splits: &[Vec<u8>]) -> Cost {
         let keys: Vec<Vec<u8>> = keys.into_iter().collect::<BTreeSet<_>>().into_iter().collect();
-        let (mut cursor, mut cost, mut read) = (RangeCursor::new(splits), Cost::default(), 0);
+        let mut cursor = RangeCursor::new(splits);
+        let mut cost = Cost::default();
+        let mut read = 0;
         while let Some(KeyRange { start, end }) = cursor.range() {
             let from = keys.partition_point(|key| key < start);
             let to = keys.partition_point(|key| end == NO_END || key < end);

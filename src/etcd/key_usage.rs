@@ -106,7 +106,8 @@ pub(super) struct Counter {
 
 impl Counter {
     pub fn add(&mut self, key: &[u8], size: usize, is_deletion: bool) {
-        let (id, size) = (self.keys.hasher().hash_one(key), size as u64);
+        let id = self.keys.hasher().hash_one(key);
+        let size = size as u64;
         let count = self.keys.entry(id).or_default();
         let is_live = count.revisions == 0 && !is_deletion;
         count.revisions = count.revisions.saturating_add(1);
@@ -132,7 +133,8 @@ impl Counter {
         if !group.is_merged {
             entry(&mut group.subgroups, second).add(size, is_live);
             if group.subgroups.len() > if first == KUBERNETES { MAX_GROUPS } else { MAX_SUBGROUPS } {
-                (group.subgroups, group.is_merged) = (BTreeMap::new(), true);
+                group.subgroups = BTreeMap::new();
+                group.is_merged = true;
             }
         }
     }
@@ -146,11 +148,13 @@ impl Counter {
         prefixes.sort_by_key(|usage| std::cmp::Reverse(usage.size()));
         let usage = |(_, id, key): (u64, u64, Vec<u8>)| {
             let KeyCount { live, revisions, history } = self.keys.get(&id).copied().unwrap_or_default();
-            let (keys, revisions) = (u64::from(live > 0), revisions.into());
+            let keys = u64::from(live > 0);
+            let revisions = revisions.into();
             Usage { name: name(&key), keys, revisions, live: Bytes(live.into()), history: Bytes(history) }
         };
         let [largest, busiest, most_history] = self.rankings.map(|it| it.0.into_iter().map(usage).collect::<Vec<_>>());
-        let (most_history, is_kubernetes) = (most_history.into_iter().next(), self.is_kubernetes);
+        let most_history = most_history.into_iter().next();
+        let is_kubernetes = self.is_kubernetes;
         KeyUsage { total: self.total, prefixes, largest, busiest, most_history, is_kubernetes }
     }
 }

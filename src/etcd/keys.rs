@@ -62,7 +62,8 @@ impl Client {
         is_wanted: impl Fn(&[u8]) -> bool,
     ) -> Result<Vec<pb::KeyValue>, EtcdError> {
         let ends = [end];
-        let (mut pages, mut keys) = (Pages::starting_at(self, start, &ends), Vec::new());
+        let mut pages = Pages::starting_at(self, start, &ends);
+        let mut keys = Vec::new();
         while let Some(page) = pages.next(Some(revision)).await? {
             keys.extend(page.keys.into_iter().filter(|record| is_wanted(&record.key)));
             if page.range.end == ends[0] {

@@ -221,7 +221,8 @@ impl Client {
     }
 
     fn snapshot_error(&self, problem: String) -> EtcdError {
-        let (endpoint, request) = (self.inner.endpoint.label.clone(), CALL.to_owned());
+        let endpoint = self.inner.endpoint.label.clone();
+        let request = CALL.to_owned();
         EtcdError::Snapshot { endpoint, request, problem }
     }
 }

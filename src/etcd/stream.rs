@@ -53,7 +53,8 @@ pub(super) fn broken(
 ) -> EtcdError {
     match fault.0.get() {
         Some(EtcdError::Broken { endpoint, reason, .. }) => {
-            let (endpoint, reason) = (endpoint.clone(), reason.clone());
+            let endpoint = endpoint.clone();
+            let reason = reason.clone();
             EtcdError::Broken { endpoint, request: request.to_owned(), reason }
         }
         Some(known) => known.clone(),

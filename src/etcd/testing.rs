@@ -132,7 +132,8 @@ impl RealMember {
     pub(crate) fn launch(release: &Path, scheme: &'static str, extra: &[&str]) -> Self {
         let scratch = tempfile::tempdir().unwrap();
         let data_dir = scratch.path().join("data");
-        let (client_port, peer_port) = (free_port(), free_port());
+        let client_port = free_port();
+        let peer_port = free_port();
         let extra: Vec<_> = extra.iter().map(|&arg| arg.to_owned()).collect();
         let release = release.to_owned();
         let setup = MemberSetup { release, client_port, peer_port, data_dir, scheme, extra, scratch };

@@ -74,7 +74,8 @@ fn verifier(access: &TlsAccess, provider: Arc<CryptoProvider>) -> Result<Verifie
     let Some(pem) = access.ca_pem.as_ref().or(access.shown_pem.as_ref()) else {
         return Err(problem("the member uses TLS, but there is no CA certificate to verify it with", FIX));
     };
-    let (mut store, mut trusted) = (RootCertStore::empty(), Vec::new());
+    let mut store = RootCertStore::empty();
+    let mut trusted = Vec::new();
     for certificate in CertificateDer::pem_slice_iter(pem.as_bytes()) {
         let certificate =
             certificate.map_err(|error| problem(format!("the CA file is not valid PEM: {error}"), FIX))?;

@@ -257,7 +257,8 @@ impl Client {
             let is_gone = [StatusCode::NOT_FOUND, StatusCode::CONFLICT].contains(&response.status);
             if response.status.is_success() || is_gone { Ok(()) } else { Err(self.v2_refusal(&request, &response)) }
         };
-        let (users, roles) = (self.v2_accounts(USERS).await?, self.v2_accounts(ROLES).await?);
+        let users = self.v2_accounts(USERS).await?;
+        let roles = self.v2_accounts(ROLES).await?;
         if users.is_empty() && roles.is_empty() {
             return Ok(());
         }
@@ -293,7 +294,8 @@ impl Client {
     }
 
     pub(super) fn v2_refusal(&self, sent: &HttpRequest<'_>, response: &HttpResponse) -> EtcdError {
-        let (endpoint, request) = (self.inner.endpoint.label.clone(), sent.label());
+        let endpoint = self.inner.endpoint.label.clone();
+        let request = sent.label();
         match error_code(&response.body) {
             // The error code is 110, but the status already identifies the denial.
             _ if response.status == StatusCode::UNAUTHORIZED => {

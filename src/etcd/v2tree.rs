@@ -188,7 +188,11 @@ impl<'de> Visitor<'de> for Node<'_> {
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<(), A::Error> {
-        let (mut path, mut value, mut directory, mut modified, mut expires) = (None, None, false, 0, false);
+        let mut path = None;
+        let mut value = None;
+        let mut directory = false;
+        let mut modified = 0;
+        let mut expires = false;
         while let Some(field) = map.next_key::<Field>()? {
             match field {
                 Field::Key => path = Some(map.next_value::<String>()?),

@@ -295,7 +295,8 @@ impl Client {
     }
 
     pub(super) fn unexpected(&self, request: &str, expected: &'static str, seen: String) -> EtcdError {
-        let (endpoint, request) = (self.inner.endpoint.label.clone(), request.to_owned());
+        let endpoint = self.inner.endpoint.label.clone();
+        let request = request.to_owned();
         EtcdError::Malformed { endpoint, request, expected, seen }
     }
 }

@@ -99,7 +99,8 @@ enum State {
 impl Client {
     /// Watches all keys, beginning with the changes of revision `from` (3.4+).
     pub(crate) async fn watch(&self, from: Revision) -> Result<Watch, EtcdError> {
-        let (key, range_end) = (FIRST_KEY.to_vec(), NO_END.to_vec());
+        let key = FIRST_KEY.to_vec();
+        let range_end = NO_END.to_vec();
         // Revision 0 would mean the future only.
         let start_revision = self.signed(CALL, from)?.max(1);
         let create_request = Some(pb::WatchCreateRequest { key, range_end, start_revision });
@@ -131,7 +132,8 @@ impl Watch {
             self.receive().await;
         }
         while self.size < BATCH_SIZE && self.is_open() && self.receive().now_or_never().is_some() {}
-        let (mut batch, mut batch_size) = (Vec::new(), 0);
+        let mut batch = Vec::new();
+        let mut batch_size = 0;
         while let Some(transaction) = self.received.pop_front_if(|_| batch_size < BATCH_SIZE) {
             batch_size += transaction.encoded_len();
             batch.push(transaction);
@@ -183,7 +185,8 @@ impl Watch {
         if response.canceled {
             return Err(self.error(&Status::aborted(response.cancel_reason)));
         }
-        let (at, mut transactions) = (Timestamp::now().0, Vec::<Transaction>::new());
+        let at = Timestamp::now().0;
+        let mut transactions = Vec::<Transaction>::new();
         for event in response.events {
             let is_deletion = event.r#type() == pb::event::EventType::Delete;
             let record = event.kv.unwrap_or_default();

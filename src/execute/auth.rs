@@ -8,7 +8,8 @@ use crate::spec::model::Cluster;
 
 pub(super) async fn change(performer: &Performer<'_>, step: &Step) -> Performed {
     let Action::Auth(action) = &step.action else { return Err(step.mismatch()) };
-    let (cluster, client) = (performer.world.cluster, performer.world.member(&action.through)?.client);
+    let cluster = performer.world.cluster;
+    let client = performer.world.member(&action.through)?.client;
     let accounts = client.accounts().await?;
     if action.before.is_some_and(|digest| digest != accounts.digest()) {
         let reason = "the users or roles have changed since the plan was made".to_owned();

@@ -91,7 +91,8 @@ mod tests {
     #[tokio::test]
     async fn a_slow_observation_reports_progress() {
         let (sender, reported_twice) = tokio::sync::oneshot::channel();
-        let (mut times, mut sender) = (0, Some(sender));
+        let mut times = 0;
+        let mut sender = Some(sender);
         let report = || {
             times += 1;
             if times == 2 {

@@ -38,7 +38,8 @@ pub async fn compare(world: &Environment<'_>, (events, step): ProgressSink<'_>, 
             None
         }
     };
-    let (v3, v2) = (equal(v3), equal(v2));
+    let v3 = equal(v3);
+    let v2 = equal(v2);
     if !differences.is_empty() {
         let reason = format!("members have different data: {}", differences.join("; "));
         return Ok(EffectResult::Failed { reason, log: Vec::new(), todo: Vec::new(), cause: None });

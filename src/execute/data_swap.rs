@@ -20,7 +20,8 @@ pub async fn stage_all_data(performer: &Performer<'_>, step: &Step) -> Performed
     };
     let id = replacement_id(performer, id.as_deref());
     let each = members.iter().map(async |(name, member)| stage_data(performer, step.id, id, name, member).await);
-    let (mut size, mut already) = (0, 0);
+    let mut size = 0;
+    let mut already = 0;
     for staged in join_all(each).await {
         let Some(staged) = staged? else { continue };
         size += staged.size.0;
@@ -83,7 +84,8 @@ pub async fn stop_all(performer: &Performer<'_>, step: &Step, observer: &mut Obs
         outcomes
             .extend(join_all(wave.iter().map(async |name| (*name, stop_one(performer, name, *timeout).await))).await);
     }
-    let (mut stopped, mut errors) = (Vec::new(), Vec::new());
+    let mut stopped = Vec::new();
+    let mut errors = Vec::new();
     for (name, outcome) in outcomes {
         match outcome {
             Ok(StopOutcome::Stopped { .. }) => stopped.push(name),

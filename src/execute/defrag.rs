@@ -32,7 +32,8 @@ pub async fn defragment(performer: &Performer<'_>, step: &Step, observer: &mut O
         return Err(step.mismatch());
     };
     let member = performer.world.member(&action.member)?;
-    let (client, timeout) = (member.client, action.within.duration());
+    let client = member.client;
+    let timeout = action.within.duration();
     // An external member has no facts, because its host is out of reach.
     let needs_sync = member.facts.is_some()
         && observer

@@ -145,7 +145,8 @@ async fn poll_status(performer: &Performer<'_>) -> Result<BTreeMap<MemberName, D
         });
         (name, response)
     });
-    let (mut responses, mut why) = (BTreeMap::new(), None);
+    let mut responses = BTreeMap::new();
+    let mut why = None;
     for (name, response) in join_all(each).await {
         match response {
             Ok(state) => {

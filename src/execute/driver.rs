@@ -455,7 +455,8 @@ impl<'a> Driver<'a> {
             // A step's preceding gates are often the same as the previous step's final gates.
             let first = ask_health && stage == GateStage::Before;
             let unresponsive = self.observer.pending_host();
-            let (poll_started, timeout) = (self.clock.elapsed(), wait.timeout());
+            let poll_started = self.clock.elapsed();
+            let timeout = wait.timeout();
             let observer = &mut self.observer;
             let observing = async {
                 if first { observer.fresh_for(gates).await } else { observer.observation(gates, ask_health).await }
@@ -494,7 +495,8 @@ impl<'a> Driver<'a> {
             match wait.update(judgement, ask_health, now) {
                 Verdict::Holds => {
                     if stage == GateStage::Before {
-                        (self.ready_at, self.must_observe_again) = (Some(observed_at), false);
+                        self.ready_at = Some(observed_at);
+                        self.must_observe_again = false;
                     }
                     return Some(gates_passed_entry(
                         stage,
@@ -544,7 +546,8 @@ impl<'a> Driver<'a> {
                     () = watch.read(self.world) => {}
                     () = self.world.clock.sleep(LOG_READ_TIMEOUT) => {}
                 }
-                (member_logs, next_read) = (Some(watch), self.clock.elapsed() + READ_INTERVAL);
+                member_logs = Some(watch);
+                next_read = self.clock.elapsed() + READ_INTERVAL;
             }
             let pause = wait.pause();
             if stop_known {

@@ -401,10 +401,8 @@ impl<'p> Engine<'p> {
         // A member that was already down, on the binary that is being replaced, may not start with that binary.
         let was_down = |action: &MemberAction| {
             let has = |wanted: fn(&Operation) -> bool| action.operations.iter().any(wanted);
-            let (stops, swaps) = (
-                has(|operation| matches!(operation, Operation::Stop { .. })),
-                has(|operation| matches!(operation, Operation::SwapBinary)),
-            );
+            let stops = has(|operation| matches!(operation, Operation::Stop { .. }));
+            let swaps = has(|operation| matches!(operation, Operation::SwapBinary));
             !stops && swaps && !swapped(action)
         };
         match action {
@@ -535,7 +533,8 @@ fn undo_gates(step: &Step, action: &MemberAction) -> Vec<Gate> {
     let mut gates = vec![health, Gate::OneLeader { within }];
     let own = action.keeps_its_binary().then_some(action.binary.new_sha256);
     if let Some(sha256) = action.binary.old_sha256.or(own) {
-        let (member, version) = (action.member.clone(), action.from.clone());
+        let member = action.member.clone();
+        let version = action.from.clone();
         let within = longest(|gate| matches!(gate, Gate::RunsVersion { .. })).unwrap_or(any);
         gates.push(Gate::RunsVersion { member, version, sha256, within });
     }

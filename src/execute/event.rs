@@ -57,13 +57,16 @@ impl Event {
         (done, total): (Bytes, Option<Bytes>),
         stall: Option<Duration>,
     ) -> Self {
-        let (member, what, stall_ms) = (member.cloned(), what.into(), stall.map(millis));
+        let member = member.cloned();
+        let what = what.into();
+        let stall_ms = stall.map(millis);
         Self::Progress { step, member, what, done, total, bound_ms: None, stall_ms }
     }
 
     /// Returns a progress event for a slow operation that transfers no countable bytes, with an optional timeout.
     pub fn slow_operation(step: StepId, what: impl Into<String>, bound: Option<Duration>) -> Self {
-        let (bound_ms, stall_ms) = (bound.map(millis), None);
+        let bound_ms = bound.map(millis);
+        let stall_ms = None;
         Self::Progress { step, member: None, what: what.into(), done: Bytes(0), total: None, bound_ms, stall_ms }
     }
 }

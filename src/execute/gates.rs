@@ -91,7 +91,8 @@ impl GateObservation {
 
     /// Returns the other responding members that have reached or passed this member's target minor version.
     pub fn others_at(&self, action: &MemberAction) -> impl Iterator<Item = &MemberName> {
-        let (is_downgrade, to) = (action.to < action.from, action.to.minor());
+        let is_downgrade = action.to < action.from;
+        let to = action.to.minor();
         let is_at_target = move |minor: Minor| if is_downgrade { minor <= to } else { minor >= to };
         self.responding()
             .filter(move |(name, facts)| **name != action.member && is_at_target(facts.server_version.minor()))
@@ -491,7 +492,8 @@ pub fn rollback_blocker(action: &MemberAction, observation: &GateObservation) ->
     if action.from.minor() > action.to.minor() {
         return None;
     }
-    let (member, from) = (action.member.clone(), action.from.clone());
+    let member = action.member.clone();
+    let from = action.from.clone();
     if let Some(minor) = observation.cluster_version().filter(|minor| *minor > action.from.minor()) {
         return Some(ExecuteError::NoWayBack { member, minor, from });
     }

@@ -64,7 +64,8 @@ pub(super) struct Heartbeat<'a> {
 impl Heartbeat<'_> {
     /// Returns only if the effect waits for a member that will not come up.
     pub async fn run(&self, effect: &Effect, mut logs: LogWatch) -> EffectResult {
-        let (clock, awaited) = (self.world.clock.stopwatch(), AwaitedMember::of(effect, self.world));
+        let clock = self.world.clock.stopwatch();
+        let awaited = AwaitedMember::of(effect, self.world);
         loop {
             let activity_before = self.activity.count();
             self.world.clock.sleep(READ_INTERVAL).await;
@@ -88,7 +89,8 @@ impl Heartbeat<'_> {
     }
 
     fn report(&self, for_what: Vec<String>, waited: Duration, timeout: Duration) {
-        let (waited_ms, bound_ms) = (millis(waited), millis(timeout));
+        let waited_ms = millis(waited);
+        let bound_ms = millis(timeout);
         (self.events)(Event::Waiting { step: self.step, for_what, waited_ms, bound_ms, soaking: false });
     }
 }

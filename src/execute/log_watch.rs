@@ -51,7 +51,8 @@ impl LogWatch {
     }
 
     fn record(&mut self, knowledge: &Knowledge, logs: Vec<(MemberName, Vec<String>)>) {
-        let (mut rejected, mut is_catching_up) = (None, false);
+        let mut rejected = None;
+        let mut is_catching_up = false;
         for (name, lines) in logs {
             if let Some((stall, message)) = knowledge.stall(&lines) {
                 is_catching_up |= stall == Stall::CatchingUp;

@@ -140,7 +140,8 @@ fn is_fatal(line: &str) -> bool {
 
 /// Groups similar lines, in order of first appearance.
 fn group_similar(lines: Vec<String>) -> Vec<LogLine> {
-    let (mut groups, mut indexes) = (Vec::<LogLine>::new(), BTreeMap::new());
+    let mut groups = Vec::<LogLine>::new();
+    let mut indexes = BTreeMap::new();
     for text in lines {
         let index = *indexes.entry(grouping_key(&text)).or_insert(groups.len());
         match groups.get_mut(index) {
@@ -207,7 +208,8 @@ mod tests {
         let full = |ts: &str, id: &str| {
             format!(r#"{{"level":"warn","ts":"{ts}","msg":"dropped message","remote-peer-id":"{id}"}}"#)
         };
-        let (one, other) = (full("2026-01-02T03:04:05Z", "8e9e"), full("2026-01-02T03:04:06Z", "77aa"));
+        let one = full("2026-01-02T03:04:05Z", "8e9e");
+        let other = full("2026-01-02T03:04:06Z", "77aa");
         let old = [
             "2026-01-02 03:04:05.1 W | rafthttp: health of 8e9e is bad",
             "2026-01-02 03:04:06.2 W | rafthttp: health of 77aa0 is bad",

@@ -181,7 +181,8 @@ pub(super) async fn transfer_leadership(
 
 /// `leads` says whether all members agreed on this member as their leader in the end.
 pub(super) fn transfer_failure(member: &MemberName, was_requested: bool, leads: bool) -> ExecuteError {
-    let (member, waited) = (member.clone(), LEADER_TRANSFER_TIMEOUT);
+    let member = member.clone();
+    let waited = LEADER_TRANSFER_TIMEOUT;
     match (was_requested, leads) {
         (_, true) => ExecuteError::StillLeads { member, waited },
         (true, false) => ExecuteError::NoAgreedLeader { member, waited },
@@ -402,7 +403,8 @@ mod tests {
     #[test]
     fn a_reverted_member_blocks_the_next_one() {
         let name = |text: &str| text.parse::<MemberName>().unwrap();
-        let (old, new) = (Version::new(3, 1, 20), Version::new(3, 2, 32));
+        let old = Version::new(3, 1, 20);
+        let new = Version::new(3, 2, 32);
         let taken = BTreeMap::from([(name("m2"), new.clone())]);
         let refusal = |version: Option<&Version>| refuse_if_reverted(&taken, &name("m1"), |_| version);
         assert!(refusal(Some(&new)).is_none());

@@ -111,7 +111,8 @@ impl<'w> Task<'_, 'w> {
 
     async fn transfer_leadership(&self, to: &MemberName, observer: &mut Observer<'_>) -> Performed {
         let clock = self.performer.world.clock;
-        let (started, mut result) = (clock.stopwatch(), skipped("it is not the leader"));
+        let started = clock.stopwatch();
+        let mut result = skipped("it is not the leader");
         let mut leads = false;
         while started.elapsed() < LEADER_TRANSFER_TIMEOUT {
             let observation = observer.observation(&[], false).await;
@@ -139,8 +140,10 @@ impl<'w> Task<'_, 'w> {
         observer: &mut Observer<'_>,
     ) -> Result<GateObservation, ExecuteError> {
         let world = self.performer.world;
-        let (started, timeout) = (world.clock.stopwatch(), world.cluster.rollout.gate_timeout.duration());
-        let (mut obstacle, mut is_accepted) = (String::new(), false);
+        let started = world.clock.stopwatch();
+        let timeout = world.cluster.rollout.gate_timeout.duration();
+        let mut obstacle = String::new();
+        let mut is_accepted = false;
         loop {
             // A voter that is added to a cluster of one suspends its quorum, so a health check would time out.
             let observation = observer.observation(if is_accepted { &[] } else { gates }, !is_accepted).await;
@@ -184,7 +187,8 @@ impl<'w> Task<'_, 'w> {
         observer: &mut Observer<'_>,
     ) -> Result<GateObservation, ExecuteError> {
         let world = self.performer.world;
-        let (started, timeout) = (world.clock.stopwatch(), world.cluster.rollout.gate_timeout.duration());
+        let started = world.clock.stopwatch();
+        let timeout = world.cluster.rollout.gate_timeout.duration();
         loop {
             let observation = observer.observation(&[], true).await;
             let Some(reasons) = obstacle(&observation) else { return Ok(observation) };
@@ -216,7 +220,8 @@ impl<'w> Task<'_, 'w> {
     }
 
     async fn stop(&self, observer: &mut Observer<'_>) -> Result<(), ExecuteError> {
-        let (member, timeout) = (self.member()?, self.performer.world.cluster.rollout.stop_timeout.duration());
+        let member = self.member()?;
+        let timeout = self.performer.world.cluster.rollout.stop_timeout.duration();
         let _away = member.disconnect().await;
         observer.forget(self.name);
         match member.runtime.stop(timeout, Room::Whatever).await? {

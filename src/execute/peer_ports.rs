@@ -76,7 +76,8 @@ async fn attempts_from_peers<'a>(
         attempts.retain(|(.., state)| *state != PortState::Closed);
         return Ok(attempts);
     }
-    let (world, member) = (performer.world, performer.world.member(name)?);
+    let world = performer.world;
+    let member = performer.world.member(name)?;
     let etcd = match performer.plan.creation_of(name) {
         Some(create) => layout::staged(&world.cluster.runtime, &create.version, "etcd"),
         None => member.site.binary.clone(),

@@ -79,7 +79,8 @@ pub(super) async fn take_as_requested(world: &Environment<'_>, request: &Request
     let wanted = request.wanted;
     let started_at = world.clock.stopwatch();
     let mut due_since: Option<Stopwatch<'_>> = None;
-    let (mut sent, mut failures) = (0_u64, 0_u32);
+    let mut sent = 0_u64;
+    let mut failures = 0_u32;
     let mut start: Option<RaftIndex> = None;
     let mut clean: Option<Vec<MemberName>> = None;
     let report_waiting = |for_what: String| {
@@ -195,7 +196,8 @@ pub(super) async fn take_as_requested(world: &Environment<'_>, request: &Request
 /// Returns the members whose snapshot and WAL are verified to contain nothing that the new version rejects.
 async fn clean_members(world: &Environment<'_>, members: &[Progress], accepted: Option<V2Entries>) -> Vec<MemberName> {
     let each = members.iter().filter(|progress| progress.v2_key.is_none()).map(async |progress| {
-        let (accepted, member) = (accepted?, world.member(&progress.name).ok()?);
+        let accepted = accepted?;
+        let member = world.member(&progress.name).ok()?;
         let tail = WalTail {
             data_dir: &member.site.data_dir,
             wal_dir: member.site.wal_dir.as_deref(),

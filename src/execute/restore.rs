@@ -51,7 +51,8 @@ pub async fn stage_all(performer: &Performer<'_>, step: &Step) -> Performed {
         .members
         .iter()
         .map(async |(name, member)| Ok::<_, ExecuteError>((name, stager.stage(name, member).await?)));
-    let (mut size, mut already) = (0, 0);
+    let mut size = 0;
+    let mut already = 0;
     for staged in join_all(each).await {
         let (name, staged) = staged?;
         if !staged.left.is_empty() {
@@ -96,7 +97,8 @@ struct Stager<'a> {
 
 impl Stager<'_> {
     async fn stage(&self, name: &MemberName, member: &RestoreMember) -> Result<StagedRestore, ExecuteError> {
-        let (performer, action) = (self.performer, self.action);
+        let performer = self.performer;
+        let action = self.action;
         let target = performer.world.member(name)?;
         let id = restore_id(performer, action);
         let token = format!("quorate-restore-{id}");
@@ -150,7 +152,8 @@ pub async fn compare(performer: &Performer<'_>, step: &Step) -> Performed {
         return Err(step.mismatch());
     };
     let restore = performer.world.backups.opened(&backup.id)?;
-    let (examined, bumped) = (restore.examined, bump(performer, restore).await?.map(|bump| bump.target));
+    let examined = restore.examined;
+    let bumped = bump(performer, restore).await?.map(|bump| bump.target);
     let clients = performer.world.clients();
     let comparison = async {
         let v3 = match &examined.v3 {

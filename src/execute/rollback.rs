@@ -100,7 +100,8 @@ async fn restart_with_old_settings(
     observer: &mut Observer<'_>,
 ) -> Performed {
     if let Some(option) = unknown_old_argument(performer, action)? {
-        let (member, version) = (&action.member, &action.to);
+        let member = &action.member;
+        let version = &action.to;
         return Ok(EffectResult::Refused {
             reason: format!(
                 "the previous settings of {member} have --{option}, and etcd {version} does not start with it"

@@ -34,7 +34,8 @@ pub(super) async fn copy_ahead(
             continue;
         };
         // The copy is also flushed.
-        let (member, timeout) = (performer.world.member(&action.member)?, copy_timeout(size) * 2);
+        let member = performer.world.member(&action.member)?;
+        let timeout = copy_timeout(size) * 2;
         let progress =
             performer.copy_progress(step, &action.member, "copying its data ahead of its stop", size, timeout);
         performer.copied_ahead.insert(action.member.clone(), false);

@@ -18,7 +18,8 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Performed {
     let Action::Backup(action) = &step.action else {
         return Err(step.mismatch());
     };
-    let (world, events) = (performer.world, performer.events);
+    let world = performer.world;
+    let events = performer.events;
     if let Some(refused) = database_missing(world, action).await? {
         return Ok(refused);
     }
@@ -49,7 +50,8 @@ async fn database_missing(
     if !is_visible || !member.host.database_is_missing(member.site).await? {
         return Ok(None);
     }
-    let (name, data_dir) = (&action.member, &member.site.data_dir);
+    let name = &action.member;
+    let data_dir = &member.site.data_dir;
     Ok(Some(EffectResult::Refused {
         reason: format!(
             "{name} is running, but its database file {data_dir}/member/snap/db is missing. No snapshot was requested, because \
@@ -102,7 +104,8 @@ async fn check_removed_members(
     if names.is_empty() {
         return Ok(None);
     }
-    let (removed_names, to) = (names.join(", "), &summary.to);
+    let removed_names = names.join(", ");
+    let to = &summary.to;
     Ok(Some(EffectResult::Refused {
         reason: format!(
             "the database of {} marks current members as removed ({removed_names}); {to} trusts the database and \
@@ -150,7 +153,8 @@ fn report_progress(
         return;
     }
     *last_reported = mark;
-    let (step, member) = (step.id, Some(action.member.clone()));
+    let step = step.id;
+    let member = Some(action.member.clone());
     events(Event::Progress {
         step,
         member,

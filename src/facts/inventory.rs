@@ -207,7 +207,8 @@ impl MemberView {
     /// Records that etcd's answers are unknown.
     pub(crate) fn set_unobserved(&mut self, unobserved: impl Into<Unobserved>) {
         let Unobserved { why, failure } = unobserved.into();
-        (self.etcd, self.failure) = (Observed::Unknown { why }, failure);
+        self.etcd = Observed::Unknown { why };
+        self.failure = failure;
     }
 }
 

@@ -249,7 +249,8 @@ fn hunks(old: &str, new: &str) -> Vec<Hunk> {
     let mut at = (0, 0);
     // Everything between two equal ranges is one hunk, however the diff algorithm split it.
     for (old_same, new_same) in same.chain([end]) {
-        let (removed, added) = (&old[at.0..old_same.start], &new[at.1..new_same.start]);
+        let removed = &old[at.0..old_same.start];
+        let added = &new[at.1..new_same.start];
         if !removed.is_empty() || !added.is_empty() {
             let line = u32::try_from(at.0).unwrap_or(u32::MAX).saturating_add(1);
             hunks.push(Hunk { line, old: owned(removed), new: owned(added), section: None });
@@ -328,7 +329,8 @@ mod tests {
             old in proptest::collection::vec("[a-c]{0,2}", 0..12),
             new in proptest::collection::vec("[a-c]{0,2}", 0..12),
         ) {
-            let (old, new) = (old.join("\n"), new.join("\n"));
+            let old = old.join("\n");
+            let new = new.join("\n");
             let edit = FileEdit::between(&file(&old), &new).unwrap();
             prop_assert_eq!(edit.apply(&old), Some(new.clone()));
             prop_assert_eq!(edit.reversed().apply(&new), Some(old));

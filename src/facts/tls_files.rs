@@ -29,7 +29,8 @@ impl Side {
         let mut identity = client?.clone();
         if let Some(peer) = all.peer.as_ref().filter(|_| self == Self::Peer) {
             let issued = peer.issue(("quorate", None), Usage::Client, &[], now).ok()?;
-            (identity.cert_pem, identity.key_pem) = (Some(issued.certificate), Some(issued.key));
+            identity.cert_pem = Some(issued.certificate);
+            identity.key_pem = Some(issued.key);
         }
         Some(identity)
     }

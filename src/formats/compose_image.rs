@@ -78,7 +78,9 @@ impl Project {
     }
 
     fn resolve(&self, scalar: &Scalar) -> ImageOrigin {
-        let (mut image, mut from, mut variables) = (String::new(), 0, Vec::new());
+        let mut image = String::new();
+        let mut from = 0;
+        let mut variables = Vec::new();
         for found in VARIABLE.captures_iter(&scalar.text) {
             let Some((whole, name)) = found.get(0).zip(found.get(1).or(found.get(2))) else { continue };
             image.push_str(&scalar.text[from..whole.start()]);
@@ -182,7 +184,8 @@ impl Project {
 
     /// Leaves the definition as it is if its variable cannot express the image.
     fn redefined(&self, source: &ImageOrigin, image: &str) -> Self {
-        let (mut changed, mut text) = (self.clone(), source.scalar.text.clone());
+        let mut changed = self.clone();
+        let mut text = source.scalar.text.clone();
         match &source.variable {
             None if text.contains('$') => match source.image.rsplit_once(':').zip(image.rsplit_once(':')) {
                 Some(((old, old_tag), (new, tag))) if old == new && text.ends_with(old_tag) => {

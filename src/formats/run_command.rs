@@ -89,7 +89,8 @@ impl<'a> RunCommand<'a> {
         words.iter().zip(&words[1..at - 1]).all(is_global).then_some(())?;
         let mut options = Vec::new();
         while words.get(at)?.starts_with('-') {
-            let (word, start) = (&words[at], at);
+            let word = &words[at];
+            let start = at;
             at += 1;
             if word == "--" {
                 break;

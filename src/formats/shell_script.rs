@@ -10,7 +10,10 @@ pub(crate) type Command = Vec<Range<usize>>;
 /// Splits a script into simple commands. It ignores control flow, and stops at a quote that is not closed.
 pub(crate) fn commands(text: &str) -> Vec<Command> {
     let bytes = text.as_bytes();
-    let (mut all, mut command, mut at, mut is_redirected) = (Vec::new(), Command::new(), 0, false);
+    let mut all = Vec::new();
+    let mut command = Command::new();
+    let mut at = 0;
+    let mut is_redirected = false;
     while at < bytes.len() {
         match bytes[at] {
             b' ' | b'\t' => at += 1,

@@ -124,8 +124,10 @@ impl Exec {
 /// Returns the ranges of the words in a shell command, including their quotes, or `None` if a quote or parenthesis is
 /// not closed.
 pub fn shell_words(text: &str) -> Option<Vec<Range<usize>>> {
-    let (mut words, mut start) = (Vec::new(), None);
-    let (mut quote, mut depth) = (None, 0usize);
+    let mut words = Vec::new();
+    let mut start = None;
+    let mut quote = None;
+    let mut depth = 0usize;
     for (at, character) in text.char_indices() {
         match (quote, character) {
             (None, ' ' | '\t') if depth == 0 => {

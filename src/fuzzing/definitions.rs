@@ -11,7 +11,8 @@ use crate::yaml::Node;
 pub fn definitions(bytes: &[u8]) {
     let Some((kind, bytes)) = choose(bytes, 2) else { return };
     let mut texts = parts(bytes).into_iter().map(|part| String::from_utf8_lossy(part).into_owned());
-    let (text, env) = (texts.next().unwrap_or_default(), texts.next().unwrap_or_default());
+    let text = texts.next().unwrap_or_default();
+    let env = texts.next().unwrap_or_default();
     if kind == 0 { manifest(&text) } else { project(&Project { compose: text, env }) }
 }
 

@@ -72,7 +72,8 @@ fn walk(plan: &Plan) {
         let entry = match engine.directive() {
             Directive::End(_) => return,
             Directive::Await { step, stage, .. } => {
-                let (step, leader) = (step.id, None);
+                let step = step.id;
+                let leader = None;
                 match stage {
                     GateStage::Before => Entry::ReadyFor { step, leader, at_target: Vec::new(), waited_ms: 0 },
                     GateStage::After => Entry::StepDone { step, leader, waited_ms: 0 },
@@ -98,7 +99,8 @@ pub fn journal(bytes: &[u8]) {
     let path = run.join("journal.jsonl");
     std::fs::write(&path, bytes).expect("a file can be written");
     let whole = crate::state::read_journal(&path);
-    let (shown, _) = (read_run(&state), whole.as_ref().map(fold));
+    let shown = read_run(&state);
+    let _ = whole.as_ref().map(fold);
     let Ok(whole) = whole else { return };
     // Repair removes only a torn last line.
     let torn = state.repair_journals().expect("a valid journal can be repaired");

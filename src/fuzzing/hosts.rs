@@ -84,7 +84,9 @@ fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Optio
         member.files.clear();
         member.data_dir.snapshot_members = None;
         member.restart = Default::default();
-        (member.environment_unread, member.binary.unseen, member.started_by_other) = (false, false, false);
+        member.environment_unread = false;
+        member.binary.unseen = false;
+        member.started_by_other = false;
     }
     if let Some(data) = &mut kept.data_without_member {
         data.snapshot_members = None;

@@ -41,14 +41,16 @@ fn file<'a>(member: &SurveyedMember<'a>, option: &str) -> Option<&'a Certificate
 
 /// Returns `None` if the files do not tell.
 fn trusts(verifier: &SurveyedMember<'_>, peer: &SurveyedMember<'_>) -> Option<bool> {
-    let (trusted, chain) = (&verifier.host()?.vitals.peer_authorities, &peer.host()?.vitals.peer_chain);
+    let trusted = &verifier.host()?.vitals.peer_authorities;
+    let chain = &peer.host()?.vitals.peer_chain;
     (!trusted.is_empty() && !chain.is_empty()).then(|| trusted.iter().any(|authority| authority.anchors(chain)))
 }
 
 /// Compares the member's peer certificate with its URL and with the other members' trust. etcd reads a CA file only when
 /// it starts, so a mismatch explains a symptom, but does not prove one.
 pub(crate) fn mismatch<'a>(survey: &Survey<'a>, member: &SurveyedMember<'a>) -> Option<Mismatch<'a>> {
-    let (certificate, ca_file) = (file(member, "peer-cert-file")?, file(member, "peer-trusted-ca-file")?);
+    let certificate = file(member, "peer-cert-file")?;
+    let ca_file = file(member, "peer-trusted-ca-file")?;
     let leaf = member.host()?.vitals.peer_chain.first()?;
     let urls: Vec<&str> = match member_list::newest(survey).and_then(|list| member.entry_in(list)) {
         Some(entry) => entry.peer_urls.iter().map(String::as_str).collect(),

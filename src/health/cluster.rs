@@ -137,7 +137,8 @@ pub(crate) fn leader_problem(survey: &Survey<'_>) -> Problem {
         observed.push_str(&format!(", {name} is down"));
     }
     if survey.infer_quorum() == Some(false) {
-        let (serving, voters) = (survey.serving_voters().count(), survey.voters());
+        let serving = survey.serving_voters().count();
+        let voters = survey.voters();
         observed.push_str(&format!("; {serving} of {voters} voters respond, which is not a quorum"));
     }
     let hint = match down.is_empty() {

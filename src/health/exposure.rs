@@ -77,7 +77,8 @@ impl Exposure {
         };
         // The advice must not lead to an older release than a member runs, or than the spec already declares.
         let newest = if line_of(declared).is_ok() { declared.max(newest) } else { newest };
-        let (oldest_line, newest_line) = (line_of(oldest)?, line_of(newest)?);
+        let oldest_line = line_of(oldest)?;
+        let newest_line = line_of(newest)?;
         let patch = (&newest_line.latest).max(newest);
         let supported = knowledge.supported_lines().find(|line| line.minor >= newest_line.minor);
         let is_end_of_life = oldest_line.support == Support::EndOfLife;

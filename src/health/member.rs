@@ -101,7 +101,8 @@ pub(crate) fn has_data(member: &SurveyedMember<'_>) -> Judged {
 }
 
 pub(crate) fn running(member: &SurveyedMember<'_>) -> Judged {
-    let (host, facts) = (host(member)?, facts(member)?);
+    let host = host(member)?;
+    let facts = facts(member)?;
     if member.has_process() {
         return Ok(Vec::new());
     }
@@ -154,7 +155,8 @@ fn silence(survey: &Survey<'_>, member: &SurveyedMember<'_>, why: &str, facts: &
 /// Checks that a request could be sent to the member.
 pub(crate) fn queried(member: &SurveyedMember<'_>) -> Judged {
     can_query(member)?;
-    let (name, kind) = (&member.view.name, &member.view.failure.kind);
+    let name = &member.view.name;
+    let kind = &member.view.failure.kind;
     let observed = match member.status {
         MemberState::Silent { why, .. } if kind.is_not_asked() => {
             format!("the process of {name} is running, but {why}")

@@ -140,7 +140,8 @@ pub(crate) fn named(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Judged 
 }
 
 pub(crate) fn listed(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Judged {
-    let (list, name) = (agreed_list(survey)?, &member.view.name);
+    let list = agreed_list(survey)?;
+    let name = &member.view.name;
     if member.etcd().is_some_and(|etcd| survey.is_in_other_cluster(etcd)) {
         return Err(NotMade::not_applicable("it serves another cluster"));
     }

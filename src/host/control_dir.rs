@@ -102,12 +102,10 @@ mod tests {
             std::fs::create_dir(&path).unwrap();
             path
         };
-        let (dead, alive, starting, foreign) = (
-            make_dir("quorate-ssh-dead"),
-            make_dir("quorate-ssh-alive"),
-            make_dir("quorate-ssh-new"),
-            make_dir("other"),
-        );
+        let dead = make_dir("quorate-ssh-dead");
+        let alive = make_dir("quorate-ssh-alive");
+        let starting = make_dir("quorate-ssh-new");
+        let foreign = make_dir("other");
         drop(UnixListener::bind(dead.join(SOCKET)).unwrap());
         drop(UnixListener::bind(foreign.join(SOCKET)).unwrap());
         std::fs::copy("/proc/self/stat", starting.join(OWNER)).unwrap();

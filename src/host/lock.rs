@@ -216,7 +216,8 @@ impl Host {
             return Err(start_error(rule.to_owned()).into());
         }
         let marker = Marker::new().map_err(|error| start_error(format!("cannot generate random numbers: {error}")))?;
-        let (tries, ttl) = (request.place.tries().to_string(), LOCK_TTL.as_secs().to_string());
+        let tries = request.place.tries().to_string();
+        let ttl = LOCK_TTL.as_secs().to_string();
         let args = ["-s", "--", &request.folder, &request.name, &request.record, &tries, &ttl];
         let words = words(self.become_(), Privilege::Elevated, &marker, "sh", &args);
         self.count_round_trip();
@@ -398,7 +399,8 @@ impl LockProcess {
 }
 
 async fn read_tail(mut stream: Box<dyn AsyncRead + Send + Unpin>) -> Vec<u8> {
-    let (mut kept, mut chunk) = (Vec::new(), [0; 1024]);
+    let mut kept = Vec::new();
+    let mut chunk = [0; 1024];
     while let Ok(length @ 1..) = stream.read(&mut chunk).await {
         kept.extend_from_slice(&chunk[..length]);
         if kept.len() > 2 * MAX_STDERR {

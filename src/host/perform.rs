@@ -133,7 +133,9 @@ impl Host {
         self.count_round_trip();
         let state = CommandState::default();
         let limits = (job.deadline, job.stall);
-        let (what, privilege, link) = (job.what.clone(), job.privilege, Some(loan.link()));
+        let what = job.what.clone();
+        let privilege = job.privilege;
+        let link = Some(loan.link());
         let become_ = if privilege == Privilege::Elevated { self.become_() } else { Become::No };
         let work = self.run_in_session(loan, spare, become_, (&job.what, input), (sink, job.max_output), &state);
         self.with_limits(work, (what, privilege, link), limits, &state).await
@@ -229,7 +231,8 @@ impl Host {
     }
 
     fn link_error(&self, what: &str, error: LinkError) -> HostError {
-        let (host, command) = (self.label().to_owned(), what.to_owned());
+        let host = self.label().to_owned();
+        let command = what.to_owned();
         match error {
             LinkError::Lost(reason) => HostError::Lost { host, command, reason },
             LinkError::Start(reason) => HostError::Start { host, command, reason },
@@ -342,14 +345,17 @@ impl Host {
     async fn stop(&self, privilege: Privilege, state: &CommandState) -> StopOutcome {
         let Some(Some(process)) = state.started.get() else { return StopOutcome::NotAttempted };
         let Ok(marker) = Marker::new() else { return StopOutcome::NotAttempted };
-        let (pid, started, group) = (process.pid.to_string(), process.started.to_string(), process.group.to_string());
+        let pid = process.pid.to_string();
+        let started = process.started.to_string();
+        let group = process.group.to_string();
         let args = ["-c", STOP, "sh", &pid, &started, &group];
         let words = words(self.become_(), privilege, &marker, "sh", &args);
         self.count_round_trip();
         let send_stop = async {
             let Running { stdin, mut stdout, mut stderr, ended: finish } = self.link().spawn(&words).await?;
             drop(stdin);
-            let (mut out, mut err) = (tokio::io::sink(), tokio::io::sink());
+            let mut out = tokio::io::sink();
+            let mut err = tokio::io::sink();
             // Its output is not needed, and a broken stream shows up in its exit status.
             let _ = tokio::join!(tokio::io::copy(&mut stdout, &mut out), tokio::io::copy(&mut stderr, &mut err));
             finish.await

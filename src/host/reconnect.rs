@@ -46,7 +46,8 @@ impl Reconnecting {
         if !Arc::ptr_eq(&self.current(), lost) {
             return Ok(());
         }
-        let (started, limit) = (Instant::now(), self.ssh.reconnect_for);
+        let started = Instant::now();
+        let limit = self.ssh.reconnect_for;
         let mut pause = FIRST_PAUSE;
         loop {
             match SshLink::connect(&self.ssh, &self.socket_dir).await {

@@ -35,7 +35,8 @@ pub(super) async fn run_script(
         state.count(input.len());
         std::future::pending::<()>().await;
     };
-    let (mut out_finder, mut err_finder) = (MarkerFinder::new(marker), MarkerFinder::new(marker));
+    let mut out_finder = MarkerFinder::new(marker);
+    let mut err_finder = MarkerFinder::new(marker);
     let mut errors = Tail::default();
     let read = async {
         tokio::try_join!(
@@ -180,7 +181,8 @@ mod tests {
             for first in 0..stream.len() {
                 for second in first..stream.len() {
                     let mut finder = EndFinder::new(&marker);
-                    let (mut before, mut line) = (Vec::new(), None);
+                    let mut before = Vec::new();
+                    let mut line = None;
                     for chunk in [&stream[..first], &stream[first..second], &stream[second..]] {
                         assert_eq!(line, None);
                         let (more, end) = finder.feed(chunk);

@@ -91,7 +91,8 @@ impl SudoLogin {
         }
         let marker =
             Marker::new().map_err(|error| LinkError::Start(format!("cannot generate random numbers: {error}")))?;
-        let (prompt, started) = (format!("{}-password", marker.text()), format!("{}-started\n", marker.text()));
+        let prompt = format!("{}-password", marker.text());
+        let started = format!("{}-started\n", marker.text());
         let sudo = ["env", "LC_ALL=C", "sudo", "-S", "-p", &prompt, "--", "sh", "-c", ANNOUNCE, "sh", marker.text()];
         let words = sudo.into_iter().map(str::to_owned).chain(command.iter().cloned()).collect();
         Ok(Some(Dialog { login: self, prompt, started, words }))

@@ -239,7 +239,8 @@ async fn file_arrives_if_dd_lacks_fullblock() {
     let environment = format!("SetEnv PATH={}:/usr/bin:/bin HOME={}", bin.display(), dir.path().display());
     let sshd = Sshd::start(&environment);
     let host = sshd.connect().await;
-    let (source, target) = (dir.path().join("source"), dir.path().join("target"));
+    let source = dir.path().join("source");
+    let target = dir.path().join("target");
     let bytes = noise(5_000_000);
     std::fs::write(&source, &bytes).unwrap();
     host.send_file(&source, target.to_str().unwrap(), 0o755, sha256(&bytes), &|_| {}).await.unwrap();
@@ -329,7 +330,9 @@ async fn paths_that_ssh_would_expand_are_used_as_they_are() {
             ..sshd.ssh()
         };
         // With a jump host, ssh passes the path of its configuration to a shell.
-        let (port, key, known) = (ssh.port.unwrap(), sshd.path("user"), sshd.path("known_hosts"));
+        let port = ssh.port.unwrap();
+        let key = sshd.path("user");
+        let known = sshd.path("known_hosts");
         let config = format!(
             "Host jump\nHostName 127.0.0.1\nPort {port}\nIdentityFile {}\nUserKnownHostsFile {}\nHost 127.0.0.1\nProxyJump jump\n",
             key.display(),

@@ -104,7 +104,8 @@ impl Host {
         // A local transfer does not go through sshd, so it needs no pacing.
         let chunks = if matches!(self.link(), Link::Local) { 0 } else { paced_chunks(size) };
         let (mut acks, pace) = pace(chunks);
-        let (digest, mode) = (digest.to_string(), format!("{mode:04o}"));
+        let digest = digest.to_string();
+        let mode = format!("{mode:04o}");
         let store = ["-c", STORE, "sh", remote, &part, &digest, &mode, &chunks.to_string(), &CHUNK_SIZE.0.to_string()];
         let input = Input::File { file, pace, progress };
         let stored = self.transfer_step("store", &store, input, &mut acks, remote, deadline(size)).await?;

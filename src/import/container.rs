@@ -92,7 +92,8 @@ fn record(
         return Ok(());
     };
     if !is_alike(known, &found) {
-        let (here, there) = (found.definition_path(), known.definition_path());
+        let here = found.definition_path();
+        let there = known.definition_path();
         let seen = format!("{}: {here} starts etcd, but {there} does on another host", view.host_label);
         let hint = "start all members by units, or by Compose files at the same path";
         return Err(Obstacles(vec![Advised::new(seen, hint)]));

@@ -114,8 +114,8 @@ impl Attempt {
             let address = listed.peer_urls.iter().find_map(|url| host_of(url)).unwrap_or("localhost").to_owned();
             let own = answers.iter().find(|(etcd, _)| etcd.member_id == listed.id).map(|(_, target)| (*target).clone());
             let seed_url = model.url.clone().unwrap_or_default();
-            let (scheme, port) =
-                (seed_url.split(':').next().unwrap_or_default(), seed_url.rsplit(':').next().unwrap_or_default());
+            let scheme = seed_url.split(':').next().unwrap_or_default();
+            let port = seed_url.rsplit(':').next().unwrap_or_default();
             let at_address = format!(
                 "{scheme}://{}:{port}",
                 if address.contains(':') { format!("[{address}]") } else { address.clone() }

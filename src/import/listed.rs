@@ -57,7 +57,8 @@ pub(super) fn own_entry(facts: &MemberFacts) -> ListedMember {
 fn initial_cluster(facts: &MemberFacts) -> Vec<ListedMember> {
     let entry = |item: &String| {
         let (name, url) = item.split_once('=')?;
-        let (name, peer_urls) = (name.to_owned(), vec![url.to_owned()]);
+        let name = name.to_owned();
+        let peer_urls = vec![url.to_owned()];
         Some(ListedMember { id: MemberId(0), name, peer_urls, client_urls: Vec::new(), is_learner: false })
     };
     items(facts, "initial-cluster").iter().filter_map(entry).collect()

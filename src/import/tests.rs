@@ -144,7 +144,9 @@ fn member_in_a_container_is_not_adopted() {
     let contained = healthy("3.5.33").every_host(|host| {
         host.member = None;
         let process = &mut host.processes[0];
-        (process.unit, process.in_container, process.is_declared_member) = (None, true, false);
+        process.unit = None;
+        process.in_container = true;
+        process.is_declared_member = false;
     });
     let error = spec_text(&named(), &contained.inventory, &KNOWLEDGE).unwrap_err().advised().pack();
     assert!(error.contains("10.0.0.12: process 700 runs /usr/bin/etcd in a container"), "{error}");
@@ -279,7 +281,8 @@ fn endpoint_selects_among_several_etcds_on_a_host() {
         next.run_by
     };
     // The unit that was observed first serves a different port.
-    let (main, events) = (RunBy::Unit("etcd.service".to_owned()), RunBy::Unit("etcd-events.service".to_owned()));
+    let main = RunBy::Unit("etcd.service".to_owned());
+    let events = RunBy::Unit("etcd-events.service".to_owned());
     assert_eq!([run_by(&two, ":2381"), run_by(&two, ":12379")], [events.clone(), events.clone()]);
     assert_eq!([run_by(&two, ":2379"), run_by(&two, "")], [main.clone(), main]);
     let elsewhere = two.every_host(|host| {
@@ -432,7 +435,8 @@ fn plain_processes() -> Situation {
         host.unit = None;
         let process = &mut host.processes[0];
         let home = format!("/srv/e/{}", process.name.as_ref().unwrap());
-        (process.exe, process.data_dir) = (format!("{home}/etcd"), Some(format!("{home}/data")));
+        process.exe = format!("{home}/etcd");
+        process.data_dir = Some(format!("{home}/data"));
         process.unit = Some("ssh.service".to_owned());
         process.is_declared_member = false;
     })

@@ -175,7 +175,8 @@ fn with_store_dir(run_by: &RunBy, inventory: &Inventory) -> String {
 
 fn write_member(out: &mut String, request: &ImportRequest, list: &MemberList, view: &MemberView, target: &Target) {
     let own = list.entry(view);
-    let (own, facts) = (own.as_ref(), facts(view));
+    let own = own.as_ref();
+    let facts = facts(view);
     let peer_url = own.and_then(|listed| listed.peer_urls.first()).cloned().unwrap_or_default();
     // A restore by hand leaves localhost in the member list. The member's options still have its real URL.
     let is_elsewhere = |url: &String| host_of(url).is_some_and(|host| !url_list::is_loopback(host));

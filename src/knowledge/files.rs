@@ -92,7 +92,8 @@ mod tests {
     #[test]
     fn every_data_file_is_built_in() {
         let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("modules/etcd");
-        let (mut found, mut count) = (Files::new(), 0);
+        let mut found = Files::new();
+        let mut count = 0;
         read_directory(&dir, &dir, MAX_DEPTH, &mut count, &mut found).unwrap();
         assert!(found.len() > 30 && built_in() == found, "build.rs must list every file in modules/etcd");
     }

@@ -70,7 +70,8 @@ impl Draft {
 
     fn read_block(&mut self, kind: &str, mut reader: Reader) -> Result<(), Problem> {
         let location = format!("{}: {}", reader.file, reader.path);
-        let (file, path) = (reader.file.clone(), reader.path.clone());
+        let file = reader.file.clone();
+        let path = reader.path.clone();
         let mut facts: Vec<Fact> = Vec::new();
         match kind {
             "minor" => self.lines.push(read_with(Line::read, reader, &mut facts, |line| {

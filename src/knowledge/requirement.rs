@@ -146,7 +146,8 @@ struct HazardBody {
 
 impl Requirement {
     pub(super) fn read(mut reader: Reader) -> Result<Self, Problem> {
-        let (fact, targets) = (reader.fact()?, targets(&mut reader)?);
+        let fact = reader.fact()?;
+        let targets = targets(&mut reader)?;
         let severity = reader.optional("severity")?.unwrap_or(Severity::Refuse);
         let check = reader.rest()?;
         reader.finish()?;
@@ -176,7 +177,8 @@ impl Requirement {
 
 impl Hazard {
     pub(super) fn read(mut reader: Reader) -> Result<Self, Problem> {
-        let (fact, targets) = (reader.fact()?, targets(&mut reader)?);
+        let fact = reader.fact()?;
+        let targets = targets(&mut reader)?;
         let HazardBody { hazard, cure } = reader.rest()?;
         reader.finish()?;
         Ok(Self { fact, targets, hazard, cure })

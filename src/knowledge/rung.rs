@@ -328,7 +328,8 @@ pub(super) fn targets(reader: &mut Reader) -> Result<Versions, Problem> {
 
 impl Change {
     fn read(mut reader: Reader) -> Result<Self, Problem> {
-        let (fact, targets) = (reader.fact()?, targets(&mut reader)?);
+        let fact = reader.fact()?;
+        let targets = targets(&mut reader)?;
         let general = reader.optional("general")?.unwrap_or(false);
         let affects = reader.rest()?;
         reader.finish()?;
@@ -350,7 +351,8 @@ impl Change {
 
 impl Advisory {
     fn read(mut reader: Reader) -> Result<Self, Problem> {
-        let (fact, targets) = (reader.fact()?, targets(&mut reader)?);
+        let fact = reader.fact()?;
+        let targets = targets(&mut reader)?;
         let audience = reader.required("audience")?;
         reader.finish()?;
         Ok(Self { fact, targets, audience })

@@ -424,7 +424,8 @@ mod tests {
         let paths_used = |peers_server_only| {
             let mut facts = crate::plan::testing::member_facts(1, "3.1.20");
             for option in ["cert-file", "key-file", "peer-cert-file", "peer-key-file"] {
-                let (name, value) = (option.to_owned(), format!("/pki/{option}"));
+                let name = option.to_owned();
+                let value = format!("/pki/{option}");
                 facts.options.push(OptionFact { name, value, source: OptionSource::Argument, effective: true });
             }
             facts.certificates =

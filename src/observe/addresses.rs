@@ -95,7 +95,10 @@ pub(crate) fn following(
 
 fn either(old: Dialer, host: Host, target: Target, to: String) -> Dialer {
     Arc::new(move || {
-        let (old, host, target, to) = (old.clone(), host.clone(), target.clone(), to.clone());
+        let old = old.clone();
+        let host = host.clone();
+        let target = target.clone();
+        let to = to.clone();
         Box::pin(async move {
             let pattern = listener_pattern(&target);
             let command =

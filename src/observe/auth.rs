@@ -23,7 +23,8 @@ pub(crate) async fn look_up(cluster: &Cluster, observation: &mut Observation) {
 }
 
 async fn query(cluster: &Cluster, client: &Client) -> Result<AuthFacts, EtcdError> {
-    let (accounts, mut wrong_passwords) = (client.accounts().await?, BTreeSet::new());
+    let accounts = client.accounts().await?;
+    let mut wrong_passwords = BTreeSet::new();
     for user in accounts.users.keys().filter(|_| accounts.is_enabled) {
         if let Some(password) = cluster.password_of(user)
             && !client.accepts_password(user, password).await?

@@ -104,7 +104,8 @@ fn fill(facts: &mut CertificateFacts, content: &[u8], now: OffsetDateTime) -> Re
         X509Certificate::from_der(&pem.contents).map_err(|_| "it contains no X.509 certificate".to_owned())?;
     let validity = certificate.validity();
     let timestamp = |time: OffsetDateTime| time.format(&Rfc3339).unwrap_or_default();
-    let (from, until) = (validity.not_before.to_datetime(), validity.not_after.to_datetime());
+    let from = validity.not_before.to_datetime();
+    let until = validity.not_after.to_datetime();
     facts.subject = certificate.subject().to_string();
     facts.not_before = timestamp(from);
     facts.not_after = timestamp(until);

@@ -59,7 +59,8 @@ pub(crate) async fn find_damage(
     // etcd reads all files when it searches for its snapshots.
     let names = wal::files_from(&listing, RaftIndex(0));
     for (number, name) in (1..).zip(&names) {
-        let (path, mut bytes) = (format!("{dir}/{name}"), Vec::new());
+        let path = format!("{dir}/{name}");
+        let mut bytes = Vec::new();
         if !read(host, &path, &mut bytes, MAX_WAL_FILE).await? || !wal::format::is_intact(&bytes, number == names.len())
         {
             return Ok(Some(Damage::Log { path }));

@@ -64,9 +64,11 @@ pub(super) fn endpoint(
 
 fn port_of(host: &Host, member: &Member, target: &Target, tls: Option<TlsAccess>, deadline: Duration) -> HttpPort {
     let label = format!("{} ({})", member.name, target.url);
-    let (host, target) = (host.clone(), target.clone());
+    let host = host.clone();
+    let target = target.clone();
     let dial: Dialer = Arc::new(move || {
-        let (host, target) = (host.clone(), target.clone());
+        let host = host.clone();
+        let target = target.clone();
         Box::pin(async move {
             let address = match &target.container_data {
                 Some(data_dir) => container_address(&host, data_dir, deadline).await?,

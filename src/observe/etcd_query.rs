@@ -176,7 +176,8 @@ async fn query_v3(
         Some((keys, auth, metrics)) => (Some(keys), auth, metrics),
         None => (None, None, None),
     };
-    let ((version, mut health, mut alarms), status) = (version?, status?);
+    let (version, mut health, mut alarms) = version?;
+    let status = status?;
     // A learner serves few calls. Its refusal of the others says nothing about its health; what counts is whether it
     // follows a leader.
     let refused = |error: &EtcdError| status.is_learner && error.is_for_voters();
@@ -315,7 +316,9 @@ async fn query_v2(
         when(depth.health, health_by_log(client, depth)),
         when(depth.contents, client.v2_content()),
     );
-    let (version, status, list) = (version?, status?, list?);
+    let version = version?;
+    let status = status?;
+    let list = list?;
     let denied = denial(&v2_keys);
     let mut problems = HealthProblems::default();
     problems.health(health);

@@ -105,7 +105,8 @@ pub(super) fn assign_answers(observations: &mut [MemberObservation]) {
         match answers.iter().find(|(name, ..)| name == view.name.as_str()).or(stray.take()) {
             Some((_, own, facts)) => {
                 view.host = Observed::Unknown { why: NO_HOST_ACCESS.to_owned() };
-                (view.etcd, view.failure) = (Observed::Known(facts.clone()), Failure::default());
+                view.etcd = Observed::Known(facts.clone());
+                view.failure = Failure::default();
                 *client = Some(own.clone());
             }
             None => {

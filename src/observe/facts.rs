@@ -187,7 +187,8 @@ fn member_facts(
         data.set_aside.extend(output.data.get(&wal).into_iter().flat_map(|wal| wal.set_aside.clone()));
         data.laid_ready.extend(output.data.get(&wal).into_iter().flat_map(|wal| wal.laid_ready.clone()));
         if let Some(owner) = output.data.get(&wal).and_then(|wal| wal::format::owner_of(&wal.log_head)) {
-            (data.member_id, data.cluster_id) = (Some(owner.0), Some(owner.1));
+            data.member_id = Some(owner.0);
+            data.cluster_id = Some(owner.1);
         }
         data.wal_dir = Some(wal);
     }

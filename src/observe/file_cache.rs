@@ -94,7 +94,8 @@ impl FileCache {
     pub(super) fn record(&mut self, member: &MemberName, now: OffsetDateTime, output: &ProbeOutput, before: &Self) {
         let known: BTreeMap<&String, &CachedFile> = before.fresh_entries(member, now).collect();
         let files = output.prints.iter().filter_map(|(inode, fingerprint)| {
-            let (sha256, version) = (*output.digests.get(inode)?, output.versions.get(inode).cloned());
+            let sha256 = *output.digests.get(inode)?;
+            let version = output.versions.get(inode).cloned();
             let unchanged = known.get(fingerprint).filter(|file| file.sha256 == sha256 && file.version == version);
             let read_at = unchanged.map_or(now, |file| file.read_at);
             Some((fingerprint.clone(), CachedFile { sha256, version, read_at }))

@@ -76,7 +76,8 @@ fn assert_secrets_hidden(options: &[OptionFact]) {
 /// Parses what systemd reports about a unit: its properties, command and variables, and an environment file.
 pub fn unit([properties, exec, variables, file]: [&str; 4]) {
     let properties = systemd::Properties::parse(properties);
-    let (facts, files) = (properties.facts(None), properties.environment_files());
+    let facts = properties.facts(None);
+    let files = properties.environment_files();
     assert!(facts.main_pid != Some(0) && files.len() < 100_000);
     let environment = systemd::merged([
         systemd::variables(variables),

@@ -171,7 +171,8 @@ fn actual_peers(locator: Locator<'_>, survey: &Survey<'_>, expected: &[Peer]) ->
 
 fn remainder(cluster: &Cluster, survey: &Survey<'_>, member: &Member, peers: &[Peer]) -> Option<Remainder> {
     let source = survey.member(&member.name)?;
-    let (host, facts) = (source.host()?, source.facts()?);
+    let host = source.host()?;
+    let facts = source.facts()?;
     let has_own_network = facts.container.as_ref().is_some_and(|container| container.ports.is_some());
     let network_of = source.own_process().map(|process| process.pid).filter(|_| has_own_network);
     let mut remainder = Remainder { member: member.name.clone(), settled: Vec::new(), open: Vec::new(), network_of };

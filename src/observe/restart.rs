@@ -34,7 +34,9 @@ fn open_elsewhere(output: &ProbeOutput, process: &Process, data: &DataDirFacts) 
 
 fn denied(output: &ProbeOutput, setup: &Setup, config: Option<&str>) -> Vec<DeniedFile> {
     let denied_file = |path: &str, needs, account: &Option<String>, owner: &str, mode: &str| {
-        let (path, owner, mode) = (path.to_owned(), owner.to_owned(), mode.to_owned());
+        let path = path.to_owned();
+        let owner = owner.to_owned();
+        let mode = mode.to_owned();
         Some(DeniedFile { path, needs, account: account.clone()?, owner, mode })
     };
     let binary = setup.binary.as_deref().and_then(|path| {

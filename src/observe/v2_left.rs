@@ -58,7 +58,8 @@ async fn search(
 ) {
     let clients = &observation.clients;
     let each = observation.inventory.members.iter_mut().map(async |view| {
-        let (host, client) = (hosts.get(&view.name)?.as_ref().ok()?, clients.get(&view.name)?);
+        let host = hosts.get(&view.name)?.as_ref().ok()?;
+        let client = clients.get(&view.name)?;
         let (Observed::Known(facts), Observed::Known(etcd)) = (&mut view.host, &mut view.etcd) else { return None };
         if search == Search::HiddenKeys && etcd.v2_keys != Some(0) {
             return None;
@@ -94,7 +95,8 @@ async fn scan_host(
 }
 
 fn read(text: &str, nonce: &str) -> Option<ScanResult> {
-    let (mut first, mut hidden) = (Vec::new(), Vec::new());
+    let mut first = Vec::new();
+    let mut hidden = Vec::new();
     for line in text.lines().filter_map(|line| line.strip_prefix(nonce)?.strip_prefix(' ')) {
         match line.split_once(' ')? {
             ("hidden", path) => hidden.push(path.to_owned()),
@@ -155,7 +157,8 @@ mod tests {
     fn snapshot_and_later_writes_are_counted() {
         const NEVER: &str = "0001-01-01T00:00:00Z";
         let dir = tempfile::tempdir().unwrap();
-        let (snap, wal) = (dir.path().join("member/snap"), dir.path().join("member/wal"));
+        let snap = dir.path().join("member/snap");
+        let wal = dir.path().join("member/wal");
         std::fs::create_dir_all(&snap).unwrap();
         std::fs::create_dir_all(&wal).unwrap();
         let file = |name: &str, entries: &[(&str, &str)]| {

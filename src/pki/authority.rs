@@ -114,7 +114,8 @@ impl Authority {
             others.retain(|other| !declared.contains(other));
             declared.extend(others);
         }
-        let (signer, key_type) = (Signer::Command(command), KeyType::default());
+        let signer = Signer::Command(command);
+        let key_type = KeyType::default();
         Ok(Self { certificate, signer, key_type, intermediates, declared, anchors, validity })
     }
 
@@ -253,7 +254,8 @@ pub(super) fn is_key_of(key: &KeyPair, certificate: &Certificate) -> bool {
 }
 
 fn check_ca(ca: &Certificate, now: OffsetDateTime) -> Result<(), PkiError> {
-    let (parsed, subject) = (ca.parsed(), ca.subject.clone());
+    let parsed = ca.parsed();
+    let subject = ca.subject.clone();
     let may_sign = parsed.key_usage().ok().flatten().is_none_or(|usage| usage.value.key_cert_sign());
     if !parsed.is_ca() || !may_sign {
         return Err(PkiError::NotCa(subject));
@@ -273,7 +275,8 @@ fn dated(
     let mut serial = [0; 16];
     getrandom::fill(&mut serial).map_err(PkiError::Random)?;
     params.serial_number = Some(SerialNumber::from_slice(&serial));
-    (params.not_before, params.not_after) = (now - BACKDATE, not_after);
+    params.not_before = now - BACKDATE;
+    params.not_after = not_after;
     Ok(params)
 }
 

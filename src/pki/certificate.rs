@@ -62,7 +62,8 @@ impl Certificate {
     }
 
     pub fn is_signed_by(&self, issuer: &Self) -> bool {
-        let (own, issuer) = (self.parsed(), issuer.parsed());
+        let own = self.parsed();
+        let issuer = issuer.parsed();
         if own.issuer().as_raw() != issuer.subject().as_raw() {
             return false;
         }

@@ -19,7 +19,8 @@ fn authority() -> Authority {
 
 #[test]
 fn renewal_keeps_the_key_subject_and_names() {
-    let (first, second) = (authority(), authority());
+    let first = authority();
+    let second = authority();
     let issued = first.issue(("m1", None), Usage::Member, &["*.example.com".to_owned()], NOW).unwrap();
     let old = Certificate::all_in(&issued.certificate).remove(0);
     let renewed = second.renew(&old, &["::1".to_owned()], NOW + 95 * DAY).unwrap();
@@ -32,7 +33,8 @@ fn renewal_keeps_the_key_subject_and_names() {
 
 #[test]
 fn an_unusable_ca_is_refused() {
-    let (ca, other) = (new_ca("a", DAY, NOW).unwrap(), new_ca("b", DAY, NOW).unwrap());
+    let ca = new_ca("a", DAY, NOW).unwrap();
+    let other = new_ca("b", DAY, NOW).unwrap();
     let leaf = authority().issue(("c", None), Usage::Client, &[], NOW).unwrap();
     assert!(matches!(open(&ca.certificate, &ca.key, NOW + 2 * DAY), Err(PkiError::NotValid { .. })));
     assert!(matches!(open(&ca.certificate, &other.key, NOW), Err(PkiError::KeyMismatch(_))));
@@ -87,7 +89,8 @@ fn intermediate(name: &str, root: &KeyAndCertificate) -> KeyAndCertificate {
 fn only_the_certificate_that_was_asked_for_is_accepted() {
     use super::request::Unfit;
 
-    let (own, hosts) = (authority(), ["10.0.0.1".to_owned()]);
+    let own = authority();
+    let hosts = ["10.0.0.1".to_owned()];
     let new_request = || SigningRequest::new("m1", None, Usage::Member, &hosts, KeyType::Ecdsa).unwrap();
     let judge = |signer: &Authority, signed_at, alter: fn(&mut rcgen::CertificateParams)| {
         let mut request = new_request();

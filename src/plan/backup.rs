@@ -77,7 +77,9 @@ fn require_quorum(cluster: &Cluster, survey: &Survey<'_>, source: &MemberName, f
     if survey.infer_quorum() != Some(false) {
         return;
     }
-    let (serving, voters, needed) = (survey.serving_voters().count(), survey.voters(), survey.quorum());
+    let serving = survey.serving_voters().count();
+    let voters = survey.voters();
+    let needed = survey.quorum();
     findings.rule(PlanRule::BackupThroughQuorum).refuse(Finding {
         observed: format!("{serving} of {voters} voters are up; quorum is {needed}"),
         expected: "the cluster must have quorum, or there is no way to confirm that the backup has all acknowledged \

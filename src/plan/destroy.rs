@@ -36,7 +36,8 @@ pub(crate) fn decide(input: &Input<'_>, request: &DestroyRequest, gathered: &Gat
 
 /// Returns the plan, which is empty if no member is left, or every reason to refuse.
 fn plan(input: &Input<'_>, request: &DestroyRequest) -> Result<Plan, Vec<Refusal>> {
-    let (cluster, survey) = (input.cluster, Survey::from_inventory(input.inventory));
+    let cluster = input.cluster;
+    let survey = Survey::from_inventory(input.inventory);
     let mut findings = Findings::default();
     if !cluster.runtime.is_managed() {
         refuse_foreign(None, "the spec adopts this cluster (`adopt = true`)".to_owned(), &mut findings);
@@ -64,7 +65,8 @@ fn plan(input: &Input<'_>, request: &DestroyRequest) -> Result<Plan, Vec<Refusal
 /// Returns the releases that the final backup needs.
 fn wanted_releases(inventory: &Inventory) -> BTreeSet<(Version, String)> {
     let survey = Survey::from_inventory(inventory);
-    let (version, hosts) = (running_version(&survey), survey.members.iter().filter_map(SurveyedMember::host));
+    let version = running_version(&survey);
+    let hosts = survey.members.iter().filter_map(SurveyedMember::host);
     hosts.filter_map(|host| Some((version?.clone(), host.arch.clone()))).collect()
 }
 
@@ -167,7 +169,8 @@ fn final_backup(
     let Some(action) = action.filter(|_| survey.infer_quorum() == Some(true)) else {
         let may_serve = survey.members.iter().any(SurveyedMember::is_running_unseen);
         if health::all_queried(survey, findings) && (request.begun.is_none() || may_serve) {
-            let (up, voters) = (survey.serving_voters().count(), survey.voters());
+            let up = survey.serving_voters().count();
+            let voters = survey.voters();
             findings.rule(PlanRule::FinalBackup).refuse(Finding {
                 observed: format!("{up} of {voters} voters respond; quorum is {}", survey.quorum()),
                 expected: "the cluster must have quorum for its final backup",
@@ -211,7 +214,8 @@ fn steps(cluster: &Cluster, survey: &Survey<'_>, backup: Option<BackupAction>) -
         steps.push(Step::new(stop, why).undo(Undo::StopAgain));
     }
     for member in existing() {
-        let (name, data) = (&member.view.name, member.facts().map(|facts| &facts.data_dir));
+        let name = &member.view.name;
+        let data = member.facts().map(|facts| &facts.data_dir);
         let retirement = Retirement {
             data_dir: data.map_or_else(|| cluster.runtime.default_data_dir(name), |data| data.path.clone()),
             wal_dir: data.and_then(|data| data.wal_dir.clone()),

@@ -8,7 +8,8 @@ use crate::plan::versions::{intermediate, multi_version};
 
 /// Plans `apply`, which has nothing to do or is refused.
 pub(super) fn plan(input: &Input<'_>, replace: &[MemberName]) -> Result<Plan, Vec<Refusal>> {
-    let (survey, declared) = (Survey::from_inventory(input.inventory), &input.cluster.version);
+    let survey = Survey::from_inventory(input.inventory);
+    let declared = &input.cluster.version;
     let mut findings = check(input, &survey);
     if let Some((view, etcd)) = survey.serving().find(|(_, etcd)| etcd.server_version != *declared) {
         let observed = format!("{} runs {}, but the spec declares {declared}", view.name, etcd.server_version);

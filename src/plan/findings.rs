@@ -86,7 +86,9 @@ impl Violation<'_> {
 
     pub fn refuse(self, finding: Finding<impl Into<String>, impl Into<String>, impl Into<String>>) {
         let Self { findings, rule, member, host, source } = self;
-        let (seen, must, fix) = (one_line(&finding.observed.into()), finding.expected.into(), finding.hint.into());
+        let seen = one_line(&finding.observed.into());
+        let must = finding.expected.into();
+        let fix = finding.hint.into();
         let refusal = Refusal { rule, member, host, seen, must, fix, source, diff: Vec::new() };
         if !findings.refusals.contains(&refusal) {
             findings.refusals.push(refusal);

@@ -12,7 +12,8 @@ use crate::spec::listed;
 /// Adds the warnings to the plan of a rollback, a restore or a recovery. Refuses one that would cut its members off from each
 /// other.
 pub(super) fn review(plan: &mut Plan, input: &Input<'_>) -> Result<(), Vec<Refusal>> {
-    let (survey, mut findings) = (Survey::from_inventory(input.inventory), Findings::default());
+    let survey = Survey::from_inventory(input.inventory);
+    let mut findings = Findings::default();
     let replaces_data = plan.steps().any(|step| matches!(step.action, Action::ReplaceData(_)));
     if uses_authentication(input.cluster, &survey) {
         warn_of_users(plan, replaces_data, input.cluster, &mut findings);
@@ -103,7 +104,8 @@ impl Reverted<'_> {
         if changed.is_empty() {
             return;
         }
-        let (before, after) = (Usage::of(now), Usage::of(then));
+        let before = Usage::of(now);
+        let after = Usage::of(then);
         let exposures = [
             (after.serves_plain && !before.serves_plain, "clients are served over plain HTTP again"),
             (before.serves_tls && !after.serves_tls, "HTTPS clients are cut off"),
@@ -130,8 +132,10 @@ impl Reverted<'_> {
             facts.binary.version = Some(to.clone());
             url_list::urls(&facts, ADVERTISE_PEER)
         };
-        let (now, then) = (peer_urls(self.now), peer_urls(self.then));
-        let (name, old) = (&self.member.view.name, then.join(", "));
+        let now = peer_urls(self.now);
+        let then = peer_urls(self.then);
+        let name = &self.member.view.name;
+        let old = then.join(", ");
         let hosts = then.iter().filter_map(|url| crate::facts::urls::host_of(url));
         let has_moved = hosts.into_iter().any(|host| !url_list::has_host(&now, host));
         if !replaces_data && !url_list::are_same(&now, &then) {

@@ -216,10 +216,8 @@ mod tests {
     /// The next `apply` restarts members that died. The upgrade before it still counts as the last change.
     #[test]
     fn start_only_runs_keep_the_previous_rollback() {
-        let (start, change) = (
-            |id, succeeded| run(id, RunEffect::Start, succeeded),
-            |id, succeeded| run(id, RunEffect::Change, succeeded),
-        );
+        let start = |id, succeeded| run(id, RunEffect::Start, succeeded);
+        let change = |id, succeeded| run(id, RunEffect::Change, succeeded);
         assert_eq!(ids(&[start("d", true), start("c", true), change("b", true), change("a", true)]), ["b"]);
         // The same holds in the middle of a rung.
         assert_eq!(ids(&[start("d", true), start("c", true), change("b", false), change("a", true)]), ["a", "b"]);
@@ -306,8 +304,10 @@ mod tests {
     #[test]
     fn files_needed_to_finish_a_replacement_are_kept() {
         let m1: MemberName = "m1".parse().unwrap();
-        let (none, m1s) = (BTreeSet::new(), BTreeSet::from([m1.clone()]));
-        let (needed, versions) = (NeededRuns::default(), BTreeSet::new());
+        let none = BTreeSet::new();
+        let m1s = BTreeSet::from([m1.clone()]);
+        let needed = NeededRuns::default();
+        let versions = BTreeSet::new();
         let own = BTreeSet::from(["r0".to_owned(), "r1".to_owned()]);
         let known = CleanupFacts {
             needed: &needed,

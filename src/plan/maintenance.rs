@@ -47,7 +47,8 @@ pub(super) fn without_hooks(input: &Input<'_>, job: Job, gathered: &Gathered) ->
     }
     let mut plan = gathered.plan(input, &wanted_releases(input.inventory), FOR_BACKUP, |input| plan(input, job))?;
     if job == Job::Restart {
-        let (survey, mut findings) = (Survey::from_inventory(input.inventory), Findings::default());
+        let survey = Survey::from_inventory(input.inventory);
+        let mut findings = Findings::default();
         settings::warn_not_restarted(input.cluster, &survey.members, |_| true, input.knowledge, &mut findings);
         plan.warnings.extend(findings.warnings);
     }

@@ -149,7 +149,8 @@ impl Gathered {
         plan: impl FnOnce(&Input<'_>) -> T,
     ) -> Outcome<T> {
         self.require(needs(wanted, &[]))?;
-        let (mut pins, mut missing) = (Vec::new(), Vec::new());
+        let mut pins = Vec::new();
+        let mut missing = Vec::new();
         for (version, arch) in wanted {
             pins.extend(self.releases.iter().find(|pin| pin.version == *version && pin.arch == *arch).cloned());
             missing.extend(self.missing.iter().find(|release| release.version == *version && release.arch == *arch));

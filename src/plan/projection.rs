@@ -41,9 +41,11 @@ pub(super) fn start(inventory: &mut Inventory, names: &[MemberName]) {
     let corrected: Vec<MemberName> = corrected.map(|member| member.view.name.clone()).collect();
     for (view, etcd) in inventory.members.iter_mut().zip(started) {
         let Some(etcd) = etcd else { continue };
-        (view.etcd, view.failure) = (Observed::Known(etcd), Failure::default());
+        view.etcd = Observed::Known(etcd);
+        view.failure = Failure::default();
         if let Observed::Known(host) = &mut view.host {
-            (host.ended, host.crash) = (None, None);
+            host.ended = None;
+            host.crash = None;
             if let Some(facts) = host.member.as_mut().filter(|_| corrected.contains(&view.name)) {
                 facts.data_dir.snapshot_members = None;
             }

@@ -105,7 +105,8 @@ pub(crate) fn decide(input: &Input<'_>, request: &RebootRequest<'_>, gathered: &
     findings.stop_if_refused()?;
 
     let mut plan = maintenance::without_hooks(input, Job::Restart, gathered)?;
-    (plan.kind, plan.reboots_if_required) = (Kind::Reboot, request.if_required);
+    plan.kind = Kind::Reboot;
+    plan.reboots_if_required = request.if_required;
     edit_steps(&mut plan, |step| match &mut step.action {
         Action::Member(action) if !action.only_starts() => {
             let is_kept = replace_restart(action, input.cluster, request);

@@ -36,7 +36,8 @@ pub(super) fn join(plans: Vec<Plan>) -> Option<Plan> {
 
 /// A stage that makes two passes over the members is still one stage.
 fn forecast(plan: &Plan) -> Foreseen {
-    let (to, estimate) = (plan.summary.to.clone(), plan.summary.estimate);
+    let to = plan.summary.to.clone();
+    let estimate = plan.summary.estimate;
     let first = plan.rungs.first().cloned().unwrap_or_else(|| Rung::new(None, to.minor(), Vec::new()));
     let mut rung = Rung { steps: plan.steps().cloned().collect(), ..first };
     number_steps(std::slice::from_mut(&mut rung));

@@ -111,7 +111,8 @@ fn gates(input: &Input<'_>, survey: &Survey<'_>, started: &[SurveyedMember<'_>])
     let rollout = &input.cluster.rollout;
     let runs = |member: &SurveyedMember<'_>| {
         let StoppedMember { version, sha256, .. } = transition::stopped(member)?;
-        let (member, version) = (member.view.name.clone(), version.clone());
+        let member = member.view.name.clone();
+        let version = version.clone();
         Some(Gate::RunsVersion { member, version, sha256, within: rollout.ready_timeout })
     };
     let mut gates: Vec<Gate> = started.iter().filter_map(runs).collect();

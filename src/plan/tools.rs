@@ -27,11 +27,14 @@ pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<Projecte
 }
 
 fn plan_update(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
-    let (version, runtime) = (&input.cluster.version, &input.cluster.runtime);
-    let (survey, mut findings) = (Survey::from_inventory(input.inventory), Findings::default());
+    let version = &input.cluster.version;
+    let runtime = &input.cluster.runtime;
+    let survey = Survey::from_inventory(input.inventory);
+    let mut findings = Findings::default();
     let pins = releases::pins(input, &survey, &mut findings);
     releases::warn_unverified(&pins, &mut findings);
-    let (mut tools, mut programs) = (Vec::new(), BTreeSet::new());
+    let mut tools = Vec::new();
+    let mut programs = BTreeSet::new();
     for member in &survey.members {
         let Some(pin) = member.host().and_then(|host| pins.get(&host.arch)) else { continue };
         for tool in outdated(input.cluster, member, input.knowledge).unwrap_or_default() {

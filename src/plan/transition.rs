@@ -35,7 +35,8 @@ pub enum Direction {
 impl Transition {
     /// Returns a pass over the members in `left` that keeps their version.
     pub(crate) fn restart(version: &Version, left: BTreeSet<MemberName>) -> Self {
-        let (from, to) = (version.clone(), version.clone());
+        let from = version.clone();
+        let to = version.clone();
         Self { from, to, left, cluster_version_behind: false, direction: Direction::Up, downgrade_target: None }
     }
 

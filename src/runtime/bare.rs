@@ -48,7 +48,8 @@ impl<'a> Bare<'a> {
     }
 
     fn failure(&self, seen: &str) -> RuntimeError {
-        let (host, seen) = (self.host.label().to_owned(), sanitize(seen.trim()));
+        let host = self.host.label().to_owned();
+        let seen = sanitize(seen.trim());
         RuntimeError::Refused { host, operation: "replace the container", refusal: Refusal::Failed, seen }
     }
 
@@ -116,7 +117,8 @@ impl<'a> Bare<'a> {
     }
 
     async fn change(&self, state: &State, wanted: &Definition, policy: &str) -> Result<(), RuntimeError> {
-        let (old, is_docker) = (&state.container, self.engine == Engine::Docker);
+        let old = &state.container;
+        let is_docker = self.engine == Engine::Docker;
         let mut id = old.id().to_owned();
         if old.definition() == *wanted && old.restart_policy() == policy {
             return Ok(());
@@ -134,7 +136,8 @@ impl<'a> Bare<'a> {
 
     /// Returns the ID of the new container. If the image changes, the old one stays under another name, and never starts by itself.
     async fn replace(&self, state: &State, wanted: &Definition, policy: &str) -> Result<String, RuntimeError> {
-        let (old, successor) = (&state.container, self.successor());
+        let old = &state.container;
+        let successor = self.successor();
         let kept_name = |it: &Definition| format!("{}.quorate-{}", self.name, image::tag(&it.image).unwrap_or("old"));
         let _ = self.run(&["rm", "--", &successor]).await;
         let kept = self.inspect(&kept_name(wanted)).await?.filter(|_| self.engine == Engine::Docker);
@@ -145,7 +148,8 @@ impl<'a> Bare<'a> {
         let new = self.inspect(&successor).await?.filter(|new| new.mounts() == old.mounts());
         let new = new.ok_or_else(|| self.failure("the new container would not have the mounts of the old one"))?;
         self.record(&[old.id(), new.id()], &state.policy).await?;
-        let (previous, name) = (old.definition(), kept_name(&old.definition()));
+        let previous = old.definition();
+        let name = kept_name(&old.definition());
         let keeps_old = previous.image != wanted.image;
         if keeps_old {
             let _ = self.run(&["rm", "--", &name]).await;

@@ -146,7 +146,8 @@ pub async fn prepare_swap(host: &Host, swap: &Swap, keep: Option<&Keep<'_>>) -> 
     let path = check_path("binary", &swap.path)?;
     let source = check_path("binary", &swap.source)?;
     let (store, version) = keep.map_or_else(Default::default, |keep| (keep.store, keep.version.to_string()));
-    let (old, new) = (swap.old.to_string(), swap.new.to_string());
+    let old = swap.old.to_string();
+    let new = swap.new.to_string();
     let fingerprints = [swap.old_print.as_str(), &swap.source_print];
     let args = [path.as_str(), &source, &swap.link, &old, &new, store, &version, fingerprints[0], fingerprints[1]];
     let response = run_script(host, scripts::PREPARE_SWAP, &args, COPY_DEADLINE).await?;

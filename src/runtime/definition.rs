@@ -36,7 +36,8 @@ impl<'a> Definition<'a> {
         let text = text.ok_or_else(|| response.malformed("the file is not text", ""))?;
         let record = |line: &str| {
             let mut words = line.splitn(3, ' ');
-            let (sha256, name) = (words.next()?.parse().ok()?, words.next().filter(|name| image::is_valid(name))?);
+            let sha256 = words.next()?.parse().ok()?;
+            let name = words.next().filter(|name| image::is_valid(name))?;
             Some(ImageRecord { sha256, image: name.to_owned(), binary: words.next()?.to_owned() })
         };
         let records = response.all("image").into_iter().filter_map(record).collect();
@@ -44,7 +45,8 @@ impl<'a> Definition<'a> {
     }
 
     pub fn refuse(&self, refusal: Refusal, seen: &str) -> RuntimeError {
-        let (host, seen) = (self.host.label().to_owned(), sanitize(seen));
+        let host = self.host.label().to_owned();
+        let seen = sanitize(seen);
         RuntimeError::Refused { host, operation: "change the member's files", refusal, seen }
     }
 

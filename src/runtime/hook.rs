@@ -60,7 +60,8 @@ pub(crate) async fn run(host: &Host, hook: &HookCommand<'_>) -> HookOutcome {
 }
 
 async fn last_lines(mut stream: impl AsyncRead + Unpin) -> Vec<String> {
-    let (mut kept, mut dropped) = (Vec::with_capacity(2 * MAX_OUTPUT_BYTES), 0);
+    let mut kept = Vec::with_capacity(2 * MAX_OUTPUT_BYTES);
+    let mut dropped = 0;
     while let Ok(1..) = stream.read_buf(&mut kept).await {
         let excess = kept.len().saturating_sub(MAX_OUTPUT_BYTES);
         kept.drain(..excess);

@@ -51,7 +51,8 @@ pub(crate) struct ImageDownload<'a> {
 
 /// Checks the version of the image's etcd by running it on the host, and copies its programs to a local directory.
 pub(crate) async fn download_programs(host: &Host, from: &ImageDownload<'_>, to: &Path) -> Result<(), RuntimeError> {
-    let (name, store) = (check_image(from.image)?, check_path("store", from.store)?);
+    let name = check_image(from.image)?;
+    let store = check_path("store", from.store)?;
     let args = [from.engine.word(), name, &store, from.unsupported_arch.unwrap_or_default()];
     let response = run_script(host, scripts::UNPACK_IMAGE, &args, PULL_DEADLINE).await?;
     let dir = response.require("dir")?;
@@ -121,7 +122,8 @@ impl<'a> ImageInstaller<'a> {
 
     /// Saves the etcd of an image, which must have this digest.
     async fn save(&self, name: &str, digest: Sha256, keep: &Keep<'_>) -> Result<Kept, RuntimeError> {
-        let (digest, version) = (digest.to_string(), keep.version.to_string());
+        let digest = digest.to_string();
+        let version = keep.version.to_string();
         let args = [self.image.engine.word(), check_image(name)?, &digest, keep.store, &version];
         let response = run_script(self.host, scripts::SAVE_IMAGE, &args, PULL_DEADLINE).await?;
         Ok(Kept { path: response.require("path")?.to_owned(), copied: response.require("copied")? == "yes" })

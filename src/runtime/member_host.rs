@@ -50,12 +50,14 @@ interface! {
             => super::copy_data_dir(self, site, request, deadline, progress).await;
         /// The future borrows nothing, so that it can run in the background. It does nothing until it is polled.
         fn flush_rollback_point(&self, point: &RollbackPoint) -> BoxFuture<'static, Result<(), RuntimeError>> => {
-            let (host, point) = (self.clone(), point.clone());
+            let host = self.clone();
+            let point = point.clone();
             Box::pin(async move { super::flush_rollback_point(&host, &point).await })
         };
         /// Returns the same kind of future as [`Self::flush_rollback_point`].
         fn seal_rollback_point(&self, point: &RollbackPoint) -> BoxFuture<'static, Result<(), RuntimeError>> => {
-            let (host, point) = (self.clone(), point.clone());
+            let host = self.clone();
+            let point = point.clone();
             Box::pin(async move { super::seal_rollback_point(&host, &point).await })
         };
         async fn abandon_points(&self, run: &str, points: &[String]) -> Result<(), RuntimeError>

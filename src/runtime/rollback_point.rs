@@ -90,7 +90,8 @@ pub async fn copy_data_dir(
     progress: CopyProgress<'_>,
 ) -> Result<RollbackPoint, RuntimeError> {
     let wal = site.wal_dir.as_deref().unwrap_or_default();
-    let (suffix, note) = (request.suffix()?, request.note());
+    let suffix = request.suffix()?;
+    let note = request.note();
     let args = [site.data_dir.as_str(), wal, &suffix, &note];
     let copying = run_script(host, scripts::COPY_DATA, &args, deadline);
     let dirs: Vec<&str> = std::iter::once(site.data_dir.as_str()).chain(site.wal_dir.as_deref()).collect();

@@ -195,7 +195,8 @@ pub async fn start(host: &Host, site: &Site, watch: Duration) -> Result<StartOut
 pub(super) fn started(response: &Response) -> Result<StartOutcome, RuntimeError> {
     let unit = unit_state(response)?;
     if response.get("died").is_some() {
-        let (output, log) = (response.texts("said"), response.texts("log"));
+        let output = response.texts("said");
+        let log = response.texts("log");
         return Ok(StartOutcome::Died(Death { exit: exit(response)?, said: output, log, unit }));
     }
     Ok(StartOutcome::Running(Started {

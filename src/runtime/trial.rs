@@ -32,7 +32,8 @@ impl Trial {
         (own, words): (&[&str], &[String]),
         timeout: Duration,
     ) -> Result<TrialOutcome, RuntimeError> {
-        let (copies, seconds) = (if self.copies_data { "yes" } else { "no" }, timeout.as_secs().max(1).to_string());
+        let copies = if self.copies_data { "yes" } else { "no" };
+        let seconds = timeout.as_secs().max(1).to_string();
         let mut args = vec![&site.data_dir, site.wal_dir.as_deref().unwrap_or_default(), copies, &seconds, LAST_LINES];
         args.extend(own.iter().copied().chain(words.iter().map(String::as_str)));
         let deadline = timeout.saturating_add(if self.copies_data { COPY_DEADLINE } else { MARGIN * 2 });
@@ -57,7 +58,8 @@ pub(super) async fn try_program(
     (trial, program): (&Trial, &TrialProgram),
     timeout: Duration,
 ) -> Result<TrialOutcome, RuntimeError> {
-    let (binary, account) = (check_path("binary", &program.binary)?, program.account.as_deref().unwrap_or_default());
+    let binary = check_path("binary", &program.binary)?;
+    let account = program.account.as_deref().unwrap_or_default();
     // The paths of a plain process may be relative to its directory.
     let home = if let Service::Process { dir } = &site.service { dir.as_str() } else { "" };
     let own = [account, home, trial.arch(), &binary];

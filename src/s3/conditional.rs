@@ -31,7 +31,9 @@ impl Bucket {
     /// if the condition failed. That also happens when a retry meets the result of its own first attempt.
     pub fn put_if(&self, key: &str, bytes: Vec<u8>, expected: Option<&ETag>) -> Result<Option<ETag>, S3Error> {
         let client = Client::shared(&self.location).map_err(|cause| S3Error::new(&self.location.child(key), cause))?;
-        let (known_form, payload, expected) = (client.etag_form(), PutPayload::from(bytes), expected.cloned());
+        let known_form = client.etag_form();
+        let payload = PutPayload::from(bytes);
+        let expected = expected.cloned();
         let pending = self.start(key, REQUEST_TIMEOUT, |store, path| async move {
             match expected {
                 Some(expected) => replace(&store, &path, &payload, &expected, &known_form).await,

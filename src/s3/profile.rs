@@ -93,10 +93,13 @@ fn name_in_header<'h>(kind: &str, header: &'h str) -> Option<&'h str> {
 
 /// Returns the settings of an INI section. One that is nested under another by indentation is named `OUTER.INNER`.
 fn section(text: &str, is_wanted: impl Fn(&str) -> bool) -> Option<BTreeMap<String, String>> {
-    let (mut found, mut is_inside, mut last_indent) = (None, false, usize::MAX);
+    let mut found = None;
+    let mut is_inside = false;
+    let mut last_indent = usize::MAX;
     let mut outer = String::new();
     for line in text.lines() {
-        let (content, indent) = (line.trim(), line.len() - line.trim_start().len());
+        let content = line.trim();
+        let indent = line.len() - line.trim_start().len();
         if content.is_empty() || content.starts_with(['#', ';']) {
             continue;
         }
@@ -104,7 +107,8 @@ fn section(text: &str, is_wanted: impl Fn(&str) -> bool) -> Option<BTreeMap<Stri
         if let Some((header, _)) =
             content.strip_prefix('[').and_then(|rest| rest.split_once(']')).filter(|_| !is_nested)
         {
-            (is_inside, last_indent) = (is_wanted(header), usize::MAX);
+            is_inside = is_wanted(header);
+            last_indent = usize::MAX;
             if is_inside {
                 found = Some(BTreeMap::new());
             }
@@ -113,7 +117,8 @@ fn section(text: &str, is_wanted: impl Fn(&str) -> bool) -> Option<BTreeMap<Stri
             if is_nested {
                 name = format!("{outer}.{name}");
             } else {
-                (outer, last_indent) = (name.clone(), indent);
+                outer = name.clone();
+                last_indent = indent;
             }
             if let Some(settings) = found.as_mut().filter(|_| is_inside) {
                 settings.insert(name, value.trim().to_owned());

@@ -54,7 +54,8 @@ impl Bucket {
 
     /// Reads the first `size` bytes of an object.
     pub fn download(&self, key: &str, size: u64) -> Download {
-        let (bucket, key) = (self.clone(), key.to_owned());
+        let bucket = self.clone();
+        let key = key.to_owned();
         Download { bucket, key, size, requested: 0, part: Bytes::new(), receiving: VecDeque::new() }
     }
 }
@@ -90,7 +91,8 @@ impl Upload {
         {
             self.sent.push(oldest.wait()?);
         }
-        let (upload, index) = (id.clone(), self.sent.len() + self.sending.len());
+        let upload = id.clone();
+        let index = self.sent.len() + self.sending.len();
         let part = PutPayload::from(std::mem::take(&mut self.part));
         self.sending.push_back(self.bucket.start(&self.key, PART_TIMEOUT, |store, path| async move {
             Ok(retry::while_unavailable(|| store.put_part(&path, &upload, index, part.clone())).await?)

@@ -77,7 +77,8 @@ impl Session {
         for pem in &declared.trust {
             trust.push(self.read_pem(pem, PemKind::Certificate, hosts).await?);
         }
-        let (validity, now) = (validity.duration(), OffsetDateTime::now_utc());
+        let validity = validity.duration();
+        let now = OffsetDateTime::now_utc();
         let authority = match &declared.ca_key {
             Pem::SignCommand(words) => Authority::with_command(&ca_cert, words.clone(), &trust, validity, now),
             key => Authority::new((&ca_cert, &self.read_pem(key, PemKind::Key, hosts).await?), &trust, validity, now),
@@ -144,7 +145,8 @@ impl Session {
         {
             certificates::check_block(&self.cluster, &observed).map_err(SessionError::Refused)?;
         }
-        let (authority, now) = (&authorities.client, OffsetDateTime::now_utc());
+        let authority = &authorities.client;
+        let now = OffsetDateTime::now_utc();
         // A new member is reached under an existing member's name, which may be an etcd user.
         let existing = accesses().find_map(|access| {
             Some(KeyAndCertificate { certificate: access.cert_pem.clone()?, key: access.key_pem.clone()? })
@@ -173,7 +175,8 @@ impl Session {
         let adapt = |access: &mut TlsAccess| {
             access.also_trust(&to_pem(&authority.declared));
             if let Some(fallback) = fallback.as_ref().filter(|_| access.cert_pem.is_none()) {
-                (access.cert_pem, access.key_pem) = (Some(fallback.certificate.clone()), Some(fallback.key.clone()));
+                access.cert_pem = Some(fallback.certificate.clone());
+                access.key_pem = Some(fallback.key.clone());
             }
             let chain = Certificate::all_in(access.cert_pem.as_deref().unwrap_or_default());
             let Some(own) = chain.first().filter(|_| may_renew) else { return };
@@ -243,7 +246,8 @@ async fn observe_files(
     member: &Member,
     authorities: &Authorities,
 ) -> Result<Option<Vec<TlsFile>>, SessionError> {
-    let (name, inventory) = (&member.name, &live.observation.inventory);
+    let name = &member.name;
+    let inventory = &live.observation.inventory;
     let (Some(facts), Some(Ok(host))) = (facts_of(inventory, name), live.hosts.get(name)) else { return Ok(None) };
     let mut files = tls_files(&as_reached(member, facts));
     let paths: Vec<&str> = files.iter().map(|file| file.path.as_str()).collect();
@@ -253,7 +257,8 @@ async fn observe_files(
     let client = live.observation.clients.get(name).and_then(|client| client.tls());
     let mut handshakes = BTreeMap::new();
     for (file, read) in files.iter_mut().zip(read) {
-        (file.content, file.real_path) = (Certificate::all_in(&read.text), read.real_path);
+        file.content = Certificate::all_in(&read.text);
+        file.real_path = read.real_path;
         let Some(listener) = file.listener.as_ref().filter(|_| is_running) else { continue };
         if !handshakes.contains_key(listener) {
             let identity = file.side.identity(authorities, client, OffsetDateTime::now_utc());

@@ -36,7 +36,8 @@ impl Session {
         };
         let mut live = self.observe_in(Purpose::Check, Scope::Present, Toggle::Off).await?;
         Box::pin(self.consult_backups(&mut live)).await;
-        let (before, started) = (&live.observation.inventory, Instant::now());
+        let before = &live.observation.inventory;
+        let started = Instant::now();
         if from_backup.is_none() && before.members.iter().all(|view| !view.is_reached()) {
             return Err(self.nothing_observed_error(before));
         }
@@ -45,7 +46,8 @@ impl Session {
         let mut after = self.observe_again(Purpose::Check, &self.cluster, &live.hosts).await;
         after.inventory.identity.clone_from(&before.identity);
         after.inventory.listed_elsewhere.clone_from(&before.listed_elsewhere);
-        let (window, clocks) = (started.elapsed(), clocks(&live).await);
+        let window = started.elapsed();
+        let clocks = clocks(&live).await;
         // These load the members, so they follow the sample.
         let policy = DriftPolicy { compare_small: Toggle::On, ..self.drift.clone() };
         let asks_for_hashes = drift::compares_hashes(&policy, &after.inventory);

@@ -89,7 +89,8 @@ impl Session {
     }
 
     pub(super) fn status_of(&self, inventory: &Inventory) -> Status {
-        let (knowledge, now) = (&self.modules.knowledge, OffsetDateTime::now_utc());
+        let knowledge = &self.modules.knowledge;
+        let now = OffsetDateTime::now_utc();
         let mut status = status::with_baseline(&self.cluster, &self.drift, inventory, knowledge, self.baseline(), now);
         // A user who cannot read the state can still check the cluster.
         status.under_way = run_under_way(&self.state).unwrap_or_default().or_else(|| run_on_hosts(inventory));

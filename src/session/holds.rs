@@ -73,7 +73,8 @@ impl Session {
 
     /// Returns the members whose next start would use a unit or options that no person has accepted.
     pub(super) fn edited_members(&self, inventory: &Inventory) -> Vec<MemberName> {
-        let (baseline, survey) = (self.baseline().unwrap_or_default(), Survey::from_inventory(inventory));
+        let baseline = self.baseline().unwrap_or_default();
+        let survey = Survey::from_inventory(inventory);
         let edited = survey
             .members
             .iter()

@@ -29,7 +29,8 @@ pub(super) async fn get(
     (version, arch): (&Version, &str),
     cache: &Path,
 ) -> Option<Result<Release, String>> {
-    let (cluster, inventory) = (&session.cluster, &live.observation.inventory);
+    let cluster = &session.cluster;
+    let inventory = &live.observation.inventory;
     let targets = cluster.members.iter().filter(|_| cluster.runtime.uses_images()).filter_map(|member| {
         let facts = inventory.member(&member.name)?.host.known().filter(|facts| facts.arch == arch)?;
         let has_version = facts.member.as_ref().is_some_and(|own| own.binary.version.as_ref() == Some(version));
@@ -70,10 +71,12 @@ async fn fetch(
     let others = targets.iter().filter(|target| !target.has_version && !std::ptr::eq(*target, source));
     let pulls = std::iter::once(source).chain(others).map(|target| pull_image(target.host, target.engine, name));
     let digests: Vec<_> = join_all(pulls).await.into_iter().collect::<Result<_, _>>().map_err(describe)?;
-    let (name, platform) = (name.to_owned(), Platform::linux(arch));
+    let name = name.to_owned();
+    let platform = Platform::linux(arch);
     let image = Image { name, digest: digests[0], version: version.clone(), platform };
 
-    let (lookup, place) = (image.clone(), cache.to_owned());
+    let lookup = image.clone();
+    let place = cache.to_owned();
     let needs_etcdutl = session.modules.knowledge.features(version).has(Feature::Etcdutl);
     if let Ok(Some(release)) = tokio::task::spawn_blocking(move || lookup.cached(&place)).await
         && (!needs_etcdutl || release.binaries.contains_key("etcdutl"))
@@ -81,7 +84,8 @@ async fn fetch(
         return Ok(release);
     }
     let dir = tempfile::tempdir_in(cache).map_err(|error| format!("{}: {error}", cache.display()))?;
-    let (store, features) = (session.cluster.runtime.store(), session.modules.knowledge.features(version));
+    let store = session.cluster.runtime.store();
+    let features = session.modules.knowledge.features(version);
     let unsupported_arch = features.unsupported_arch(arch);
     let download =
         ImageDownload { engine: source.engine, image: &image.name, store: &store, version, unsupported_arch };

@@ -59,8 +59,9 @@ pub(crate) async fn import_any(
     direct: &Direct,
     inputs: &Inputs,
 ) -> Result<Imported, SessionError> {
-    let (mut observed, mut failure, mut reason) =
-        (None, None, "the import was given only the way to their API".to_owned());
+    let mut observed = None;
+    let mut failure = None;
+    let mut reason = "the import was given only the way to their API".to_owned();
     if !direct.is_wanted {
         match adopt(request, inputs, &mut observed).await {
             Err(error) if observed.as_ref().is_some_and(|it| may_fall_back(request, it)) => {
@@ -88,7 +89,8 @@ pub(crate) async fn import_any(
     }
     let own = errors.into_iter().next().filter(|_| is_direct || failure.is_none());
     let (seen, hints): (Vec<_>, Vec<_>) = failure.into_iter().chain(own).unzip();
-    let (error, hints) = (SessionError::Import(ImportError(seen.concat())), hints.concat());
+    let error = SessionError::Import(ImportError(seen.concat()));
+    let hints = hints.concat();
     Err(if hints.is_empty() { error } else { SessionError::WithHints { error: Box::new(error), hints } })
 }
 
@@ -112,7 +114,8 @@ async fn external(attempt: &Attempt, inputs: &Inputs) -> Result<Imported, Sessio
     let seeds = observe(&attempt.seeds()).await?;
     let choices = attempt.members(&seeds)?;
     let mut entries: Vec<Entry> = choices.iter().map(|[advertised, _]| advertised.clone()).collect();
-    let (first_choices, advertised) = (entries.clone(), observe(&entries).await?);
+    let first_choices = entries.clone();
+    let advertised = observe(&entries).await?;
     // An advertised URL may lead to another member, as a loopback address does.
     let is_reached = |view: &MemberView| {
         view.etcd

@@ -27,7 +27,8 @@ impl LockWait {
         mut attempt: impl FnMut() -> Result<T, StateError>,
         on_wait: impl FnOnce(&StateError),
     ) -> Result<T, StateError> {
-        let (since, mut on_wait) = (Instant::now(), Some(on_wait));
+        let since = Instant::now();
+        let mut on_wait = Some(on_wait);
         loop {
             match attempt() {
                 Err(error) if error.is_locked() && self.continues(since) => {

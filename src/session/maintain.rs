@@ -167,7 +167,8 @@ impl Session {
         if !self.cluster.maintenance.as_ref().is_some_and(|policy| policy.replace_damaged) {
             return Ok(None);
         }
-        let (cluster, record) = (&self.cluster.name, MaintenanceRecord::Dispute);
+        let cluster = &self.cluster.name;
+        let record = MaintenanceRecord::Dispute;
         let before = self.state.read_record(cluster, record)?;
         let now = Dispute::track(before.clone(), inventory);
         match &now {

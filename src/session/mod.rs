@@ -151,12 +151,14 @@ pub fn knowledge_of(dir: Option<&Path>) -> Result<Knowledge, SessionError> {
 impl Modules {
     fn load(dir: Option<&Path>) -> Result<Self, SessionError> {
         let Some(dir) = dir else {
-            let (knowledge, templates) = (Knowledge::embedded()?, Templates::default());
+            let knowledge = Knowledge::embedded()?;
+            let templates = Templates::default();
             return Ok(Self { dir: None, knowledge, templates });
         };
         let unreadable = |why: String| KnowledgeError::Folder { dir: dir.to_owned(), why };
         std::fs::read_dir(dir).map_err(|error| unreadable(error.to_string()))?;
-        let (etcd, runtime) = (dir.join("etcd"), dir.join("runtime"));
+        let etcd = dir.join("etcd");
+        let runtime = dir.join("runtime");
         // Either subdirectory is enough. A directory with neither is probably a mistake, often `modules/etcd` itself.
         if !etcd.exists() && !runtime.exists() {
             let why = "it has no \"etcd\" subdirectory (knowledge) and no \"runtime\" subdirectory (templates)";
@@ -277,7 +279,8 @@ impl Records {
     pub fn open(dir: &Path, inputs: &Inputs, cluster: Option<&str>) -> Result<Self, SessionError> {
         let loaded = load(dir, inputs).map_err(SessionError::Spec)?;
         let registry = Registry::new(&loaded.spec);
-        let (mut state, declared) = (registry.state.clone(), loaded.spec.clusters.len());
+        let mut state = registry.state.clone();
+        let declared = loaded.spec.clusters.len();
         let undeclared = cluster.and_then(|name| name.parse().ok()).filter(|name| !registry.declared.contains(name));
         let stand_in =
             undeclared.and_then(|name| state_clusters::stand_in(&registry, &name, &loaded.spec.clusters).ok()?);

@@ -16,7 +16,9 @@ impl Session {
         planner: impl Fn(&Input<'_>, &Gathered) -> Outcome<T>,
     ) -> Result<T, SessionError> {
         self.require_identity(live, live.intent)?;
-        let (creation, held, cut_off) = (self.creation(), self.paused_at(), self.was_interrupted());
+        let creation = self.creation();
+        let held = self.paused_at();
+        let cut_off = self.was_interrupted();
         loop {
             tracing::debug!("planning");
             let input = Input {
@@ -72,7 +74,9 @@ impl Session {
             .iter()
             .map(|(name, host)| (name.clone(), host.clone().map_err(|unobserved| unobserved.why)))
             .collect();
-        let (observation, nonce, timeout) = (&mut live.observation, new_id(), PROBE_DEADLINE.duration());
+        let observation = &mut live.observation;
+        let nonce = new_id();
+        let timeout = PROBE_DEADLINE.duration();
         let members = &mut observation.inventory.members;
         match lookup {
             Lookup::NewMembers => self.observe_new_members(observation, &hosts).await,

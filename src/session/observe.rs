@@ -119,7 +119,8 @@ impl Session {
         tracing::debug!("connecting to the hosts and observing each one");
         let (hosts, locks, observations) = self
             .connect(&cluster, async |connection, host| {
-                let (host, options) = (Ok(host.clone()), options());
+                let host = Ok(host.clone());
+                let options = options();
                 let on_host = cluster.members.iter().filter(|member| member.connection == *connection);
                 join_all(on_host.map(|member| observe_member_for(purpose, &cluster, member, &host, &peers, &options)))
                     .await
@@ -171,9 +172,11 @@ impl Session {
     }
 
     async fn look_up_addresses(&self, inventory: &mut Inventory, hosts: &Hosts) {
-        let (locator, survey) = (Locator { cluster: &self.cluster, inventory }, Survey::from_inventory(inventory));
+        let locator = Locator { cluster: &self.cluster, inventory };
+        let survey = Survey::from_inventory(inventory);
         let each = survey.members.iter().filter_map(|member| {
-            let (name, mismatch) = (member.view.name.clone(), locator.mismatch(member)?);
+            let name = member.view.name.clone();
+            let mismatch = locator.mismatch(member)?;
             let host = hosts.get(&name)?.as_ref().ok()?;
             Some(async move { (name, addresses::on_host(host, &mismatch.live, &mismatch.declared).await) })
         });
@@ -274,7 +277,8 @@ impl Session {
     /// Returns the local directories for backups and test restores. One that cannot be checked is omitted, and any
     /// problem appears when it is used.
     fn local_disks(&self) -> Vec<PlaceHere> {
-        let (policy, scratch) = (&self.cluster.backup, self.state.scratch_dir().ok());
+        let policy = &self.cluster.backup;
+        let scratch = self.state.scratch_dir().ok();
         let stored = policy.s3.is_none().then(|| policy.dir.clone());
         // A backup for a bucket or with encryption is first taken in the scratch directory.
         let plain = scratch.clone().filter(|_| policy.s3.is_some() || !policy.encrypt_to.is_empty());
@@ -289,7 +293,8 @@ impl Session {
 /// The directory may not exist yet, so this uses its nearest existing ancestor.
 fn local_disk(holds: Holds, path: &Path) -> Option<PlaceHere> {
     let existing = path.ancestors().find(|dir| dir.is_dir())?;
-    let (stats, dir) = (rustix::fs::statvfs(existing).ok()?, existing.metadata().ok()?);
+    let stats = rustix::fs::statvfs(existing).ok()?;
+    let dir = existing.metadata().ok()?;
     Some(PlaceHere {
         holds,
         path: path.display().to_string(),

@@ -34,7 +34,8 @@ impl Session {
         live: &mut Live,
         member: &MemberName,
     ) -> Result<StopConditions, SessionError> {
-        let (holds, owed) = (self.stored_holds()?, self.owed()?.unwrap_or_default());
+        let holds = self.stored_holds()?;
+        let owed = self.owed()?.unwrap_or_default();
         crate::plan::prepare_stop::check_turn(member, &holds, &owed).map_err(SessionError::Refused)?;
         let decided =
             self.decide(live, &|_| (), |input, _| Ok(crate::plan::prepare_stop::decide(input, member)?)).await;

@@ -137,7 +137,9 @@ pub fn restored_at(run: &StoredRun, kept: &StoredBackup) -> Version {
     let Ok(knowledge) = knowledge_of(plan.modules_dir.as_deref()) else { return manifest.server_version.clone() };
     let succeeded =
         matches!(run.journal.lines.last().map(|line| &line.entry), Some(Entry::RunEnded { ending: Ending::Succeeded }));
-    let (before, to, declared) = (&manifest.server_version, &plan.summary.to, &plan.declared.version);
+    let before = &manifest.server_version;
+    let to = &plan.summary.to;
+    let declared = &plan.declared.version;
     // Some backups can only be restored by the next version.
     let in_order = if succeeded { [declared, to, before] } else { [before, to, declared] };
     let is_known = |to: &&Version| restore::is_known(&knowledge, before, manifest.v2.is_some(), to);

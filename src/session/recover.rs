@@ -56,7 +56,8 @@ impl Session {
         self.observe_new_members(&mut live.observation, &live.hosts).await;
         let (logs, retired) =
             tokio::join!(wal::log_ends(&live.observation.inventory, &live.hosts), self.retired(&live));
-        let (forced, verdicts) = (self.forced_member(), BTreeMap::new());
+        let forced = self.forced_member();
+        let verdicts = BTreeMap::new();
         // A recovery must work while the store of the backups is down.
         let is_store_up = matches!(live.evidence.backups.made(), Some(Ok(_)));
         let log = is_store_up.then(|| self.change_log().restorable().ok()).flatten();

@@ -132,7 +132,8 @@ impl Registry {
 
     /// Newest first.
     fn latest_plans(&self, cluster: &ClusterName) -> Result<impl Iterator<Item = Plan> + use<>, StateError> {
-        let (ids, state) = (self.state.runs_of(cluster)?, self.state.for_cluster(cluster));
+        let ids = self.state.runs_of(cluster)?;
+        let state = self.state.for_cluster(cluster);
         Ok(ids.into_iter().rev().take(MAX_RUNS_READ).filter_map(move |id| state.run(&id).ok()?.plan.ok()))
     }
 }

@@ -40,7 +40,8 @@ pub async fn get(
                 if fetched.done.0 >> 20 > *reported_mib || Some(fetched.done) == fetched.total {
                     *reported_mib = fetched.done.0 >> 20;
                     let what = format!("etcd {version} for linux-{arch}");
-                    let (done, total) = (fetched.done, fetched.total);
+                    let done = fetched.done;
+                    let total = fetched.total;
                     events(Event::transfer((StepId(0), None), what, (done, total), Some(FETCH_STALL)));
                 }
             };
@@ -50,7 +51,8 @@ pub async fn get(
             resolved.map_err(|error| missing(&error.to_string(), !matches!(error, ArtifactError::NoSource { .. })))
         }
     });
-    let (mut found, mut missing) = (Vec::new(), Vec::new());
+    let mut found = Vec::new();
+    let mut missing = Vec::new();
     for release in join_all(each).await {
         match release {
             Ok(release) => found.push(release),

@@ -170,7 +170,9 @@ impl Session {
         events: Events<'_>,
     ) -> Result<Wanted, SessionError> {
         let opened = self.open_source(source, events).await?;
-        let (path, manifest, filter) = (&opened.kept.path, &opened.kept.manifest, filter.clone());
+        let path = &opened.kept.path;
+        let manifest = &opened.kept.manifest;
+        let filter = filter.clone();
         let unusable =
             |why: &dyn std::fmt::Display| SessionError::NotRestorable(BackupError::not_a_snapshot(path, &why));
         let snapshot = opened.snapshot.as_ref().ok_or_else(|| unusable(&"it has only v2 keys"))?;

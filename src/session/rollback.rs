@@ -47,7 +47,8 @@ impl Session {
     }
 
     pub(super) fn past_changes(&self, to: Option<&Version>) -> Result<PastChanges, SessionError> {
-        let (runs, backups) = (self.changes(to)?, self.backups_by_version());
+        let runs = self.changes(to)?;
+        let backups = self.backups_by_version();
         Ok(PastChanges { runs, backups, is_unverified: self.rollback_was_interrupted() })
     }
 
@@ -100,7 +101,8 @@ pub fn changes<P: Borrow<Plan>, L: Borrow<[Line]>>(
 ) -> Vec<LastRun> {
     let mut changes: Vec<LastRun> = Vec::new();
     for (id, plan, lines) in newest_first {
-        let (plan, lines): (&Plan, &[Line]) = (plan.borrow(), lines.borrow());
+        let plan: &Plan = plan.borrow();
+        let lines: &[Line] = lines.borrow();
         if plan.cluster != *cluster || !plan.kind.moves_to_declared_version() || !started_version_change(plan, lines) {
             continue;
         }
@@ -204,7 +206,9 @@ mod tests {
     fn a_backup_dates_from_its_start() {
         let plan = upgrade();
         let step = plan.steps().next().unwrap().id;
-        let (id, dir, size) = ("b1".to_owned(), "backups/b1".to_owned(), crate::units::Bytes(1));
+        let id = "b1".to_owned();
+        let dir = "backups/b1".to_owned();
+        let size = crate::units::Bytes(1);
         let detail = Detail::Backup { id, dir, size, revision: None, checks: Vec::new() };
         let result = EffectResult::Done { detail };
         let line = Line {

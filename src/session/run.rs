@@ -249,7 +249,8 @@ impl Session {
         let facts = facts_of(inventory, name);
         let host_facts = inventory.member(name).and_then(|view| view.host.known());
         let process = host_facts.and_then(|host| host.processes.iter().find(|process| process.is_declared_member));
-        let (mut client, locator) = (client(live, name)?, Locator { cluster: &self.cluster, inventory });
+        let mut client = client(live, name)?;
+        let locator = Locator { cluster: &self.cluster, inventory };
         if let Some(member) = Survey::from_inventory(inventory).member(name)
             && let Some(declared) = self.cluster.members.iter().find(|it| it.name == *name)
             && let Some((moved, facts)) = locator.moved(member).zip(facts)

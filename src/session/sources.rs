@@ -63,7 +63,8 @@ impl Session {
         let progress = |done| {
             events(Event::transfer((StepId(0), None), "replaying the change log".to_owned(), (done, None), None))
         };
-        let (mut damaged_bases, mut damage) = (Vec::<String>::new(), None::<SessionError>);
+        let mut damaged_bases = Vec::<String>::new();
+        let mut damage = None::<SessionError>;
         for _ in 0..MAX_ROUTES {
             let mut restorable = log.restorable().map_err(SessionError::NotRestorable)?;
             damaged_bases.iter().for_each(|id| restorable.exclude_backup(id));
@@ -96,7 +97,8 @@ impl Session {
     /// Hosts and plans name the backup of an interrupted restore by its ID. If the spec's backup directory has no such
     /// backup, an earlier run may have recorded its path.
     pub(super) async fn open_backup(&self, backup_ref: &str, events: Events<'_>) -> Result<Opened, SessionError> {
-        let (repository, policy) = (Repository::of(&self.cluster.backup), &self.cluster.backup);
+        let repository = Repository::of(&self.cluster.backup);
+        let policy = &self.cluster.backup;
         if self.is_path(backup_ref) {
             return self.open_at(Path::new(backup_ref), events).await;
         }

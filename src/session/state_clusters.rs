@@ -70,7 +70,8 @@ pub(crate) type Patience<'a> = (&'a LockWait, &'a dyn Fn(&StateError));
 impl Records {
     pub(crate) fn list_clusters(&self) -> Result<Vec<ListedCluster>, SessionError> {
         let Some(registry) = &self.registry else { return Ok(Vec::new()) };
-        let (state, observed) = (&registry.state, registry.state.observed_clusters()?);
+        let state = &registry.state;
+        let observed = registry.state.observed_clusters()?;
         let mut runs: BTreeMap<_, _> = observed.union(&registry.declared).map(|it| (it.clone(), Vec::new())).collect();
         for id in state.run_ids()? {
             if let Some(head) = state.run_head(&id) {
@@ -130,7 +131,8 @@ impl Records {
             return Err(ClusterError::NotDeclared(new.clone()));
         }
         let _locks = (lock(registry, old, "state mv", patience)?, lock(registry, new, "state mv", patience)?);
-        let (old_ids, mut new_ids) = (registry.ids_of(old)?, registry.ids_of(new)?);
+        let old_ids = registry.ids_of(old)?;
+        let mut new_ids = registry.ids_of(new)?;
         let claimed = registry.baseline(new)?.and_then(|baseline| baseline.claimed_id);
         if new_ids.is_empty() {
             new_ids.extend(claimed);
@@ -152,7 +154,8 @@ impl Records {
         let backups = backup::rename(from, to).map_err(SessionError::from)?;
 
         // The first observation under the new name has made a baseline, but only a run approves one.
-        let (former, approved) = (registry.baseline(old)?, registry.baseline(new)?.filter(|it| it.follows_a_run()));
+        let former = registry.baseline(old)?;
+        let approved = registry.baseline(new)?.filter(|it| it.follows_a_run());
         let former_names =
             former.iter().flat_map(|it| it.former_names.clone()).chain([old.clone()]).collect::<Vec<_>>();
         let mut baseline = approved.or(former).unwrap_or_default();

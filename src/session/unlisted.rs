@@ -27,7 +27,8 @@ impl Session {
         if !self.cluster.rollout.removes_unlisted || self.cluster.runtime.is_external() {
             return;
         }
-        let (declared, earlier) = (self.cluster.with_absent(), self.earlier_members());
+        let declared = self.cluster.with_absent();
+        let earlier = self.earlier_members();
         let mut inventory = self.observe_without_locks(&declared).await;
         let list = match member_list(&inventory, None) {
             Some(list) => list,
@@ -91,7 +92,8 @@ impl Session {
     /// A new machine may deny the login until cloud-init has installed its keys, and lack its data disk until that has finished.
     async fn await_hosts(&self, members: Vec<Member>, events: Events<'_>) {
         let mut waiting = Cluster { members, absent: Vec::new(), ..self.cluster.clone() };
-        let (started, timeout) = (Instant::now(), self.cluster.rollout.ready_timeout);
+        let started = Instant::now();
+        let timeout = self.cluster.rollout.ready_timeout;
         let mut next_report = Duration::ZERO;
         while started.elapsed() < timeout.duration()
             && !waiting.members.iter().filter_map(Member::ssh).any(is_password_rejected)

@@ -11,11 +11,13 @@ impl Session {
     /// Executes an approved plan, and then its later stages.
     pub(crate) async fn apply_approved<F: Frontend>(&self, planned: Planned, frontend: &F) -> Result<Ending, F::Error> {
         let Planned { mut plan, mut live } = planned;
-        let (approved, started) = (plan.clone(), Instant::now());
+        let approved = plan.clone();
+        let started = Instant::now();
         let mut stop = frontend.stop_signal()?;
         // A forecast may lack a stage, but a change that something keeps reverting must not be repeated forever.
         let max_stages = 2 * plan.later.len() + 2;
-        let (mut completed, mut shown) = (Completed::default(), Vec::new());
+        let mut completed = Completed::default();
+        let mut shown = Vec::new();
         while !plan.is_empty() {
             let ending = self.run_plan(&plan, live, completed, stop.clone(), frontend).await?;
             completed = Completed { rungs: completed.rungs + 1, took: started.elapsed() };

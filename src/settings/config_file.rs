@@ -152,7 +152,8 @@ impl Writer<'_> {
         new: &[(String, String)],
         changes: &mut Vec<TextEdit>,
     ) -> Result<(), String> {
-        let (key, mut value) = (self.file_range(&location.key), self.file_range(&location.value));
+        let key = self.file_range(&location.key);
+        let mut value = self.file_range(&location.value);
         // The parser includes the rest of the line in the range of a quoted value.
         value.1 = self.end_of_quotes(value.0).map_or(value.1, |end| end.min(value.1));
         let (start, end) = self.line(key.0);

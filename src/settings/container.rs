@@ -94,10 +94,12 @@ impl<'f> ContainerFile<'f> {
     fn read_quadlet(&mut self) -> bool {
         let directives = |key: &str| unit::directives_in(&self.file.text, "[Container]", key);
         let last = |key: &str| directives(key).pop().map(|it| it.words).unwrap_or_default();
-        let (entrypoint, command) = (last("Entrypoint").first().map(Token::plain), last("Exec"));
+        let entrypoint = last("Entrypoint").first().map(Token::plain);
+        let command = last("Exec");
         let plain: Vec<String> = command.iter().map(Token::plain).collect();
         let Some(at) = etcd_arguments_at(entrypoint.as_deref(), &plain) else { return false };
-        (self.skipped, self.takes_arguments) = (at, !command.is_empty());
+        self.skipped = at;
+        self.takes_arguments = !command.is_empty();
         self.command = command.iter().map(inline).collect();
         for directive in directives("Environment") {
             match &directive.words[..] {
@@ -113,8 +115,8 @@ impl<'f> ContainerFile<'f> {
 
     fn read_service(&mut self, service: &Node) -> bool {
         let text = &self.file.text;
-        let (entrypoint, command) =
-            (yaml_words(text, service.get("entrypoint")), yaml_words(text, service.get("command")));
+        let entrypoint = yaml_words(text, service.get("entrypoint"));
+        let command = yaml_words(text, service.get("command"));
         let plain: Vec<String> = command.iter().map(|word| word.plain.clone()).collect();
         let Some(at) = etcd_arguments_at(entrypoint.first().map(|word| word.plain.as_str()), &plain) else {
             return false;

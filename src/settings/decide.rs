@@ -77,7 +77,8 @@ fn decide_one(
     context: &Context<'_>,
     gates: &mut Vec<Gate>,
 ) -> Decision {
-    let (knowledge, to) = (context.knowledge, context.to);
+    let knowledge = context.knowledge;
+    let to = context.to;
     let FlagState::Absent { comes_with, instead, .. } = knowledge.flag_state(&setting.name, to) else {
         if let Some(decision) = migrate_to_declared_name(index, setting, context, gates) {
             return decision;

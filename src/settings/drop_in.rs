@@ -39,7 +39,8 @@ pub fn read_before(files: &[(&str, &str)], drop_in: &str) -> usize {
 }
 
 fn path(files: &[(&str, &str)], packaged: usize, name: &str) -> Result<String, String> {
-    let (unit, source) = (file_name(files[0].0), files[packaged].0);
+    let unit = file_name(files[0].0);
+    let source = files[packaged].0;
     let path = format!("{DIRECTORY}/{unit}.d/{name}");
     let obstacle = if unit.contains("@.") {
         format!("a drop-in for {unit} would apply to all its instances")

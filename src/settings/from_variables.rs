@@ -26,7 +26,8 @@ pub fn remove_repeated_arguments(
     selected: &dyn Fn(&str) -> bool,
 ) -> Result<Option<StrippedCommand>, String> {
     let words = plain(command);
-    let (mut changes, mut options) = (vec![WordChange::Stays; words.len()], BTreeSet::new());
+    let mut changes = vec![WordChange::Stays; words.len()];
+    let mut options = BTreeSet::new();
     for (index, word) in words.iter().enumerate() {
         let Some(argument) = word.strip_prefix("--").or_else(|| word.strip_prefix('-')) else { continue };
         let (option, value, count) = match argument.split_once('=') {

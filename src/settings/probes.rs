@@ -12,7 +12,8 @@ const OLDER_PATHS: [(&str, &str); 2] =
 /// Returns the text of the manifest `after`, with the probes that `version` and its options need. `before` is the manifest that works
 /// today. The error says why no probe would work.
 pub(crate) fn adapted(before: &str, after: &str, version: &Version, knowledge: &Knowledge) -> Result<String, String> {
-    let (old, new) = (Manifest::parse(before)?, Manifest::parse(after)?);
+    let old = Manifest::parse(before)?;
+    let new = Manifest::parse(after)?;
     let option = |manifest: &Manifest<'_>, name: &str| {
         let options = manifest.sources().options(None, knowledge);
         options.into_iter().find(|option| option.effective && option.name == name).map(|option| option.value)

@@ -41,7 +41,9 @@ pub struct Command {
 impl Token {
     /// Returns the word without quotes, which may also surround only a part of it: `--name="m1"`.
     pub fn plain(&self) -> String {
-        let (mut out, mut quote, mut is_escaped) = (String::with_capacity(self.raw.len()), None, false);
+        let mut out = String::with_capacity(self.raw.len());
+        let mut quote = None;
+        let mut is_escaped = false;
         for character in self.raw.chars() {
             let is_quote = !is_escaped && matches!(character, '"' | '\'');
             is_escaped = character == '\\' && !is_escaped;

@@ -71,8 +71,8 @@ fn failed(member: &MemberName, problem: &str) -> ExecuteError {
 impl ActiveRun<'_> {
     /// Verifies and stores a snapshot of the state `taken`.
     fn store_backup(&mut self, no: MemberNo, action: &BackupAction, mut taken: LogEntry) -> Result<(), ExecuteError> {
-        let (is_old, verified) =
-            (self.sim.mutated(Mutation::OldBackup), !self.sim.mutated(Mutation::BackupNotVerified));
+        let is_old = self.sim.mutated(Mutation::OldBackup);
+        let verified = !self.sim.mutated(Mutation::BackupNotVerified);
         let world = &mut self.sim.world;
         if !world.responds(no) {
             return Err(failed(&action.member, "the member stopped responding"));

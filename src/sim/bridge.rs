@@ -253,7 +253,9 @@ impl Sim {
         self.world.invariants.excused = [false; MAX_MEMBERS];
         self.world.invariants.killed_by_fault = [false; MAX_MEMBERS];
 
-        let (id, cluster, is_supervised) = (run_id(number), self.scenario.cluster.clone(), self.scenario.is_supervised);
+        let id = run_id(number);
+        let cluster = self.scenario.cluster.clone();
+        let is_supervised = self.scenario.is_supervised;
         let release_dir = |pin: &ReleasePin| ((pin.version.clone(), pin.arch.clone()), PathBuf::new());
         let release_dirs: BTreeMap<_, _> = plan.releases.iter().map(release_dir).collect();
         let leaves = |member: &&Member| plan.removes(&member.name) && facts_of(inventory, &member.name).is_some();
@@ -324,7 +326,8 @@ impl Sim {
             controller: "sim".to_owned(),
             pid: 1,
         };
-        let (mut journal, mut probe) = (SimJournal(&bridge), SimProbe(&bridge));
+        let mut journal = SimJournal(&bridge);
+        let mut probe = SimProbe(&bridge);
         let records = RunRecords { id: &id, started, journal: &mut journal, watcher: &mut probe, events: &|_| () };
         bridge.block_on(drive(plan, &environment, records, stop_signal))?.map_err(|error| {
             bridge.world(|world| world.violate("run-ends", format!("the driver gave up: {error}")));

@@ -105,7 +105,8 @@ impl World {
 
     /// Has each member move its storage version to the cluster version, on its own schedule.
     pub fn move_storage(&mut self) {
-        let (now, releases) = (self.now / TICK, &self.releases);
+        let now = self.now / TICK;
+        let releases = &self.releases;
         for (no, member) in self.members.iter_mut().enumerate().filter(|(_, member)| member.serves()) {
             let supports_it = member.runs().is_some_and(|release| releases[release].storage_version);
             let wanted = member.data.applied().cluster_version;
@@ -121,7 +122,8 @@ impl World {
     /// rejects it.
     pub fn request_downgrade(&mut self, through: MemberNo, to: Option<Minor>) -> bool {
         let Some(leader) = self.leader().filter(|&leader| self.connected(leader, through)) else { return false };
-        let (last, ladder) = (self.members[leader].data.last(), &self.ladder);
+        let last = self.members[leader].data.last();
+        let ladder = &self.ladder;
         let at = ladder.iter().position(|minor| *minor == last.cluster_version);
         let below = at.and_then(|at| ladder.get(at.checked_sub(1)?)).copied();
         let is_valid = match to {

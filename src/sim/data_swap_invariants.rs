@@ -85,7 +85,8 @@ impl World {
         }
         self.invariants.data_gone = false;
         // The member list is part of the data, so it reverts too.
-        (self.added_voters, self.added_learners) = (0, 0);
+        self.added_voters = 0;
+        self.added_learners = 0;
         self.moved = Default::default();
         let origin = self.members[0].data.origin;
         let is_in_place = |member: &Member| {

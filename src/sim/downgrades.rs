@@ -9,7 +9,8 @@ use crate::sim::world::{MemberNo, ReleaseNo, TICK, World};
 impl Sim {
     /// Runs a whole downgrade trial. Returns the rules that refused the downgrade, if any.
     pub(super) fn run_downgrade(&mut self) -> Vec<String> {
-        let (lowest, highest) = (0, self.world.releases.len() - 1);
+        let lowest = 0;
+        let highest = self.world.releases.len() - 1;
         self.declare(lowest);
         for fuse in std::mem::take(&mut self.scenario.crash_points) {
             self.fuse = fuse;
@@ -49,7 +50,8 @@ impl World {
         if runs <= minor {
             return;
         }
-        let (name, storage) = (self.members[no].name.clone(), self.members[no].data.storage);
+        let name = self.members[no].name.clone();
+        let storage = self.members[no].data.storage;
         let live = self.leader().map(|leader| self.members[leader].data.applied().cluster_version);
         if live.is_some_and(|live| live > minor && !will_accept_cluster_version(change, minor, live)) {
             self.violate("down-in-order", format!("{name} is stopped for {minor}, but the cluster version is higher"));

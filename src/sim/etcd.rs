@@ -144,7 +144,8 @@ impl Bridge<'_> {
             if world.responds(no) && has_caught_up(world) {
                 return Ok(());
             }
-            let (endpoint, deadline) = (world.members[no].name.to_string(), Duration::from_millis(READ_TIMEOUT));
+            let endpoint = world.members[no].name.to_string();
+            let deadline = Duration::from_millis(READ_TIMEOUT);
             Err(EtcdError::NoQuorum { endpoint, request: "Range".to_owned(), deadline })
         })
     }

@@ -179,7 +179,8 @@ impl World {
     }
 
     fn inject(&mut self, fault: &Fault) {
-        let (no, now) = (fault.member, self.now);
+        let no = fault.member;
+        let now = self.now;
         if self.members[no].is_gone() {
             return;
         }

@@ -261,7 +261,8 @@ impl MemberHost for SimMember<'_> {
         request: &RestoreRequest<'_>,
         _progress: CopyProgress<'_>,
     ) -> Result<StagedRestore, RuntimeError> {
-        let (no, id) = (self.no, request.id);
+        let no = self.no;
+        let id = request.id;
         self.command("restore", |run| {
             let Some(Action::LayRestored(action)) = run.effect.as_ref().map(|(step, _)| &step.action) else {
                 return Err(Refusal::Failed);

@@ -147,7 +147,8 @@ impl World {
         let ahead = leader.map_or(0, |leader| truth.members[leader].commit);
         let mut ready = 0;
         for no in self.present().filter(|&no| no != stopped) {
-            let (name, member) = (&self.members[no].name, &truth.members[no]);
+            let name = &self.members[no].name;
+            let member = &truth.members[no];
             if !member.serves {
                 return Some(format!("{name} is not serving"));
             }
@@ -315,7 +316,8 @@ impl World {
         if self.invariants.changed_externally.contains(&true) {
             return;
         }
-        let (member, version) = (&self.members[no], &self.releases[release].version);
+        let member = &self.members[no];
+        let version = &self.releases[release].version;
         let what = format!("{} starts {version}, which cannot read the old entries in its log", member.name);
         self.violate("log-readable", what);
     }

@@ -43,8 +43,10 @@ impl World {
         data.commit = data.commit.saturating_sub(self.rng.index(MAX_ENTRIES_AFTER_SNAPSHOT)).max(1);
         data.log.truncate(data.commit);
         let member = &mut self.members[no];
-        (member.data, member.has_data) = (data, true);
-        (member.serial, member.id) = (seat.serial, member_id(no, seat.serial));
+        member.data = data;
+        member.has_data = true;
+        member.serial = seat.serial;
+        member.id = member_id(no, seat.serial);
         true
     }
 
@@ -105,9 +107,12 @@ impl World {
         let release = release.ok_or(Refusal::Missing)?;
         self.need_space(no)?;
         let member = &mut self.members[no];
-        (member.has_service, member.binary, member.settings.text) = (true, Some(release), text);
+        member.has_service = true;
+        member.binary = Some(release);
+        member.settings.text = text;
         member.has_data_dir = true;
-        (member.unit_enabled, member.restarts) = (is_supervised, is_supervised);
+        member.unit_enabled = is_supervised;
+        member.restarts = is_supervised;
         Ok(())
     }
 

@@ -211,7 +211,9 @@ impl Member {
     }
 
     pub fn remove_service(&mut self) {
-        (self.has_service, self.unit_enabled, self.binary) = (false, false, None);
+        self.has_service = false;
+        self.unit_enabled = false;
+        self.binary = None;
         self.settings.text.clear();
         self.settings.is_config_file = false;
     }
@@ -241,7 +243,8 @@ impl Member {
     /// Empties the member's data directory.
     pub fn lose_data(&mut self) {
         self.data = Data::fresh();
-        (self.has_data, self.is_damaged) = (false, false);
+        self.has_data = false;
+        self.is_damaged = false;
         self.has_run = false;
     }
 

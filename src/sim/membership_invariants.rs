@@ -34,7 +34,8 @@ impl ActiveRun<'_> {
     }
 
     fn why_not_add(&self, no: MemberNo, as_learner: bool) -> Option<(&'static str, String)> {
-        let (world, truth) = (&self.sim.world, &self.observed);
+        let world = &self.sim.world;
+        let truth = &self.observed;
         let is_joining = |other: &MemberNo| {
             *other != no && truth.list.seats[*other].is_some_and(|seat| seat.is_learner || !seat.has_started)
         };
@@ -53,8 +54,10 @@ impl ActiveRun<'_> {
     }
 
     fn why_not_promote(&self, no: MemberNo) -> Option<(&'static str, String)> {
-        let (world, truth) = (&self.sim.world, &self.observed);
-        let (name, learner) = (&world.members[no].name, &truth.members[no]);
+        let world = &self.sim.world;
+        let truth = &self.observed;
+        let name = &world.members[no].name;
+        let learner = &truth.members[no];
         // If the learner did not report its index, the controller has asked only whether it runs.
         if !learner.answers && !learner.serves && !world.members[no].serves() {
             return Some(("caught-up", format!("{name} is not serving")));
@@ -72,7 +75,8 @@ impl ActiveRun<'_> {
         if !truth.list.is_voter(no) {
             return None;
         }
-        let (healthy, voters) = (truth.healthy_voters_except(no), truth.voters - 1);
+        let healthy = truth.healthy_voters_except(no);
+        let voters = truth.voters - 1;
         if healthy < voters / 2 + 1 {
             return Some(("quorum-remains", format!("only {healthy} of the remaining {voters} voters are healthy")));
         }
@@ -84,13 +88,15 @@ impl ActiveRun<'_> {
 
     /// Describes another voter that is not healthy or not caught up, unless the plan removes it too.
     fn unready_voter(&self, changed: MemberNo) -> Option<String> {
-        let (world, truth) = (&self.sim.world, &self.observed);
+        let world = &self.sim.world;
+        let truth = &self.observed;
         let stays =
             |no: &MemberNo| *no != changed && truth.list.is_voter(*no) && !self.plan.removes(&world.members[*no].name);
         let others = || (0..world.members.len()).filter(stays);
         let ahead = others().map(|no| truth.members[no].commit).max()?;
         others().find_map(|no| {
-            let (name, member) = (&world.members[no].name, &truth.members[no]);
+            let name = &world.members[no].name;
+            let member = &truth.members[no];
             let behind = (ahead - member.commit) as u64 * world.scale;
             if !member.is_healthy {
                 return Some(format!("{name} is not healthy"));
@@ -108,7 +114,8 @@ impl ActiveRun<'_> {
         // Without learners, a recovery depends on its second member from the moment it is added. That includes the
         // restart with its config file.
         let is_start = matches!(self.effect(), Some(Effect::Membership { operation: MembershipOperation::Start, .. }));
-        let (world, truth) = (&mut self.sim.world, &self.observed);
+        let world = &mut self.sim.world;
+        let truth = &self.observed;
         if self.plan.kind == Kind::Recover && is_start && truth.voters == 2 && !world.releases[0].learners {
             return;
         }
@@ -165,9 +172,11 @@ impl World {
 impl Sim {
     /// Checks a claim that the members are as declared.
     pub fn check_members(&mut self, claim: &str) {
-        let (world, list) = (&self.world, self.world.list());
+        let world = &self.world;
+        let list = self.world.list();
         let problem = |no: MemberNo| {
-            let (member, seat) = (&world.members[no], list.seats[no]);
+            let member = &world.members[no];
+            let seat = list.seats[no];
             let is_kept = member.serial == 0 && self.scenario.replace.contains(&member.name);
             match member.declared {
                 Declared::Present if !world.votes_in(&list, no) => Some("is not a voter"),
@@ -206,7 +215,8 @@ impl Sim {
 
     /// Returns whether a refusal is true because of the member list.
     pub fn is_true_of_member_list(&self, rule: &str) -> bool {
-        let (world, list) = (&self.world, self.world.list());
+        let world = &self.world;
+        let list = self.world.list();
         let all = || 0..world.members.len();
         let is_observed = |no: &MemberNo| world.members[*no].declared != Declared::No && world.responds(*no);
         // A member that lags behind reports an older list.

@@ -304,7 +304,8 @@ impl World {
         let list = data.applied().list;
         let quorum = self.voters_in(&list) / 2 + 1;
         let mut reached = usize::from(list.is_voter(leader));
-        let (mut deposed, mut newest_term) = (false, data.term);
+        let mut deposed = false;
+        let mut newest_term = data.term;
         for to in (0..self.members.len()).filter(|&to| to != leader) {
             if self.seat_in(&list, to).is_none() || self.members[to].data.forced() > list.forced {
                 matched[to] = 0;
@@ -314,7 +315,8 @@ impl World {
                 continue;
             }
             let responds = self.heard_by(to, leader);
-            let (now, slow) = (self.now, self.now < self.slow_until[to]);
+            let now = self.now;
+            let slow = self.now < self.slow_until[to];
             let max_entries = if slow { self.slow_rate } else { self.rate };
             let follower = &mut self.members[to];
             if follower.data.term > data.term {
@@ -372,7 +374,8 @@ impl World {
         let pre_votes = self.members[candidate].runs().is_some_and(|release| self.releases[release].pre_vote);
         self.learn_term(candidate);
         let term = self.members[candidate].data.term + 1;
-        let (mut votes, mut count) = ([false; MAX_MEMBERS], 0);
+        let mut votes = [false; MAX_MEMBERS];
+        let mut count = 0;
         for (voter, vote) in votes.iter_mut().enumerate().take(self.members.len()) {
             let member = &self.members[voter];
             // A member that has a live leader does not vote (etcd's check-quorum).
@@ -430,7 +433,8 @@ impl World {
                 node.leader = None;
             }
         }
-        let (now, phase) = (self.now, self.rng.below(VERSION_CHECK_INTERVAL));
+        let now = self.now;
+        let phase = self.rng.below(VERSION_CHECK_INTERVAL);
         let member = &mut self.members[leader];
         member.data.append(term, Payload::Nothing);
         if let Some(node) = member.node_mut() {

@@ -58,7 +58,8 @@ impl World {
         // What the survivor lacks is lost by design.
         self.acknowledged = (data.commit, data.applied().revision, data.applied().digest);
         self.pending.clear();
-        (self.added_voters, self.added_learners) = (0, 0);
+        self.added_voters = 0;
+        self.added_learners = 0;
         self.log(|world| format!("{} forces a cluster of one", world.members[no].name));
     }
 }
@@ -95,11 +96,13 @@ impl Sim {
 
     /// Fails at least enough members to lose quorum, with logs of different lengths. One of them keeps its data.
     fn lose_quorum(&mut self) -> Result<(), Halt> {
-        let (founders, quorum) = (self.world.members.len(), self.world.quorum());
+        let founders = self.world.members.len();
+        let quorum = self.world.quorum();
         let mut order: Vec<MemberNo> = (0..founders).collect();
         order.rotate_left(self.world.rng.index(founders));
         let failing = founders - quorum + 1 + self.world.rng.index(quorum);
-        let (failed, keeps_data) = (&order[..failing], order[founders - 1]);
+        let failed = &order[..failing];
+        let keeps_data = order[founders - 1];
         if failing >= quorum && failing < founders && self.world.rng.percent(25) {
             self.try_beside_hidden_quorum(failed)?;
         }
@@ -132,7 +135,8 @@ impl Sim {
             if hidden.contains(&no) {
                 self.world.cut_until[no] = u64::MAX;
             } else {
-                (self.world.mute_until[no], self.world.deaf_until[no]) = (u64::MAX, u64::MAX);
+                self.world.mute_until[no] = u64::MAX;
+                self.world.deaf_until[no] = u64::MAX;
             }
         }
         self.world.advance(50 * TICK);
@@ -172,7 +176,8 @@ impl Sim {
 
     /// Replaces the members that the recovery did not rebuild, as the hints of `apply` say.
     pub(super) fn replace_left_out(&mut self) {
-        let (world, list) = (&self.world, self.world.list());
+        let world = &self.world;
+        let list = self.world.list();
         let is_left_out = |no: &MemberNo| {
             !world.members[*no].has_data || world.members[*no].is_damaged || !world.votes_in(&list, *no)
         };
@@ -214,7 +219,8 @@ impl Sim {
 
     /// Returns whether a refusal of a recovery, or of an `apply` after it, is true.
     pub(super) fn is_true_of_recovery(&self, rule: &str) -> bool {
-        let (world, list) = (&self.world, self.world.list());
+        let world = &self.world;
+        let list = self.world.list();
         let all = || world.members.iter().enumerate();
         match rule {
             "quorum-lost" => {

@@ -11,7 +11,8 @@ use crate::sim::world::{MemberNo, World};
 impl Sim {
     /// Checks a new plan: no member that could be chosen has committed more than the survivor.
     pub fn check_survivor(&mut self, plan: &Plan) {
-        let (world, list) = (&self.world, self.world.list());
+        let world = &self.world;
+        let list = self.world.list();
         let Some(chosen) = plan.survivor().and_then(|name| number_of(world, name)) else { return };
         if world.members[chosen].is_damaged {
             let what = format!("{} is chosen, but cannot start on its data", world.members[chosen].name);
@@ -73,7 +74,8 @@ impl ActiveRun<'_> {
 
     /// Checks a recovery that reports success.
     pub fn check_recovered(&mut self) {
-        let (world, list) = (&self.sim.world, self.sim.world.list());
+        let world = &self.sim.world;
+        let list = self.sim.world.list();
         let is_left = |no: &MemberNo| self.hosts.contains(no) && !world.votes_in(&list, *no);
         let left = world.present().find(is_left).map(|no| ("done-is-done", no, "is not a voter"));
         let forced = (0..world.members.len()).find(|&no| world.members[no].is_forced());
@@ -99,7 +101,8 @@ impl World {
             let voters = list.seats.iter().flatten().filter(|seat| !seat.is_learner).count();
             others().filter(|&voter| self.votes_in(&list, voter)).count() > voters / 2
         });
-        let (name, applied) = (&self.members[survivor].name, self.members[survivor].data.applied());
+        let name = &self.members[survivor].name;
+        let applied = self.members[survivor].data.applied();
         if let Some(no) = could_lead {
             let what = format!("{name} is forced, but {} can still lead another cluster", self.members[no].name);
             self.violate("one-cluster", what);

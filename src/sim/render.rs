@@ -225,7 +225,8 @@ pub fn log_ends(world: &World) -> BTreeMap<MemberName, LogEnd> {
     let end = |no: MemberNo| {
         let Member { name, id, data, .. } = &world.members[no];
         let index = |entries: usize| RaftIndex(entries as u64 * world.scale);
-        let (commit, last) = (index(data.commit), index(data.log.len()));
+        let commit = index(data.commit);
+        let last = index(data.log.len());
         (name.clone(), LogEnd { member_id: *id, cluster_id: cluster_id(data.cluster), commit, last })
     };
     world.present().filter(is_read).map(end).collect()
@@ -315,7 +316,8 @@ fn free(world: &World, no: MemberNo) -> Bytes {
 }
 
 fn unit(member: &Member) -> UnitFacts {
-    let (enabled, active) = (member.unit_enabled, member.process.is_some());
+    let enabled = member.unit_enabled;
+    let active = member.process.is_some();
     UnitFacts {
         takes_along: Vec::new(),
         name: "etcd.service".to_owned(),

@@ -108,7 +108,8 @@ impl ActiveRun<'_> {
 impl SimMember<'_> {
     /// `more` are arguments for this process only.
     async fn start_with(&self, more: ExtraArgs<'_>, watch: Duration) -> Result<StartOutcome, RuntimeError> {
-        let (no, is_supervised) = (self.no, self.is_supervised);
+        let no = self.no;
+        let is_supervised = self.is_supervised;
         let launched = self.command("start", |run| match more {
             ExtraArgs::InDropIn if run.sim.world.members[no].next_start_args.is_empty() => Err(Refusal::Failed),
             ExtraArgs::InDropIn => Ok(run.launch(no)),
@@ -245,7 +246,8 @@ impl MemberRuntime for SimMember<'_> {
     }
 
     async fn create(&self, spec: &CreateSpec, _templates: &Templates) -> Result<(), RuntimeError> {
-        let (no, is_supervised) = (self.no, self.is_supervised);
+        let no = self.no;
+        let is_supervised = self.is_supervised;
         self.change("create", |world| world.create(no, spec, is_supervised)).await
     }
 
@@ -291,7 +293,8 @@ impl MemberRuntime for SimMember<'_> {
     }
 
     async fn enable(&self) -> Result<(), RuntimeError> {
-        let (no, is_supervised) = (self.no, self.is_supervised);
+        let no = self.no;
+        let is_supervised = self.is_supervised;
         self.change("enable", |world| {
             world.members[no].unit_enabled = is_supervised;
             Ok(())
@@ -396,7 +399,8 @@ impl Installer for SimMember<'_> {
         }
         let no = self.no;
         self.change("swap the binary", |world| {
-            let (old, new) = (world.release_of(prepared.swap.old), world.release_of(prepared.swap.new));
+            let old = world.release_of(prepared.swap.old);
+            let new = world.release_of(prepared.swap.new);
             let member = &mut world.members[no];
             if member.binary == new {
                 member.prepared = None;
@@ -426,7 +430,8 @@ impl Installer for SimMember<'_> {
     async fn swap_back(&self, back: &SwapBack) -> Result<SwapState, RuntimeError> {
         let no = self.no;
         self.change("restore the old binary", |world| {
-            let (old, new) = (world.release_of(back.old), world.release_of(back.new));
+            let old = world.release_of(back.old);
+            let new = world.release_of(back.new);
             let member = &mut world.members[no];
             member.prepared = None;
             if member.binary == old {

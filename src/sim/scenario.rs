@@ -127,7 +127,8 @@ pub fn draw(seed: u64, weather: Weather, history: bool, work: Work) -> (Scenario
         cluster.via = releases.iter().map(|release| (release.version.minor(), release.version.clone())).collect();
     }
     let pins = releases.iter().map(pin).collect();
-    let (mut upgrade_dies_at, mut saves_v2) = (None, false);
+    let mut upgrade_dies_at = None;
+    let mut saves_v2 = false;
     if work == Work::Restore {
         let first = &releases[0].version;
         saves_v2 = KNOWLEDGE.restore_rule(KeySpace::V2, first, first).is_some() && rng.percent(50);
@@ -136,7 +137,8 @@ pub fn draw(seed: u64, weather: Weather, history: bool, work: Work) -> (Scenario
         cluster.rollback_points.enabled = toggle(rng.percent(97));
         upgrade_dies_at = rng.percent(50).then(|| u32::try_from(rng.between(20, 220)).unwrap_or(0));
     }
-    let (mut crash_points, mut faults) = (Vec::new(), Vec::new());
+    let mut crash_points = Vec::new();
+    let mut faults = Vec::new();
     if weather == Weather::Rough {
         for _ in 0..rng.below(5) {
             let fuse = rng.percent(75).then(|| u32::try_from(rng.below(160)).unwrap_or(0));

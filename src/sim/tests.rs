@@ -176,7 +176,8 @@ fn downgrades_keep_every_invariant() {
 fn membership_changes_keep_every_invariant() {
     let seeds = Suite::current().membership_seeds();
     for work in MEMBERSHIP {
-        let (mut changes, mut deaths) = (0, 0);
+        let mut changes = 0;
+        let mut deaths = 0;
         for counts in (0..seeds).map(|seed| run_seed(work, seed)) {
             changes += u64::from(counts.list_changes);
             deaths += u64::from(counts.deaths);

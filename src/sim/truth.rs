@@ -50,7 +50,8 @@ impl World {
             runs: member.runs(),
             cluster_version: member.data.applied().cluster_version,
         });
-        let (leader, list) = (self.leader(), self.list());
+        let leader = self.leader();
+        let list = self.list();
         Truth {
             at: self.now,
             members: members.collect(),

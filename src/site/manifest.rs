@@ -10,7 +10,8 @@ pub(crate) fn render_manifest(spec: &CreateSpec) -> Result<String, SiteError> {
             "cannot be created without the manifest of another member; run `kubeadm init phase etcd local` first";
         return Err(SiteError::Value { what: "static pod", value: spec.name.to_string(), rule });
     };
-    let (args, data_dir) = (member_args(spec)?, spec.locate()?.data_dir);
+    let args = member_args(spec)?;
+    let data_dir = spec.locate()?.data_dir;
     Manifest::parse(&model.text)
         .and_then(|manifest| manifest.for_new_member(&args, &data_dir, &spec.advertise_client_urls.join(",")))
         .map_err(|reason| SiteError::Template { name: model.name.clone(), reason })

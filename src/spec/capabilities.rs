@@ -141,7 +141,9 @@ mod tests {
     use crate::spec::model::{Systemd, store_dir};
 
     fn systemd(ownership: Ownership) -> Runtime {
-        let (unit, bin_dir, user) = ("etcd.service".to_owned(), "/opt/bin/".to_owned(), "etcd".to_owned());
+        let unit = "etcd.service".to_owned();
+        let bin_dir = "/opt/bin/".to_owned();
+        let user = "etcd".to_owned();
         Runtime::Systemd(Systemd { unit, ownership, bin_dir, user, store_dir: store_dir() })
     }
 

@@ -59,7 +59,9 @@ pub struct Place {
 impl Place {
     /// Removes the snippet but keeps the location.
     pub fn hide(&mut self) {
-        (self.snippet, self.window, self.label) = (String::new(), 0, 0..0);
+        self.snippet = String::new();
+        self.window = 0;
+        self.label = 0..0;
     }
 }
 
@@ -259,7 +261,8 @@ impl Reports {
     /// Redacts the defaults of sensitive variables from syntax errors. Returns the sites whose lines contain such a
     /// default.
     fn hide_sensitive_defaults(&mut self, sources: &Sources) -> BTreeSet<Site> {
-        let (mut by_file, mut hidden) = (BTreeMap::new(), BTreeSet::new());
+        let mut by_file = BTreeMap::new();
+        let mut hidden = BTreeSet::new();
         for report in &mut self.reports {
             let Some(site) = report.site else { continue };
             let text = sources.text(site.file);

@@ -12,7 +12,8 @@ use super::text::graphemes;
 /// Decodes a file's contents as UTF-8. Error locations have no file name.
 pub fn text_of(bytes: Vec<u8>) -> Result<String, Vec<Diagnostic>> {
     String::from_utf8(bytes).map_err(|error| {
-        let (mut sources, mut reports) = (Sources::default(), Reports::default());
+        let mut sources = Sources::default();
+        let mut reports = Reports::default();
         let file = sources.add("", String::from_utf8_lossy(error.as_bytes()), Shown::Yes);
         source::not_utf8(file, error.as_bytes(), error.utf8_error(), &mut reports);
         reports.finish(&sources, &[])
@@ -177,8 +178,10 @@ fn join(text: &str, tokens: &[Token]) -> String {
 /// Returns whether a space belongs before the token at `index`, which must not be 0.
 fn needs_space(text: &str, tokens: &[Token], index: usize) -> bool {
     let word = |index: usize| &text[tokens[index].range.clone()];
-    let (before, current) = (&tokens[index - 1], &tokens[index]);
-    let (before_word, current_word) = (word(index - 1), word(index));
+    let before = &tokens[index - 1];
+    let current = &tokens[index];
+    let before_word = word(index - 1);
+    let current_word = word(index);
     let is_number = |index: usize| tokens.get(index).is_some_and(|token| token.kind == TokenKind::Number);
     let earlier = index.checked_sub(2).map(|index| &tokens[index]);
     match (before.kind, current.kind) {

@@ -46,10 +46,12 @@ impl<'a> Evaluation<'a> {
         declared: &[Declaration],
         cx: &mut Cx,
     ) -> Option<BTreeMap<String, Value>> {
-        let (directories, is_root) = (self.directories, index == 0);
+        let directories = self.directories;
+        let is_root = index == 0;
         let blocks = &directories[index];
         cx.scope.module_path = blocks.directory.path.display().to_string();
-        let (mut sites, mut calls) = (BTreeMap::new(), BTreeMap::new());
+        let mut sites = BTreeMap::new();
+        let mut calls = BTreeMap::new();
         for (file, block) in blocks.of_type("module") {
             let section = Section::from_block(*file, block, "module block", cx);
             let name = section.unique_name(block, "module", &mut sites, cx);
@@ -82,13 +84,15 @@ impl<'a> Evaluation<'a> {
         cx.names.clone_from(self.names);
         // Custom modules may define options that the built-in ones do not know.
         if self.settings.modules_dir.is_some() {
-            (cx.names.options, cx.names.unfit) = (Vec::new(), None);
+            cx.names.options = Vec::new();
+            cx.names.unfit = None;
         }
     }
 
     /// Decodes the `cluster` blocks. Returns the values of `cluster.LABEL` if there are outputs to read them.
     fn read_clusters(&mut self, blocks: &Blocks, has_outputs: bool, cx: &mut Cx) -> BTreeMap<String, Option<Value>> {
-        let (mut values, mut labels) = (BTreeMap::new(), BTreeMap::new());
+        let mut values = BTreeMap::new();
+        let mut labels = BTreeMap::new();
         for (file, block) in blocks.of_type("cluster") {
             let group = blocks::read_clusters(*file, block, &self.settings, cx);
             self.is_partial |= group.is_partial;

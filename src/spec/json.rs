@@ -72,7 +72,8 @@ pub fn range_of(text: &str, step: &Step) -> Option<Range<usize>> {
 pub fn parts(text: &str) -> Vec<(Step, Range<usize>)> {
     let mut found = Vec::new();
     let bytes = text.as_bytes();
-    let (mut at, mut depth) = (0, 0_usize);
+    let mut at = 0;
+    let mut depth = 0_usize;
     let mut last_string = None;
     let mut open: Option<(Step, usize)> = None;
     while let Some(byte) = bytes.get(at) {

@@ -284,7 +284,8 @@ impl<'a> Blocks<'a> {
 
     /// Groups blocks by type and reports anything that is not allowed at the top level.
     fn group(directory: &'a Directory, is_root: bool, sources: &Sources, reports: &mut Reports) -> Self {
-        let (mut blocks, bodies) = (Self { directory, by_kind: BTreeMap::new() }, &directory.bodies);
+        let mut blocks = Self { directory, by_kind: BTreeMap::new() };
+        let bodies = &directory.bodies;
         for (file, structure) in bodies.iter().flat_map(|(file, body)| body.iter().map(|item| (*file, item))) {
             match structure {
                 Structure::Block(block) if !is_root && block.has_ident("quorate") => {
@@ -355,8 +356,12 @@ fn evaluate(blocks: &[Blocks], files: &variables::Files, inputs: &Inputs, found:
     let outputs = evaluation.directory(0, &declared, cx);
     let Evaluation { settings, clusters: decoded, is_partial, .. } = evaluation;
     let is_empty = decoded.is_empty() && !is_partial;
-    let (mut clusters, mut drift, mut placement) = (Vec::new(), BTreeMap::new(), BTreeMap::new());
-    let (mut names, mut by_lower_case, mut taken) = (BTreeMap::new(), BTreeMap::new(), Vec::new());
+    let mut clusters = Vec::new();
+    let mut drift = BTreeMap::new();
+    let mut placement = BTreeMap::new();
+    let mut names = BTreeMap::new();
+    let mut by_lower_case = BTreeMap::new();
+    let mut taken = Vec::new();
     for read in decoded {
         if let Some(name) = &read.name
             && let Some(first) = names.insert(name.clone(), read.site)

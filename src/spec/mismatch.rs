@@ -58,7 +58,8 @@ impl Mismatch {
     /// Creates an error for a missing attribute.
     pub fn missing(name: &str, similar: Option<&str>) -> Self {
         let expected = format!("attribute {} is required", text::quoted(name));
-        let (missing, similar) = (Some(name.to_owned()), similar.map(str::to_owned));
+        let missing = Some(name.to_owned());
+        let similar = similar.map(str::to_owned);
         Self(vec![TypeError { expected, missing, similar, ..TypeError::default() }])
     }
 
@@ -91,7 +92,8 @@ impl Mismatch {
 
     /// Collects all results, or the errors of every element that failed.
     pub fn all<T>(parts: impl Iterator<Item = Result<T, Self>>) -> Result<Vec<T>, Self> {
-        let (mut values, mut errors) = (Vec::new(), Vec::new());
+        let mut values = Vec::new();
+        let mut errors = Vec::new();
         for part in parts {
             match part {
                 Ok(value) => values.push(value),
@@ -149,7 +151,8 @@ impl fmt::Display for TypeError {
 impl TypeError {
     /// Returns the location of the element within the expression at `site`.
     pub fn site_in(&self, expression: &Expression, site: Site) -> Site {
-        let (mut expression, mut site) = (expression, site);
+        let mut expression = expression;
+        let mut site = site;
         for step in self.path.iter().rev() {
             let Some(part) = part_of(expression, step) else { break };
             site = site_of(site.file, part, site);

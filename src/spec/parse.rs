@@ -118,7 +118,8 @@ enum Frame {
 fn items_of(tokens: &[Token]) -> Vec<Item> {
     let mut items = Vec::new();
     let mut frames: Vec<Frame> = Vec::new();
-    let (mut body, mut bodies) = (0, 0);
+    let mut body = 0;
+    let mut bodies = 0;
     // The current item: its start offset, and its name if it is an attribute.
     let mut current: Option<(usize, Range<usize>)> = None;
     let mut last_end = 0;

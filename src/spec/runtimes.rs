@@ -87,7 +87,8 @@ pub struct Container {
 impl Container {
     /// The unit as an adopted one, so that it gets the same checks.
     pub(crate) fn as_systemd(&self) -> Option<Systemd> {
-        let (unit, store_dir) = (self.unit.clone()?, self.store_dir.clone());
+        let unit = self.unit.clone()?;
+        let store_dir = self.store_dir.clone();
         Some(Systemd { unit, ownership: Ownership::Adopted, bin_dir: String::new(), user: String::new(), store_dir })
     }
 

@@ -321,7 +321,8 @@ impl Scanner<'_> {
                 self.token(TokenKind::Close(byte), 1);
             }
             Some(Mode::Bracket { byte: open, at }) => {
-                let (open, at) = (*open, *at);
+                let open = *open;
+                let at = *at;
                 let line = self.text[..at].matches('\n').count() + 1;
                 let detail = format!(
                     "The {:?} on line {line} is still open: expected {:?} before this {:?}.",

@@ -22,7 +22,9 @@ struct Attribute<'t> {
 fn attributes(text: &str, wanted_depth: usize) -> Vec<Attribute<'_>> {
     let tokens = scan::scan(text).tokens;
     let mut found: Vec<Attribute> = Vec::new();
-    let (mut depth, mut variable, mut is_in_value) = (0_usize, None, false);
+    let mut depth = 0_usize;
+    let mut variable = None;
+    let mut is_in_value = false;
     for (index, token) in tokens.iter().enumerate() {
         let next = tokens.get(index + 1);
         match token.kind {
@@ -30,7 +32,9 @@ fn attributes(text: &str, wanted_depth: usize) -> Vec<Attribute<'_>> {
             TokenKind::Close(_) => depth = depth.saturating_sub(1),
             TokenKind::Ident if depth == wanted_depth && !is_in_value => {
                 if let Some(equals) = next.filter(|next| matches!(next.word(text), "=" | ":")) {
-                    let (name, start, value) = (token.word(text), token.range.start, equals.range.end..text.len());
+                    let name = token.word(text);
+                    let start = token.range.start;
+                    let value = equals.range.end..text.len();
                     found.push(Attribute { name, start, value, variable });
                     is_in_value = true;
                 }
@@ -74,7 +78,8 @@ pub fn sensitive_defaults(text: &str) -> Vec<Range<usize>> {
 
 /// Returns the text of a variable file without the variable names.
 pub fn values_of(text: &str) -> String {
-    let (mut values, mut at) = (String::new(), 0);
+    let mut values = String::new();
+    let mut at = 0;
     for attribute in attributes(text, 0) {
         values.push_str(&text[at..attribute.start]);
         at = attribute.value.start;

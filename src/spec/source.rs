@@ -86,7 +86,8 @@ impl Sources {
     /// Returns the range of the full lines that a site touches.
     pub fn lines_around(&self, site: Site) -> Range<usize> {
         let text = self.text(site.file);
-        let (start, end) = (floor_boundary(text, site.start), floor_boundary(text, site.end));
+        let start = floor_boundary(text, site.start);
+        let end = floor_boundary(text, site.end);
         text[..start].rfind('\n').map_or(0, |at| at + 1)..text[end..].find('\n').map_or(text.len(), |at| end + at)
     }
 

@@ -40,7 +40,8 @@ fn variables_in(path: &Path) -> Option<Vec<String>> {
     if let Ok(serde_json::Value::Object(values)) = serde_json::from_str(&text) {
         return Some(values.into_iter().map(|(name, _)| name).collect());
     }
-    let (mut names, mut depth) = (Vec::new(), 0);
+    let mut names = Vec::new();
+    let mut depth = 0;
     for line in text.lines() {
         if let Some((name, _)) = line.split_once('=').filter(|_| depth == 0) {
             names.push(name.trim().to_owned());

@@ -15,7 +15,8 @@ impl State {
 
     /// Returns the IDs of the runs that are known to be of this cluster, oldest first.
     pub(crate) fn runs_of(&self, cluster: &ClusterName) -> Result<Vec<String>, StateError> {
-        let (state, is_own) = (self.for_cluster(cluster), |head: super::RunHead| head.cluster == *cluster);
+        let state = self.for_cluster(cluster);
+        let is_own = |head: super::RunHead| head.cluster == *cluster;
         Ok(state.run_ids()?.into_iter().filter(|id| state.run_head(id).is_some_and(is_own)).collect())
     }
 
@@ -30,7 +31,8 @@ impl State {
         if self.has_served(old) {
             self.mark_served(new)?;
         }
-        let (from, to) = (format!("{REHEARSALS}/{old}"), format!("{REHEARSALS}/{new}"));
+        let from = format!("{REHEARSALS}/{old}");
+        let to = format!("{REHEARSALS}/{new}");
         for key in self.verdict_keys(old)? {
             let renamed = key.replacen(&from, &to, 1);
             if let (Some(verdict), None) = (self.get_object(&key)?, self.get_object(&renamed)?) {

@@ -113,7 +113,8 @@ pub(super) fn cut_torn_tail(path: &Path) -> Result<bool, StateError> {
     let file =
         OpenOptions::new().read(true).write(true).open(path).map_err(StateError::io(path, "cannot be repaired"))?;
     let mut reader = BufReader::new((&file).take(MAX_BYTES));
-    let (mut complete_len, mut raw) = (0, Vec::new());
+    let mut complete_len = 0;
+    let mut raw = Vec::new();
     while reader.read_until(b'\n', &mut raw).map_err(cannot_read())? > 0 {
         if raw.last() == Some(&b'\n') {
             complete_len += raw.len() as u64;

@@ -120,7 +120,8 @@ impl StateStore for LocalStore {
     }
 
     fn list(&self, folder: &str) -> Result<Vec<String>, StateError> {
-        let (mut keys, mut pending) = (Vec::new(), vec![folder.trim_end_matches('/').to_owned()]);
+        let mut keys = Vec::new();
+        let mut pending = vec![folder.trim_end_matches('/').to_owned()];
         while let Some(folder) = pending.pop() {
             for (name, is_dir) in self.entries(&folder)? {
                 let into = if is_dir { &mut pending } else { &mut keys };
@@ -172,7 +173,8 @@ impl StateStore for LocalStore {
     }
 
     fn begin_run(&self, id: &str, _: &RunHead, plan: &[u8]) -> Result<Run, StateError> {
-        let (runs, dir) = (self.dir.join(RUNS), self.run_dir(id));
+        let runs = self.dir.join(RUNS);
+        let dir = self.run_dir(id);
         make_private_dir(&runs)?;
         fs::DirBuilder::new().mode(0o700).create(&dir).map_err(StateError::io(&dir, "cannot be created"))?;
         write_private(&dir.join(PLAN), plan)?;
@@ -189,7 +191,8 @@ impl StateStore for LocalStore {
                 self.put(&run_key(id, RENAMED), to.as_str().as_bytes())?;
                 continue;
             }
-            let (dir, removed) = (self.run_dir(id), self.dir.join(REMOVED));
+            let dir = self.run_dir(id);
+            let removed = self.dir.join(REMOVED);
             make_private_dir(&removed)?;
             fs::rename(&dir, removed.join(id)).map_err(StateError::io(&dir, "cannot be moved"))?;
         }

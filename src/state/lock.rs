@@ -139,14 +139,17 @@ pub(super) fn take(dir: &Path, cluster: Option<&ClusterName>, holder: Holder) ->
         check_is_here(path, left_by.as_ref())?;
         Ok((file, left_by))
     };
-    let (whole, path) = (dir.join(NAME), path_of(dir, cluster));
-    let (mut shared, mut left_whole) = (None, None);
+    let whole = dir.join(NAME);
+    let path = path_of(dir, cluster);
+    let mut shared = None;
+    let mut left_whole = None;
     if cluster.is_some() {
         let (file, left_by) = acquire(&whole, FlockOperation::NonBlockingLockShared)?;
         if left_by.is_some() {
             write(&file, &whole, "")?;
         }
-        (shared, left_whole) = (Some(file), left_by);
+        shared = Some(file);
+        left_whole = left_by;
     }
     let (file, left_by) = acquire(&path, FlockOperation::NonBlockingLockExclusive)?;
     if cluster.is_none() {

@@ -375,7 +375,9 @@ mod tests {
     fn a_spec_is_not_replaced_by_its_plan() {
         let dir = tempfile::tempdir().unwrap();
         let refused = |path: &Path| matches!(save(&fixtures::upgrade(), path), Err(PlanFileError::NotForPlans { .. }));
-        let (spec, notes, empty) = (dir.path().join("new.hcl"), dir.path().join("notes"), dir.path().join("empty"));
+        let spec = dir.path().join("new.hcl");
+        let notes = dir.path().join("notes");
+        let empty = dir.path().join("empty");
         assert!(refused(&spec) && !spec.exists());
         std::fs::write(&notes, "mine").unwrap();
         assert!(refused(&notes));
@@ -448,7 +450,8 @@ mod tests {
 
     /// Saves `plan` with a correct digest, as a release with other fields would.
     fn load_from_another_release(plan: &Value) -> Result<Plan, PlanFileError> {
-        let (saved, plan) = (saved(), plan.to_string());
+        let saved = saved();
+        let plan = plan.to_string();
         let digest = Sha256::of(plan.as_bytes());
         let text = format!(r#"{{"type":"{FILE_TYPE}","format":1,"sha256":"{digest}","plan":{plan}}}"#);
         std::fs::write(&saved.path, text).unwrap();

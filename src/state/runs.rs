@@ -45,7 +45,8 @@ impl StoredRun {
             *cluster = name.to_string();
         }
         if let Ok(plan) = &mut self.plan {
-            (plan.cluster, plan.declared.name) = (name.clone(), name);
+            plan.cluster = name.clone();
+            plan.declared.name = name;
         }
         self
     }

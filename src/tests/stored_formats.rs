@@ -75,7 +75,8 @@ fn saved_plans_load() {
 #[test]
 fn the_files_of_replacements_fleets_shards_and_rehearsals_load() {
     for release in RELEASES_WITH_FLEETS {
-        let (replace, fleet) = (fixture(release, "replace.plan"), fixture(release, "fleet.plan"));
+        let replace = fixture(release, "replace.plan");
+        let fleet = fixture(release, "fleet.plan");
         assert_lossless(&json(&replace)["plan"], &plan_file::load(&replace).unwrap());
         let plan_file::Saved::Fleet(plan) = plan_file::load_any(&fleet).unwrap() else {
             panic!("it is not a fleet plan")
@@ -90,10 +91,12 @@ fn the_files_of_replacements_fleets_shards_and_rehearsals_load() {
 fn runs_load_with_their_plans_and_journals() {
     for release in RELEASES {
         let (_dir, state) = unpack_state(release);
-        let (mut kinds, mut endings) = (BTreeSet::new(), BTreeSet::new());
+        let mut kinds = BTreeSet::new();
+        let mut endings = BTreeSet::new();
         for id in state.run_ids().unwrap() {
             let run = state.run(&id).unwrap();
-            let (plan, lines) = (json(&run.dir.join("plan.json")), json_lines(&run.dir.join("journal.jsonl")));
+            let plan = json(&run.dir.join("plan.json"));
+            let lines = json_lines(&run.dir.join("journal.jsonl"));
             assert_lossless(&plan, &run.plan.unwrap());
             assert_lossless(&Value::from(lines.clone()), &run.journal.lines);
             assert_loads::<Again>(&run.dir.join("command.json"));
@@ -141,7 +144,8 @@ fn marker_files_on_hosts_load() {
     for release in RELEASES {
         assert_loads::<Replacement>(&fixture(release, "host/rollback.replacing"));
         assert_loads::<Replacement>(&fixture(release, "host/restore.replacing"));
-        let (settings, lock) = (fixture(release, "host/settings.json"), fixture(release, "host/holder.lock"));
+        let settings = fixture(release, "host/settings.json");
+        let lock = fixture(release, "host/holder.lock");
         assert_lossless(
             &json(&settings),
             &crate::facts::settings::parse_marker(&fs::read(&settings).unwrap()).unwrap(),

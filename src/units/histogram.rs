@@ -40,13 +40,15 @@ impl Histogram {
 
     /// Interpolates within a bucket, as Prometheus does. Beyond the last bound, returns that bound.
     pub fn quantile(&self, share: f64) -> Option<Duration> {
-        let (mut rank, mut lower) = (share * self.count() as f64, Duration::ZERO);
+        let mut rank = share * self.count() as f64;
+        let mut lower = Duration::ZERO;
         for (bound, count) in self.buckets() {
             let upper = bound.unwrap_or(lower);
             if count > 0 && rank <= count as f64 {
                 return Some(lower + upper.saturating_sub(lower).mul_f64(rank / count as f64));
             }
-            (rank, lower) = (rank - count as f64, upper);
+            rank = rank - count as f64;
+            lower = upper;
         }
         None
     }
@@ -75,7 +77,8 @@ mod tests {
 
     #[test]
     fn quantiles_and_differences() {
-        let (before, after) = (Histogram::of(&[(1, 900)]), Histogram::of(&[(1, 900), (12, 100)]));
+        let before = Histogram::of(&[(1, 900)]);
+        let after = Histogram::of(&[(1, 900), (12, 100)]);
         assert_eq!(after.quantile(0.95), Some(Duration::from_millis(12)));
         assert_eq!(after.since(&before), Histogram::of(&[(12, 100)]));
         assert_eq!(after.count_above(Duration::from_millis(8)), 100);

@@ -48,7 +48,8 @@ pub fn version(image: &str) -> Option<Version> {
 /// The likely names of the same image for another version, best first. Kubernetes appends a build number that starts at 0.
 pub fn retagged(image: &str, version: &Version) -> Vec<String> {
     let Some((tag, old)) = tag(image).and_then(|tag| Some((tag, VERSION.find(tag)?))) else { return Vec::new() };
-    let (prefix, suffix) = (&tag[..old.start()], &tag[old.end()..]);
+    let prefix = &tag[..old.start()];
+    let suffix = &tag[old.end()..];
     let is_later_build = suffix.strip_prefix('-').and_then(|build| build.parse::<u32>().ok()).is_some_and(|n| n > 0);
     let suffixes = is_later_build.then_some("-0").into_iter().chain([suffix]);
     suffixes.map(|suffix| format!("{}:{prefix}{version}{suffix}", repository(image))).collect()
@@ -56,7 +57,8 @@ pub fn retagged(image: &str, version: &Version) -> Vec<String> {
 
 /// The words of a file that could be an image's name, outside comments.
 pub fn words(text: &str) -> Vec<Range<usize>> {
-    let (mut found, mut offset) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut offset = 0;
     for line in text.split_inclusive('\n') {
         let is_comment = |at: &usize| line[..*at].chars().next_back().is_none_or(char::is_whitespace);
         let code = &line[..line.match_indices('#').map(|(at, _)| at).find(is_comment).unwrap_or(line.len())];

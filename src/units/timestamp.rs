@@ -53,7 +53,8 @@ impl Timestamp {
 
 impl std::fmt::Display for Timestamp {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let (utc, (hour, minute, second, milli)) = (self.to_utc(), self.to_utc().to_hms_milli());
+        let utc = self.to_utc();
+        let (hour, minute, second, milli) = self.to_utc().to_hms_milli();
         write!(f, "{}T{hour:02}:{minute:02}:{second:02}.{milli:03}Z", utc.date())
     }
 }

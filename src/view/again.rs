@@ -33,7 +33,8 @@ impl Again {
 
     /// Returns the variable and cluster options.
     fn spec_options(&self) -> Vec<String> {
-        let (mut options, mut hidden_options_note) = (Vec::new(), self.parts().1.iter());
+        let mut options = Vec::new();
+        let mut hidden_options_note = self.parts().1.iter();
         while let Some(word) = hidden_options_note.next() {
             if word == "-var" {
                 options.extend([word].into_iter().chain(hidden_options_note.next()).cloned());
@@ -52,7 +53,8 @@ impl Again {
     /// Replaces the declared version with the wanted one in the `-var` values.
     #[must_use]
     pub fn declaring(mut self, declared: &Version, wanted: &Version) -> Self {
-        let (declared, wanted) = (format!("={declared}"), format!("={wanted}"));
+        let declared = format!("={declared}");
+        let wanted = format!("={wanted}");
         let mut before = "";
         for word in &mut self.words {
             let is_value = before == "-var";

@@ -19,7 +19,10 @@ pub fn diagnostics_text<'a>(diagnostics: impl IntoIterator<Item = &'a dyn Diagno
     let handler = GraphicalReportHandler::new_themed(GraphicalTheme::unicode_nocolor())
         .with_width(style.width.clamp(NARROWEST, WIDEST))
         .with_links(false);
-    let (mut out, mut errors, mut warnings, mut rules) = (String::new(), 0, 0, Vec::new());
+    let mut out = String::new();
+    let mut errors = 0;
+    let mut warnings = 0;
+    let mut rules = Vec::new();
     for diagnostic in diagnostics {
         match severity(diagnostic) {
             Severity::Error => errors += 1,

@@ -31,8 +31,10 @@ pub(crate) fn logins_json(hosts: &[Login]) -> Value {
 pub(crate) fn logins_text(hosts: &[Login], style: Style) -> String {
     let or_dash = |value: Option<String>| value.unwrap_or_else(|| "-".to_owned());
     let row = |it: &Login| {
-        let (port, sudo) = (it.port.map(|port| port.to_string()), if it.sudo { "yes" } else { "no" });
-        let (user, key) = (or_dash(it.user.clone()), or_dash(it.identity_file.clone()));
+        let port = it.port.map(|port| port.to_string());
+        let sudo = if it.sudo { "yes" } else { "no" };
+        let user = or_dash(it.user.clone());
+        let key = or_dash(it.identity_file.clone());
         [it.host.clone(), it.address.clone(), or_dash(port), user, sudo.to_owned(), key]
     };
     let mut page = Page::new(style);

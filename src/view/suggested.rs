@@ -37,7 +37,8 @@ pub(super) enum Line {
 /// Sets the suggested commands apart. One that is only mentioned, in parentheses or as the subject of a clause, stays in
 /// its sentence.
 pub(super) fn lines(hint: &str) -> Vec<Line> {
-    let (mut lines, mut prose) = (Vec::new(), String::new());
+    let mut lines = Vec::new();
+    let mut prose = String::new();
     let mut parts = parts(hint).into_iter().peekable();
     while let Some(part) = parts.next() {
         match part {

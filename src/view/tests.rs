@@ -409,7 +409,9 @@ fn lines_of(run: (Vec<Event>, Ending)) -> Vec<crate::journal::Line> {
 #[test]
 fn runs_are_listed_with_their_outcome() {
     let plan = fixtures::upgrade();
-    let (good, failed, interrupted) = (lines_of(runs::good()), lines_of(runs::failed()), lines_of(runs::interrupted()));
+    let good = lines_of(runs::good());
+    let failed = lines_of(runs::failed());
+    let interrupted = lines_of(runs::interrupted());
     let records = [
         RunRecord::new("20260102T150405Z-0a", Some(&plan), &good, false),
         RunRecord::new("20260102T150405Z-0b", Some(&plan), &failed, false),

@@ -93,7 +93,8 @@ pub(crate) fn maintenance_row(cluster: &ClusterName, done: &[DueChore], left: &M
 
 fn describe_agenda(done: &[DueChore], agenda: &Agenda) -> (Outcome, String) {
     let describe_all = |chores: &[DueChore]| listed(&chores.iter().map(describe_chore).collect::<Vec<_>>());
-    let (mut outcome, mut parts) = (Outcome::NoChanges, Vec::new());
+    let mut outcome = Outcome::NoChanges;
+    let mut parts = Vec::new();
     if !done.is_empty() {
         outcome = Outcome::Applied;
         parts.push(format!("finished {}", describe_all(done)));

@@ -76,7 +76,8 @@ impl Board {
 
     /// Returns whether the event is worth a line in the service's log.
     pub fn record(&self, cluster: &ClusterName, event: &ServiceEvent) -> bool {
-        let (mut clusters, now) = (self.clusters(), Timestamp::now());
+        let mut clusters = self.clusters();
+        let now = Timestamp::now();
         let Known { metrics, failed_at, logged } = clusters.entry(cluster.clone()).or_default();
         match event {
             ServiceEvent::Stored { revision, until } => {
@@ -88,7 +89,8 @@ impl Board {
                 return false;
             }
             ServiceEvent::BackedUp { backup } => {
-                (metrics.newest, *failed_at) = (Some((now, backup.size)), None);
+                metrics.newest = Some((now, backup.size));
+                *failed_at = None;
                 metrics.backups += 1;
                 logged.remove(&Task::Backup);
             }
@@ -98,7 +100,8 @@ impl Board {
             ServiceEvent::BackupDue { .. } | ServiceEvent::CatchingUp { .. } | ServiceEvent::Damaged { .. } => {}
             ServiceEvent::Problem { task, message, .. } => {
                 if *task == Task::Backup {
-                    (*failed_at, metrics.failures) = (Some(now), metrics.failures + 1);
+                    *failed_at = Some(now);
+                    metrics.failures = metrics.failures + 1;
                 } else {
                     metrics.log_errors += 1;
                 }

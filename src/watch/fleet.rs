@@ -102,7 +102,8 @@ impl Service {
     }
 
     async fn notify(&mut self, checks: &[Checked], every: Span) -> Vec<Trouble> {
-        let (mut problems, mut failures) = (Vec::new(), BTreeMap::<String, u32>::new());
+        let mut problems = Vec::new();
+        let mut failures = BTreeMap::<String, u32>::new();
         for checked in checks {
             let Some((policy, notified)) = self.clusters.get_mut(&checked.cluster) else { continue };
             let receivers = [

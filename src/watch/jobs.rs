@@ -44,7 +44,8 @@ impl JobNotifier {
 
     /// The webhook gets a problem once, however many rounds it lasts.
     pub async fn notify(&mut self, policy: &DriftPolicy, notice: JobNotice) -> Vec<Trouble> {
-        let (now, cluster) = (Timestamp::now(), notice.cluster.clone());
+        let now = Timestamp::now();
+        let cluster = notice.cluster.clone();
         let notified = self.clusters.entry(cluster.clone()).or_default();
         let earlier = notified.earlier.remove(&notice.task);
         if policy.webhook.is_some() && earlier.as_ref() != Some(&notice) {

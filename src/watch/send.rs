@@ -161,7 +161,8 @@ fn alerts(notified: &NotificationState, last: &Last, every: Span) -> Option<Valu
         notified;
     let at = last.at.format(&Rfc3339).unwrap_or_default();
     let alert = |finding| Alert::Finding { finding, since: since.get(&Key::of(finding)).unwrap_or(&at) };
-    let (mut active, mut resolved): (Vec<Alert<'_>>, Vec<Alert<'_>>) = (Vec::new(), Vec::new());
+    let mut active: Vec<Alert<'_>> = Vec::new();
+    let mut resolved: Vec<Alert<'_>> = Vec::new();
     let now = last.drift.as_ref().map(|drift| known(heard, drift)).unwrap_or_default();
     match &last.drift {
         Ok(_) => {

@@ -56,7 +56,8 @@ impl Listener {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap());
         let got = Arc::<Mutex<Vec<(String, Value)>>>::default();
-        let (kept, mut statuses) = (got.clone(), VecDeque::from(statuses.to_vec()));
+        let kept = got.clone();
+        let mut statuses = VecDeque::from(statuses.to_vec());
         tokio::spawn(async move {
             while let Ok((mut stream, _)) = listener.accept().await {
                 let (path, body) = request(&mut stream).await;
@@ -200,8 +201,8 @@ async fn an_address_that_is_taken_is_an_error() {
 async fn a_webhook_is_notified_only_of_changes() {
     let hook = Listener::start(&[]).await;
     let policy = DriftPolicy { webhook: hook.url("/hook?token=secret"), ..DriftPolicy::default() };
-    let (healthy_check, down) =
-        (check_result(healthy("3.5.37"), &policy), check_result(healthy("3.5.37").down("m3"), &policy));
+    let healthy_check = check_result(healthy("3.5.37"), &policy);
+    let down = check_result(healthy("3.5.37").down("m3"), &policy);
     let checks = vec![
         healthy_check.clone(),
         down.clone(),
@@ -259,8 +260,8 @@ async fn a_failed_notification_is_retried_and_never_shows_the_url() {
 async fn alertmanager_receives_active_and_resolved_alerts() {
     let manager = Listener::start(&[]).await;
     let policy = DriftPolicy { alertmanager: manager.url("/alerts/"), ..DriftPolicy::default() };
-    let (healthy_check, down) =
-        (check_result(healthy("3.5.37"), &policy), check_result(healthy("3.5.37").down("m3"), &policy));
+    let healthy_check = check_result(healthy("3.5.37"), &policy);
+    let down = check_result(healthy("3.5.37").down("m3"), &policy);
     run_service(
         vec![healthy_check.clone(), down.clone(), down, failed_check(), healthy_check.clone(), healthy_check],
         None,

@@ -10,7 +10,9 @@ pub(crate) fn replace(text: &str, mut changes: Vec<(&Scalar, Vec<String>)>) -> S
     changes.sort_by_key(|(scalar, _)| std::cmp::Reverse(scalar.span.start));
     for (scalar, values) in changes {
         let Range { start, end } = scalar.span;
-        let (before, raw, after) = (&edited[..start], &text[start..end], &edited[end..]);
+        let before = &edited[..start];
+        let raw = &text[start..end];
+        let after = &edited[end..];
         let line_start = before.rfind('\n').map_or(0, |at| at + 1);
         let line_end = after.find('\n').map_or(edited.len(), |at| end + at + 1);
         let prefix = &before[line_start..];

@@ -174,7 +174,9 @@ fn byte_span(text: &str, offsets: &[usize], value: &str, chars: &Range<usize>) -
 
 /// `offsets` has the byte offset of each character, if the document is read for editing.
 fn read(content: &str, offsets: Option<&[usize]>, follows_aliases: bool) -> Result<Option<Arc<Node>>, Error> {
-    let (mut open, mut anchors, mut root) = (Vec::<Open>::new(), BTreeMap::new(), None);
+    let mut open = Vec::<Open>::new();
+    let mut anchors = BTreeMap::new();
+    let mut root = None;
     let tag_of = |tag: &granit_parser::Tag| match tag.suffix_in_namespace(CORE_TAGS) {
         Some(suffix) => Tag::Core(suffix.into_owned()),
         None => Tag::Custom(tag.suffix().to_owned()),
@@ -182,7 +184,8 @@ fn read(content: &str, offsets: Option<&[usize]>, follows_aliases: bool) -> Resu
     for event in Parser::new_from_str(content) {
         let (event, span) =
             event.map_err(|error| Error { line: error.marker().line(), reason: sanitize(error.info().as_bytes()) })?;
-        let (line, chars) = (span.start.line(), span.start.index()..span.end.index());
+        let line = span.start.line();
+        let chars = span.start.index()..span.end.index();
         let error = |reason: &str| Error { line, reason: reason.to_owned() };
         let is_map = matches!(event, Event::MappingStart { .. });
         let (anchor, node) = match event {

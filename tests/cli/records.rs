@@ -69,8 +69,10 @@ fn the_report_of_a_run_is_one_private_file() {
     let plan = upgrade_plan();
     let stored = state.begin_run_as("20260102T150405Z-7f3a", &plan).unwrap();
     let mut journal = stored.journal().unwrap();
-    let (run_id, cluster) = (stored.id.clone(), "prod".to_owned());
-    let (who, controller) = ("alice".to_owned(), "ops1".to_owned());
+    let run_id = stored.id.clone();
+    let cluster = "prod".to_owned();
+    let who = "alice".to_owned();
+    let controller = "ops1".to_owned();
     journal.append(Entry::RunStarted { run: run_id, cluster, plan: plan.digest(), who, controller, pid: 1 }).unwrap();
     journal.append(Entry::RunEnded { ending: Ending::Succeeded }).unwrap();
     for args in [&["report"][..], &["report", "20260102T150405Z-7f3a"]] {

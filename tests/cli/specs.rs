@@ -91,7 +91,8 @@ fn a_spec_with_escape_codes_is_quoted_without_them() {
 #[test]
 fn specs_are_formatted_in_place_or_checked() {
     let dir = TestDir::new();
-    let (unformatted, formatted) = (SPEC.replace("  version = ", "      version=   "), SPEC.trim_start());
+    let unformatted = SPEC.replace("  version = ", "      version=   ");
+    let formatted = SPEC.trim_start();
     let path = dir.path().join("main.hcl");
     let subdir = dir.path().join("modules");
     std::fs::create_dir(&subdir).unwrap();

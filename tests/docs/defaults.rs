@@ -16,7 +16,8 @@ struct Row {
 /// Returns the table rows whose third cell is a literal spec value, from the sections on the blocks inside `cluster`.
 fn rows() -> Vec<Row> {
     let page = fs::read_to_string(root().join("docs/reference/spec.md")).unwrap();
-    let (mut block, mut found) = (String::new(), Vec::new());
+    let mut block = String::new();
+    let mut found = Vec::new();
     for line in page.lines() {
         if line.starts_with('#') {
             block = line.strip_prefix("### `").and_then(|rest| rest.strip_suffix('`')).unwrap_or_default().to_owned();

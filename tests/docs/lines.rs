@@ -6,7 +6,9 @@ use crate::pages::{Code, pages};
 
 /// Splits a line into words like a shell, stopping at a pipe, a redirection or `&&`.
 fn words(line: &str) -> Vec<String> {
-    let (mut words, mut word, mut quote) = (Vec::new(), String::new(), None);
+    let mut words = Vec::new();
+    let mut word = String::new();
+    let mut quote = None;
     let mut in_word = false;
     for letter in line.chars() {
         match (quote, letter) {
@@ -92,7 +94,8 @@ fn names_no_command(line: &str) -> bool {
 
 #[test]
 fn every_documented_command_line_parses() {
-    let (mut problems, mut checked) = (Vec::new(), 0);
+    let mut problems = Vec::new();
+    let mut checked = 0;
     for page in pages() {
         for code in page.code() {
             for line in lines(&code).into_iter().filter(|line| !is_synopsis(line) && !names_no_command(line)) {

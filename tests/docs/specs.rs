@@ -21,7 +21,8 @@ fn complete_spec(piece: &str) -> String {
     if !text.lines().any(|line| line.starts_with("cluster ")) {
         text.push_str(&CLUSTER.replace('@', ""));
     }
-    let (mut missing, has) = (String::new(), |word: &str| text.lines().any(|line| line.trim_start().starts_with(word)));
+    let mut missing = String::new();
+    let has = |word: &str| text.lines().any(|line| line.trim_start().starts_with(word));
     if !has("version ") {
         missing.push_str(VERSION);
     }
@@ -84,7 +85,8 @@ fn every_spec_in_the_documents_is_valid() {
         let init = Command::new(env!("CARGO_BIN_EXE_quorate")).current_dir(&dir).args(["cert", "init", name]).output();
         assert!(init.unwrap().status.success());
     }
-    let (mut problems, mut checked) = (Vec::new(), 0);
+    let mut problems = Vec::new();
+    let mut checked = 0;
     for page in pages() {
         for code in hcl(&page) {
             checked += 1;

@@ -34,7 +34,8 @@ pub fn violation_by(name: &str, value: &Value) -> Option<String> {
 fn compile(text: &str, name: &str) -> (boon::Schemas, boon::SchemaIndex) {
     let schema: Value = serde_json::from_str(text).unwrap_or_else(|error| panic!("{name}.json: {error}"));
     let place = format!("https://quorate.invalid/{name}.json");
-    let (mut schemas, mut compiler) = (boon::Schemas::new(), boon::Compiler::new());
+    let mut schemas = boon::Schemas::new();
+    let mut compiler = boon::Compiler::new();
     compiler.add_resource(&place, schema).unwrap_or_else(|error| panic!("{name}.json: {error:#}"));
     let index = compiler.compile(&place, &mut schemas).unwrap_or_else(|error| panic!("{name}.json: {error:#}"));
     (schemas, index)

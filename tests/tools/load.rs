@@ -79,13 +79,15 @@ async fn connect(endpoint: &str) -> Result<Channel, Failure> {
 
 /// Returns how long each write waited.
 async fn write_steadily(endpoint: String, rate: u32, stop_file: PathBuf) -> Result<Vec<Duration>, Failure> {
-    let (channel, mut writes) = (connect(&endpoint).await?, JoinSet::new());
+    let channel = connect(&endpoint).await?;
+    let mut writes = JoinSet::new();
     let mut ticks = tokio::time::interval(Duration::from_secs(1) / rate);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
     while !stop_file.exists() {
         ticks.tick().await;
         let put = Put { key: format!("/steady/{}", writes.len() % 100).into_bytes(), value: vec![b'x'; 100] };
-        let (channel, started) = (channel.clone(), Instant::now());
+        let channel = channel.clone();
+        let started = Instant::now();
         writes.spawn(async move { write(channel, [put].into_iter()).await.map(|()| started.elapsed()) });
     }
     writes.join_all().await.into_iter().collect()
@@ -95,7 +97,8 @@ async fn write_steadily(endpoint: String, rate: u32, stop_file: PathBuf) -> Resu
 async fn main() -> Result<(), Failure> {
     match Command::parse() {
         Command::Fill { endpoint, prefix, keys, value_size, key_padding, batch, workers } => {
-            let (channel, started) = (connect(&endpoint).await?, Instant::now());
+            let channel = connect(&endpoint).await?;
+            let started = Instant::now();
             let padding = "x".repeat(key_padding);
             let put = |number| Put {
                 key: format!("{prefix}{number:08}{padding}").into_bytes(),

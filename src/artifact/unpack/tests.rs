@@ -227,7 +227,8 @@ fn a_truncated_or_modified_archive_is_never_accepted() {
 #[test]
 fn programs_are_copied_from_a_directory() {
     let dir = tempfile::tempdir().unwrap();
-    let (from, into) = (dir.path().join("from"), dir.path().join("into"));
+    let from = dir.path().join("from");
+    let into = dir.path().join("into");
     for path in [&from, &into] {
         std::fs::create_dir(path).unwrap();
     }

@@ -104,7 +104,9 @@ impl<'a> Block<'a> {
         }
         let size = |bytes: &[u8]| bytes.iter().fold(0, |size, byte| size << 8 | usize::from(*byte));
         let sizes = (size(take(4)?), size(take(4)?));
-        let (header, body, checksum) = (take(sizes.0)?, take(sizes.1)?, take(32)?);
+        let header = take(sizes.0)?;
+        let body = take(sizes.1)?;
+        let checksum = take(32)?;
         if Sha256::of(&bytes[..bytes.len() - rest.len() - checksum.len()]).0 != checksum {
             return Err(Flaw::Checksum);
         }
@@ -149,7 +151,8 @@ pub(super) fn split(
     timeline: TimelineId,
     extent: Extent,
 ) -> impl Iterator<Item = Result<Block<'_>, Flaw>> {
-    let (timeline, mut reached) = (timeline.to_string(), Some((extent.after, None)));
+    let timeline = timeline.to_string();
+    let mut reached = Some((extent.after, None));
     std::iter::from_fn(move || {
         let (last, until) = reached.take()?;
         if bytes.is_empty() {
@@ -160,7 +163,8 @@ pub(super) fn split(
             if block.header.timeline != timeline || own.after > last.min(own.last) || own.last > extent.last {
                 return Err(Flaw::Misplaced);
             }
-            (bytes, reached) = (rest, Some((last.max(own.last), until.max(Some(own.until)))));
+            bytes = rest;
+            reached = Some((last.max(own.last), until.max(Some(own.until))));
             Ok(block)
         }))
     })

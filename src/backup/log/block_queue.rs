@@ -42,7 +42,8 @@ pub(crate) struct Sealed {
 /// Identifies a revision, so that a recorder notices a history that was rewound and has since passed it again. Headers are
 /// not encrypted, so only 16 bits depend on the values: too few to confirm a guess at a secret.
 pub(crate) fn tail_digest(transaction: &Transaction) -> u64 {
-    let (mut heads, mut values) = (Hasher::default(), Hasher::default());
+    let mut heads = Hasher::default();
+    let mut values = Hasher::default();
     for crate::etcd::KeyChange { record, .. } in &transaction.changes {
         heads.update([record.create_revision, record.version, record.lease].map(i64::to_be_bytes).as_flattened());
         heads.update(&record.key);
@@ -80,7 +81,8 @@ impl BlockQueue {
     /// Continues in another timeline. What was recorded so far is still stored.
     pub fn switch(&mut self, position: Position) -> io::Result<()> {
         self.seal_now()?;
-        let (queue, recipients) = (std::mem::take(&mut self.queue), std::mem::take(&mut self.recipients));
+        let queue = std::mem::take(&mut self.queue);
+        let recipients = std::mem::take(&mut self.recipients);
         *self = Self { queue, queued: self.queued, ..Self::new(position, recipients) };
         Ok(())
     }
@@ -93,7 +95,8 @@ impl BlockQueue {
     pub fn add(&mut self, mut transactions: Vec<Transaction>, ttls: BTreeMap<i64, i64>) -> io::Result<bool> {
         transactions.iter_mut().for_each(|transaction| transaction.not_before = self.position.until.0);
         let Some(last) = transactions.last() else { return Ok(false) };
-        (self.position.revision, self.position.tail) = (Revision(last.revision), Some(tail_digest(last)));
+        self.position.revision = Revision(last.revision);
+        self.position.tail = Some(tail_digest(last));
         // So that the time of the last write is soon covered, if no other follows.
         self.store_through(Timestamp(last.at));
         self.open.extend(Payload { transactions, ttls, ..Payload::default() }.encode_to_vec());
@@ -166,7 +169,9 @@ impl BlockQueue {
             is_encrypted: false,
         };
         let bytes = block::encode(header, &self.open, &self.recipients)?;
-        (self.open, self.sealed, self.due) = (Vec::new(), (last, until), self.due.filter(|due| *due > until));
+        self.open = Vec::new();
+        self.sealed = (last, until);
+        self.due = self.due.filter(|due| *due > until);
         self.queued += bytes.len();
         self.queue.push_back(Sealed { timeline, extent, bytes, blocks: 1 });
         Ok(())
@@ -180,7 +185,8 @@ impl BlockQueue {
                 break;
             }
             segment.bytes.extend(&block.bytes);
-            (segment.extent, segment.blocks) = (segment.extent.joined(block.extent), segment.blocks + 1);
+            segment.extent = segment.extent.joined(block.extent);
+            segment.blocks = segment.blocks + 1;
         }
         Some(segment)
     }

@@ -80,7 +80,8 @@ impl Base {
 
     fn parse(name: &str) -> Option<Self> {
         let [revision, at, setup, backup] = fields(name.strip_suffix(".base")?)?;
-        let (revision, at) = (Revision(revision.parse().ok()?), Timestamp(at.parse().ok()?));
+        let revision = Revision(revision.parse().ok()?);
+        let at = Timestamp(at.parse().ok()?);
         Some(Self { revision, at, setup: u32::from_str_radix(setup, 16).ok()?, backup: backup.to_owned() })
     }
 }

@@ -27,7 +27,8 @@ impl ChangeLog {
         from: Revision,
         mut visit: impl FnMut(&Block<'_>) -> Result<ControlFlow<()>, Failed>,
     ) -> Result<(), BackupError> {
-        let (mut position, mut listings) = (from, 0);
+        let mut position = from;
+        let mut listings = 0;
         'listing: while listings < MAX_LISTINGS {
             listings += 1;
             let segments = self.catalog()?.timelines.remove(&timeline).unwrap_or_default().segments;
@@ -50,7 +51,8 @@ impl ChangeLog {
                             Err(Failed::Other(error)) => return Err(error),
                         }
                         if block.extent().last > position {
-                            (position, listings) = (block.extent().last, 1);
+                            position = block.extent().last;
+                            listings = 1;
                         }
                     }
                 }

@@ -97,7 +97,9 @@ impl ChangeLog {
         scratch: &Path,
         progress: &(dyn Fn(Bytes) + Send + Sync),
     ) -> Result<Opened, BackupError> {
-        let (log, route, identities) = (self.clone(), route.clone(), identities.clone());
+        let log = self.clone();
+        let route = route.clone();
+        let identities = identities.clone();
         let scratch = Arc::new(PartDir::temporary(scratch)?);
         in_background(progress, move |job| {
             let replay = log.replay(&route, &base, &identities, scratch.path(), job)?;
@@ -136,7 +138,9 @@ impl ChangeLog {
         identities: &Identities,
         scratch: &Path,
     ) -> Result<LogCheck, BackupError> {
-        let (log, route, identities) = (self.clone(), route.clone(), identities.clone());
+        let log = self.clone();
+        let route = route.clone();
+        let identities = identities.clone();
         let scratch = PartDir::temporary(scratch)?;
         in_background(&|_| (), move |job| {
             let Some(base) = base else { return log.check_segments(&route) };
@@ -182,13 +186,16 @@ impl ChangeLog {
             Target::Revision(wanted) if wanted == start => return Ok(replay),
             _ => {}
         }
-        let (mut is_reached, mut compactions) = (route.target == Target::Latest, BTreeMap::new());
+        let mut is_reached = route.target == Target::Latest;
+        let mut compactions = BTreeMap::new();
         self.read(route.timeline, start, |block| {
             job.advance(block.size()).map_err(|error| Failed::Other(BackupError::file(scratch, &error)))?;
             let payload = block.payload(identities).map_err(Failed::Block)?;
-            let (before, mut is_done) = (replay.history.revision(), false);
+            let before = replay.history.revision();
+            let mut is_done = false;
             for transaction in payload.transactions.iter().filter(|transaction| transaction.revision > before.0) {
-                let (revision, at) = (replay.history.revision(), Timestamp(transaction.at));
+                let revision = replay.history.revision();
+                let at = Timestamp(transaction.at);
                 let from = Timestamp(transaction.not_before);
                 is_done = match route.target {
                     Target::Time(wanted) if at > wanted && wanted.since(from) > TIME_TOLERANCE => {

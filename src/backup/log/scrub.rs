@@ -88,7 +88,8 @@ impl Memory {
         let objects = log.list()?;
         let backups = log.scope.own(log.backups.list()?);
         let noted = self.note_removals(log, &objects, &backups, now);
-        let (mut damaged_backups, mut damaged_segments) = (Vec::new(), Vec::new());
+        let mut damaged_backups = Vec::new();
+        let mut damaged_segments = Vec::new();
         let read = self.read_files(log, &objects, &backups, job, |file| match file.content {
             Content::Segment(timeline, extent) => {
                 damaged_segments.push((timeline, extent));
@@ -119,7 +120,8 @@ impl Memory {
         now: Timestamp,
     ) -> Result<(), BackupError> {
         self.objects.extend(objects.clone());
-        let (known, listed) = (Catalog::from_objects(&self.objects), Catalog::from_objects(objects));
+        let known = Catalog::from_objects(&self.objects);
+        let listed = Catalog::from_objects(objects);
         let times = retention::times_of(backups);
         let pruned = expired(&known, &times, now, log.retention.keep_log.duration());
         let mut remaining = objects.clone();
@@ -157,7 +159,8 @@ impl Memory {
             }
         }
         for backup in backups {
-            let (name, stamps) = (backup.manifest.id.clone(), log.backups.stamps(backup)?);
+            let name = backup.manifest.id.clone();
+            let stamps = log.backups.stamps(backup)?;
             files.push(File { name, stamps, content: Content::Backup(backup) });
         }
         // This also forgets the files that are gone.

@@ -95,7 +95,8 @@ impl Matches {
         let Some(first) = changes.iter().find(|change| change.is_deletion || !only_deletions) else { return };
         let deleted: Vec<&[u8]> =
             changes.iter().filter(|change| change.is_deletion).map(|change| change.record.key.as_slice()).collect();
-        let (written, first_key) = (changes.len() - deleted.len(), key_name(&first.record.key));
+        let written = changes.len() - deleted.len();
+        let first_key = key_name(&first.record.key);
         self.found.push(Found { moment, written, deleted: deleted.len(), first_key });
         self.deletions.add_listed(moment, &deleted);
     }

@@ -77,7 +77,8 @@ impl Fixture {
     }
 
     async fn restore(&self, target: Target) -> Result<Opened, BackupError> {
-        let (route, path) = (with_all_bases(self.log.catalog()?).route(target)?, self.dir.path().join("db"));
+        let route = with_all_bases(self.log.catalog()?).route(target)?;
+        let path = self.dir.path().join("db");
         let mut database = empty_database();
         std::io::Seek::rewind(&mut database).unwrap();
         std::io::copy(&mut database, &mut std::fs::File::create(&path).unwrap()).unwrap();
@@ -222,12 +223,13 @@ fn pruning_keeps_every_moment_of_its_period_even_if_it_is_interrupted() {
 
 #[tokio::test]
 async fn format_1_is_replayed() {
-    let (dir, compat) = (tempfile::tempdir().unwrap(), Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat"));
+    let dir = tempfile::tempdir().unwrap();
+    let compat = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat");
     let packed = std::fs::File::open(compat.join("log/backups.tar.gz")).unwrap();
     tar::Archive::new(flate2::read::GzDecoder::new(packed)).unpack(dir.path()).unwrap();
     let log = log_in(dir.path());
-    let (identities, repository) =
-        (Identities::load(&[compat.join("ed257fed/identity.txt")]).unwrap(), Repository::in_dir(dir.path()));
+    let identities = Identities::load(&[compat.join("ed257fed/identity.txt")]).unwrap();
+    let repository = Repository::in_dir(dir.path());
     let route = log.restorable().unwrap().route(Target::Latest).unwrap();
     let base =
         repository.open(repository.get(&route.base.backup).unwrap(), &identities, dir.path(), &|_| ()).await.unwrap();

@@ -154,7 +154,8 @@ impl Deletions {
 
     pub fn trace(&mut self, transaction: &Transaction, moment: Moment) {
         let step = Step { age: self.age, moment };
-        (self.age, self.oldest) = (self.age + 1, moment.at.or(self.oldest));
+        self.age = self.age + 1;
+        self.oldest = moment.at.or(self.oldest);
         for change in transaction.changes.iter().rev() {
             let key = &change.record.key;
             let Some(trail) = self.trails.get_mut(key) else { continue };
@@ -219,7 +220,8 @@ impl Deletions {
     }
 
     fn undo_accident(&self, accident: &[Listed]) -> Option<Undo> {
-        let (last, first) = (accident.first()?.step, accident.last()?.step);
+        let last = accident.first()?.step;
+        let first = accident.last()?.step;
         let mut objects = Vec::new();
         let mut namespaces: BTreeMap<String, Beginning> = BTreeMap::new();
         for listed in accident {
@@ -274,7 +276,8 @@ impl Deletions {
             match *event {
                 Event::Deleted if step.age == from.age => {}
                 Event::Updated(Lifecycle::Terminating { since }) => {
-                    (beginning.step, beginning.requested) = (*step, Some(since));
+                    beginning.step = *step;
+                    beginning.requested = Some(since);
                 }
                 Event::Updated(Lifecycle::Unreadable) if is_namespace && is_removed && is_recent => {
                     beginning.step = *step

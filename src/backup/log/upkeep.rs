@@ -27,7 +27,8 @@ impl ChangeLog {
                             && period(next.until) == period(all.until)
                             && *total + size <= MAX_MERGED_SIZE =>
                     {
-                        (*all, *total) = (all.joined(next), *total + size);
+                        *all = all.joined(next);
+                        *total = *total + size;
                         parts.push(next);
                     }
                     _ => groups.push((next, size, vec![next])),
@@ -42,7 +43,8 @@ impl ChangeLog {
     }
 
     fn join(&self, timeline: TimelineId, all: Extent, parts: &[Extent]) -> Result<(), BackupError> {
-        let (keys, mut merged): (Vec<String>, _) = (parts.iter().map(|part| part.key(timeline)).collect(), Vec::new());
+        let keys: Vec<String> = parts.iter().map(|part| part.key(timeline)).collect();
+        let mut merged = Vec::new();
         for (part, bytes) in parts.iter().zip(self.get_all(&keys)) {
             // A damaged part would spoil those after it. A missing one was merged by another recorder.
             let is_intact = |bytes: &Vec<u8>| block::split(bytes, timeline, *part).all(|block| block.is_ok());

@@ -76,8 +76,10 @@ async fn differences_are_found_after_the_revision_was_compacted() {
 #[ignore = "needs etcd"]
 async fn diverged_follower_is_recorded_and_does_not_fail_the_backup() {
     let etcd = release("3.2.32");
-    let (fixture, other) = (Fixture::new(&etcd, &etcd, &[]).await, RealMember::start(&etcd, &[]).await);
-    let (name, client) = ("m2".parse().unwrap(), other.client());
+    let fixture = Fixture::new(&etcd, &etcd, &[]).await;
+    let other = RealMember::start(&etcd, &[]).await;
+    let name = "m2".parse().unwrap();
+    let client = other.client();
     write(&fixture.client, Api::V3, "key", 1).await;
     write(&client, Api::V3, "key", 2).await;
     let follower = LiveMember { name: &name, client: &client };

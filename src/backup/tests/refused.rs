@@ -19,7 +19,8 @@ use crate::units::Hinted;
 #[tokio::test]
 #[ignore = "needs etcd"]
 async fn invalid_requests_are_refused_and_leave_nothing() {
-    let (live, tools) = (release("3.1.20"), release("3.2.32"));
+    let live = release("3.1.20");
+    let tools = release("3.2.32");
     let mut fixture = Fixture::new(&live, &tools, &[]).await;
     write(&fixture.client, Api::V3, "key", 1).await;
     let newer = V3Part { not_older_than: Some(Revision(1000)), compare: V3Compare::Digest };
@@ -96,7 +97,8 @@ async fn a_copy_whose_hash_differs_is_refused_with_both_values() {
 #[tokio::test]
 #[ignore = "needs etcd"]
 async fn a_copy_that_differs_is_refused_with_both_values() {
-    let (live, tools) = (release("3.1.20"), release("3.2.32"));
+    let live = release("3.1.20");
+    let tools = release("3.2.32");
     let (fixture, _other) = with_swapped_snapshot(&live, &tools).await;
     let error = fixture.take("b1", |_| {}).await.unwrap_err();
     let text = error.to_string();
@@ -176,7 +178,8 @@ fn mangling(port: u16, at: usize, fault: InjectedFault) -> Client {
 #[tokio::test]
 #[ignore = "needs etcd"]
 async fn flipped_byte_and_truncated_stream_are_refused() {
-    let (live, tools) = (release("3.1.20"), release("3.2.32"));
+    let live = release("3.1.20");
+    let tools = release("3.2.32");
     let mut fixture = Fixture::new(&live, &tools, &[]).await;
     let value = vec![b'x'; 200_000];
     fixture.client.put(b"key", &value).await.unwrap();

@@ -116,7 +116,9 @@ const MAX_CONTROL_ATTEMPTS: usize = 8;
 
 async fn dials_no_old_peer(tools: &str) {
     let tools = release(tools);
-    let (version, root, peer) = (version_of(&tools), tempfile::tempdir().unwrap(), OldPeer::listen().await);
+    let version = version_of(&tools);
+    let root = tempfile::tempdir().unwrap();
+    let peer = OldPeer::listen().await;
     let listens_on = listens_on(&version);
     let network = Network::isolate(listens_on).await;
     if let Network::Shared { why } = &network {

@@ -146,7 +146,8 @@ fn run_fleet(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
     if args.no_create || args.new_cluster {
         return Err(Failure::Usage("-no-create and -new-cluster work on one cluster: use -cluster=NAME".to_owned()));
     }
-    let (fleet, screen) = (args.fleet.open(context)?, &context.screen);
+    let fleet = args.fleet.open(context)?;
+    let screen = &context.screen;
     if !args.auto_approve {
         let request = request(args, fleet::plan::options(&args.fleet, args.until));
         let hints = request.non_interactive_hints(context, &fleet.sensitive());

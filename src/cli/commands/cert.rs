@@ -132,7 +132,8 @@ fn client(args: &ClientArgs, context: &Context) -> Result<Exit, Failure> {
 
 /// Writes both files or neither, and never replaces one. Returns their paths.
 fn save(prefix: &str, pair: &KeyAndCertificate) -> Result<(String, String), Failure> {
-    let (certificate, key) = (format!("{prefix}.pem"), format!("{prefix}-key.pem"));
+    let certificate = format!("{prefix}.pem");
+    let key = format!("{prefix}-key.pem");
     let mut created = Vec::new();
     for (path, text, mode) in [(&certificate, &pair.certificate, 0o644), (&key, &pair.key, 0o600)] {
         let written = OpenOptions::new().write(true).create_new(true).mode(mode).open(path).and_then(|mut file| {

@@ -220,7 +220,8 @@ fn run_fleet(args: &DriftArgs, context: &Context) -> Result<Exit, Failure> {
             (false, _) => report,
         }
     });
-    let (reports, shards) = (reports.collect(), shards.as_ref().map(|(shards, _)| shards));
+    let reports = reports.collect();
+    let shards = shards.as_ref().map(|(shards, _)| shards);
     let rows = if args.markdown {
         let rows = report::show_details(screen, reports);
         screen.out.write(&fleet_markdown(&rows, shards));
@@ -257,7 +258,8 @@ fn check_or_collect(args: &DriftArgs, context: &Context) -> Result<Swept, Failur
 /// Stores the checks if they are a shard's, and hands them back.
 fn store(args: &DriftArgs, fleet: &Fleet, clusters: Vec<Checked>) -> (Vec<Checked>, Result<(), Failure>) {
     let Some(shard) = args.fleet.shard else { return (clusters, Ok(())) };
-    let (sweep, finished_at) = (args.shards.sweep.clone(), OffsetDateTime::now_utc());
+    let sweep = args.shards.sweep.clone();
+    let finished_at = OffsetDateTime::now_utc();
     let result = ShardResult { format: SHARD_FORMAT, shard, sweep, finished_at, clusters };
     let stored = fleet.store_shard(&result).map_err(failure_of);
     (result.clusters, stored)
@@ -265,7 +267,8 @@ fn store(args: &DriftArgs, fleet: &Fleet, clusters: Vec<Checked>) -> (Vec<Checke
 
 /// Returns a check for every selected cluster. It is a failed one if no shard has reported on that cluster.
 fn collect(args: &DriftArgs, fleet: &Fleet, context: &Context) -> Result<(Vec<Checked>, Collected), Failure> {
-    let (name, max_age) = (args.shards.sweep.as_deref(), args.shards.max_age.map_or(DEFAULT_MAX_AGE, Span::duration));
+    let name = args.shards.sweep.as_deref();
+    let max_age = args.shards.max_age.map_or(DEFAULT_MAX_AGE, Span::duration);
     let Some((shards, mut reported)) = fleet.collect_shards(name, max_age).map_err(failure_of)? else {
         let sweep = name.map(|name| format!(" of sweep {name}")).unwrap_or_default();
         return Err(Failure::Ruled {
@@ -302,7 +305,8 @@ fn sweep_on_schedule(args: &DriftArgs, every: Span, context: &Context) -> Result
         let fleet = args.fleet.open(context)?;
         Driver::of_fleet(context, &args.fleet, &fleet)?
     };
-    let (signals, screen) = (driver.listen()?, &context.screen);
+    let signals = driver.listen()?;
+    let screen = &context.screen;
     let sweep_once = || {
         let fleet = args.fleet.open(context).map_err(|failure| failure.summarize())?;
         let checks = sweep_quietly(&driver, &fleet, &signals.stop());

@@ -95,7 +95,8 @@ fn rungs_of<'a>(name: &str, knowledge: &'a Knowledge) -> Vec<&'a str> {
     let two = || name.split_once('-').and_then(|(one, other)| minor(one).zip(minor(other)));
     let one = || rungs.iter().find(|rung| Some(rung.to) == minor(name)).map(|rung| (rung.from, rung.to));
     let Some((one, other)) = two().or_else(one) else { return Vec::new() };
-    let (low, high) = (one.min(other), one.max(other));
+    let low = one.min(other);
+    let high = one.max(other);
     let in_range = rungs.iter().filter(|rung| rung.from >= low && rung.to <= high);
     in_range.map(|rung| rung.fact.name.as_str()).collect()
 }

@@ -56,7 +56,8 @@ async fn prepare(args: &PrepareStopArgs, context: &Context) -> Result<Exit, Fail
         session.release(&member).map_err(failure_of)?;
         return super::maintain::show_holds(context, &session);
     }
-    let (started, mut next_report) = (Instant::now(), Duration::ZERO);
+    let started = Instant::now();
+    let mut next_report = Duration::ZERO;
     let (leader, reservation) = loop {
         let attempt = match session::lock_for_task(context, &mut session, "prepare-stop") {
             Ok(()) => {

@@ -68,7 +68,8 @@ fn run(args: &RehearseArgs, context: &Context) -> Result<Exit, Failure> {
     let mut session = session::open(context)?;
     session.identity_files = args.identity.iter().map(|path| specs::expand_home(path)).collect();
     let screen = &context.screen;
-    let (is_human, style) = (screen.format == Format::Human, screen.style());
+    let is_human = screen.format == Format::Human;
+    let style = screen.style();
     let (plan, result) = runtime()?.block_on(async {
         let Planned { plan, live } = session::plan_rehearsal(context, &session).await?;
         if screen.verbose {

@@ -68,7 +68,8 @@ impl Command for RestoreArgs {
 fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
     let bump = args.bump_revision.map(|bump| format!("-bump-revision={bump}"));
     let identity_files: Vec<_> = args.identity.iter().map(|path| specs::expand_home(path)).collect();
-    let (identities, filter) = (again::identity_options(&identity_files), args.keys.filter());
+    let identities = again::identity_options(&identity_files);
+    let filter = args.keys.filter();
     let source = args.source.source();
     let switches = [(args.from_scratch, "-from-scratch"), (args.overwrite, "-overwrite")];
     let switches = switches.into_iter().filter(|(is_set, _)| *is_set).map(|(_, name)| name.to_owned());

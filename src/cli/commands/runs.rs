@@ -86,7 +86,8 @@ fn show(args: &ShowArgs, context: &Context) -> Result<Exit, Failure> {
     let record = RunRecord { again: Some(resume_command(context, &records, &recorded.id)), ..record(&recorded) };
     let run = recorded.run?;
     let unexpected = records.unexpected_lines(&run.id);
-    let (plan, journal) = (run.plan.as_ref().ok(), &run.journal);
+    let plan = run.plan.as_ref().ok();
+    let journal = &run.journal;
     context.screen.print(
         || history_json(&record, plan, (&journal.lines, journal.torn), unexpected.as_deref()),
         |style| history_text(&record, plan, (&journal.lines, journal.torn), unexpected.as_deref(), style),

@@ -225,7 +225,8 @@ fn migrate(args: &MigrateArgs, context: &Context) -> Result<Exit, Failure> {
         return refuse(format!("there is no local state in {}", from.display()), "name its directory with -source=DIR");
     }
     let migrated = runtime()?.block_on(records.migrate(&from)).map_err(failure_of)?;
-    let (to, screen) = (records.state.location(), &context.screen);
+    let to = records.state.location();
+    let screen = &context.screen;
     screen.print(|| migrated_json(&from, &to, &migrated), |style| migrated_text(&from, &to, &migrated, style));
     Ok(Exit::Success)
 }

@@ -53,11 +53,13 @@ fn run(args: &StatusArgs, context: &Context) -> Result<Exit, Failure> {
 fn run_fleet(options: &FleetOptions, context: &Context) -> Result<Exit, Failure> {
     let fleet = options.open(context)?;
     let driver = Driver::of_fleet(context, options, &fleet)?;
-    let (screen, progress) = (&context.screen, driver.progress(fleet.clusters.len()));
+    let screen = &context.screen;
+    let progress = driver.progress(fleet.clusters.len());
     let reports = pool::each(&fleet.clusters, driver.parallelism(READS), |selected| {
         let name = &selected.cluster.name;
         progress.start(name);
-        let (session, context) = (fleet.session(selected).with_short_timeout(), driver.context_of(name, &progress));
+        let session = fleet.session(selected).with_short_timeout();
+        let context = driver.context_of(name, &progress);
         let report = match driver.run(check(&context, &session)) {
             Ok(status) => {
                 let is_routine = status.is_healthy() && screen.format == Format::Human && !screen.verbose;

@@ -39,7 +39,8 @@ mod tests {
             let known = options_with_values(&places).into_iter().find(|(name, _)| *name == option.name);
             let known = known.map(|(_, value)| value);
             let is_path = |value: Option<&Value>| matches!(value, Some(Value::File | Value::Directory));
-            let (a_file, here) = (known == Some(&Value::File), option.value.as_ref());
+            let a_file = known == Some(&Value::File);
+            let here = option.value.as_ref();
             let offers_nothing = known.is_none() && is_switch(&places, &option.name);
             assert!(
                 known == here || a_file && is_path(here) || offers_nothing,

@@ -39,7 +39,8 @@ impl<'a> Driver<'a> {
         options: &FleetOptions,
         clusters: impl Iterator<Item = &'c Cluster>,
     ) -> Result<Self, Failure> {
-        let (wanted, allowed) = (options.parallelism.map(usize::from), max_parallelism(clusters));
+        let wanted = options.parallelism.map(usize::from);
+        let allowed = max_parallelism(clusters);
         if let Some(wanted) = wanted.filter(|wanted| *wanted > allowed) {
             return Err(Failure::Ruled {
                 rule: CommandRule::MachineFit,
@@ -117,7 +118,8 @@ fn erase_on_interrupt(runtime: &Runtime, screen: &Screen) -> Option<JoinHandle<(
         return None;
     }
     let _entered = runtime.enter();
-    let (mut interrupts, screen) = (signal(SignalKind::interrupt()).ok()?, screen.clone());
+    let mut interrupts = signal(SignalKind::interrupt()).ok()?;
+    let screen = screen.clone();
     Some(runtime.spawn(async move {
         if interrupts.recv().await.is_some() {
             screen.out.write(&format!("{}\n", screen.terminal.without_live_lines()));

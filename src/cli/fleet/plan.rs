@@ -35,11 +35,14 @@ pub(in crate::cli) fn make(
     selected_by: &FleetOptions,
     until: Option<Minor>,
 ) -> (FleetPlan, Vec<Report>) {
-    let (screen, progress) = (&driver.context.screen, driver.progress(fleet.clusters.len()));
+    let screen = &driver.context.screen;
+    let progress = driver.progress(fleet.clusters.len());
     let planned = pool::each(&fleet.clusters, driver.parallelism(READS), |selected| {
-        let (name, wave) = (&selected.cluster.name, selected.wave);
+        let name = &selected.cluster.name;
+        let wave = selected.wave;
         progress.start(name);
-        let (mut session, context) = (fleet.session(selected), driver.context_of(name, &progress));
+        let mut session = fleet.session(selected);
+        let context = driver.context_of(name, &progress);
         session.stop_at_minor(until);
         let (change, mut report) = match driver.run(make_one(&context, &mut session, wave, until)) {
             Ok((one, rehearsal)) => {
@@ -64,7 +67,8 @@ pub(in crate::cli) fn make(
     clusters.sort_by_key(|cluster| cluster.wave);
     reports.sort_by_key(|report| Wave(report.row.wave));
     let given = again::given(driver.context, &fleet.sensitive());
-    let (spec_dir, untold) = (driver.context.dir.clone(), given.untold);
+    let spec_dir = driver.context.dir.clone();
+    let untold = given.untold;
     (FleetPlan { clusters, given: [given.words, options(selected_by, until)].concat(), untold, spec_dir }, reports)
 }
 
@@ -85,7 +89,9 @@ async fn make_one(
     stopped?;
     let rehearsal = session.attach_rehearsal(&mut plan).map_err(failure_of)?;
     let given = again::given(context, &session.sensitive);
-    (plan.given, plan.untold, plan.spec_dir) = (given.words, given.untold, Some(context.dir.clone()));
+    plan.given = given.words;
+    plan.untold = given.untold;
+    plan.spec_dir = Some(context.dir.clone());
     Ok((ClusterPlan { wave, hosts, plan }, rehearsal))
 }
 

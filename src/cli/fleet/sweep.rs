@@ -47,9 +47,11 @@ pub(in crate::cli) fn sweep(
 ) -> Vec<Checked> {
     let screen = &driver.context.screen;
     let checks = pool::each(&fleet.clusters, driver.parallelism(READS), |selected| {
-        let (name, started) = (&selected.cluster.name, Instant::now());
+        let name = &selected.cluster.name;
+        let started = Instant::now();
         progress.start(name);
-        let (session, context) = (fleet.session(selected), driver.context_of(name, progress));
+        let session = fleet.session(selected);
+        let context = driver.context_of(name, progress);
         let stopped = async {
             match stop.cloned() {
                 Some(mut stop) => drop(stop.wait_for(Option::is_some).await),

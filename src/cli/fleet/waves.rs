@@ -43,7 +43,8 @@ pub(in crate::cli) fn apply(
                 (Verdict::Unfinished, Report::of_failure(name, failure, &context, &[]))
             }
         };
-        (report.row.wave, report.row.version) = (cluster.wave.0, Row::of_plan(&cluster.plan).version);
+        report.row.wave = cluster.wave.0;
+        report.row.version = Row::of_plan(&cluster.plan).version;
         (verdict, report.finished(&progress, screen))
     };
     let skip = |cluster: &ClusterPlan, why| {
@@ -74,7 +75,8 @@ fn run_one(
     plan: &Plan,
     signals: &Signals,
 ) -> (Verdict, Report) {
-    let (started, mut has_begun) = (Instant::now(), false);
+    let started = Instant::now();
+    let mut has_begun = false;
     session.lock_wait.stop = Some(signals.stop());
     let ending = driver.run(async {
         session::lock_for_run(context, &mut session, "apply")?;

@@ -90,7 +90,8 @@ fn a_dropped_link_shows_only_in_the_dials() {
 #[test]
 fn the_member_that_disagrees_with_most_about_a_ca_is_blamed() {
     let ca = |name| Certificate::all_in(&new_ca(name, std::time::Duration::from_secs(60), NOW).unwrap().certificate);
-    let (ours, theirs) = (ca("ours"), ca("theirs"));
+    let ours = ca("ours");
+    let theirs = ca("theirs");
     let secured = ["m1", "m2", "m3"].into_iter().fold(cluster(), |situation, name| {
         let files = ["peer-cert-file", "peer-trusted-ca-file"].map(|option| certificate(option, &[]));
         let files = files.map(|file| crate::facts::inventory::CertificateFacts { ip_addresses: Vec::new(), ..file });

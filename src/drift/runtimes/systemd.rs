@@ -66,7 +66,8 @@ fn in_unit(systemd: &Systemd, member: &SurveyedMember<'_>) -> Judged {
 }
 
 fn unit_unchanged(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged {
-    let (unit, before) = (unit(member)?, baseline::known(input, member)?);
+    let unit = unit(member)?;
+    let before = baseline::known(input, member)?;
     let (Some(then), Some(now)) = (before.unit_sha256, unit.sha256) else {
         return Err(NotMade::unknown("its unit file cannot be read"));
     };

@@ -10,7 +10,8 @@ fn names(drift: &Drift) -> Vec<(Check, Option<String>)> {
 #[test]
 fn no_check_disappears_with_its_source() {
     let mut whole = scenario(healthy("3.5.37")).policy(|policy| policy.compare_small = Toggle::Off);
-    (whole.memory.log_until, whole.memory.log_damage) = (Some(Ok(now())), Some(Vec::new()));
+    whole.memory.log_until = Some(Ok(now()));
+    whole.memory.log_damage = Some(Vec::new());
     assert!(whole.drift().is_clear(), "{}", drift_text(&whole.drift(), Style::plain(100)));
     let on_hosts = |cut: &dyn Fn(Situation) -> Situation| DriftScenario {
         situation: cut(whole.situation.clone()),

@@ -254,7 +254,8 @@ async fn disabling_authentication_drops_the_token() {
 async fn v2_member(state: Arc<Mutex<Vec<Option<String>>>>) -> u16 {
     let wanted = format!("Basic {}", base64::engine::general_purpose::STANDARD.encode(format!("root:{PASSWORD}")));
     serve(move |stream: TcpStream| {
-        let (state, wanted) = (state.clone(), wanted.clone());
+        let state = state.clone();
+        let wanted = wanted.clone();
         async move {
             let service = hyper::service::service_fn(move |request: Request<Incoming>| {
                 let given = request.headers().get("authorization").map(|text| text.to_str().unwrap().to_owned());

@@ -52,7 +52,8 @@ async fn logs_in(version: &str, hash_kv: bool, snapshots: Snapshots) {
     let port = member.setup.client_port;
     let as_user = |user: &str, password: &str| {
         let login = Login { user: user.to_owned(), password: password.to_owned(), new_password: None };
-        let (dial, deadline) = (crate::etcd::testing::dialer(port), Duration::from_secs(10));
+        let dial = crate::etcd::testing::dialer(port);
+        let deadline = Duration::from_secs(10);
         Client::new(Endpoint {
             label: "m1".to_owned(),
             dial,

@@ -293,7 +293,9 @@ async fn client_reconnects_after_a_restart() {
 async fn speaks_tls(version: &str, has_v3: bool) {
     let release = release(version);
     let file = |name: &str| format!("{}/src/etcd/testdata/{name}", env!("CARGO_MANIFEST_DIR"));
-    let (cert, key, ca) = (file("server.pem"), file("server.key"), file("ca.pem"));
+    let cert = file("server.pem");
+    let key = file("server.key");
+    let ca = file("ca.pem");
     let options =
         ["--cert-file", &cert, "--key-file", &key, "--trusted-ca-file", &ca, "--client-cert-auth"].map(String::from);
     let options: Vec<_> = options.iter().map(String::as_str).collect();

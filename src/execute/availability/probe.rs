@@ -307,7 +307,9 @@ impl MemberProbe {
     async fn run(mut self) {
         let mut ticks = interval_at(tokio::time::Instant::now() + self.pause.mul_f64(self.turn), self.pause);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
-        let (mut failures, mut denials, mut is_throttled) = (0, 0, false);
+        let mut failures = 0;
+        let mut denials = 0;
+        let mut is_throttled = false;
         while self.shared.denied.borrow().is_none() {
             ticks.tick().await;
             if self.is_costly() && !std::mem::replace(&mut is_throttled, true) {

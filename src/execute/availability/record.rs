@@ -63,7 +63,8 @@ impl Tally {
         let Some(last) = last else { return };
         let gap = now.saturating_sub(last);
         if gap > self.stall {
-            (self.stall, self.stalled_at) = (gap, Some(last));
+            self.stall = gap;
+            self.stalled_at = Some(last);
         }
     }
 
@@ -142,7 +143,8 @@ impl Record {
         for (name, member) in &mut self.members {
             member.is_left_out = !voters.contains(name);
             if member.is_left_out {
-                (member.last, member.took) = (None, None);
+                member.last = None;
+                member.took = None;
             }
         }
     }

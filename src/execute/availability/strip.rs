@@ -75,7 +75,8 @@ impl RunStrip {
         while index(to, self.cell) >= MAX_CELLS {
             self.fold();
         }
-        let (from, to) = (index(from, self.cell), index(to, self.cell));
+        let from = index(from, self.cell);
+        let to = index(to, self.cell);
         if self.marks.len() <= to {
             self.marks.resize(to + 1, Mark::NotAsked);
         }
@@ -113,7 +114,8 @@ pub struct RecentStrip {
 
 impl RecentStrip {
     pub fn note(&mut self, mark: Mark, from: Duration, to: Duration) {
-        let (from, to) = (index(from, LIVE_CELL), index(to, LIVE_CELL));
+        let from = index(from, LIVE_CELL);
+        let to = index(to, LIVE_CELL);
         self.advance_to(to);
         for place in from.max(self.first)..=to {
             if let Some(cell) = self.marks.get_mut(place.saturating_sub(self.first)) {

@@ -184,13 +184,17 @@ proptest! {
     #[test]
     fn statistics_are_consistent(tries in prop::collection::vec((1usize..=3, any::<bool>(), 1u64..900), 1..300)) {
         let mut record = record(None);
-        let (mut now, mut successes, mut last, mut longest) = (0, 0, None, 0);
+        let mut now = 0;
+        let mut successes = 0;
+        let mut last = None;
+        let mut longest = 0;
         for (member, is_answer, later) in &tries {
             advance(&mut record, now, now + later);
             now += later;
             if *is_answer {
                 longest = longest.max(last.map_or(0, |last| now - last));
-                (last, successes) = (Some(now), successes + 1);
+                last = Some(now);
+                successes = successes + 1;
                 answered(&mut record, *member, now);
             } else {
                 failed(&mut record, *member, now);
@@ -211,7 +215,9 @@ proptest! {
 
     #[test]
     fn a_strip_is_bounded_and_forgets_no_failure(spans in prop::collection::vec((0u64..20_000, 0u64..5_000), 1..400)) {
-        let (mut whole, mut recent, mut now) = (RunStrip::default(), RecentStrip::default(), 0);
+        let mut whole = RunStrip::default();
+        let mut recent = RecentStrip::default();
+        let mut now = 0;
         for (pause, took) in spans {
             now += pause;
             whole.note(Mark::Failed, ms(now), ms(now + took));

@@ -100,8 +100,10 @@ impl<'a> Performer<'a> {
     pub fn begin_flush(&mut self) {
         for (name, point) in std::mem::take(&mut self.unflushed) {
             let Ok(member) = self.world.member(&name) else { continue };
-            let (flush, seal) = (member.host.flush_rollback_point(&point), member.host.seal_rollback_point(&point));
-            let (busy_disk, is_large) = (self.busy_disk.clone(), rollback_point::is_large(self.plan));
+            let flush = member.host.flush_rollback_point(&point);
+            let seal = member.host.seal_rollback_point(&point);
+            let busy_disk = self.busy_disk.clone();
+            let is_large = rollback_point::is_large(self.plan);
             self.flushing.push(self.world.clock.spawn(Box::pin(async move {
                 let one_at_a_time = busy_disk.lock().await;
                 if let Err(error) = flush.await {
@@ -146,7 +148,8 @@ impl<'a> Performer<'a> {
         for name in std::mem::take(&mut self.prepared).into_keys() {
             let Ok(member) = self.world.member(&name) else { continue };
             if let Err(error) = member.runtime.installer().discard_swap(&member.site.binary).await {
-                let (binary, error) = (&member.site.binary, error.with_inline_hints());
+                let binary = &member.site.binary;
+                let error = error.with_inline_hints();
                 self.notice(format!("cannot remove the new binary that was staged next to {binary}: {error}"));
             }
             for edit in settings::changes(self.plan, &name).flat_map(|change| &change.files) {
@@ -247,7 +250,9 @@ impl<'a> Performer<'a> {
         size: Bytes,
         timeout: Duration,
     ) -> impl Fn(Bytes) + Send + Sync + use<'a> {
-        let (events, member, what) = (self.events, member.clone(), what.to_owned());
+        let events = self.events;
+        let member = member.clone();
+        let what = what.to_owned();
         move |done| {
             events(Event::Progress {
                 step,

@@ -57,7 +57,8 @@ impl Performer<'_> {
             let sent: Vec<Sent> = staged.iter().map(|program| program.sent).collect();
             Ok::<_, ExecuteError>((sent, fingerprints, preflighted))
         });
-        let (mut bytes, mut already_there) = (0, 0);
+        let mut bytes = 0;
+        let mut already_there = 0;
         let mut preflighted = BTreeMap::new();
         let mut fingerprints = BTreeMap::new();
         for host in join_all(each).await {

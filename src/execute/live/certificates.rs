@@ -78,7 +78,8 @@ impl World {
         wanted: &Certification,
     ) -> Result<(), ExecuteError> {
         let Some(authorities) = &self.authority else { return Ok(()) };
-        let (host, account) = (&self.member(name)?.host, wanted.user.as_deref().map(|user| (user, home)));
+        let host = &self.member(name)?.host;
+        let account = wanted.user.as_deref().map(|user| (user, home));
         let issued = self.issued_for(authorities, name, wanted).await?;
         let mut written = Vec::new();
         for (option, side, purpose) in TLS_OPTIONS {

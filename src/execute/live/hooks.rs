@@ -117,10 +117,12 @@ impl Before {
         let host = world.observe_host(name).await?;
         let was_disabled = is_disabled(&host);
         let facts = host.member.ok_or_else(missing)?;
-        let (member, binary) = (world.member(name)?, &facts.binary);
+        let member = world.member(name)?;
+        let binary = &facts.binary;
         let saved_binary = match (binary.sha256, &binary.version) {
             (Some(digest), Some(version)) if !world.cluster.runtime.uses_images() => {
-                let (runtime, store) = (member_runtime(&member.host, &member.site), world.cluster.runtime.store());
+                let runtime = member_runtime(&member.host, &member.site);
+                let store = world.cluster.runtime.store();
                 runtime.installer().keep_binary(&binary.path, digest, &store, version).await.ok().map(|kept| kept.path)
             }
             _ => None,
@@ -154,7 +156,8 @@ impl Before {
         }
         let is_started_unattended = turn.plan.is_unattended && point == HookPoint::WhileStopped;
         let unreviewed = self.find_unreviewed_change(&host).filter(|_| is_started_unattended);
-        let (old, new) = (&self.facts.binary, &after.binary);
+        let old = &self.facts.binary;
+        let new = &after.binary;
         if (&old.path, old.sha256) == (&new.path, new.sha256) {
             return unreviewed;
         }
@@ -183,7 +186,8 @@ impl Before {
 
     /// Returns `None` if that fails, or if the new binary already runs and may have changed the data.
     async fn reinstall_binary(&self, world: &World, name: &MemberName, after: &HostFacts) -> Option<()> {
-        let (old, new) = (&self.facts.binary, &after.member.as_ref()?.binary);
+        let old = &self.facts.binary;
+        let new = &after.member.as_ref()?.binary;
         let runs_new =
             after.processes.iter().any(|process| process.is_declared_member && process.exe_sha256 != old.sha256);
         if runs_new || old.path != new.path {
@@ -217,7 +221,8 @@ fn changed_options(before: &MemberFacts, after: &MemberFacts) -> Vec<String> {
             .map(|option| (option.name.clone(), option.value.clone()))
             .collect()
     };
-    let (before, after) = (at_next_start(before), at_next_start(after));
+    let before = at_next_start(before);
+    let after = at_next_start(after);
     let mut names: Vec<String> = before.symmetric_difference(&after).map(|(name, _)| name.clone()).collect();
     names.dedup();
     names

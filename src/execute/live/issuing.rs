@@ -133,7 +133,8 @@ impl World {
             else {
                 continue;
             };
-            let (authority, hosts) = (side.authority(authorities), self.hosts_for(name, wanted, side).await?);
+            let authority = side.authority(authorities);
+            let hosts = self.hosts_for(name, wanted, side).await?;
             let failed = |error: PkiError| failure(name, path, error);
             // Several options may name one file, which then needs the names of all.
             if let Some(earlier) = all.iter_mut().find(|earlier| earlier.path == *path) {

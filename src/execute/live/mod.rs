@@ -184,9 +184,11 @@ impl World {
 impl Turn<'_> {
     /// Awaits `work`, and reports what it is waiting for meanwhile.
     async fn wait_for<T>(&self, what: String, timeout: Duration, work: impl Future<Output = T>) -> T {
-        let (clock, started): (&dyn Clock, _) = (&SystemClock, std::time::Instant::now());
+        let clock: &dyn Clock = &SystemClock;
+        let started = std::time::Instant::now();
         let report = || {
-            let (waited_ms, bound_ms) = (millis(started.elapsed()), millis(timeout));
+            let waited_ms = millis(started.elapsed());
+            let bound_ms = millis(timeout);
             (self.events)(Event::Waiting {
                 step: self.step,
                 for_what: vec![what.clone()],

@@ -32,8 +32,8 @@ pub(super) async fn connect(world: &World, from: &MemberName, url: &str) -> Resu
             ["peer-client-key-file", "peer-key-file"],
         ];
         let [Some(ca), Some(cert), Some(key)] = files.map(path) else { return Ok(()) };
-        let (ca_pem, cert_pem) =
-            (Some(read_certificates(host, &ca).await?), Some(read_certificates(host, &cert).await?));
+        let ca_pem = Some(read_certificates(host, &ca).await?);
+        let cert_pem = Some(read_certificates(host, &cert).await?);
         tls = Some(TlsAccess {
             ca_pem,
             cert_pem,
@@ -42,9 +42,12 @@ pub(super) async fn connect(world: &World, from: &MemberName, url: &str) -> Resu
             server_name: address.to_owned(),
         });
     }
-    let (host, address, deadline) = (host.clone(), address.to_owned(), client.deadline());
+    let host = host.clone();
+    let address = address.to_owned();
+    let deadline = client.deadline();
     let dial: Dialer = Arc::new(move || {
-        let (host, address) = (host.clone(), address.clone());
+        let host = host.clone();
+        let address = address.clone();
         Box::pin(async move { host.dial(&address, port, deadline).await.map_err(std::io::Error::other) })
     });
     let peer =

@@ -50,7 +50,8 @@ pub(super) async fn await_gates(
     gates: &[Gate],
     timeout: Duration,
 ) -> Result<Option<MemberName>, String> {
-    let (environment, started) = (environment(world), Instant::now());
+    let environment = environment(world);
+    let started = Instant::now();
     let mut observer = Observer::new(&environment);
     loop {
         let observation = observer.observation(gates, true).await;

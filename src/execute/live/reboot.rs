@@ -21,7 +21,8 @@ const MAX_BOOT_WAIT: Duration = Duration::from_secs(120);
 const MAX_BUSY_WAIT: Duration = Duration::from_secs(60);
 
 pub(super) async fn reboot(world: &World, turn: &Turn<'_>, reboot: &Reboot) -> Performed {
-    let (name, host) = (turn.member, &world.member(turn.member)?.host);
+    let name = turn.member;
+    let host = &world.member(turn.member)?.host;
     // A hook may have changed the host since the plan checked it.
     let next_boot = boot::check(host, &world.cluster.runtime_of(name), &world.observe_host(name).await?).await?;
     if let Some(obstacle) = next_boot.obstacles.iter().find(|obstacle| !obstacle.is_temporary()) {
@@ -98,7 +99,8 @@ async fn timed_out(host: &Host, name: &MemberName, reboot: &Reboot) -> EffectRes
 
 pub(super) async fn await_neighbors(world: &World, turn: &Turn<'_>, neighbors: &[Neighbor]) -> Performed {
     for neighbor in neighbors {
-        let (other, cluster) = (world_of(world, neighbor)?, &neighbor.cluster);
+        let other = world_of(world, neighbor)?;
+        let cluster = &neighbor.cluster;
         let timeout = other.cluster.rollout.ready_timeout.duration();
         let healthy = await_gates(other, &neighbor.stop.gates, timeout);
         if let Err(why) = turn.wait_for(format!("cluster {cluster} to be healthy again"), timeout, healthy).await {

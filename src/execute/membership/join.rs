@@ -19,8 +19,11 @@ const LOG_LINES: u32 = 20;
 
 impl Task<'_, '_> {
     pub(super) async fn trial(&self, trial: &Trial, observer: &mut Observer<'_>) -> Performed {
-        let (member, name, performer) = (self.member()?, self.name, self.performer);
-        let (timeout, create) = (performer.world.cluster.rollout.ready_timeout, performer.plan.creation_of(name));
+        let member = self.member()?;
+        let name = self.name;
+        let performer = self.performer;
+        let timeout = performer.world.cluster.rollout.ready_timeout;
+        let create = performer.plan.creation_of(name);
         let creates = create.filter(|_| trial.program.is_some() && member.facts.is_none());
         if let Some((certificates, create)) = performer.world.certificates.zip(creates) {
             certificates.provision(performer.run, create).await?;
@@ -48,7 +51,8 @@ impl Task<'_, '_> {
     }
 
     async fn try_start(&self, trial: &Trial) -> Result<TrialOutcome, ExecuteError> {
-        let (member, timeout) = (self.member()?, self.performer.world.cluster.rollout.ready_timeout.duration());
+        let member = self.member()?;
+        let timeout = self.performer.world.cluster.rollout.ready_timeout.duration();
         Ok(match &trial.program {
             Some(program) => member.host.try_program(member.site, (trial, program), timeout).await?,
             None => member.runtime.try_start(trial, timeout).await?,
@@ -138,8 +142,10 @@ impl Task<'_, '_> {
         launch: impl Future<Output = Result<StartOutcome, RuntimeError>>,
         mut is_ready: impl AsyncFnMut() -> bool,
     ) -> Performed {
-        let (member, world) = (self.member()?, self.performer.world);
-        let (started, timeout) = (world.clock.stopwatch(), world.cluster.rollout.ready_timeout.duration());
+        let member = self.member()?;
+        let world = self.performer.world;
+        let started = world.clock.stopwatch();
+        let timeout = world.cluster.rollout.ready_timeout.duration();
         (self.performer.events)(Event::slow_operation(self.step.id, format!("starting {}", self.name), Some(timeout)));
         let start = async {
             let (cursor, outcome) = join(member.runtime.log_cursor(), launch).await;
@@ -172,7 +178,8 @@ impl Task<'_, '_> {
 
     /// Returns the failure of a member that was started, with what it has logged since `cursor`.
     pub(super) async fn not_serving(&self, has_exited: bool, waited: Duration, cursor: Option<LogCursor>) -> Performed {
-        let (name, runtime) = (self.name, &self.member()?.runtime);
+        let name = self.name;
+        let runtime = &self.member()?.runtime;
         let log = match cursor {
             Some(cursor) => runtime.log_lines_since(&cursor, LOG_LINES).await.map(|log| log.lines).unwrap_or_default(),
             None => Vec::new(),
@@ -186,10 +193,12 @@ impl Task<'_, '_> {
 
     pub(super) async fn promote(&self, joining: &Joining, observer: &mut Observer<'_>) -> Performed {
         let world = self.performer.world;
-        let (started, within) = (world.clock.stopwatch(), world.cluster.rollout.catch_up_timeout);
+        let started = world.clock.stopwatch();
+        let within = world.cluster.rollout.catch_up_timeout;
         let what = format!("waiting for {} to catch up", self.name);
         (self.performer.events)(Event::slow_operation(self.step.id, what, Some(within.duration())));
-        let (mut process, mut cursor) = (None, None);
+        let mut process = None;
+        let mut cursor = None;
         let id = loop {
             let observation = observer.observation(&[], false).await;
             let is_ready = self.has_caught_up(&observation).await?;

@@ -93,8 +93,10 @@ async fn check(
     (name, urls): (&MemberName, &[String]),
     peers: &[MemberName],
 ) -> Result<(), ExecuteError> {
-    let (world, member) = (performer.world, performer.world.member(name)?);
-    let (started, timeout) = (world.clock.stopwatch(), world.cluster.rollout.ready_timeout.duration());
+    let world = performer.world;
+    let member = performer.world.member(name)?;
+    let started = world.clock.stopwatch();
+    let timeout = world.cluster.rollout.ready_timeout.duration();
     let is_hidden = |url: &str| member.facts.and_then(|facts| facts.container.as_ref()).is_some_and(|it| it.hides(url));
     for from in peers.iter().filter(|peer| *peer != name) {
         for url in urls.iter().filter(|url| !is_hidden(url)) {

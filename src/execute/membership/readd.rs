@@ -55,7 +55,8 @@ impl<'t, 'w> Readd<'t, 'w> {
     /// Waits until all other members are healthy and have a leader. They must form a cluster without this member, and
     /// all of them are needed once it is added again.
     async fn wait_for_peers(&self, observer: &mut Observer<'_>) -> Result<GateObservation, ExecuteError> {
-        let (gates, name) = (self.task.peers_serve(), self.task.name);
+        let gates = self.task.peers_serve();
+        let name = self.task.name;
         let observation = self.task.wait_for(|it| blocked_by(&gates, it, Duration::ZERO), observer).await?;
         if !is_cluster_version_pinned(self.marker, name, &observation) {
             return Err(ExecuteError::NotHeldBack { member: name.clone(), minor: self.marker.to.minor() });
@@ -90,7 +91,8 @@ impl<'t, 'w> Readd<'t, 'w> {
 
     /// Adds the member again with the same peer URLs.
     pub async fn join(&self, observer: &mut Observer<'_>) -> Performed {
-        let (observation, urls) = (self.wait_for_peers(observer).await?, &self.before.peer_urls);
+        let observation = self.wait_for_peers(observer).await?;
+        let urls = &self.before.peer_urls;
         let is_new = |list: &[ListedMember]| find(list, urls).is_some_and(|entry| entry.id != self.before.id);
         let mut lists = observation.responding().filter(|(name, _)| *name != self.task.name);
         // An earlier run may have started it, so that its entry has a name.
@@ -110,7 +112,8 @@ impl<'t, 'w> Readd<'t, 'w> {
 
     /// Starts the member so that it joins the cluster. The marker file is removed once it responds under its new ID.
     pub async fn start(&self, observer: &mut Observer<'_>) -> Performed {
-        let (runtime, world) = (&self.task.member()?.runtime, self.task.performer.world);
+        let runtime = &self.task.member()?.runtime;
+        let world = self.task.performer.world;
         let observation = observer.observation(&[], false).await;
         let mut result = skipped("it is already running as a new member");
         if !self.has_joined(&observation) {
@@ -140,7 +143,8 @@ impl<'t, 'w> Readd<'t, 'w> {
     /// Returns the one-time flags that make the member join. Its name and peer URLs are in the member list only once it
     /// has published them, and its configured values may be older than the cluster's.
     fn arguments(&self, observation: &GateObservation) -> Vec<String> {
-        let (name, own) = (self.task.name, &self.before.peer_urls);
+        let name = self.task.name;
+        let own = &self.before.peer_urls;
         let lists = observation.responding().filter(|(other, _)| *other != name).map(|(_, facts)| &facts.members);
         let list = lists.max_by_key(|members| members.len()).map(|members| members.as_slice()).unwrap_or_default();
         let others = list.iter().filter(|listed| !listed.peer_urls.iter().any(|url| own.contains(url)));

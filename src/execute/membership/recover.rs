@@ -40,7 +40,8 @@ impl Task<'_, '_> {
     }
 
     pub(super) async fn copy_data(&self, size: Bytes) -> Performed {
-        let (member, performer) = (self.member()?, self.performer);
+        let member = self.member()?;
+        let performer = self.performer;
         let basis = &performer.plan.basis;
         let own = basis.members.get(self.name);
         let listed = basis.member_list.iter().find(|listed| listed.name == self.name.as_str());
@@ -90,7 +91,8 @@ impl Task<'_, '_> {
     }
 
     async fn start_alone(&self, arguments: &[String], observer: &mut Observer<'_>) -> Result<Forced, ExecuteError> {
-        let (member, world) = (self.member()?, self.performer.world);
+        let member = self.member()?;
+        let world = self.performer.world;
         // A reboot may have started it again.
         self.stop(observer).await?;
         let paths = DataPaths { data: &member.site.data_dir, wal: member.site.wal_dir.as_deref() };
@@ -103,7 +105,8 @@ impl Task<'_, '_> {
         if let Err(error) = stale_voters::correct_snapshot(self.performer, self.name).await {
             return Ok(Forced::NotStarted(EffectResult::from_error(&error, Vec::new())));
         }
-        let (started, timeout) = (world.clock.stopwatch(), world.cluster.rollout.ready_timeout.duration());
+        let started = world.clock.stopwatch();
+        let timeout = world.cluster.rollout.ready_timeout.duration();
         let what = format!("starting {} as a cluster of one", self.name);
         (self.performer.events)(Event::slow_operation(self.step.id, what, Some(timeout)));
         let cursor = member.runtime.log_cursor().await.ok();
@@ -117,7 +120,8 @@ impl Task<'_, '_> {
             }
             Err(error) => return Err(error.into()),
         };
-        let (mut process, mut has_served) = (None, false);
+        let mut process = None;
+        let mut has_served = false;
         loop {
             let observation = observer.observation(&[], false).await;
             let facts = observation.members.get(self.name).and_then(|observed| observed.known());
@@ -146,7 +150,8 @@ impl Task<'_, '_> {
 
     /// Ends any restart loop, and returns the survivor to the copy of its data if it has one.
     async fn revert(&self, has_copy: bool, observer: &mut Observer<'_>) -> Result<(), ExecuteError> {
-        let (member, performer) = (self.member()?, self.performer);
+        let member = self.member()?;
+        let performer = self.performer;
         // A reboot must not start it between two renames, or on a log that may be rewritten.
         member.runtime.disable().await?;
         self.stop(observer).await?;

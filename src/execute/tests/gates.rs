@@ -402,7 +402,8 @@ fn readding_m1() -> Replacement {
 
 #[test]
 fn readding_requires_another_member_on_the_older_minor() {
-    let (m1, replacement) = (name("m1"), readding_m1());
+    let m1 = name("m1");
+    let replacement = readding_m1();
     let mut observed = observation();
     // Without m1, all remaining members run 3.2.
     assert!(!is_cluster_version_pinned(&replacement, &m1, &observed));

@@ -91,7 +91,8 @@ impl MemberFacts {
             let effective = effective.filter(|option| !BOOTSTRAP_OPTIONS.contains(&option.name.as_str()));
             effective.map(|option| format!("{}={}", option.name, option.value)).collect()
         };
-        let (now, next) = (set(&self.options), set(&self.next_start.as_ref()?.options));
+        let now = set(&self.options);
+        let next = set(&self.next_start.as_ref()?.options);
         let difference = |one: &BTreeSet<String>, other: &BTreeSet<String>| {
             let only: Vec<&str> = one.difference(other).map(String::as_str).collect();
             if only.is_empty() { "nothing".to_owned() } else { only.join(", ") }

@@ -215,7 +215,8 @@ fn exactly_one_contender_gets_the_lock() {
         dead.child.wait().unwrap();
         let contenders: Vec<_> = (0..8)
             .map(|number| {
-                let (script, path) = (script.to_owned(), dir.path().to_owned());
+                let script = script.to_owned();
+                let path = dir.path().to_owned();
                 std::thread::spawn(move || {
                     Scripted::start(&["sh"], &script, &path, &format!("number {number}"), "60").unwrap()
                 })

@@ -14,8 +14,10 @@ enum Section {
 
 pub fn parse(text: &str) -> Result<AnsibleInventory, InventoryError> {
     let mut inventory = AnsibleInventory::default();
-    let (mut group, mut section) = (UNGROUPED, Section::Hosts);
-    let (mut declared, mut references) = (BTreeSet::from([ALL, UNGROUPED]), Vec::new());
+    let mut group = UNGROUPED;
+    let mut section = Section::Hosts;
+    let mut declared = BTreeSet::from([ALL, UNGROUPED]);
+    let mut references = Vec::new();
     for (line, number) in text.lines().map(str::trim).zip(1..) {
         let error = |reason: String| InventoryError::at(number, reason);
         if line.is_empty() || line.starts_with(['#', ';']) {
@@ -79,7 +81,9 @@ fn add_hosts(inventory: &mut AnsibleInventory, group: &str, line: &str) -> Resul
 
 /// Splits a line as Python's `shlex` does, where `#` starts a comment even inside a word.
 pub fn words(line: &str) -> Option<Vec<String>> {
-    let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None);
+    let mut words = Vec::new();
+    let mut word = None::<String>;
+    let mut quote = None;
     let mut chars = line.chars().peekable();
     while let Some(c) = chars.next() {
         match (quote, c) {

@@ -121,7 +121,9 @@ impl AnsibleInventory {
             };
             return Err(InventoryError::new(format!("there is no group {}; {hint}", quoted(name))));
         };
-        let (mut hosts, mut seen_hosts, mut seen_groups) = (Vec::new(), BTreeSet::new(), BTreeSet::new());
+        let mut hosts = Vec::new();
+        let mut seen_hosts = BTreeSet::new();
+        let mut seen_groups = BTreeSet::new();
         let mut pending = std::collections::VecDeque::from([group]);
         while let Some(group) = pending.pop_front() {
             hosts.extend(group.hosts.iter().map(String::as_str).filter(|host| seen_hosts.insert(*host)));
@@ -138,7 +140,8 @@ impl AnsibleInventory {
     pub fn groups_of(&self, host: &str) -> Result<Vec<&str>, InventoryError> {
         // A group's depth is the length of the longest chain of parents above it.
         let mut depths: BTreeMap<&str, usize> = BTreeMap::new();
-        let (mut level, mut levels) = (BTreeSet::from([ALL]), Vec::new());
+        let mut level = BTreeSet::from([ALL]);
+        let mut levels = Vec::new();
         while let Some(first) = level.first() {
             if levels.len() > MAX_DEPTH {
                 return Err(InventoryError::new(format!("the groups above {} contain each other", quoted(first))));

@@ -49,6 +49,7 @@ fn range(bounds: &str) -> Option<Vec<String>> {
     if width > 0 && last.len() != width {
         return None;
     }
-    let (first, last): (u64, u64) = (if first.is_empty() { 0 } else { first.parse().ok()? }, last.parse().ok()?);
+    let first: u64 = if first.is_empty() { 0 } else { first.parse().ok()? };
+    let last: u64 = last.parse().ok()?;
     Some((first..=last).step_by(step).take(MAX_HOSTS + 1).map(|number| format!("{number:0width$}")).collect())
 }

@@ -60,7 +60,8 @@ impl Host<'_> {
         target.sudo = !overrides.sudo && self.uses_sudo()?;
         let is_set = |name: &&str| self.variables.get(*name).is_some_and(|value| *value != Variable::Null);
         let passwords = ["ansible_password", "ansible_ssh_pass", "ansible_become_password", "ansible_become_pass"];
-        let (mut ignored, mut config_file) = (passwords.into_iter().filter(is_set).collect::<Vec<_>>(), None);
+        let mut ignored = passwords.into_iter().filter(is_set).collect::<Vec<_>>();
+        let mut config_file = None;
         for name in ["ansible_ssh_args", "ansible_ssh_common_args", "ansible_ssh_extra_args"].into_iter().filter(is_set)
         {
             match self.get(&[name]).ok().flatten().and_then(|text| ini::words(&text)).as_deref() {

@@ -93,7 +93,8 @@ fn entries(node: &Node) -> Result<Vec<(&str, &Node)>, InventoryError> {
         _ if node.is_null() => return Ok(Vec::new()),
         _ => return Err(node.error("expected a map of NAME: VALUE").into()),
     };
-    let (mut merged, mut own) = (Vec::new(), Vec::new());
+    let mut merged = Vec::new();
+    let mut own = Vec::new();
     for (key, value) in pairs {
         match (key.plain(), &value.kind) {
             (Some("<<"), NodeKind::List(maps)) => {

@@ -69,8 +69,10 @@ fn options_in_help(etcd: &Path) -> BTreeSet<String> {
 fn the_parser_agrees(text: &str) {
     let release = testing::release(text);
     let etcd: PathBuf = release.join("etcd");
-    let (knowledge, version) = (knowledge(), super::version(text));
-    let (mut accepted, mut absent) = (Vec::new(), BTreeSet::new());
+    let knowledge = knowledge();
+    let version = super::version(text);
+    let mut accepted = Vec::new();
+    let mut absent = BTreeSet::new();
     for flag in knowledge.flags().iter().filter(|flag| !["version", "help", "h"].contains(&flag.name.as_str())) {
         match flag.state(&version) {
             FlagState::Absent { .. } | FlagState::Unknown => {

@@ -50,7 +50,8 @@ async fn config_rules_match_the_binary(text: &str) {
         let probe = by_argument.client();
         assert!(!serves(&mut by_argument, &probe).await, "{text} serves with --{option}={value}: {name}");
 
-        let (port, peer) = (free_port(), free_port());
+        let port = free_port();
+        let peer = free_port();
         let dir = tempfile::tempdir().unwrap();
         let lines = [
             ("name", "m".to_owned()),

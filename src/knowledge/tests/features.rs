@@ -38,13 +38,15 @@ fn is_implemented<T>(response: Result<T, EtcdError>) -> bool {
 
 async fn features_match_the_data(text: &str) {
     let release = release(text);
-    let (version, knowledge) = (version(text), knowledge());
+    let version = version(text);
+    let knowledge = knowledge();
     let features = knowledge.features(&version);
     // Enable the v2 API if it is off by default, because its features cannot be observed otherwise.
     let needs_enable_v2 = features.has(Feature::V2Api) && !features.has(Feature::V2ApiByDefault);
     let with_v2: &[&str] = if needs_enable_v2 { &["--enable-v2=true"] } else { &[] };
     let member = RealMember::start(&release, with_v2).await;
-    let (client, port) = (member.client(), member.setup.client_port);
+    let client = member.client();
+    let port = member.setup.client_port;
     let status = client.status().await;
     let path = async |path: &str| get(port, path).await.0 == 200;
     let mut observed = vec![

@@ -175,7 +175,9 @@ fn a_missing_directory_is_an_error() {
 #[test]
 fn a_new_minor_version_needs_only_a_data_file() {
     const FILE: &str = "rungs/3.7-3.8.hcl";
-    let (text, alpha, last) = (built_in(FILE), version("3.8.0-alpha.0"), Minor::new(3, 7));
+    let text = built_in(FILE);
+    let alpha = version("3.8.0-alpha.0");
+    let last = Minor::new(3, 7);
     let without = load_with(&[(FILE, "")]).unwrap();
     assert_eq!(without.minors().last(), Some(&last));
     assert_eq!(without.release_status(&alpha), ReleaseStatus::UnknownMinor { newest: last });

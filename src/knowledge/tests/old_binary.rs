@@ -10,8 +10,10 @@ const CLUSTER_VERSION_TIMEOUT: Duration = Duration::from_secs(30);
 const EXIT_TIMEOUT: Duration = Duration::from_secs(30);
 
 async fn the_old_binary_matches_the_rollback_rule(from: &str, to: &str) {
-    let (old, new) = (release(from), release(to));
-    let (from, to) = (version(from), version(to));
+    let old = release(from);
+    let new = release(to);
+    let from = version(from);
+    let to = version(to);
     let knowledge = knowledge();
     let rung = knowledge.rung(from.minor(), to.minor()).unwrap();
     let mut member = RealMember::start(&new, &[]).await;

@@ -28,7 +28,8 @@ fn cell(text: &str) -> Cell {
 /// Returns the minor versions in a range such as `3.3` or `3.4..3.8`.
 fn minors(run: &str, all: &[Minor]) -> Vec<Minor> {
     let (first, last) = run.split_once("..").unwrap_or((run, run));
-    let (first, last): (Minor, Minor) = (first.parse().unwrap(), last.parse().unwrap());
+    let first: Minor = first.parse().unwrap();
+    let last: Minor = last.parse().unwrap();
     all.iter().copied().filter(|minor| (first..=last).contains(minor)).collect()
 }
 
@@ -66,7 +67,9 @@ fn options_match_the_table_from_etcd_sources() {
     for line in include_str!("../testdata/flags.txt").lines().filter(|line| !line.starts_with('#')) {
         let mut parts = line.split(" | ");
         let mut head = parts.next().unwrap().split(' ');
-        let (name, env, kind) = (head.next().unwrap(), head.next().unwrap(), head.next().unwrap());
+        let name = head.next().unwrap();
+        let env = head.next().unwrap();
+        let kind = head.next().unwrap();
         let flag = knowledge.flag(name).unwrap_or_else(|| panic!("{name} is missing"));
         assert_eq!(flag.env, env);
         assert_eq!(serde_json::to_value(flag.kind).unwrap(), kind);
@@ -106,7 +109,8 @@ fn a_removed_option_reports_its_replacement() {
 fn every_removed_option_has_a_replacement_or_advice() {
     let knowledge = knowledge();
     for pair in knowledge.minors().windows(2) {
-        let (from, to) = (&knowledge.line(pair[0]).unwrap().latest, &knowledge.line(pair[1]).unwrap().latest);
+        let from = &knowledge.line(pair[0]).unwrap().latest;
+        let to = &knowledge.line(pair[1]).unwrap().latest;
         for change in
             knowledge.option_changes(from, to).iter().filter(|change| change.change == OptionChangeKind::Removed)
         {

@@ -152,7 +152,8 @@ fn backup_rules_cover_each_versions_key_spaces() {
     assert_eq!(saves("2.1.3"), [KeySpace::V2]);
     assert_eq!(saves("3.1.20"), [KeySpace::V3, KeySpace::V2]);
     assert_eq!(saves("3.6.14"), [KeySpace::V3]);
-    let (old, new) = (version("2.2.5"), version("3.1.20"));
+    let old = version("2.2.5");
+    let new = version("3.1.20");
     assert!(knowledge.backup_rules(&old).all(|rule| rule.barrier_needed.is_none()));
     let v2 = knowledge.backup_rules(&new).find(|rule| rule.saves == KeySpace::V2).unwrap();
     assert!(v2.barrier_needed.as_ref().unwrap().contains(&new) && v2.barrier_reads == 2);

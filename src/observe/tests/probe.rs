@@ -190,7 +190,8 @@ fn reports_a_managed_process_with_its_data_and_releases() {
     write(home.join("my data.quorate-replaced-2/member/snap/db"), "1234");
     write(home.join("my data.quorate-replacing"), r#"{"format":1,"id":"2"}"#);
     write(root.join(".quorate/3.2.32/etcd"), "not a program");
-    let (root_text, store) = (root.display().to_string(), root.join(".quorate").display().to_string());
+    let root_text = root.display().to_string();
+    let store = root.join(".quorate").display().to_string();
     for shell in shells() {
         let result = probe(&shell, &root, &["process", "m1", "-", &root_text, &store]);
         let process = result.processes.iter().find(|process| process.pid.to_string() == member.pid()).unwrap();
@@ -424,7 +425,8 @@ fn look_mode_inspects_only_the_named_paths() {
     write(root.join("a key"), "-----BEGIN PRIVATE KEY-----\n");
     write(root.join("etcd.yml"), &format!("name: m1\ndata-dir: \"{}/data\"\n", root.display()));
     std::fs::create_dir(root.join("data")).unwrap();
-    let (key, config) = (format!("secret={}/a key", root.display()), format!("config={}/etcd.yml", root.display()));
+    let key = format!("secret={}/a key", root.display());
+    let config = format!("config={}/etcd.yml", root.display());
     for shell in shells() {
         let none = ["look", "-", "-", "-", "-"];
         let result = probe(&shell, &root, &[&none[..], &[&key, &config, "cert=/no/such", "data=relative"]].concat());
@@ -464,7 +466,10 @@ fn certificate_access_is_checked_as_the_members_account() {
     let root = dir.path().canonicalize().unwrap();
     std::fs::set_permissions(&root, std::fs::Permissions::from_mode(0o755)).unwrap();
     let path = |name: &str| root.join(name).display().to_string();
-    let (certificate, key, other, behind) = (path("a.crt"), path("a.key"), path("b.key"), path("shut/c.crt"));
+    let certificate = path("a.crt");
+    let key = path("a.key");
+    let other = path("b.key");
+    let behind = path("shut/c.crt");
     let new = ["req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=etcd", "-days", "2"];
     let generated = openssl(&[&new[..], &["-keyout", &key, "-out", &certificate]].concat())
         && openssl(&["genpkey", "-algorithm", "RSA", "-out", &other]);

@@ -92,7 +92,8 @@ impl Lab {
         for (at, name) in names.into_iter().enumerate() {
             let home = root.join(name);
             std::fs::create_dir(&home).unwrap();
-            let (client, peer) = (url(scheme, ports[at]), url("http", ports[at + 3]));
+            let client = url(scheme, ports[at]);
+            let peer = url("http", ports[at + 3]);
             let mut options = vec![
                 ("name", name.to_owned()),
                 ("data-dir", home.join("data").display().to_string()),
@@ -129,7 +130,8 @@ impl Lab {
             members.push(member(name));
         }
         let cluster = cluster(version, members, &root);
-        let (knowledge, seen_files) = (Knowledge::embedded().unwrap(), FileCache::default());
+        let knowledge = Knowledge::embedded().unwrap();
+        let seen_files = FileCache::default();
         Self { dir, cluster, processes, knowledge, seen_files }
     }
 

@@ -31,13 +31,16 @@ pub(crate) async fn log_ends(
 async fn log_end(host: &Host, data: &DataDirFacts) -> Option<LogEnd> {
     let (dir, listing) = list(host, &data.path, data.wal_dir.as_deref()).await?;
     let path = format!("{dir}/{}", files_from(&listing, RaftIndex(u64::MAX)).last()?);
-    let (mut scan, mut skip, mut count) = (EndScan::default(), 0, 1);
+    let mut scan = EndScan::default();
+    let mut skip = 0;
+    let mut count = 1;
     while skip < MAX_BLOCKS && scan.pending() <= MAX_RECORD_SIZE {
         let chunk = read_blocks(host, &path, skip, count).await?;
         if scan.feed(&chunk) == Progress::FileDone || (chunk.len() as u64) < count * BLOCK_SIZE {
             return scan.result();
         }
-        (skip, count) = (skip + count, (count * 4).min(MAX_BLOCKS_PER_READ));
+        skip = skip + count;
+        count = (count * 4).min(MAX_BLOCKS_PER_READ);
     }
     None
 }

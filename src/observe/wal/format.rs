@@ -245,7 +245,8 @@ pub(crate) enum Progress {
 impl Scan {
     pub(crate) fn after(snapshot: Option<RaftIndex>) -> Self {
         let index = snapshot.map_or(0, |index| index.0);
-        let (snapshot_recorded, found) = (snapshot.is_none(), V2Entries::None);
+        let snapshot_recorded = snapshot.is_none();
+        let found = V2Entries::None;
         Self { snapshot: index, snapshot_recorded, reached: index, entry_bytes: 0, found, pending: Vec::new() }
     }
 
@@ -422,7 +423,8 @@ mod tests {
     #[test]
     fn finds_the_end_of_a_log() {
         let end = |records: &[Vec<u8>]| {
-            let (mut scan, file) = (EndScan::default(), [records.concat(), vec![0; 64]].concat());
+            let mut scan = EndScan::default();
+            let file = [records.concat(), vec![0; 64]].concat();
             let _ = file.chunks(7).find(|chunk| scan.feed(chunk) == Progress::FileDone);
             scan.result().map(|end| (end.member_id.0, end.commit.0, end.last.0))
         };

@@ -62,7 +62,8 @@ pub(crate) async fn v2_entries(host: &Host, tail: &WalTail<'_>, limit: Bytes) ->
     let mut remaining = limit.0;
     for name in files_from(&listing, tail.snapshot.unwrap_or_default()) {
         scan.start_file();
-        let (mut skip, mut count) = (0, 1);
+        let mut skip = 0;
+        let mut count = 1;
         while !scan.is_decided() {
             let chunk = read_blocks(host, &format!("{dir}/{name}"), skip, count).await?;
             let size = chunk.len() as u64;
@@ -71,7 +72,8 @@ pub(crate) async fn v2_entries(host: &Host, tail: &WalTail<'_>, limit: Bytes) ->
                 break;
             }
             remaining = remaining.checked_sub(size).filter(|_| scan.pending() <= MAX_RECORD_SIZE)?;
-            (skip, count) = (skip + count, (count * 4).min(MAX_BLOCKS_PER_READ));
+            skip = skip + count;
+            count = (count * 4).min(MAX_BLOCKS_PER_READ);
         }
     }
     scan.result(tail.applied)

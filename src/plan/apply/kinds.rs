@@ -155,7 +155,8 @@ impl<'a> Planner<'_, 'a> {
     pub fn next(&self, diff: &Diff) -> Outcome<Next<'a>> {
         let present = self.facts.inventory.without_absent(self.input.cluster);
         let input = &Input { inventory: &present, ..*self.input };
-        let (mut checked, mut postponed) = (None, None::<Vec<Refusal>>);
+        let mut checked = None;
+        let mut postponed = None::<Vec<Refusal>>;
         for kind in ORDER.into_iter().filter(|kind| self.is_due(*kind, diff, input)) {
             if postponed.is_some() && kind != ChangeKind::Versions {
                 continue;

@@ -54,7 +54,8 @@ pub(super) fn report(plan: &mut Plan, input: &Input<'_>, remaining: &Diff, end: 
                 let Difference { aspect, member, problem } = difference;
                 let violation = findings.rule(rule(aspect)).member(member);
                 if plan.is_empty() && diff::may_edit(input.cluster) && aspect != Aspect::UnusedAddress {
-                    let (observed, expected) = (&problem.observed, format!("expected {}", problem.expected));
+                    let observed = &problem.observed;
+                    let expected = format!("expected {}", problem.expected);
                     violation.refuse(Finding { observed, expected, hint: hint(&difference) });
                 } else if matches!(aspect, Aspect::UnusedAddress | Aspect::TlsAgreement) {
                     violation.warn(format!("{}: {}", problem.observed, hint(&difference)));

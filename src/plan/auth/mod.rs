@@ -80,17 +80,20 @@ fn project(change: AuthChange, users: &mut AuthFacts) {
 }
 
 fn with_backup(input: &Input<'_>, changes: Vec<Step>, findings: Findings, gathered: &Gathered) -> Outcome {
-    let (cluster, wanted) = (input.cluster, wanted_releases(input.inventory));
+    let cluster = input.cluster;
+    let wanted = wanted_releases(input.inventory);
     gathered.require(needs(&wanted, if cluster.runtime.is_external() { &[] } else { FOR_BACKUP }))?;
     let plan = gathered.with_releases(input, &wanted, |input| {
-        let (survey, mut findings, mut steps) = (Survey::from_inventory(input.inventory), findings, Vec::new());
+        let survey = Survey::from_inventory(input.inventory);
+        let mut findings = findings;
+        let mut steps = Vec::new();
         let version = survey.serving().map(|(_, etcd)| &etcd.server_version).min().unwrap_or(&cluster.version);
         health::all_authorized(&survey, &mut findings);
         backup::check(cluster, &survey, input.knowledge, &mut findings);
         if let Some(action) = backup::action(cluster, &survey, input.knowledge, version) {
             disk_space::check_controller(input, &survey, &action, &mut findings);
-            let (duration, why) =
-                (backup::estimate(&action, &survey), "the backup has the users and roles as they are");
+            let duration = backup::estimate(&action, &survey);
+            let why = "the backup has the users and roles as they are";
             steps.extend(backup::stage_tool(cluster, &action));
             steps.push(Step::new(Action::Backup(action), why).takes(duration));
         }
@@ -108,7 +111,8 @@ fn with_backup(input: &Input<'_>, changes: Vec<Step>, findings: Findings, gather
 
 /// The switch is a step of its own, so that the journal shows whether it was reached.
 fn steps(input: &Input<'_>, auth: &Auth, live: &AuthFacts, findings: &mut Findings) -> Vec<Step> {
-    let (cluster, survey) = (input.cluster, Survey::from_inventory(input.inventory));
+    let cluster = input.cluster;
+    let survey = Survey::from_inventory(input.inventory);
     check(cluster, auth, live, findings);
     let mut changes = diff::changes(cluster, auth, live);
     if changes_own_password(cluster, &changes) {

@@ -73,7 +73,8 @@ fn a_lockout_is_refused() {
         ("auth {\nuser \"ops\" { roles = [] }\n}".to_owned(), live(Access::Read)),
     ];
     for (body, live) in cases {
-        let (cluster, mut findings) = (cluster(&body), Findings::default());
+        let cluster = cluster(&body);
+        let mut findings = Findings::default();
         check(&cluster, cluster.auth.as_ref().unwrap(), &live, &mut findings);
         assert_eq!(
             findings.refusals.iter().map(|refusal| refusal.rule.as_str()).collect::<Vec<_>>(),

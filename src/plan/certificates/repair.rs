@@ -68,7 +68,8 @@ pub fn steps(
     steps.extend(kubeadm::install_key(observed, all.iter().filter(|needs| changes_trust || needs.trust.is_empty())));
     steps.extend(kubeadm::renew_clients(observed, all));
     if !started.is_empty() {
-        let (start, why) = (Action::StartTogether { members: started }, "the members may need each other for quorum");
+        let start = Action::StartTogether { members: started };
+        let why = "the members may need each other for quorum";
         steps.push(Step::new(start, why).undo(Undo::StopAgain).takes(estimate::START));
     }
     let serving = Gate::Serving { members: names(&has_data), within: rollout.ready_timeout };

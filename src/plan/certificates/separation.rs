@@ -20,7 +20,8 @@ pub fn check(cluster: &Cluster, observed: &Observed, findings: &mut Findings) {
 
 /// Refuses a file that both ports use, if the spec declares different content for them.
 fn check_shared_files(cluster: &Cluster, observed: &Observed, findings: &mut Findings) {
-    let (client, peer) = (observed.authority(Side::Client), observed.authority(Side::Peer));
+    let client = observed.authority(Side::Client);
+    let peer = observed.authority(Side::Peer);
     let differs = |purpose: Purpose| match purpose {
         Purpose::Trust => client.bundle(&[]) != peer.bundle(&[]) || client.declared != peer.declared,
         Purpose::Serve { .. } | Purpose::Dial { .. } => client.certificate != peer.certificate,

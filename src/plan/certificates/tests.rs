@@ -52,7 +52,8 @@ fn member(files: &str, loaded: Option<&str>) -> Vec<TlsFile> {
         let mut add = |name: &str, content, handshake| {
             let name = format!("{prefix}{name}");
             let (option, side, purpose) = TLS_OPTIONS.into_iter().find(|(option, ..)| *option == name).unwrap();
-            let (path, real_path) = (format!("/{option}"), format!("/{option}"));
+            let path = format!("/{option}");
+            let real_path = format!("/{option}");
             all.push(TlsFile { option, side, purpose, path, real_path, listener: None, content, handshake });
         };
         add("cert-file", Certificate::all_in(&own.certificate), None);

@@ -131,7 +131,8 @@ pub fn wrong_values<'r, 'v>(rule: &'r ConfigRuleKind, value: impl Fn(&str) -> Op
             wrong.map(|option| WrongValue { option, why: None }).collect()
         }
         ConfigRuleKind::ElectionTimeout { heartbeats, at_most } => {
-            let (heartbeat, election) = (number(HEARTBEAT), number(ELECTION));
+            let heartbeat = number(HEARTBEAT);
+            let election = number(ELECTION);
             let option = if election.is_some() { ELECTION } else { HEARTBEAT };
             let why = election_timeout(heartbeat, election, *heartbeats, *at_most);
             why.map(|why| WrongValue { option, why: Some(why) }).into_iter().collect()
@@ -206,7 +207,8 @@ fn unknown_setting(option: &str, value: &str, version: &Version, knowledge: &Kno
 
 fn election_timeout(heartbeat: Option<u64>, election: Option<u64>, heartbeats: u32, at_most: Span) -> Option<String> {
     // etcd's own defaults, the same in all versions: 100 ms and 1000 ms.
-    let (heartbeat, election) = (heartbeat.unwrap_or(100), election.unwrap_or(1000));
+    let heartbeat = heartbeat.unwrap_or(100);
+    let election = election.unwrap_or(1000);
     if election < heartbeat.saturating_mul(u64::from(heartbeats)) {
         return Some(format!("election-timeout {election} ms is less than {heartbeats} heartbeats of {heartbeat} ms"));
     }

@@ -34,7 +34,8 @@ enum FileSystem<'a> {
 
 /// Checks the hosts of the members that still have to change. `release_size` is the size of one release.
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, release_size: Bytes, findings: &mut Findings) {
-    let (mut hosts, mut claims) = (BTreeSet::new(), Vec::new());
+    let mut hosts = BTreeSet::new();
+    let mut claims = Vec::new();
     let copies = takes_rollback_points(input.cluster, survey, path);
     let left = || survey.members.iter().filter(|member| path.left.contains(&member.view.name));
     for member in left() {
@@ -95,7 +96,8 @@ pub fn check_controller(input: &Input<'_>, survey: &Survey<'_>, action: &BackupA
 
 /// Checks the hosts of the members to be created.
 pub fn check_store(input: &Input<'_>, survey: &Survey<'_>, release_size: Bytes, findings: &mut Findings) {
-    let (mut hosts, mut claims) = (BTreeSet::new(), Vec::new());
+    let mut hosts = BTreeSet::new();
+    let mut claims = Vec::new();
     for member in &survey.members {
         store_writable(input, member, findings);
         claim_store(input, member, release_size, &mut hosts, &mut claims);
@@ -132,7 +134,8 @@ pub fn check_restore(
     binaries: &BTreeMap<MemberName, BinaryChange>,
     findings: &mut Findings,
 ) {
-    let (mut hosts, mut claims) = (BTreeSet::new(), Vec::new());
+    let mut hosts = BTreeSet::new();
+    let mut claims = Vec::new();
     for member in &survey.members {
         claim_store(input, member, release_size, &mut hosts, &mut claims);
         if binaries.contains_key(&member.view.name) {

@@ -173,7 +173,8 @@ fn leader(survey: &Survey<'_>, findings: &mut Findings) -> bool {
         findings.pass(PlanRule::OneLeader, format!("all members report {leader} as the leader"));
         return true;
     }
-    let (serving, voters) = (survey.serving_voters().count(), survey.voters());
+    let serving = survey.serving_voters().count();
+    let voters = survey.voters();
     let down: Vec<MemberName> = survey.stopped().map(|member| member.view.name.clone()).collect();
     if serving < survey.quorum() && serving + survey.stopped_voters().count() >= survey.quorum() {
         let down = names_with_verb(&down, "is", "are");
@@ -204,7 +205,8 @@ fn healthy(survey: &Survey<'_>, findings: &mut Findings) {
             healthy_count += 1;
         }
     }
-    let (all, down) = (survey.members.len(), survey.stopped().count());
+    let all = survey.members.len();
+    let down = survey.stopped().count();
     let broken_links = links::connected(survey).unwrap_or_default();
     if !broken_links.is_empty() {
         broken_links.into_iter().for_each(|link| findings.rule(PlanRule::PeerLinks).warn(link.observed));

@@ -94,7 +94,9 @@ pub(crate) fn election_timeout(member: &SurveyedMember<'_>, knowledge: &Knowledg
 /// Warns if the binary's symlink target or directory name will no longer match the member's version.
 fn warn_misleading_binary_path(cluster: &Cluster, member: &SurveyedMember<'_>, findings: &mut Findings) {
     let (Some(facts), Some(etcd)) = (member.facts(), member.etcd()) else { return };
-    let (present, declared, path) = (&etcd.server_version, &cluster.version, &facts.binary.path);
+    let present = &etcd.server_version;
+    let declared = &cluster.version;
+    let path = &facts.binary.path;
     let own = member.host().and_then(|host| host.processes.iter().find(|process| process.is_declared_member));
     let file = own.map_or(path, |process| &process.exe);
     let dir = file.rsplit_once('/').map_or("", |(dir, _)| dir);

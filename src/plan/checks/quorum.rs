@@ -42,7 +42,8 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, findings
     if !survey.members.iter().any(|member| transition::needs_change(member, path)) {
         return;
     }
-    let (from, to) = (path.from.minor(), path.to.minor());
+    let from = path.from.minor();
+    let to = path.to.minor();
     let fix = if readd::rolls_back_by_readd(input.knowledge, from, to) {
         format!(
             "add members until there are three. allow_downtime is not enough, because a member returns from {to} to \

@@ -123,7 +123,8 @@ fn check_requirement(requirement: &Requirement, path: &Transition, survey: &Surv
             }
         }
         Check::NoV2Content {} => {
-            let (keys, others) = (v2_keys(survey), v2_content::others(survey));
+            let keys = v2_keys(survey);
+            let others = v2_content::others(survey);
             if keys.is_some() || !others.is_empty() {
                 let hidden = v2_content::hidden(survey);
                 let hidden_text = match hidden.as_slice() {

@@ -31,7 +31,8 @@ fn data_dir_change_in_options(facts: &MemberFacts) -> Option<String> {
             let set = options.iter().find(|option| option.name == name && option.effective);
             set.map_or("none", |option| option.value.trim_end_matches('/')).to_owned()
         };
-        let (now, at_restart) = (value_in(&facts.options), value_in(&next.options));
+        let now = value_in(&facts.options);
+        let at_restart = value_in(&next.options);
         (now != at_restart).then(|| format!("runs with {name} {now}, but would restart with {name} {at_restart}"))
     })
 }

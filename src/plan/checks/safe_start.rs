@@ -188,7 +188,8 @@ pub fn check_binaries_match_data(
 /// Returns the cluster version, if the member is not serving and its binary is too old to start in that cluster.
 pub(crate) fn too_old_for(member: &SurveyedMember<'_>, survey: &Survey<'_>, knowledge: &Knowledge) -> Option<Minor> {
     let (MemberState::Stopped { facts } | MemberState::Silent { facts, .. }) = member.status else { return None };
-    let (found, cluster) = (facts.binary.version.as_ref()?.minor(), cluster_version(survey)?);
+    let found = facts.binary.version.as_ref()?.minor();
+    let cluster = cluster_version(survey)?;
     let option = knowledge.rung(found, cluster).and_then(Rung::compatibility_option);
     let is_downgrading = option.and_then(|option| facts.option(option)).is_some_and(|set| set.value != "false");
     (found < cluster && !is_downgrading).then_some(cluster)

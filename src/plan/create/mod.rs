@@ -21,7 +21,8 @@ pub use member::{actions, actions_with, is_token_of, site};
 
 /// Returns the reasons why a saved creation plan can no longer be applied.
 pub fn refused(input: &Input<'_>) -> Vec<Refusal> {
-    let (survey, mut findings) = (Survey::from_inventory(input.inventory), Findings::default());
+    let survey = Survey::from_inventory(input.inventory);
+    let mut findings = Findings::default();
     refuse_recreation(input, &survey, &mut findings);
     disks_mounted(&survey, &mut findings);
     health::hosts_empty(input.cluster, &survey, &mut findings);

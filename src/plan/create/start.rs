@@ -149,7 +149,8 @@ fn version_gates<'a>(input: &'a Input<'_>, survey: &'a Survey<'_>) -> impl Itera
         let (version, sha256) = match member.facts() {
             Some(facts) => (facts.binary.version.clone()?, facts.binary.sha256?),
             None => {
-                let (version, arch) = (&input.cluster.version, &member.host()?.arch);
+                let version = &input.cluster.version;
+                let arch = &member.host()?.arch;
                 let pin = input.releases.iter().find(|pin| pin.version == *version && pin.arch == *arch)?;
                 (version.clone(), pin.binaries.get("etcd")?.sha256)
             }
@@ -164,7 +165,8 @@ fn version_gates<'a>(input: &'a Input<'_>, survey: &'a Survey<'_>) -> impl Itera
 fn lowest_of_several(survey: &Survey<'_>, knowledge: &Knowledge) -> Option<Version> {
     let versions: BTreeSet<&Version> =
         survey.members.iter().filter_map(|member| member.facts()?.binary.version.as_ref()).collect();
-    let (lowest, highest) = (versions.first()?, versions.last()?);
+    let lowest = versions.first()?;
+    let highest = versions.last()?;
     let is_next = knowledge.next_minor(lowest.minor()) == Some(highest.minor());
     let is_patch = versions.len() > 1 && lowest.minor() == highest.minor();
     (is_next || is_patch).then(|| (*lowest).clone())

@@ -69,7 +69,8 @@ impl<'a> Changes<'a> {
     pub fn compare(input: &Input<'a>, survey: &Survey<'a>, replace: &[MemberName]) -> Option<Self> {
         // A member that was just removed may still report the old list.
         let (_, newest) = survey.serving_voters().max_by_key(|(_, etcd)| etcd.raft_index)?;
-        let (mut all, mut kept) = (Vec::new(), Vec::new());
+        let mut all = Vec::new();
+        let mut kept = Vec::new();
         for declared in &input.cluster.members {
             let member = *survey.member(&declared.name)?;
             let entry = entry(input.cluster, declared, &member, &newest.members);
@@ -86,8 +87,8 @@ impl<'a> Changes<'a> {
         }
         for declared in &input.cluster.absent {
             let Some(&member) = survey.member(&declared.name) else { continue };
-            let (entry, retires) =
-                (entry(input.cluster, declared, &member, &newest.members), has_remains(input.cluster, &member, newest));
+            let entry = entry(input.cluster, declared, &member, &newest.members);
+            let retires = has_remains(input.cluster, &member, newest);
             if entry.is_some() || retires {
                 all.push(MemberChange { declared, member, entry, retires, joins: false });
             }

@@ -107,7 +107,8 @@ fn has_quorum(changes: &Changes<'_>, findings: &mut Findings) -> bool {
         _ => false,
     };
     let kept = changes.kept.iter().filter(|member| may_serve(member.status)).count();
-    let (up, quorum) = (kept + changes.all.iter().filter(|change| change.is_voting()).count(), voters / 2 + 1);
+    let up = kept + changes.all.iter().filter(|change| change.is_voting()).count();
+    let quorum = voters / 2 + 1;
     let text = if up < quorum {
         Finding {
             observed: format!("{up} of {voters} voters are declared and serving; quorum is {quorum}"),
@@ -131,7 +132,8 @@ fn has_quorum(changes: &Changes<'_>, findings: &mut Findings) -> bool {
 
 /// Checks that the block refers to the member that the user means.
 fn check_identity(change: &MemberChange<'_>, changes: &Changes<'_>, findings: &mut Findings) {
-    let (name, view) = (change.name(), Some(change.member.view));
+    let name = change.name();
+    let view = Some(change.member.view);
     if let Some(entry) = change.entry.filter(|entry| !entry.name.is_empty() && entry.name != name.as_str()) {
         findings.rule(PlanRule::MemberNamed).member(view).refuse(Finding {
             observed: format!("the member labeled {name} in the spec is named {} ({}) in etcd", entry.name, entry.id),
@@ -176,7 +178,8 @@ fn check_version(
     knowledge: &Knowledge,
     findings: &mut Findings,
 ) {
-    let (version, features) = (&changes.version, knowledge.features(&changes.version));
+    let version = &changes.version;
+    let features = knowledge.features(&changes.version);
     let mut refuse = |seen: String, must: &str, fix: &str| {
         let text = Finding { observed: seen, expected: must, hint: fix };
         findings.rule(PlanRule::MembershipSupported).refuse(text);

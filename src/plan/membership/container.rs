@@ -59,7 +59,8 @@ pub(super) fn copy_files(
 ) {
     let survey = Survey::from_inventory(input.inventory);
     let Some(model) = Model::find(input.cluster, &survey) else { return };
-    let (name, from) = (change.name(), &model.declared.name);
+    let name = change.name();
+    let from = &model.declared.name;
     let files = survey.member(from).and_then(SurveyedMember::host).map_or(&[][..], |host| &host.launch.files);
     match copy(&model, files, change.declared, &action.spec, input) {
         Ok(copied) => {
@@ -102,7 +103,8 @@ fn copy(
     if files.is_empty() || facts.config_file.is_some() == config_files.is_empty() {
         return Err(Obstacle::Unread);
     }
-    let (old_dir, new_dir) = (&facts.data_dir.path, spec.data_dir.as_ref().unwrap_or(&facts.data_dir.path));
+    let old_dir = &facts.data_dir.path;
+    let new_dir = spec.data_dir.as_ref().unwrap_or(&facts.data_dir.path);
     let mut copies = Vec::new();
     for file in files.iter().chain(config_files) {
         let mut text = file.text.clone();

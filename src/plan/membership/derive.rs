@@ -46,7 +46,8 @@ impl<'a> Model<'a> {
     pub fn find(cluster: &'a Cluster, survey: &Survey<'a>) -> Option<Self> {
         let mut models = cluster.members.iter().filter_map(|declared| {
             let member = survey.member(&declared.name)?;
-            let (facts, etcd) = (member.facts()?, member.etcd());
+            let facts = member.facts()?;
+            let etcd = member.etcd();
             let is_model = match etcd {
                 Some(etcd) => !survey.is_in_other_cluster(etcd),
                 None => facts.data_dir.has_member && !survey.any_serving(),
@@ -84,7 +85,8 @@ pub(crate) fn derived_cluster(
     // A member joins with as much TLS as the others have, and then gets the rest with them.
     let cluster = &super::unlisted::with_sources(cluster, inventory);
     let reached = tls::as_far_as_reached(cluster, &survey);
-    let (lacks_tls, cluster) = (matches!(reached, Cow::Owned(_)), reached.as_ref());
+    let lacks_tls = matches!(reached, Cow::Owned(_));
+    let cluster = reached.as_ref();
     let new = cluster.members.iter().find(|member| member.name == new.name)?;
     if cluster.runtime.is_managed() {
         return lacks_tls.then(|| Cluster { members: vec![new.clone()], ..cluster.clone() });
@@ -165,7 +167,8 @@ fn can_listen(url: &str, new: &Member) -> bool {
 
 /// Replaces `old` where it is not part of a longer word or number.
 pub fn replace_word(text: &str, old: &str, new: &str) -> String {
-    let (mut replaced, mut from) = (String::new(), 0);
+    let mut replaced = String::new();
+    let mut from = 0;
     for (start, _) in text.match_indices(old) {
         let end = start + old.len();
         if !text[..start].ends_with(char::is_alphanumeric) && !text[end..].starts_with(char::is_alphanumeric) {

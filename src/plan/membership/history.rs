@@ -34,9 +34,11 @@ impl History {
         let is_start = |(plan, outcome): &(P, _)| *outcome == RunOutcome::Succeeded && only_starts(plan.borrow());
         let mut runs = newest_first.filter(|run| !is_start(run)).peekable();
         let Some(&(_, newest)) = runs.peek() else { return Self::default() };
-        let (declared, mut replaced) = (cluster.sealed(), Vec::new());
+        let declared = cluster.sealed();
+        let mut replaced = Vec::new();
         for (plan, outcome) in runs {
-            let (plan, has_succeeded) = (plan.borrow(), outcome == RunOutcome::Succeeded);
+            let plan = plan.borrow();
+            let has_succeeded = outcome == RunOutcome::Succeeded;
             let is_apply = plan.kind.is_phase_of_apply();
             if !is_apply || plan.declared != declared || (has_succeeded && plan.later.is_empty()) {
                 break;

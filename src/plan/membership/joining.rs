@@ -122,9 +122,10 @@ fn created(
     let is_for_later =
         |option: &str| !input.knowledge.has_flag(option, &changes.version) && changes.version != input.cluster.version;
     cluster.settings.retain(|option, _| !is_for_later(option));
-    let (whole, inventory) = (input, input.inventory.only(|name| name == change.name()));
-    let (input, survey) =
-        (&Input { cluster: &cluster, inventory: &inventory, ..*input }, Survey::from_inventory(&inventory));
+    let whole = input;
+    let inventory = input.inventory.only(|name| name == change.name());
+    let input = &Input { cluster: &cluster, inventory: &inventory, ..*input };
+    let survey = Survey::from_inventory(&inventory);
 
     check_host(&cluster, change, host, findings);
 
@@ -176,7 +177,8 @@ fn created(
 fn copy_files(input: &Input<'_>, new: &Member, action: &mut CreateAction, findings: &mut Findings) -> Option<Trial> {
     let survey = Survey::from_inventory(input.inventory);
     let model = Model::find(input.cluster, &survey)?;
-    let (name, from) = (&new.name, &model.declared.name);
+    let name = &new.name;
+    let from = &model.declared.name;
     let unit_of = |member: &MemberName| {
         let service = survey.member(member).and_then(|member| member.host()?.service()?.unit_name());
         service.unwrap_or_default()
@@ -259,7 +261,8 @@ fn with_own_unit(
     peers: &Peers,
     findings: &mut Findings,
 ) -> Joiner {
-    let (name, version) = (change.name(), &changes.version);
+    let name = change.name();
+    let version = &changes.version;
     let value = |option: &str| facts.option(option).map(|set| set.value.as_str()).filter(|value| !value.is_empty());
     let mut refuse = |seen: String, fix: &str| refuse(change, seen, fix, findings);
     if facts.binary.version.as_ref().is_none_or(|own| own.minor() != version.minor()) {
@@ -288,7 +291,8 @@ fn with_own_unit(
     let all = peers.iter().map(|(name, url)| (name, url)).chain(peer_urls.iter().map(|url| (name, url)));
     let all: Vec<String> = all.map(|(name, url)| format!("{name}={url}")).collect();
 
-    let (mut first_start, mut edit) = (Vec::new(), None);
+    let mut first_start = Vec::new();
+    let mut edit = None;
     if input.cluster.runtime.has_fixed_command() {
         match bootstrap::set_list(input, changes, facts, &all.join(",")) {
             Ok(change) => edit = change,

@@ -122,6 +122,7 @@ pub(super) fn plan_changes(
     let clients = vec!["update the endpoints of clients: a removed member stops serving at once".to_owned()];
     let draft = Draft::at(kind, &changes.version).steps(steps, clients).releases(pins.into_values());
     let mut plan = draft.finish(input, &kept, findings);
-    (plan.summary.members, plan.summary.leader) = (changes.list.len(), changes.leader.cloned());
+    plan.summary.members = changes.list.len();
+    plan.summary.leader = changes.leader.cloned();
     Ok(plan)
 }

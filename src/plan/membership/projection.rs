@@ -50,10 +50,12 @@ pub fn afterwards(input: &Input<'_>, changes: &Changes<'_>, plan: &Plan) -> Inve
     let unused_ids = (1..).map(MemberId).filter(|id| changes.list.iter().all(|entry| entry.id != *id));
     let mut added = Vec::new();
     for (change, id) in changes.joining().zip(unused_ids) {
-        let (name, host_label) = (change.name().clone(), change.member.view.host_label.clone());
+        let name = change.name().clone();
+        let host_label = change.member.view.host_label.clone();
         let mut view = MemberView { name: name.clone(), host_label, ..model.clone() };
         if let Observed::Known(etcd) = &mut view.etcd {
-            (etcd.member_id, etcd.metrics) = (id, None);
+            etcd.member_id = id;
+            etcd.metrics = None;
         }
         let Observed::Known(host) = &mut view.host else { continue };
         (host.kept_settings, host.vitals) = Default::default();
@@ -72,7 +74,8 @@ pub fn afterwards(input: &Input<'_>, changes: &Changes<'_>, plan: &Plan) -> Inve
         }
         facts.data_dir.member_id = Some(id);
         let urls = |option| url_list::urls(facts, option);
-        let (peer_urls, client_urls) = (urls(ADVERTISE_PEER), urls(ADVERTISE_CLIENT));
+        let peer_urls = urls(ADVERTISE_PEER);
+        let client_urls = urls(ADVERTISE_CLIENT);
         added.push(ListedMember { id, name: name.to_string(), peer_urls, client_urls, is_learner: false });
         for process in host.processes.iter_mut().filter(|process| process.is_declared_member) {
             process.exe_sha256 = facts.binary.sha256;

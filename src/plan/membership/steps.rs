@@ -148,7 +148,8 @@ impl<'a> Builder<'a> {
         let for_v2_backup = backup.filter(|backup| backup.v2.is_some()).map(|backup| backup.member.clone());
         let members: Vec<MemberName> = created.iter().cloned().chain(for_v2_backup).collect();
         if !members.is_empty() {
-            let (folder, programs) = (self.input.cluster.runtime.store(), releases::programs(pins.values().copied()));
+            let folder = self.input.cluster.runtime.store();
+            let programs = releases::programs(pins.values().copied());
             let duration = estimate::transfer(pins.values().map(|pin| release_size(pin)).max().unwrap_or_default());
             let stage = Action::Stage { version: version.clone(), members, folder, programs };
             let why = "members change at the version that the cluster runs";
@@ -235,7 +236,8 @@ impl<'a> Builder<'a> {
     fn compare(&mut self) {
         let is_wanted = self.input.cluster.rollout.compare_hashes == Toggle::On && self.has(Feature::HashKv);
         if is_wanted && self.changes.joining().next().is_some() {
-            let (compare, duration) = (Action::CompareData { moment: Moment::AtTheEnd }, estimate::read(self.db_size));
+            let compare = Action::CompareData { moment: Moment::AtTheEnd };
+            let duration = estimate::read(self.db_size);
             let why = "new members must hold the same data as the others";
             self.steps.push(Step::new(compare, why).takes(duration));
         }

@@ -42,7 +42,8 @@ pub fn with_variable(
     if change.files.len() < MAX_FILES {
         change.files.push(edit);
         rewrite.after.files.push(file);
-        let (name, value) = (OPTION.to_owned(), arch.to_owned());
+        let name = OPTION.to_owned();
+        let value = arch.to_owned();
         rewrite.after.options.push(OptionFact { name, value, source: OptionSource::Environment, effective: true });
     }
     rewrite

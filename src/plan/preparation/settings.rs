@@ -150,7 +150,8 @@ pub fn change(
 /// quorate wrote are restored. A file that the user has edited since is left alone, and the older version's flag parser
 /// decides whether it is acceptable.
 pub fn rollback_change(member: &SurveyedMember<'_>, to: &Version) -> Option<SettingsChange> {
-    let (facts, host) = (member.facts()?, member.host()?);
+    let facts = member.facts()?;
+    let host = member.host()?;
     let kept = recorded_changes(member, host);
     let found: Vec<_> = facts.files.iter().filter_map(|file| content_under_version(to, file, &kept)).collect();
     let args = found.iter().map(|reversal| reversal.oldest).min_by_key(|note| &note.run)?.args_before.clone();
@@ -229,7 +230,8 @@ fn content_under_version<'k>(
 ) -> Option<Reversal<'k>> {
     let left_version = |note: &KeptSettings| note.version == *version && !note.binary_stayed;
     let mut notes: Vec<&KeptSettings> = kept.iter().copied().filter(|note| note.edit.path == file.path).collect();
-    let (mut text, mut first) = (file.text.clone(), None);
+    let mut text = file.text.clone();
+    let mut first = None;
     while !first.is_some_and(left_version) {
         let sha256 = Sha256::of(text.as_bytes());
         let Some(index) = notes.iter().position(|note| note.edit.after == sha256) else { break };
@@ -270,7 +272,8 @@ pub fn recorded_options_change(
         let sources = Sources { args: args.to_vec(), environment: Vec::new() };
         !sources.options(None, knowledge).iter().any(|option| is_rejected(&option.name))
     };
-    let (facts, host) = (member.facts()?, member.host()?);
+    let facts = member.facts()?;
+    let host = member.host()?;
     let mut kept = recorded_changes(member, host);
     kept.retain(|kept| kept.binary_stayed && kept.version == *version && accepts_args(&kept.args_before));
     let record_for = |file: &SettingsFile| {

@@ -136,7 +136,8 @@ pub fn check_no_hidden_quorum(
         });
     }
 
-    let (mut doubts, mut unreachable) = (Vec::new(), BTreeSet::new());
+    let mut doubts = Vec::new();
+    let mut unreachable = BTreeSet::new();
     for (name, urls) in &voters.urls {
         let found = declared(name);
         let doubt = found.map_or(Some(Doubt::Undeclared), |(member, surveyed)| Doubt::about(member, surveyed, urls));
@@ -220,7 +221,9 @@ impl Doubt {
 
 /// Finds what would keep the survivor from being copied or started, while the other members still have their data.
 pub fn check_can_start(input: &Input<'_>, request: &RecoveryRequest, chosen: &Survivor<'_>, findings: &mut Findings) {
-    let (name, member, facts) = (chosen.name(), &chosen.member, chosen.facts);
+    let name = chosen.name();
+    let member = &chosen.member;
+    let facts = chosen.facts;
     // After an interrupted forced start the option is quorate's own, and the run removes it.
     if request.forced.as_ref() != Some(name) {
         safe_start::check_force_new_cluster(member, findings);
@@ -264,7 +267,8 @@ pub fn warn_of_loss(
     voters: &Voters,
     findings: &mut Findings,
 ) {
-    let (name, commit) = (chosen.name(), chosen.commit);
+    let name = chosen.name();
+    let commit = chosen.commit;
     let logs: Vec<String> =
         survivors.iter().map(|survivor| format!("{} {}", survivor.name(), survivor.commit)).collect();
     findings.pass(PlanRule::SurvivorFound, format!("committed raft index: {}", logs.join(", ")));
@@ -300,7 +304,8 @@ pub fn compare_with_log(chosen: &Survivor<'_>, request: &RecoveryRequest, findin
     let Some((_, last, until)) = request.log_end.filter(|(cluster_id, ..)| *cluster_id == chosen.cluster_id) else {
         return;
     };
-    let (name, restore) = (chosen.name(), "`quorate restore -to-time=latest`");
+    let name = chosen.name();
+    let restore = "`quorate restore -to-time=latest`";
     let text = match chosen.member.etcd().and_then(|etcd| etcd.revision) {
         Some(revision) if revision >= last => return,
         Some(revision) => format!("is newer than {name}, which is at revision {revision}. {restore} loses less"),

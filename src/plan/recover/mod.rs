@@ -63,7 +63,8 @@ fn decide_in_place(input: &Input<'_>, request: &RecoveryRequest, gathered: &Gath
     crate::plan::checks::hosts::check_data_not_elsewhere(input.cluster, &survey, &mut findings);
     findings.stop_if_refused()?;
     let recovered = request.forced.as_ref().and_then(|name| survey.member(name)).and_then(|member| {
-        let (facts, etcd) = (member.facts()?, member.etcd().filter(|etcd| checks::has_quorum(etcd))?);
+        let facts = member.facts()?;
+        let etcd = member.etcd().filter(|etcd| checks::has_quorum(etcd))?;
         (!is_forced(facts)).then_some(etcd)
     });
     let (etcd, survivor) = match recovered {
@@ -98,7 +99,8 @@ fn plan(
     let planned = plan_changes(&rejoining, &changes, Purpose::Recovery { former: &basis.member_list });
     let mut plan = planned.map_err(|refusals| with_hint_to_leave_out(refusals, &replace))?;
 
-    (plan.declared, plan.basis) = (input.cluster.sealed(), basis);
+    plan.declared = input.cluster.sealed();
+    plan.basis = basis;
     plan.summary.members = input.cluster.members.len();
     plan.warnings.splice(..0, findings.warnings);
     if let Some(survivor) = &start.survivor {

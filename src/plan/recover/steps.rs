@@ -68,8 +68,10 @@ fn suspend(member: &SurveyedMember<'_>, may_resume: bool, why: &str) -> Step {
 }
 
 fn force(input: &Input<'_>, request: &RecoveryRequest, survivor: &Survivor<'_>) -> Step {
-    let (name, arguments) = (survivor.name(), survivor.forced_arguments(input.knowledge));
-    let (cluster_id, lost) = (survivor.cluster_id, request.lost.clone());
+    let name = survivor.name();
+    let arguments = survivor.forced_arguments(input.knowledge);
+    let cluster_id = survivor.cluster_id;
+    let lost = request.lost.clone();
     let force = action(name, MembershipChange::ForceNewCluster { arguments, cluster_id, lost });
     let mut peer_urls = survivor.peer_urls(input.cluster);
     peer_urls.sort();

@@ -16,7 +16,8 @@ const KEYS_PER_SECOND: u64 = 2000;
 /// Returns the member to read and write through.
 pub(crate) fn member(input: &Input<'_>) -> Result<MemberName, Vec<Refusal>> {
     data_swap::check(input.inventory)?;
-    let (survey, mut findings) = (Survey::from_inventory(input.inventory), Findings::default());
+    let survey = Survey::from_inventory(input.inventory);
+    let mut findings = Findings::default();
     health::all_authorized(&survey, &mut findings);
     findings.stop_if_refused()?;
     let leader = survey.serving_voters().find(|(view, _)| Some(&view.name) == survey.leader());
@@ -40,7 +41,8 @@ pub(crate) fn member(input: &Input<'_>) -> Result<MemberName, Vec<Refusal>> {
 
 /// The plan is empty if there is nothing to write.
 pub(crate) fn decide(input: &Input<'_>, restore: &KeyRestore, effects: &KeyEffects, gathered: &Gathered) -> Outcome {
-    let (survey, mut findings) = (Survey::from_inventory(input.inventory), Findings::default());
+    let survey = Survey::from_inventory(input.inventory);
+    let mut findings = Findings::default();
     check(restore, &mut findings);
     check_kubernetes(restore, effects, &mut findings);
     if effects.size.0 > 0 {

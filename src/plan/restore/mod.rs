@@ -167,7 +167,9 @@ pub fn is_known(knowledge: &Knowledge, taken_by: &Version, with_v2_keys: bool, t
 
 /// Returns the method that restores the backup into the declared version.
 fn means(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<RestoreMeans> {
-    let (knowledge, backup, to) = (from.input.knowledge, from.backup, &from.input.cluster.version);
+    let knowledge = from.input.knowledge;
+    let backup = from.backup;
+    let to = &from.input.cluster.version;
     let saves = key_space(backup.v2.is_some());
     if let Some(rule) = knowledge.restore_rule(saves, &backup.version, to) {
         findings.pass(PlanRule::RestoreKnown, format!("{}: {}", rule.fact.name, rule.fact.what));

@@ -33,7 +33,8 @@ fn rewrite_policy(cluster: &Cluster) -> &'static str {
 
 /// The snapshot has already been made as small as it can be, if it was too large.
 pub(super) fn check_snapshot(from: &RestoreInput<'_>, findings: &mut Findings) {
-    let (input, backup) = (&from.input, from.backup);
+    let input = &from.input;
+    let backup = from.backup;
     let Some(v3) = &backup.v3 else { return };
     if let Some(quota) = smallest(input.cluster, input.inventory, input.knowledge)
         && !capacity::has_room(v3.size, quota)
@@ -65,8 +66,10 @@ pub(super) fn check_snapshot(from: &RestoreInput<'_>, findings: &mut Findings) {
 pub(super) fn check_keys(input: &Input<'_>, survey: &Survey<'_>, added: Bytes, findings: &mut Findings) {
     let is_full = quota::has_alarm(survey);
     let shortage = survey.members.iter().find_map(|member| {
-        let (etcd, quota) = (member.etcd()?, capacity::running_quota(member, input.knowledge)?);
-        let (size, in_use) = (etcd.db_size?, etcd.db_size_in_use.or(etcd.db_size)?);
+        let etcd = member.etcd()?;
+        let quota = capacity::running_quota(member, input.knowledge)?;
+        let size = etcd.db_size?;
+        let in_use = etcd.db_size_in_use.or(etcd.db_size)?;
         // Writes fill the free pages of the file before it grows.
         let after = Bytes(in_use.0 + added.0);
         let fits = !is_full

@@ -42,7 +42,8 @@ pub(crate) fn recommended_bump(behind: u64) -> u64 {
 
 /// Refuses a bump that the restore cannot perform.
 pub(super) fn check_bump(from: &RestoreInput<'_>, findings: &mut Findings) {
-    let (knowledge, to) = (from.input.knowledge, &from.input.cluster.version);
+    let knowledge = from.input.knowledge;
+    let to = &from.input.cluster.version;
     if from.backup.bump_revision.is_none() {
         return;
     }
@@ -83,7 +84,8 @@ fn bump_obstacle(backup: &RestoreSource, knowledge: &Knowledge, to: &Version) ->
 /// Warns if the revision will decrease. `live` is the cluster's current revision. The bump of a resumed restore cannot
 /// change, so no other is recommended for it.
 pub(super) fn warn(from: &RestoreInput<'_>, live: Option<Revision>, resumed: bool, findings: &mut Findings) {
-    let (backup, to) = (from.backup, &from.input.cluster.version);
+    let backup = from.backup;
+    let to = &from.input.cluster.version;
     let Some(v3) = &backup.v3 else { return };
     let behind = live.map_or(0, |live| live.0.saturating_sub(v3.revision.0));
     let recommended = recommended_bump(behind);

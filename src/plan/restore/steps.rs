@@ -156,7 +156,8 @@ fn version_of(from: &StepInputs<'_>, name: &MemberName) -> Version {
 
 fn start_and_verify(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
     let rollout = &from.input.cluster.rollout;
-    let (within, all) = (rollout.ready_timeout, names(from));
+    let within = rollout.ready_timeout;
+    let all = names(from);
     let mut start = Step::new(
         Action::StartTogether { members: all.clone() },
         "the members have identical data and need each other for quorum",
@@ -164,7 +165,8 @@ fn start_and_verify(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
     .undo(Undo::StopAgain)
     .takes(estimate::START);
     start.after.extend(all.iter().filter_map(|name| {
-        let (member, version) = (name.clone(), from.replacement.to.clone());
+        let member = name.clone();
+        let version = from.replacement.to.clone();
         Some(Gate::RunsVersion { member, version, sha256: binary_of(from, name)?, within })
     }));
     start.after.extend([
@@ -179,7 +181,8 @@ fn start_and_verify(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
         let action = Action::CancelDowngrade(DowngradeOrder { to, fact, within: rollout.version_timeout });
         steps.push(Step::new(action, why));
     }
-    let (version, minor) = (from.replacement.to.clone(), from.replacement.to.minor());
+    let version = from.replacement.to.clone();
+    let minor = from.replacement.to.minor();
     let mut finish = Step::new(Action::Finish { version, minor }, "every member must report the cluster version")
         .takes(estimate::VERSION_MOVES);
     finish.after.push(Gate::ClusterVersion { minor, within: rollout.version_timeout });

@@ -46,7 +46,8 @@ impl MemberVersions {
         if !findings.refusals.is_empty() {
             return None;
         }
-        let (newest, oldest) = (versions.last()?.clone(), versions.first()?.clone());
+        let newest = versions.last()?.clone();
+        let oldest = versions.first()?.clone();
         let all_serve = survey.members.iter().all(|member| member.etcd().is_some());
         Some(Self {
             different: versions.len(),
@@ -119,7 +120,8 @@ pub fn swap_back_change(
     to: &Version,
     findings: &mut Findings,
 ) -> Option<BinaryChange> {
-    let (facts, host) = (member.facts()?, member.host()?);
+    let facts = member.facts()?;
+    let host = member.host()?;
     let runtime = &from.input.cluster.runtime;
     let staged = layout::staged(runtime, to, "etcd");
     let recorded = from.last_run_from(to).and_then(|run| run.binaries.get(&member.view.name));
@@ -161,7 +163,8 @@ pub fn swap_back_change(
     if settings::rollback_change(member, to).is_none() {
         options::check_file(member, to, from.input.knowledge, findings);
     }
-    let (running, file) = (version(member)?, facts.binary.version.as_ref());
+    let running = version(member)?;
+    let file = facts.binary.version.as_ref();
     Some(BinaryChange {
         path: facts.binary.path.clone(),
         // The file on disk may already be newer while the process still runs the rollback target.

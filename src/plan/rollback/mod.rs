@@ -91,7 +91,8 @@ impl<'a> RollbackInput<'a> {
 /// Returns whether the spec implies a lossless rollback: it declares the release that some members still run, others
 /// run a newer one, and the cluster version has not advanced.
 pub fn is_declared(input: &Input<'_>) -> bool {
-    let (survey, to) = (Survey::from_inventory(input.inventory), &input.cluster.version);
+    let survey = Survey::from_inventory(input.inventory);
+    let to = &input.cluster.version;
     let runs = |is_wanted: fn(&Version, &Version) -> bool| {
         survey.serving().any(|(_, etcd)| is_wanted(&etcd.server_version, to))
     };
@@ -176,7 +177,8 @@ pub fn plan(from: &RollbackInput<'_>) -> Result<Rollback, Vec<Refusal>> {
 
 /// Returns the releases to fetch because a host did not keep the old binary, by version and architecture.
 pub fn wanted_releases(from: &RollbackInput<'_>) -> BTreeSet<(Version, String)> {
-    let (survey, mut findings) = (Survey::from_inventory(from.input.inventory), Findings::default());
+    let survey = Survey::from_inventory(from.input.inventory);
+    let mut findings = Findings::default();
     let Some(versions) = MemberVersions::from_survey(&survey, &mut findings) else { return BTreeSet::new() };
     let Target::To(to) = target(from, &survey, &versions, &mut findings) else { return BTreeSet::new() };
     let changed = survey.members.iter().filter(|member| !binaries::is_on(member, &to));

@@ -87,7 +87,8 @@ fn start(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, step
     let mut serving: Vec<MemberName> = replacement.first.iter().chain(others_up).cloned().collect();
     let runs = |name: &MemberName| {
         let sha256 = digest(replacement, name)?;
-        let (member, version) = (name.clone(), replacement.to.clone());
+        let member = name.clone();
+        let version = replacement.to.clone();
         Some(Gate::RunsVersion { member, version, sha256, within: rollout.ready_timeout })
     };
     let down: Vec<MemberName> = replacement.first.iter().filter(|name| !up(name)).cloned().collect();

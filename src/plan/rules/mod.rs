@@ -103,7 +103,8 @@ mod tests {
         use crate::facts::inventory::ListedMembers;
         use crate::plan::model::Gate;
         use crate::units::{MemberName, Minor, RaftIndex, Sha256, Span, Version};
-        let (within, member): (Span, MemberName) = (Span::from_secs(1), "m1".parse().unwrap());
+        let within: Span = Span::from_secs(1);
+        let member: MemberName = "m1".parse().unwrap();
         let version = Version::new(3, 2, 32);
         let gates = [
             Gate::AllHealthy { within },

@@ -8,7 +8,8 @@ pub use crate::plan::preparation::backup::{action, host_program, tools};
 
 /// Returns the step that stages [`host_program`], for a plan that stages nothing else.
 pub fn stage_tool(cluster: &Cluster, action: &BackupAction) -> Option<Step> {
-    let (version, members) = (action.tools.clone(), vec![action.member.clone()]);
+    let version = action.tools.clone();
+    let members = vec![action.member.clone()];
     let stage =
         Action::Stage { version, members, folder: cluster.runtime.store(), programs: vec![host_program(action)?] };
     Some(Step::new(stage, "etcdctl takes the v2 backup on the member's host"))
@@ -30,7 +31,8 @@ pub(crate) fn push_steps(
     steps: &mut Vec<Step>,
 ) {
     if let Some(program) = host_program(&action) {
-        let (version, members) = (action.tools.clone(), vec![action.member.clone()]);
+        let version = action.tools.clone();
+        let members = vec![action.member.clone()];
         let stage = Action::Stage { version, members, folder: cluster.runtime.store(), programs: vec![program] };
         let why = "etcdctl takes the v2 backup on the member's host";
         steps.push(Step::new(stage, why).takes(estimates::transfer(Bytes::default())));

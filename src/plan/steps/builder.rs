@@ -6,7 +6,9 @@ use crate::plan::prelude::*;
 impl Step {
     /// Returns a short step without gates, which changes nothing that is in use. It is numbered with its plan.
     pub(in crate::plan) fn new(action: Action, why: impl Into<String>) -> Self {
-        let (before, after, undo) = (Vec::new(), Vec::new(), Undo::NothingToUndo);
+        let before = Vec::new();
+        let after = Vec::new();
+        let undo = Undo::NothingToUndo;
         Self { id: StepId(0), action, why: why.into(), before, after, undo, estimate: estimate::SHORT }
     }
 

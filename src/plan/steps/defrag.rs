@@ -133,7 +133,8 @@ fn compact_history(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
 }
 
 fn defragment(from: &StepInputs<'_>, member: &SurveyedMember<'_>, steps: &mut Vec<Step>) {
-    let (name, rollout) = (&member.view.name, &from.cluster.rollout);
+    let name = &member.view.name;
+    let rollout = &from.cluster.rollout;
     let caught_up =
         Gate::CaughtUp { member: name.clone(), entries: CAUGHT_UP_ENTRIES, within: rollout.catch_up_timeout };
     let mut before = cluster_gates(from);

@@ -152,7 +152,8 @@ fn take_raft_snapshots(from: &StepInputs<'_>, to_change: &[SurveyedMember<'_>], 
     let Some(needed) = raft_snapshots::needed(from.knowledge, from.path, from.survey, to_change) else {
         return;
     };
-    let (estimate, to) = (raft_snapshots::estimate(&needed), &from.path.to);
+    let estimate = raft_snapshots::estimate(&needed);
+    let to = &from.path.to;
     let why = match needed.v2_keys {
         V2KeysInSnapshot::Refused => {
             format!("{to} exits at startup if the WAL contains v2 entries that it cannot replay")
@@ -238,7 +239,8 @@ fn enable_or_cancel_downgrade(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
 /// Returns the gates that an older binary needs to start: the cluster version, and the storage version of each newer
 /// member.
 fn downgrade_gates(from: &StepInputs<'_>) -> [Gate; 2] {
-    let (minor, within) = (from.path.to.minor(), from.cluster.rollout.version_timeout);
+    let minor = from.path.to.minor();
+    let within = from.cluster.rollout.version_timeout;
     [Gate::ClusterVersion { minor, within }, Gate::StorageReadable { minor, within }]
 }
 

@@ -83,7 +83,9 @@ mod tests {
 
     #[test]
     fn estimates_follow_past_durations() {
-        let (usual, mut quick, mut slow) = (upgrade(), upgrade(), upgrade());
+        let usual = upgrade();
+        let mut quick = upgrade();
+        let mut slow = upgrade();
         correct(&mut quick, &took(0.1));
         correct(&mut slow, &took(3.0));
         assert!(quick.summary.estimate < usual.summary.estimate, "{:?}", quick.summary.estimate);
@@ -109,7 +111,8 @@ mod tests {
     /// A run with almost no data is a poor predictor for one with gigabytes.
     #[test]
     fn a_cluster_that_has_grown_takes_longer() {
-        let (mut same, mut grown) = (upgrade(), upgrade());
+        let mut same = upgrade();
+        let mut grown = upgrade();
         grown.summary.db_size = Some(Bytes::mebi(4_000));
         let past = took(0.1);
         correct(&mut same, &past);

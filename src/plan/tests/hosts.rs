@@ -49,11 +49,15 @@ fn no_space_to_copy_a_wal_directory_on_a_dedicated_disk() {
 fn on_one_disk(free: Bytes) -> Situation {
     rung().host("m3", |host| {
         let device = Some(Device(0x803));
-        (host.store_free, host.store_device) = (Some(free), device);
-        (host.scratch_free, host.scratch_device) = (Some(free), device);
+        host.store_free = Some(free);
+        host.store_device = device;
+        host.scratch_free = Some(free);
+        host.scratch_device = device;
         let facts = host.member.as_mut().unwrap();
-        (facts.binary.free, facts.binary.device) = (Some(free), device);
-        (facts.data_dir.free, facts.data_dir.device) = (free, device);
+        facts.binary.free = Some(free);
+        facts.binary.device = device;
+        facts.data_dir.free = free;
+        facts.data_dir.device = device;
     })
 }
 
@@ -84,7 +88,8 @@ fn members_that_share_a_host_share_its_disk() {
         view.host_label = "this machine".to_owned();
         if let Observed::Known(host) = &mut view.host {
             let facts = host.member.as_mut().unwrap();
-            (facts.data_dir.free, facts.data_dir.device) = (Bytes::mebi(400), Some(Device(0x803)));
+            facts.data_dir.free = Bytes::mebi(400);
+            facts.data_dir.device = Some(Device(0x803));
         }
     }
     // One copy fits, three do not.
@@ -166,7 +171,9 @@ fn unit_modifies_the_binary_before_each_start() {
 fn the_member_runs_in_a_container() {
     let contained = rung().host("m3", |host| {
         let process = &mut host.processes[0];
-        (process.unit, process.in_container, process.is_declared_member) = (None, true, false);
+        process.unit = None;
+        process.in_container = true;
+        process.is_declared_member = false;
     });
     assert_snapshot!(contained.refused("member-in-unit"));
 }
@@ -319,7 +326,8 @@ fn basis_covers_certificates() {
             facts.certificates = vec![certificate];
         })
     };
-    let (planned, changed) = (with("one").plan().unwrap().basis, with("other").plan().unwrap().basis);
+    let planned = with("one").plan().unwrap().basis;
+    let changed = with("other").plan().unwrap().basis;
     assert_eq!(basis::differences(&planned, &planned), Vec::<String>::new());
     let differences = basis::differences(&planned, &changed);
     assert_eq!(differences.len(), 1, "{differences:?}");
@@ -342,7 +350,8 @@ fn a_member_is_not_started_on_the_data_of_another() {
             let case = case.down(NAMES[own - 1]);
             case.facts(NAMES[own - 1], |facts| {
                 let data = &mut facts.data_dir;
-                (data.member_id, data.cluster_id) = (Some(member_id(id)), data.rollback_points[0].cluster_id);
+                data.member_id = Some(member_id(id));
+                data.cluster_id = data.rollback_points[0].cluster_id;
                 data.rollback_points[0].member_id = Some(member_id(own));
             })
         })
@@ -416,7 +425,9 @@ fn no_space_on_the_controller() {
         ];
         case
     };
-    let (little, enough, plenty) = (Bytes::mebi(100), Bytes::mebi(110), Bytes::mebi(10_000));
+    let little = Bytes::mebi(100);
+    let enough = Bytes::mebi(110);
+    let plenty = Bytes::mebi(10_000);
     let text = with(Verify::Hash, little, (little, Device(1))).refused("disk-here");
     assert!(text.contains("100 MB free on the machine") && !text.contains("test restore in"), "{text}");
     with(Verify::Hash, enough, (little, Device(1))).planned();

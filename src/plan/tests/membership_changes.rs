@@ -19,7 +19,8 @@ impl Situation {
 
     pub(super) fn off_its_host(self, member: &str) -> Self {
         let mut situation = self.host(member, |host| {
-            (host.member, host.unit) = (None, None);
+            host.member = None;
+            host.unit = None;
             host.processes.clear();
         });
         situation.view(member).etcd = Observed::Unknown { why: "nothing listens".to_owned() };
@@ -280,7 +281,8 @@ const PACKAGED_UNIT: &str = "[Service]\nEnvironment=ETCD_NAME=%H\nEnvironmentFil
 /// Three members with a packaged unit and an environment file each, and an empty host for m4.
 fn packaged() -> Situation {
     (1..=3).fold(with_members("3.5.37", 4).not_created("m4"), |situation, number| {
-        let (member, ip) = (format!("m{number}"), address(number));
+        let member = format!("m{number}");
+        let ip = address(number);
         let variables = format!(
             "# {member} at {ip}\n# set up like m1\nETCD_DATA_DIR=/var/lib/etcd\nETCD_LISTEN_PEER_URLS=http://0.0.0.0:2380\n\
              ETCD_ADVERTISE_CLIENT_URLS=http://{ip}:2379\nETCD_INITIAL_CLUSTER_STATE=new\n"
@@ -378,7 +380,8 @@ fn a_dead_member_leaves_before_one_that_only_reports_an_alarm() {
 fn a_replacement_is_not_repeated_before_the_upgrade_that_follows_it() {
     use membership::RunOutcome::{Failed, Succeeded, Unfinished};
     let upgrading = || healthy("3.4.45").managed().to("3.5.37").by(&["3.4.45"]);
-    let (replacement, upgrade) = (upgrading().apply(&["m1"]).0.unwrap(), upgrading().plan().unwrap());
+    let replacement = upgrading().apply(&["m1"]).0.unwrap();
+    let upgrade = upgrading().plan().unwrap();
     let is_done = |now: Situation, outcome| {
         let runs = [(&upgrade, outcome), (&replacement, Succeeded)];
         let history = membership::History::from_runs(&now.cluster, runs.into_iter());
@@ -443,7 +446,8 @@ fn every_join_is_tried_before_anything_changes() {
 #[test]
 fn a_member_without_disk_space_for_the_data_is_not_removed() {
     let full = healthy("3.5.37").managed().down("m3").facts("m3", |facts| {
-        (facts.data_dir.free, facts.data_dir.device) = (Bytes::mebi(100), Some(Device(0x803)));
+        facts.data_dir.free = Bytes::mebi(100);
+        facts.data_dir.device = Some(Device(0x803));
     });
     assert_eq!(full.rules_against(&["m3"]), ["disk-data"]);
 }

@@ -124,7 +124,8 @@ fn well_formed(action: &MemberAction, step: &Step) -> Result<(), TestCaseError> 
         prop_assert_eq!(&step.undo, &wanted);
     }
     if stops == 1 && action.from.minor() > action.to.minor() {
-        let (minor, gates) = (action.to.minor(), &step.before);
+        let minor = action.to.minor();
+        let gates = &step.before;
         let cluster = gates.iter().any(|gate| matches!(gate, Gate::ClusterVersion { minor: at, .. } if *at == minor));
         let storage = gates.iter().any(|gate| matches!(gate, Gate::StorageReadable { minor: at, .. } if *at == minor));
         prop_assert!(

@@ -22,7 +22,8 @@ fn cluster_id() -> ClusterId {
 /// A request with the commit index in the WAL of each numbered member.
 fn with_logs(commits: &[(usize, u64)]) -> RecoveryRequest {
     let log = |&(number, commit): &(usize, u64)| {
-        let (commit, cluster_id) = (RaftIndex(commit), cluster_id());
+        let commit = RaftIndex(commit);
+        let cluster_id = cluster_id();
         (name(&format!("m{number}")), LogEnd { member_id: member_id(number), cluster_id, commit, last: commit })
     };
     RecoveryRequest { logs: commits.iter().map(log).collect(), ..RecoveryRequest::default() }
@@ -135,8 +136,8 @@ fn a_member_that_joined_since_the_survivor_started_counts_for_the_quorum() {
 
 #[test]
 fn unsafe_recoveries_are_refused() {
-    let (plain, from_m1) =
-        (RecoveryRequest::default(), RecoveryRequest { from: Some(name("m1")), ..RecoveryRequest::default() });
+    let plain = RecoveryRequest::default();
+    let from_m1 = RecoveryRequest { from: Some(name("m1")), ..RecoveryRequest::default() };
     let alone = || healthy("3.5.37").managed().without_leader().down("m2").down("m3");
     assert_eq!(healthy("3.5.37").down("m3").not_recovered(&plain), "quorum-lost");
     assert_eq!(all_down().not_recovered(&plain), "survivor-found");

@@ -195,7 +195,8 @@ fn a_new_member_cannot_have_tls_that_the_others_lack() {
 
 #[test]
 fn the_member_list_gets_the_peer_url_at_which_a_member_listens() {
-    let (advertised, listed) = ("http://10.0.0.11:2380", "http://10.0.0.11:12380");
+    let advertised = "http://10.0.0.11:2380";
+    let listed = "http://10.0.0.11:12380";
     for listener in [advertised, listed] {
         let situation = healthy("3.5.37")
             .option("m1", "name", "m1")

@@ -41,7 +41,8 @@ fn stopped_cluster_is_not_started_on_a_newer_binary_quorate_did_not_install() {
             facts.data_dir.log_ends = Some(was);
         })
     };
-    let (old, new) = (Minor::new(3, 1), Minor::new(3, 2));
+    let old = Minor::new(3, 1);
+    let new = Minor::new(3, 2);
     assert!(down("3.2.32", new).plan().is_ok());
     assert!(down("3.2.32", old).refused_by(&["binary-of-the-data"; 3]).contains("has data from cluster version 3.1"));
     down("3.4.45", old).refused_by(&["binary-of-the-data"; 3]);

@@ -391,7 +391,8 @@ fn rewrite_is_reverted_with_the_rollback_point() {
 #[test]
 fn a_member_that_has_its_old_binary_again_gets_its_old_settings_before_it_is_started() {
     // After a power loss, only one of the two renames persisted.
-    let (old, new) = ("--experimental-initial-corrupt-check", "--feature-gates=InitialCorruptCheck=true");
+    let old = "--experimental-initial-corrupt-check";
+    let new = "--feature-gates=InitialCorruptCheck=true";
     let case = rewriting(set_in_its_unit(healthy("3.5.37").to("3.6.18").down("m1").interrupted(), old));
     let facts = case.inventory.members[0].host.known().unwrap().member.clone().unwrap();
     let edit = FileEdit::between(&facts.files[0], &facts.files[0].text.replace(old, new)).unwrap();

@@ -47,9 +47,11 @@ fn editable(version: &str, count: usize) -> Situation {
 
 impl Situation {
     fn at_tls(self, number: usize, stage: Tls) -> Self {
-        let (member, host) = (format!("m{number}"), address(number));
+        let member = format!("m{number}");
+        let host = address(number);
         let url = |is_tls: bool, port: u16| format!("{}://{host}:{port}", if is_tls { "https" } else { "http" });
-        let (peer_url, client_url) = (url(stage >= Tls::ForPeers, 2380), url(stage == Tls::Required, 2379));
+        let peer_url = url(stage >= Tls::ForPeers, 2380);
+        let client_url = url(stage == Tls::Required, 2379);
         let mut options = tls_settings(&self.cluster.runtime, false);
         options.retain(|option, _| match option.as_str() {
             "trusted-ca-file" | "client-cert-auth" => stage == Tls::Required,
@@ -332,7 +334,8 @@ fn a_listener_on_loopback_does_not_make_tls_optional() {
 #[test]
 fn until_the_running_version_makes_every_change_before_the_upgrade() {
     let mut situation = editable("3.5.37", 3).declaring_tls(TlsMode::Required);
-    (situation.cluster.version, situation.until) = (version("3.6.18"), Some("3.5".parse().unwrap()));
+    situation.cluster.version = version("3.6.18");
+    situation.until = Some("3.5".parse().unwrap());
     let (mut plan, _) = situation.applied();
     assert!(plan.stop_at("3.5".parse().unwrap()));
     assert_eq!(plan.stages, [StageSubject::ServeTls, StageSubject::PeerTls, StageSubject::ClientTls]);

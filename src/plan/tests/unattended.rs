@@ -102,7 +102,8 @@ fn fault(kind: FaultKind, member: &str) -> Fault {
 }
 
 fn replacement_of_m2(outcome: RunOutcome, age: Duration) -> Vec<RecentRun> {
-    let (id, chore) = ("run".to_owned(), Some(Chore::Replace));
+    let id = "run".to_owned();
+    let chore = Some(Chore::Replace);
     vec![RecentRun { id, chore, age, outcome, handled: vec![name("m2")], has_failed_to_finish: false }]
 }
 

@@ -138,7 +138,8 @@ fn v2_data_also_settles_without_a_raft_snapshot() {
 #[test]
 fn v2_key_size_is_used_if_it_is_larger() {
     let large = healthy("3.1.20").to("3.2.32").every_etcd(|etcd| {
-        (etcd.v2_keys, etcd.v2_size) = (Some(60), Some(Bytes::mebi(60)));
+        etcd.v2_keys = Some(60);
+        etcd.v2_size = Some(Bytes::mebi(60));
     });
     assert!(unwrapped(&large.planned()).contains("2 min for v2 data of 60 MB to settle"));
 }
@@ -194,7 +195,8 @@ fn open_watches_lengthen_the_estimate_of_every_stop() {
     };
     let seconds = |plan: &Plan| plan.summary.estimate.duration().as_secs();
     let notes = |plan: &Plan| plan.rungs[0].clients.join("\n");
-    let (idle, watched) = (plan("3.4.45", "3.5.37", 0), plan("3.4.45", "3.5.37", 40));
+    let idle = plan("3.4.45", "3.5.37", 0);
+    let watched = plan("3.4.45", "3.5.37", 40);
     // The request timeout is 5 s plus two election timeouts.
     assert_eq!(seconds(&watched), seconds(&idle) + 3 * 10);
     assert!(notes(&watched).contains("open watch streams (40 now)") && !notes(&idle).contains("watch streams"));

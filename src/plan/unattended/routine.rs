@@ -91,7 +91,9 @@ fn to_reboot(situation: &Situation<'_>, survey: &Survey<'_>) -> Result<Vec<Membe
 fn renewal(situation: &Situation<'_>, survey: &Survey<'_>) -> Result<Option<Renewal>, Hindrance> {
     let Situation { cluster, inventory, knowledge, certificates, .. } = *situation;
     let compared = crate::diff::Input { cluster, inventory, knowledge, certificates };
-    let (mut members, mut restarted, mut expiries) = (Vec::new(), Vec::new(), Vec::new());
+    let mut members = Vec::new();
+    let mut restarted = Vec::new();
+    let mut expiries = Vec::new();
     for member in &survey.members {
         let name = &member.view.name;
         let needs = certificates.and_then(|observed| Needs::find(&compared, observed, *member));

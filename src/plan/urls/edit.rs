@@ -70,7 +70,8 @@ pub(super) fn for_the_others(input: &Input<'_>, survey: &Survey<'_>, edits: &[Ed
             INITIAL_CLUSTER.to_owned(),
             with_peers(url_list::value(&facts, INITIAL_CLUSTER)?, &peers),
         )]);
-        let (version, wanted) = (facts.binary.version.as_ref()?, RequiredOptions { declared, ..Default::default() });
+        let version = facts.binary.version.as_ref()?;
+        let wanted = RequiredOptions { declared, ..Default::default() };
         let change = rewrite(&facts, (Some(version), version), &wanted, input.knowledge).change?;
         let why = "if it ever starts without data, it must find the other members";
         Some(Step::new(action(&member.view.name, MembershipChange::SetInitialCluster(change)), why))
@@ -146,8 +147,8 @@ impl<'a> Edit<'a> {
         let Some((old, new)) = text(before).zip(text(&self.after)) else { return Ok(()) };
         let hint = || "have the kubelet probe http://127.0.0.1:2381, and set that in listen-metrics-urls".to_owned();
         adapted_probes(&old, &new, version, knowledge).map_err(|why| (why, hint()))?;
-        let (manifest, listeners) =
-            (Manifest::parse(&new).map_err(|why| (why, hint()))?, url_list::urls(&self.after, LISTEN_CLIENT));
+        let manifest = Manifest::parse(&new).map_err(|why| (why, hint()))?;
+        let listeners = url_list::urls(&self.after, LISTEN_CLIENT);
         for probe in manifest.probes().filter(|_| options.contains_key(LISTEN_CLIENT)) {
             let Some(port) = manifest.probe_port(probe).map(|port| &port.text) else { continue };
             let host = probe.get("httpGet").get("host").text().unwrap_or(url_list::ANY_ADDRESS);
@@ -271,7 +272,8 @@ impl<'a> Edit<'a> {
     pub fn project(&self, inventory: &mut Inventory) {
         let view = inventory.members.iter_mut().find(|view| view.name == *self.name());
         if let Some(MemberView { host: Observed::Known(host), .. }) = view {
-            (host.member, host.crash) = (Some(self.after.clone()), None);
+            host.member = Some(self.after.clone());
+            host.crash = None;
         }
     }
 }

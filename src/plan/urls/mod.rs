@@ -42,8 +42,9 @@ pub(crate) struct Planned {
 
 /// Returns `None` if nothing is due, or if members have to be started first.
 pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<Option<Planned>> {
-    let (locator, survey, mut findings) =
-        (input.locator(), Survey::from_inventory(input.inventory), Findings::default());
+    let locator = input.locator();
+    let survey = Survey::from_inventory(input.inventory);
+    let mut findings = Findings::default();
     let stage = next_change(locator, &survey);
     let wanted = survey.members.iter().filter_map(|member| Some((*member, stage?.options(locator, member)))).collect();
     let edits = edit::all(input, wanted, &mut findings);

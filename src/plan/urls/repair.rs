@@ -15,7 +15,8 @@ pub(crate) fn for_membership(
     replace: &[MemberName],
     plan: impl FnOnce(&Input<'_>) -> Outcome<Option<Changed>>,
 ) -> Outcome<Option<Changed>> {
-    let (locator, survey) = (input.locator(), Survey::from_inventory(input.inventory));
+    let locator = input.locator();
+    let survey = Survey::from_inventory(input.inventory);
     let edits = moves(input, &survey, |name| replace.contains(name))?;
     let corrections =
         corrections(locator, &survey, |member| !replace.contains(&member.view.name) && survey.has_quorum());
@@ -29,7 +30,8 @@ pub(crate) fn for_membership(
 }
 
 pub(crate) fn for_recovery(input: &Input<'_>, plan: impl FnOnce(&Input<'_>) -> Outcome) -> Outcome {
-    let (locator, survey) = (input.locator(), Survey::from_inventory(input.inventory));
+    let locator = input.locator();
+    let survey = Survey::from_inventory(input.inventory);
     let edits = moves(input, &survey, |_| true)?;
     let mut corrections = corrections(locator, &survey, |_| true);
     if edits.is_empty()
@@ -57,7 +59,8 @@ fn moves<'a>(
     survey: &Survey<'a>,
     is_wanted: impl Fn(&MemberName) -> bool,
 ) -> Result<Vec<Edit<'a>>, Vec<Refusal>> {
-    let (locator, mut findings) = (input.locator(), Findings::default());
+    let locator = input.locator();
+    let mut findings = Findings::default();
     let wanted = survey.members.iter().filter(|member| is_wanted(&member.view.name));
     let edits = edit::all(input, wanted.map(|member| (*member, locator.options(member))).collect(), &mut findings);
     edit::check_allowed(locator, &edits, &mut findings);

@@ -12,11 +12,13 @@ use crate::spec::model::TlsMode;
 
 /// Returns warnings about URLs that are no difference from the spec, but may not be what the user means.
 pub(crate) fn notes(input: &Input<'_>) -> Vec<Note> {
-    let (locator, survey, mut findings) =
-        (input.locator(), Survey::from_inventory(input.inventory), Findings::default());
+    let locator = input.locator();
+    let survey = Survey::from_inventory(input.inventory);
+    let mut findings = Findings::default();
     for declared in &input.cluster.members {
         let Some(member) = survey.member(&declared.name).filter(|member| member.facts().is_some()) else { continue };
-        let (name, outdated) = (&declared.name, locator.outdated_attributes(declared));
+        let name = &declared.name;
+        let outdated = locator.outdated_attributes(declared);
         if !outdated.is_empty() {
             let text =
                 format!("the `address` of {name} has changed, but not its {}, so it keeps that URL", listed(outdated));
@@ -50,7 +52,8 @@ pub(super) fn of_change(change: UrlChange, locator: Locator<'_>, edits: &[Edit<'
 fn for_clients(change: UrlChange, locator: Locator<'_>, edits: &[Edit<'_>]) -> Option<String> {
     let advertised = |facts: &MemberFacts| url_list::urls(facts, url_list::ADVERTISE_CLIENT).join(",");
     let new_url = |edit: &Edit<'_>| {
-        let (old, new) = (advertised(edit.member.facts()?), advertised(&edit.after));
+        let old = advertised(edit.member.facts()?);
+        let new = advertised(&edit.after);
         (old != new).then(|| format!("{new} instead of {old}"))
     };
     let new_urls: Vec<String> = edits.iter().filter_map(new_url).collect();

@@ -32,7 +32,8 @@ pub(in crate::plan) fn choose(input: &Input<'_>, gathered: &Gathered) -> BTreeMa
 
 /// Returns the patches up to `latest` that may be installed and lead on to `next`, newest first.
 fn sound_patches(latest: &Version, next: &Version, input: &Input<'_>) -> Vec<Version> {
-    let (minor, survey) = (latest.minor(), Survey::from_inventory(input.inventory));
+    let minor = latest.minor();
+    let survey = Survey::from_inventory(input.inventory);
     let required = input.knowledge.rung(minor, next.minor()).and_then(|rung| minimum_patch(rung, next, &survey));
     let running = survey.serving().map(|(_, etcd)| &etcd.server_version).filter(|version| version.minor() == minor);
     let lowest = running.chain(required).map(Version::patch).max().unwrap_or_default();

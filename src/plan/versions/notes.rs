@@ -7,7 +7,8 @@ use crate::plan::prelude::*;
 use crate::spec::listed;
 
 pub(in crate::plan) fn about_release(plan: &Plan, inventory: &Inventory, knowledge: &Knowledge) -> Vec<Note> {
-    let (goal, mut notes) = (plan.goal(), Vec::new());
+    let goal = plan.goal();
+    let mut notes = Vec::new();
     if let ReleaseStatus::NewerPatch { latest } = knowledge.release_status(goal) {
         let text = format!("{goal} is newer than {latest}, the latest patch that this version of quorate knows");
         notes.push(Note::new(PlanRule::ReleaseKnown, text));

@@ -52,7 +52,8 @@ fn predict_member(cluster: &Cluster, view: &mut MemberView, input: &Input<'_>) {
         // Restarts write new entries.
         facts.data_dir.wal_v2_entries = None;
         if cluster.rollback_points.enabled == Toggle::On {
-            let (mut copy, wal) = (rollback_point_size(facts), facts.data_dir.wal_size.unwrap_or_default());
+            let mut copy = rollback_point_size(facts);
+            let wal = facts.data_dir.wal_size.unwrap_or_default();
             if facts.data_dir.outer_wal_dir().is_some()
                 && let Some(room) = &mut facts.data_dir.wal_room
             {

@@ -45,8 +45,11 @@ fn reverted<'a>(
     survey: &Survey<'a>,
     knowledge: &Knowledge,
 ) -> Option<Reverted<'a>> {
-    let (host, binary) = (member.host()?, &member.facts()?.binary);
-    let (package, found, found_sha256) = (binary.package.as_ref()?, binary.version.as_ref()?, binary.sha256?);
+    let host = member.host()?;
+    let binary = &member.facts()?.binary;
+    let package = binary.package.as_ref()?;
+    let found = binary.version.as_ref()?;
+    let found_sha256 = binary.sha256?;
     let wanted = if let Some(etcd) = member.etcd() {
         let is_reverted = member.binary_was_replaced() && *found <= etcd.server_version;
         is_reverted.then_some(&etcd.server_version)?

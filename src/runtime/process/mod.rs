@@ -82,7 +82,8 @@ impl MemberRuntime for ProcessMember<'_> {
         let staged = staged_path(&store_dir(&spec.runtime)?, &spec.version, "etcd");
         // The plan's description decides what is written, not what was observed.
         let data_dir = spec.site()?.data_dir;
-        let (words, environment) = (member_args(spec)?.join("\n"), spec.environment()?.join("\n"));
+        let words = member_args(spec)?.join("\n");
+        let environment = spec.environment()?.join("\n");
         let args = [self.dir, &data_dir, &staged, &words, &environment];
         run_script(self.host, scripts::CREATE_PROCESS, &args, CREATE_DEADLINE).await.map(drop)
     }

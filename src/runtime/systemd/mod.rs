@@ -107,7 +107,8 @@ impl MemberRuntime for SystemdMember<'_> {
         let store = store_dir(&spec.runtime)?;
         let staged = PROGRAMS.map(|program| staged_path(&store, &spec.version, program));
         // The plan's description decides what is written, not what was observed.
-        let (unit, data_dir) = (systemd.unit.as_str(), spec.site()?.data_dir);
+        let unit = systemd.unit.as_str();
+        let data_dir = spec.site()?.data_dir;
         let text = templates.render_unit(spec)?;
         let file = format!("{UNIT_DIR}/{unit}");
         let bin_dir = check_path("binary directory", &systemd.bin_dir)?;
@@ -128,7 +129,8 @@ impl MemberRuntime for SystemdMember<'_> {
     }
 
     async fn retire(&self, at: DataPaths<'_>, service: RetiredService, id: &str) -> Result<Vec<String>, RuntimeError> {
-        let ((data, wal), files) = (checked(at)?, self.own_files());
+        let (data, wal) = checked(at)?;
+        let files = self.own_files();
         // A reload is slow, and joining starts with one.
         let reload = if service == RetiredService::Reused { "no" } else { "yes" };
         let mut args = vec![self.unit, &data, &wal, check_id(id)?, reload];

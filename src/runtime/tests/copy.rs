@@ -76,7 +76,8 @@ fn list_tree(dir: &Path) -> Vec<Entry> {
             let mut attribute = vec![0; 16];
             let length = rustix::fs::getxattr(&path, ATTRIBUTE, &mut attribute[..]).unwrap_or(0);
             attribute.truncate(length);
-            let (ownership, mtime) = ([facts.uid(), facts.gid(), facts.mode()], [facts.mtime(), facts.mtime_nsec()]);
+            let ownership = [facts.uid(), facts.gid(), facts.mode()];
+            let mtime = [facts.mtime(), facts.mtime_nsec()];
             entries.push((name, ownership, mtime, attribute, content));
             if facts.is_dir() {
                 dirs.push(path);

@@ -267,7 +267,8 @@ async fn a_corrupt_point_is_refused_before_anything_is_moved() {
     let member = Member::new().await.with_wal();
     let (wal, wal_path) = member.wal.clone().unwrap();
     write(&format!("{}.json", member.point), r#"{"format":1}"#);
-    let (path, wal_path) = (member.point.clone(), Some(wal_path));
+    let path = member.point.clone();
+    let wal_path = Some(wal_path);
     let point = RollbackPoint { path, wal_path, size: Bytes(6), took: Duration::ZERO, copied: true };
     seal_rollback_point(&member.fixture.host, &point).await.unwrap();
     let file = format!("{}/0.wal", point.wal_path.as_ref().unwrap());

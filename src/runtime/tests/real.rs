@@ -50,7 +50,8 @@ async fn upgrade_one((old_version, old): &(Version, PathBuf), (new_version, new)
     let quiet = |_: &str, _| {};
     stage(&fixture.host, &store, old_version, &[program(old)], &quiet).await.unwrap();
     stage(&fixture.host, &store, new_version, &[program(new)], &quiet).await.unwrap();
-    let (client, peer) = (free_port(), free_port());
+    let client = free_port();
+    let peer = free_port();
     let url = |port: u16| vec![format!("http://127.0.0.1:{port}")];
     let spec = CreateSpec {
         name: "m1".parse().unwrap(),
@@ -97,7 +98,8 @@ async fn upgrade_one((old_version, old): &(Version, PathBuf), (new_version, new)
         "{old_version} locks its data: {error}"
     );
 
-    let (old_digest, new_digest) = (digest_of(old), digest_of(new));
+    let old_digest = digest_of(old);
+    let new_digest = digest_of(new);
     let kept = keep_binary(&fixture.host, &site.binary, old_digest, &store, old_version).await.unwrap();
     assert!(!kept.copied, "it is already staged");
     let swap = Swap::to_staged(&site.binary, &staged, old_digest, new_digest);

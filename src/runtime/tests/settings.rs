@@ -53,7 +53,8 @@ async fn a_staged_file_can_be_discarded() {
 async fn the_new_file_replaces_the_old_one_which_is_saved_with_its_mode() {
     let fixture = Fixture::new().await;
     let path = file(&fixture, OLD);
-    let (edit, keep) = (edit(&path, OLD, NEW), keep(&fixture));
+    let edit = edit(&path, OLD, NEW);
+    let keep = keep(&fixture);
     assert_eq!(stage_settings(&fixture.host, &edit, &keep).await.unwrap(), SettingsState::Ready);
     assert_eq!(read(&path), OLD, "staging does not change the file");
     assert_eq!(place_settings(&fixture.host, &edit, &keep).await.unwrap(), SettingsState::Changed);
@@ -75,7 +76,8 @@ async fn the_new_file_replaces_the_old_one_which_is_saved_with_its_mode() {
 async fn an_interrupted_edit_is_resumed() {
     let fixture = Fixture::new().await;
     let path = file(&fixture, OLD);
-    let (edit, keep) = (edit(&path, OLD, NEW), keep(&fixture));
+    let edit = edit(&path, OLD, NEW);
+    let keep = keep(&fixture);
     // Nothing was staged, or only part of the file was.
     for half in [None, Some("--name=m1\n--lo")] {
         fs::write(&path, OLD).unwrap();
@@ -151,7 +153,8 @@ proptest! {
         old in proptest::collection::vec("[ab\\\\ \t\r'\"$%*-]{0,3}", 0..9),
         new in proptest::collection::vec("[ab\\\\ \t\r'\"$%*-]{0,3}", 0..9),
     ) {
-        let (old, new) = (old.join("\n"), new.join("\n"));
+        let old = old.join("\n");
+        let new = new.join("\n");
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
         let edited = runtime.block_on(async {
             let fixture = Fixture::new().await;

@@ -249,7 +249,8 @@ async fn without_a_restart_counter_a_crash_loop_is_not_mistaken_for_a_slow_start
         "for name in systemctl journalctl; do printf %s \"$1\" | install /dev/stdin /usr/local/bin/$name; done";
     let shim = include_str!("../../../tests/lab/systemd-219");
     assert!(lab.host.run(&Command::new("sh", &["-c", install, "sh", shim])).await.unwrap().success());
-    let (started, stopped) = (start(&lab.host, &site, LONG).await, stop(&lab.host, &site, LONG, Room::Whatever).await);
+    let started = start(&lab.host, &site, LONG).await;
+    let stopped = stop(&lab.host, &site, LONG, Room::Whatever).await;
     lab.sh("rm /usr/local/bin/systemctl /usr/local/bin/journalctl").await;
     lab.clear(unit, &site.data_dir).await;
     let death = died(started.unwrap());
@@ -260,7 +261,8 @@ async fn without_a_restart_counter_a_crash_loop_is_not_mistaken_for_a_slow_start
 #[tokio::test]
 #[ignore = "needs etcd and a lab"]
 async fn crashes_before_a_start_do_not_count_against_it() {
-    let (lab, unit) = (Lab::open().await, "quorate-fixed.service");
+    let lab = Lab::open().await;
+    let unit = "quorate-fixed.service";
     // The first process exits. The second waits, as etcd does without quorum.
     let exec = "ExecStart=/opt/%n/etcd -c \"mkdir /srv/%n/ran && exit 2; while :; do sleep 1; done\"";
     for (delay, reached) in [("RestartSec=1h", "SubState=auto-restart"), ("RestartSec=0", "NRestarts=1")] {
@@ -318,7 +320,8 @@ async fn masked_and_unknown_units_are_refused_and_a_crash_is_named() {
 #[ignore = "needs etcd and a lab"]
 async fn quorates_drop_in_is_installed_and_removed() {
     let lab = Lab::open().await;
-    let (host, dir) = (&lab.host, "/etc/systemd/system/quorate-drop.service.d");
+    let host = &lab.host;
+    let dir = "/etc/systemd/system/quorate-drop.service.d";
     let path = format!("{dir}/zz-quorate.conf");
     lab.sh(&format!("rm -rf {dir} /opt/quorate-drop")).await;
     let new = "# ours\n[Service]\nExecStart=\nExecStart=/usr/bin/etcd --name=%H\n";
@@ -348,13 +351,15 @@ async fn quorates_drop_in_is_installed_and_removed() {
 #[tokio::test]
 #[ignore = "needs etcd and a lab"]
 async fn a_retired_member_is_not_restarted_or_started_with_ignored_options() {
-    let (lab, unit) = (Lab::open().await, "quorate-retired.service");
+    let lab = Lab::open().await;
+    let unit = "quorate-retired.service";
     let site = lab.unit(unit, &["ExecStart=/bin/false --config-file=/etc/x", "Restart=always", "RestartSec=1h"]).await;
     let state = async || lab.sh(&format!("systemctl show -P SubState {unit}")).await;
     lab.sh(&format!("systemctl start {unit}; until systemctl show {unit} | grep -qx MainPID=0; do sleep 0.1; done"))
         .await;
     assert_eq!(state().await, "auto-restart\n");
-    let (paths, runtime) = (DataPaths { data: &site.data_dir, wal: None }, member_runtime(&lab.host, &site));
+    let paths = DataPaths { data: &site.data_dir, wal: None };
+    let runtime = member_runtime(&lab.host, &site);
     runtime.retire(paths, RetiredService::Reused, "run-1").await.unwrap();
     assert_eq!(state().await, "dead\n");
     let started = runtime.start_retired(&["--initial-cluster-state=existing".to_owned()], LONG).await;

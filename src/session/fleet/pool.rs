@@ -101,7 +101,9 @@ mod tests {
     #[test]
     fn exactly_as_many_run_as_allowed() {
         // The barrier opens only when three run together.
-        let (together, running, most) = (Barrier::new(3), AtomicUsize::new(0), AtomicUsize::new(0));
+        let together = Barrier::new(3);
+        let running = AtomicUsize::new(0);
+        let most = AtomicUsize::new(0);
         let items: Vec<usize> = (0..12).collect();
         let doubled = each(&items, 3, |item| {
             most.fetch_max(running.fetch_add(1, Ordering::SeqCst) + 1, Ordering::SeqCst);

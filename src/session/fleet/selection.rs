@@ -26,7 +26,8 @@ pub(crate) fn is_glob(pattern: &str) -> bool {
 /// Splits `{a,b*}` into its parts. Any other pattern has one.
 pub(crate) fn alternatives(pattern: &str) -> Vec<&str> {
     let Some(inner) = pattern.strip_prefix('{').and_then(|rest| rest.strip_suffix('}')) else { return vec![pattern] };
-    let (mut depth, mut is_one_group) = (0, true);
+    let mut depth = 0;
+    let mut is_one_group = true;
     let is_separator = |c: char| {
         depth += i32::from(c == '{') - i32::from(c == '}');
         is_one_group &= depth >= 0;

@@ -14,7 +14,8 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(300);
 
 impl<H: Host> Recorder<'_, H> {
     pub(super) async fn take_bases(&self, interval: Duration) -> End {
-        let (mut delay, mut announced) = (RETRY_DELAY, None);
+        let mut delay = RETRY_DELAY;
+        let mut announced = None;
         loop {
             sleep(POLL_INTERVAL).await;
             let Some((timeline, setup)) = self.timeline().zip(self.setup.get()) else { continue };
@@ -66,7 +67,8 @@ impl<H: Host> Recorder<'_, H> {
             sleep(POLL_INTERVAL).await;
         }
         let add = async || {
-            let (log, base) = (self.log.clone(), base.clone());
+            let log = self.log.clone();
+            let base = base.clone();
             blocking(move || log.add_base(timeline, &base)).await
         };
         retry(self.host, Task::Store, add).await;

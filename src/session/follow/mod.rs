@@ -219,7 +219,8 @@ impl<'a, H: Host> Recorder<'a, H> {
         let cluster = session.cluster;
         let log = ChangeLog::of(&cluster, &scope);
         let name = new_id();
-        let (own_log, own_name) = (log.clone(), name.clone());
+        let own_log = log.clone();
+        let own_name = name.clone();
         let (restorable, end) = blocking(move || {
             own_log.set_recorder(&own_name)?;
             let restorable = own_log.restorable()?;

@@ -122,7 +122,9 @@ impl<H: Host> Recorder<'_, H> {
     }
 
     async fn watch_in_turn(&self, members: &Members<'_>) -> Result<(), Advised> {
-        let (mut turn, mut failures, count) = (0, 0, members.clients.len());
+        let mut turn = 0;
+        let mut failures = 0;
+        let count = members.clients.len();
         while let Some((name, client)) = members.clients.get(turn).filter(|_| failures <= count) {
             let started = Instant::now();
             let Err(lost) = self.watch(name, client, members).await;

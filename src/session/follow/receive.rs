@@ -103,7 +103,8 @@ impl<'a, H: Host> Receiver<'a, H> {
     }
 
     async fn record(&mut self, mut transactions: Vec<Transaction>) -> Result<(), Lost> {
-        let (recorder, is_at_start) = (self.recorder, self.last == self.start.revision);
+        let recorder = self.recorder;
+        let is_at_start = self.last == self.start.revision;
         // It is missing only if etcd has compacted exactly that revision.
         if let Some(first) = transactions.first().filter(|first| is_at_start && first.revision == self.last.0) {
             let tail = tail_digest(first);

@@ -40,7 +40,10 @@ impl<H: Host> Recorder<'_, H> {
 
     async fn store_queued(&self) -> Result<(), Advised> {
         while let Some(segment) = self.with_queue(|queue| queue.next_segment()).flatten() {
-            let (log, timeline, extent, blocks) = (self.log.clone(), segment.timeline, segment.extent, segment.blocks);
+            let log = self.log.clone();
+            let timeline = segment.timeline;
+            let extent = segment.extent;
+            let blocks = segment.blocks;
             let is_claimed = self.stored.get().is_some_and(|(stored, _)| stored == timeline);
             blocking(move || {
                 if !is_claimed {
@@ -108,7 +111,8 @@ impl<H: Host> Recorder<'_, H> {
     async fn wait_for_other_recorder(&self) {
         loop {
             sleep(self.cluster.backup.retention.heartbeat()).await;
-            let (log, name) = (self.log.clone(), self.name.clone());
+            let log = self.log.clone();
+            let name = self.name.clone();
             if blocking(move || log.has_other_recorder(&name)).await.unwrap_or(false) {
                 return;
             }

@@ -29,7 +29,8 @@ struct KnownAuth {
 
 impl<H: Host> Recorder<'_, H> {
     pub(super) async fn track(&self, client: &Client) -> Infallible {
-        let (mut auth, mut compacted) = (None, Revision(0));
+        let mut auth = None;
+        let mut compacted = Revision(0);
         loop {
             let tracked = async {
                 let metrics = client.metrics().await?;
@@ -54,7 +55,8 @@ impl<H: Host> Recorder<'_, H> {
     /// The first ones come soon, so that a new log can be verified.
     pub(super) async fn add_checkpoints(&self, members: &Members<'_>) -> Infallible {
         let retention = self.cluster.backup.retention;
-        let (mut pause, mut hashed) = (retention.log_interval.duration() * 2, None);
+        let mut pause = retention.log_interval.duration() * 2;
+        let mut hashed = None;
         loop {
             sleep(pause).await;
             let revision = self.with_queue(|queue| queue.position().revision);

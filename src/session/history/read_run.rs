@@ -23,8 +23,8 @@ impl ReadRun {
     /// Returns `None` if the plan is unreadable, or the run has not started.
     pub fn new(run: StoredRun) -> Option<Self> {
         let last = run.journal.lines.last()?;
-        let (ended_at, outcome) =
-            (Timestamp::parse(&last.at).unwrap_or_else(Timestamp::now), outcome_after(&last.entry));
+        let ended_at = Timestamp::parse(&last.at).unwrap_or_else(Timestamp::now);
+        let outcome = outcome_after(&last.entry);
         Some(Self { id: run.id, plan: run.plan.ok()?, lines: run.journal.lines, ended_at, outcome })
     }
 

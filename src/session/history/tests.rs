@@ -24,7 +24,8 @@ impl Runs {
         let run = self.session().state.begin_run_as(id, plan).unwrap();
         let mut journal = run.journal().unwrap();
         let cluster = plan.cluster.to_string();
-        let (who, controller) = (String::new(), String::new());
+        let who = String::new();
+        let controller = String::new();
         let plan = Sha256([0; 32]);
         journal.append(Entry::RunStarted { run: id.to_owned(), cluster, plan, who, controller, pid: 1 }).unwrap();
         if let Some(ending) = ending {
@@ -152,8 +153,11 @@ fn a_creation_is_done_once_its_members_served_together() {
     assert_eq!(runs.session().creation(), Creation::CutOff);
     let run = runs.session().state.begin_run_as("20260102T000000Z-a", &create).unwrap();
     let mut journal = run.journal().unwrap();
-    let (id, cluster) = ("20260102T000000Z-a".to_owned(), create.cluster.to_string());
-    let (who, controller, plan) = (String::new(), String::new(), Sha256([0; 32]));
+    let id = "20260102T000000Z-a".to_owned();
+    let cluster = create.cluster.to_string();
+    let who = String::new();
+    let controller = String::new();
+    let plan = Sha256([0; 32]);
     journal.append(Entry::RunStarted { run: id, cluster, plan, who, controller, pid: 1 }).unwrap();
     // Started members may have served, unless all were seen to exit.
     let effect = Effect::StartTogether;

@@ -174,7 +174,8 @@ impl Session {
         // The backup has a state of its own, so that it is not among the user's runs and prunes none of their backups.
         let source_dir = dir.join("source");
         make_private_dir(&source_dir)?;
-        let (cache, link) = (self.state.make_cache_dir()?, State::at(&source_dir).cache_dir());
+        let cache = self.state.make_cache_dir()?;
+        let link = State::at(&source_dir).cache_dir();
         symlink(cache, &link).map_err(RehearseError::file(&link))?;
         let open = |cluster| Session::private(cluster, &source_dir, self.modules.dir.as_deref());
         let (backup, opened) = match &request.backup {
@@ -208,7 +209,8 @@ impl Session {
             Password::Inline(password) => Some(password.clone()),
             Password::Sealed => None,
         });
-        let (modules_dir, check) = (self.modules.dir.clone(), request.check.clone());
+        let modules_dir = self.modules.dir.clone();
+        let check = request.check.clone();
         let job =
             Job { dir: dir.to_owned(), modules_dir, blueprint, password, backup, check, rollback: request.rollback };
         Ok((job, opened))

@@ -24,13 +24,15 @@ pub(super) fn issue(names: &Names) -> Result<Vec<(&'static str, String)>, rcgen:
         params.distinguished_name.push(DnType::CommonName, common_name);
         Ok::<_, rcgen::Error>(params)
     };
-    let (mut ca, ca_key) = (params("quorate rehearsal CA", Vec::new())?, KeyPair::generate()?);
+    let mut ca = params("quorate rehearsal CA", Vec::new())?;
+    let ca_key = KeyPair::generate()?;
     ca.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     ca.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
     let mut files = vec![(CA, ca.self_signed(&ca_key)?.pem())];
     let issuer = Issuer::new(ca, ca_key);
     for ([cert_file, key_file], common_name) in [(MEMBER, &names.member), (CLIENT, &names.client)] {
-        let (mut leaf, key) = (params(common_name.as_str(), names.hosts.clone())?, KeyPair::generate()?);
+        let mut leaf = params(common_name.as_str(), names.hosts.clone())?;
+        let key = KeyPair::generate()?;
         leaf.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
         files.extend([(cert_file, leaf.signed_by(&key, &issuer)?.pem()), (key_file, key.serialize_pem())]);
     }

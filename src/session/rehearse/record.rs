@@ -86,7 +86,8 @@ pub(crate) struct Phase {
 /// ignores what a clone does not get, so that a certificate that becomes due does not hide a failed rehearsal.
 fn change_keys(plan: &Plan) -> [String; 2] {
     let live = plan.basis.members.iter().map(|(name, member)| (name, &member.server_version, member.options_sha256));
-    let (live, cluster_id) = (Vec::from_iter(live), plan.basis.cluster_id);
+    let live = Vec::from_iter(live);
+    let cluster_id = plan.basis.cluster_id;
     let path: Vec<_> = std::iter::once(&plan.summary.to).chain(plan.later.iter().map(|later| &later.to)).collect();
     let new_versions: BTreeSet<_> = path.iter().filter(|to| plan.summary.from.as_ref() != Some(to)).collect();
     let declared = &plan.declared;

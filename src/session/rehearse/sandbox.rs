@@ -51,7 +51,8 @@ impl Sandbox {
     }
 
     fn spawn(dir: &Path, flags: &[&str]) -> std::io::Result<Self> {
-        let (dir, program) = (dir.canonicalize()?, std::env::current_exe()?);
+        let dir = dir.canonicalize()?;
+        let program = std::env::current_exe()?;
         let errors = tempfile::NamedTempFile::new_in(&dir)?;
         // Use a separate session, so that Ctrl-C reaches only the controller, and a kept clone outlives the terminal.
         let mut command = Command::new("setsid");

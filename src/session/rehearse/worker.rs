@@ -144,7 +144,8 @@ impl Worker {
                 planned => planned,
             };
             let mut running = Running::start(PhaseKind::Apply);
-            let (mut pause_after, mut result) = (None, Ok(()));
+            let mut pause_after = None;
+            let mut result = Ok(());
             match planned {
                 Err(error) => result = Err(error),
                 Ok(_) if run == MAX_RUNS => {

@@ -14,7 +14,8 @@ impl Rewriter<'_> {
         let index = self.texts.iter().position(|file| file.kind == SettingsKind::ConfigFile)?;
         let before = yaml::parse(&self.texts[index].text).ok()?;
         let settings = config_file::settings(&before, self.to, self.knowledge);
-        let (knowledge, declared) = (self.knowledge, self.declared);
+        let knowledge = self.knowledge;
+        let declared = self.declared;
         let context = Context {
             knowledge,
             to: self.to,

@@ -55,7 +55,8 @@ pub fn rewrite(
     wanted: &RequiredOptions,
     knowledge: &Knowledge,
 ) -> Rewrite {
-    let (texts, edits) = (facts.files.clone(), BTreeMap::new());
+    let texts = facts.files.clone();
+    let edits = BTreeMap::new();
     let declared = by_live_names(&wanted.declared, facts, to, knowledge);
     let mut rewriter = Rewriter {
         facts,

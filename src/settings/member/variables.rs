@@ -104,7 +104,8 @@ impl Rewriter<'_> {
         if self.facts.config_file.is_some() {
             return false;
         }
-        let (name, value) = (variable(option), value.to_owned());
+        let name = variable(option);
+        let value = value.to_owned();
         if let Some((_, empty)) = environment.iter_mut().find(|(set, _)| *set == name) {
             let replacement = Replacements::from([(name.clone(), vec![(name.clone(), value.clone())])]);
             match self.why_in_use(&name, false).map_or_else(|| self.replace_variables(&replacement), Err) {

@@ -11,7 +11,8 @@ const ARGS: [&str; 4] = ["--name=m1", "--experimental-corrupt-check-time", "5m",
 fn rewritten(args: &[&str], environment: &[(&str, &str)], files: &[(SettingsKind, &str)]) -> Result<String, String> {
     let file_kind = files[files.len() - 1].0;
     let files = files.iter().map(|&(kind, text)| file(&format!("/etc/{kind:?}"), kind, text)).collect();
-    let (image, name) = ("a/etcd:1".to_owned(), Some("db".to_owned()));
+    let image = "a/etcd:1".to_owned();
+    let name = Some("db".to_owned());
     let container = ContainerFacts {
         engine: Engine::Docker,
         image,

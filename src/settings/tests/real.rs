@@ -48,7 +48,8 @@ fn sample(flag: &Flag) -> &'static str {
 fn each_version_reads_its_known_keys_as_written() {
     for text in ["3.0.17", "3.1.20", "3.2.32", "3.3.27", "3.4.23", "3.5.33", "3.6.14", "3.7.1"] {
         let release = testing::release(text);
-        let (etcd, version) = (release.join("etcd"), version(text));
+        let etcd = release.join("etcd");
+        let version = version(text);
         let mut all = NO_DATA.to_owned();
         for flag in KNOWLEDGE.flags().iter().filter(|flag| flag.versions.contains(&version) && flag.name != "data-dir")
         {
@@ -75,7 +76,8 @@ fn accepts_empty_keys(etcd: &Path, keys: &[&str]) -> bool {
 fn each_version_rejects_exactly_the_known_empty_keys() {
     for text in ["3.4.23", "3.5.33", "3.6.14", "3.7.1"] {
         let release = testing::release(text);
-        let (etcd, version) = (release.join("etcd"), version(text));
+        let etcd = release.join("etcd");
+        let version = version(text);
         let from_rules = KNOWLEDGE.config_rules(&version).filter_map(|rule| match &rule.rule {
             ConfigRuleKind::ConfigKeysHaveValues { keys } => Some(keys),
             _ => None,

@@ -67,13 +67,15 @@ fn read_named<T>(
     read_body: fn(&Section, &mut Cx) -> T,
     cx: &mut Cx,
 ) -> BTreeMap<String, Option<T>> {
-    let (kind, mut all) = (named.kind, BTreeMap::new());
+    let kind = named.kind;
+    let mut all = BTreeMap::new();
     for block in auth.blocks(kind) {
         let section = Section::from_block(auth.file, block, named.title, cx).with_schema(named.schema);
         for_each::with(Each::Unknown, cx, |cx| section.expect(cx));
         let Some(label) = section.name_label(block, kind, &format!("{kind} \"app\" {{ … }}"), cx) else { continue };
         let mut declare = |default_name: &str, cx: &mut Cx| {
-            let (site, body) = (section.site, read_body(&section, cx));
+            let site = section.site;
+            let body = read_body(&section, cx);
             let body = (!member::is_absent(&section, cx)).then_some(body);
             let name = section.text("name", cx).map_or_else(|| default_name.to_owned(), |name| name.value);
             if name.is_empty() {

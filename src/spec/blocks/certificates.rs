@@ -41,7 +41,8 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> Option<Certificates> {
         declared_ca(&section, "peer-ca", cx)
     });
     let mut age = |name| section.parsed::<Age>(name, SpecRule::Value, "Invalid duration", cx).map(|age| age.value);
-    let (validity, renew_before) = (age("validity").unwrap_or(VALIDITY), age("renew_before").unwrap_or(RENEW_BEFORE));
+    let validity = age("validity").unwrap_or(VALIDITY);
+    let renew_before = age("renew_before").unwrap_or(RENEW_BEFORE);
     if renew_before >= validity {
         let detail = format!(
             "renew_before ({renew_before}) must be shorter than validity ({validity}), or every apply would renew \

@@ -214,7 +214,9 @@ fn members(section: &Section, base: &ConnectionConfig, cx: &mut Cx) -> Vec<membe
         let detail = "A cluster requires at least one member block: member \"m1\" { address = \"10.0.0.11\" }.";
         cx.reports.missing(SpecRule::Missing, section.site, &["member"], ("Cluster has no members", detail));
     }
-    let (mut members, mut names, mut is_broken) = (Vec::new(), Vec::new(), false);
+    let mut members = Vec::new();
+    let mut names = Vec::new();
+    let mut is_broken = false;
     for block in &blocks {
         let group = member::read(section.file, block, base, cx);
         members.extend(group.members);
@@ -311,12 +313,13 @@ fn check_schemes(
 ) {
     let may_exist = matches!(runtime, Runtime::Process(_));
     for decoded in members {
-        let (client, peer) = (decoded.member.client_url.as_deref(), decoded.member.peer_url.as_deref());
+        let client = decoded.member.client_url.as_deref();
+        let peer = decoded.member.peer_url.as_deref();
         for (name, url, site) in [("client_url", client, decoded.client_site), ("peer_url", peer, decoded.peer_site)] {
             match url.and_then(|url| schemes::misfit(url, name == "peer_url", settings)) {
                 Some(Misfit::InClear { why, fix }) => {
-                    let (summary, detail) =
-                        (format!("{name} without TLS"), format!("{} {}", sentence(&why), sentence(&fix)));
+                    let summary = format!("{name} without TLS");
+                    let detail = format!("{} {}", sentence(&why), sentence(&fix));
                     if may_exist {
                         cx.reports.warning(SpecRule::NoEffect, Some(site), summary, detail);
                     } else {
@@ -357,7 +360,8 @@ fn report_shared_endpoint(
     runtime: &Runtime,
     cx: &mut Cx,
 ) {
-    let (name, other_name) = (&decoded.member.name, &other.member.name);
+    let name = &decoded.member.name;
+    let other_name = &other.member.name;
     if name == other_name && !std::ptr::eq(decoded, other) {
         // The duplicate name was already reported.
         return;
@@ -411,7 +415,8 @@ fn check_one_member_per_host<'m>(
             },
         };
         let Some(other) = hosts.insert(host.clone(), decoded) else { continue };
-        let (Member { name, .. }, other_name) = (&decoded.member, &other.member.name);
+        let Member { name, .. } = &decoded.member;
+        let other_name = &other.member.name;
         let is_shared = decoded.client_endpoint == other.client_endpoint && decoded.client_site == decoded.address_site;
         let already_reported = is_shared || name == other_name;
         if !already_reported {

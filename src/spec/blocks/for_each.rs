@@ -74,7 +74,8 @@ pub fn repeat<'a, T>(
     cx: &mut Cx<'a>,
     mut read: impl FnMut(&str, &mut Cx<'a>) -> T,
 ) -> Vec<T> {
-    let (mut results, mut reports) = (Vec::new(), Vec::new());
+    let mut results = Vec::new();
+    let mut reports = Vec::new();
     for (key, value) in elements {
         let before = cx.reports.count();
         results.push(with(Each::Element { key: key.clone(), value: value.clone() }, cx, |cx| read(key, cx)));

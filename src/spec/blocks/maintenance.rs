@@ -16,7 +16,8 @@ const DEFAULT_FREE_PERCENT: u8 = 45;
 const DEFAULT_MIN_GAIN: Bytes = Bytes::mebi(100);
 
 pub fn read(cluster: &Section, runtime: &Runtime, cx: &mut Cx) -> Option<Maintenance> {
-    let (file, block) = (cluster.file, cluster.block("maintenance", cx)?);
+    let file = cluster.file;
+    let block = cluster.block("maintenance", cx)?;
     let section = Section::from_block(file, block, "maintenance block", cx).checked_against(&SCHEMA, cx);
     let maintenance = Maintenance {
         window: section.block("window", cx).and_then(|block| window(file, block, cx)),
@@ -44,7 +45,8 @@ pub fn read(cluster: &Section, runtime: &Runtime, cx: &mut Cx) -> Option<Mainten
 fn window(file: FileId, block: &Block, cx: &mut Cx) -> Option<Window> {
     let section = Section::from_block(file, block, "window block", cx).checked_against(&WINDOW, cx);
     let days = keywords(&section, "days", &DAYS, cx).unwrap_or_else(|| DAYS.map(|(_, day)| day).to_vec());
-    let (from, to) = (time_of_day(&section, "from", cx), time_of_day(&section, "to", cx));
+    let from = time_of_day(&section, "from", cx);
+    let to = time_of_day(&section, "to", cx);
     let zone = section.text("zone", cx);
     if let Some(Placed { value, site }) = zone.as_ref().filter(|zone| jiff::tz::TimeZone::get(&zone.value).is_err()) {
         let detail =

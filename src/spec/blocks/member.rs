@@ -110,7 +110,8 @@ fn member(
         Some(block) => connection::read(section.file, block, cx).merged_over(base),
         None => base.clone(),
     };
-    let (name, address) = (name?, address?);
+    let name = name?;
+    let address = address?;
     let mut endpoint = |attribute: &str, url: &Option<Placed<EndpointUrl>>, port| match url {
         Some(url) => (url.value.endpoint.clone(), url.site),
         None if is_null(section, attribute, cx) => (address::with_port(&address.value, port), address.site),

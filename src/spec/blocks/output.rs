@@ -26,7 +26,8 @@ impl From<&Value> for OutputValue {
 
 /// Evaluates the outputs of one module. Returns `None` if any of them failed.
 pub fn read(blocks: &[(FileId, &Block)], is_root: bool, cx: &mut Cx) -> Option<BTreeMap<String, Value>> {
-    let (mut sites, mut values) = (BTreeMap::new(), Vec::new());
+    let mut sites = BTreeMap::new();
+    let mut values = Vec::new();
     for (file, block) in blocks {
         let section = Section::from_block(*file, block, "output block", cx).checked_against(&SCHEMA, cx);
         let name = section.unique_name(block, "output", &mut sites, cx);

@@ -18,7 +18,8 @@ pub(super) struct Releases {
 }
 
 pub(super) fn read_all(cluster: &Section, version: Option<&Version>, runtime: &Runtime, cx: &mut Cx) -> Releases {
-    let (mut sources, mut tools) = (Vec::new(), None);
+    let mut sources = Vec::new();
+    let mut tools = None;
     for block in cluster.blocks("release") {
         let section = Section::from_block(cluster.file, block, "release block", cx).with_schema(&SCHEMA);
         if !block.labels.is_empty() {
@@ -97,7 +98,8 @@ fn read_source(section: &Section, version: Option<&Version>, runtime: &Runtime, 
 fn report_inspected_placeholder(section: &Section, attribute: &str, version: Option<&Version>, cx: &mut Cx) -> bool {
     // Any two versions and architectures work, because only the text is compared. Include the declared version, because
     // a condition would most likely test for it.
-    let (any, other) = (Version::new(1, 2, 3), Version::new(4, 5, 6));
+    let any = Version::new(1, 2, 3);
+    let other = Version::new(4, 5, 6);
     let declared = version.unwrap_or(&any);
     let releases = [(declared, "amd64"), (declared, "arm64"), (&other, "amd64")];
     let report_count = cx.reports.count();

@@ -49,7 +49,8 @@ pub fn read(
     (is_managed, policy): (bool, SettingsPolicy),
     cx: &mut Cx,
 ) -> BTreeMap<String, String> {
-    let (mut settings, mut sites) = (BTreeMap::new(), BTreeMap::new());
+    let mut settings = BTreeMap::new();
+    let mut sites = BTreeMap::new();
     for (key, Placed { value, site }) in section.map("settings", cx).unwrap_or_default() {
         if let Err((summary, reason)) = check_key(&key) {
             cx.reports.error(SpecRule::Value, site, summary, reason);

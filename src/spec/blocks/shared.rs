@@ -66,10 +66,12 @@ type Host<'a> = Option<(&'a str, Option<u16>, Option<&'a Path>)>;
 pub fn compare(clusters: &[(ClusterName, Vec<UsedEndpoint>)], cx: &mut Cx) {
     // Adopted units with different names may listen on different ports that the spec does not set. So members at one
     // place conflict if they have the same unit, or if both ports are known.
-    let (mut by_unit, mut with_known_port) = (BTreeMap::new(), BTreeMap::new());
+    let mut by_unit = BTreeMap::new();
+    let mut with_known_port = BTreeMap::new();
     for (cluster, members) in clusters {
         for endpoint_use in members {
-            let (place, user) = (endpoint_use.place(), (cluster, endpoint_use));
+            let place = endpoint_use.place();
+            let user = (cluster, endpoint_use);
             let same_unit = *by_unit.entry((place, &endpoint_use.unit)).or_insert(user);
             let same_port =
                 if endpoint_use.port_is_known { *with_known_port.entry(place).or_insert(user) } else { user };

@@ -20,7 +20,8 @@ pub fn shared_state(section: &Section, cx: &mut Cx) -> Option<SharedState> {
     let (region, endpoint) = service(section, cx);
     let lock_ttl = timeout(section, "lock_ttl", cx).unwrap_or(DEFAULT_LOCK_TTL);
     if lock_ttl < MIN_LOCK_TTL {
-        let (site, detail) = (section.site_of_attribute("lock_ttl"), format!("It must be at least {MIN_LOCK_TTL}."));
+        let site = section.site_of_attribute("lock_ttl");
+        let detail = format!("It must be at least {MIN_LOCK_TTL}.");
         cx.reports.error(SpecRule::Value, site, "lock_ttl is too short", detail);
     }
     Some(SharedState { location: S3Location { bucket: bucket?, prefix, region, endpoint }, lock_ttl })

@@ -26,7 +26,8 @@ impl Evaluator<'_, '_> {
 
     pub(super) fn conditional(&mut self, conditional: &Conditional) -> Outcome {
         let site = self.site(&conditional.cond_expr);
-        let (then, otherwise) = (&conditional.true_expr, &conditional.false_expr);
+        let then = &conditional.true_expr;
+        let otherwise = &conditional.false_expr;
         let chosen = self.eval(&conditional.cond_expr).and_then(|condition| {
             let chosen = self.expect_bool(site, &condition, "The condition")?;
             Ok((chosen, condition.contains_secret()))
@@ -40,7 +41,8 @@ impl Evaluator<'_, '_> {
             Some(other) => {
                 // The range is empty to differ from that of a call here.
                 let site = self.site(taken);
-                let (file, outer) = (self.file, self.outer);
+                let file = self.file;
+                let outer = self.outer;
                 self.cx.reuse(Site { end: site.start, ..site }, vec![value, other], |cx, mut results| {
                     let value = results.remove(0);
                     Evaluator { cx, file, outer, splats: 0 }.unify_results(value, &results[0])
@@ -53,7 +55,8 @@ impl Evaluator<'_, '_> {
 
     /// Converts the result of a conditional to the common type of both results.
     fn unify_results(&mut self, value: Value, other: &Value) -> Outcome {
-        let (own_type, other_type) = (value.type_name(), other.type_name());
+        let own_type = value.type_name();
+        let other_type = other.type_name();
         let converted = match common_type([&value, other]) {
             Some(common) => common.convert(value).ok(),
             // OpenTofu rejects this, but `settings = var.x ? { a = 1, b = true } : {}` is common in a spec.

@@ -77,9 +77,11 @@ impl Budget {
 
     /// Runs `work` in the context of another set of sources, at the expense of this budget.
     pub fn lend<'a, T>(&mut self, to: &mut Cx<'a>, work: impl FnOnce(&mut Cx<'a>) -> T) -> T {
-        (to.budget.left, to.budget.files) = (self.left, std::mem::take(&mut self.files));
+        to.budget.left = self.left;
+        to.budget.files = std::mem::take(&mut self.files);
         let result = work(to);
-        (self.left, self.files) = (to.budget.left, std::mem::take(&mut to.budget.files));
+        self.left = to.budget.left;
+        self.files = std::mem::take(&mut to.budget.files);
         result
     }
 }

@@ -247,8 +247,10 @@ impl Evaluator<'_, '_> {
         let function = self.function(call);
         // Evaluate the arguments even if the function is unknown, to report their errors too.
         let arguments = self.arguments(call);
-        let (function, arguments) = (function?, arguments?);
-        let (site, secret) = (self.site(call), arguments.secret);
+        let function = function?;
+        let arguments = arguments?;
+        let site = self.site(call);
+        let secret = arguments.secret;
         let result = functions::call(function, arguments, site, self.cx)?;
         Ok(result.marked(secret))
     }
@@ -338,7 +340,8 @@ impl Evaluator<'_, '_> {
         if pairs.is_empty() {
             self.check_for_body_names(expression)?;
         }
-        let (mut rows, mut is_filtered_by_secret) = (Vec::new(), false);
+        let mut rows = Vec::new();
+        let mut is_filtered_by_secret = false;
         for (key, value) in pairs {
             self.spend(collection_site, value.own_weight())?;
             let mark = self.cx.scope.mark();

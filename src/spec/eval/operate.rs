@@ -25,8 +25,10 @@ impl Evaluator<'_, '_> {
             return self.logic(operation);
         }
         // Evaluate both operands even if the first fails, to report the errors of each.
-        let (left, right) = (self.eval(&operation.lhs_expr), self.eval(&operation.rhs_expr));
-        let (left, right) = (left?, right?);
+        let left = self.eval(&operation.lhs_expr);
+        let right = self.eval(&operation.rhs_expr);
+        let left = left?;
+        let right = right?;
         let secret = left.contains_secret() || right.contains_secret();
         self.cx.spend_reading(self.outer, left.summary().weight.min(right.summary().weight))?;
         let result = match operator {

@@ -86,7 +86,8 @@ impl Evaluator<'_, '_> {
         let site = self.site(&opening.cond_expr);
         let condition = self.eval(&opening.cond_expr)?;
         out.secret |= condition.contains_secret();
-        let (then, otherwise) = (Some(&opening.template), directive.else_expr.as_ref().map(|branch| &branch.template));
+        let then = Some(&opening.template);
+        let otherwise = directive.else_expr.as_ref().map(|branch| &branch.template);
         let is_true = self.expect_bool(site, &condition, "The if condition")?;
         let (taken, other) = if is_true { (then, otherwise) } else { (otherwise, then) };
         if let Some(other) = other {

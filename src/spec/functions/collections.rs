@@ -85,7 +85,8 @@ pub const ALL: &[Function] = &[
     function("range", 1, Some(3), range),
     function("reverse", 1, Some(1), |call| Ok(Value::List(call.list(0)?.into_iter().rev().collect(), call.typing(0)))),
     function("slice", 3, Some(3), |call| {
-        let (start, end) = (usize::try_from(call.integer(1)?), usize::try_from(call.integer(2)?));
+        let start = usize::try_from(call.integer(1)?);
+        let end = usize::try_from(call.integer(2)?);
         let items = call.ordered_list(0)?;
         match (start, end) {
             (Ok(start), Ok(end)) if start <= end && end <= items.len() => {
@@ -111,7 +112,8 @@ pub const ALL: &[Function] = &[
     }),
     function("values", 1, Some(1), |call| Ok(Value::List(call.map(0)?.values().cloned().collect(), call.typing(0)))),
     function("zipmap", 2, Some(2), |call| {
-        let (keys, values) = (call.texts(0)?, call.ordered_list(1)?);
+        let keys = call.texts(0)?;
+        let values = call.ordered_list(1)?;
         if keys.len() != values.len() {
             return Err(argument_error(
                 1,
@@ -147,7 +149,8 @@ fn concat(call: &mut Call) -> Result<Value, CallError> {
 }
 
 fn lookup(call: &mut Call) -> Result<Value, CallError> {
-    let (items, key) = (call.map(0)?, call.text(1)?);
+    let items = call.map(0)?;
+    let key = call.text(1)?;
     if call.count() == 2 {
         let missing =
             || argument_error(1, "The map does not contain this key, and no default was given as the third argument.");

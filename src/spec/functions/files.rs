@@ -61,7 +61,9 @@ fn cannot_read(path: &Path, secret: bool, why: &str) -> String {
 
 /// The file may be large, such as a release archive.
 fn digest(path: &Path) -> Result<String, String> {
-    let (mut file, mut hasher, mut buffer) = (source::open_regular(path)?, Hasher::default(), vec![0; 64 * 1024]);
+    let mut file = source::open_regular(path)?;
+    let mut hasher = Hasher::default();
+    let mut buffer = vec![0; 64 * 1024];
     loop {
         match std::io::Read::read(&mut file, &mut buffer).map_err(|error| format!("{error}."))? {
             0 => return Ok(hasher.finish().to_string()),

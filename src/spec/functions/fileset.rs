@@ -29,7 +29,9 @@ pub fn matching(call: &mut Call) -> Result<Value, CallError> {
 
 /// Lists the files in `dir/start` and up to `depth` levels below it, by their paths relative to `dir`.
 fn files_below(dir: &Path, start: &str, depth: usize) -> Result<Vec<String>, String> {
-    let (mut files, mut pending, mut count) = (Vec::new(), vec![(start.to_owned(), depth)], 0);
+    let mut files = Vec::new();
+    let mut pending = vec![(start.to_owned(), depth)];
+    let mut count = 0;
     let unreadable = |error: std::io::Error| format!("Cannot list a directory: {error}.");
     while let Some((prefix, depth)) = pending.pop() {
         let entries = match dir.join(&prefix).read_dir() {

@@ -53,7 +53,8 @@ fn whole_number(call: &Call, index: usize) -> Result<BigInt, CallError> {
 
 /// `cidrhost("10.0.0.0/24", 5)` is `10.0.0.5`. Negative numbers count from the end.
 fn cidr_host(call: &mut Call) -> Result<Value, CallError> {
-    let (host, network) = (whole_number(call, 1)?, Network::of_argument(call)?);
+    let host = whole_number(call, 1)?;
+    let network = Network::of_argument(call)?;
     let last = low_bits(network.host_bits);
     let offset = u128::try_from(if host.sign() == Sign::Minus { host + last + 1_u8 } else { host }).ok();
     let offset = offset.filter(|offset| *offset <= last);

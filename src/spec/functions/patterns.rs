@@ -10,14 +10,16 @@ const MAX_PATTERN_BYTES: usize = 4 * 1024 * 1024;
 
 pub const ALL: &[Function] = &[
     function("regex", 2, Some(2), |call| {
-        let (pattern, text) = (capturing_pattern(call)?, call.text(1)?);
+        let pattern = capturing_pattern(call)?;
+        let text = call.text(1)?;
         let found = pattern
             .captures(&text)
             .ok_or_else(|| argument_error(1, "The pattern did not match any part of the string."))?;
         Ok(captured(&pattern, &found))
     }),
     function("regexall", 2, Some(2), |call| {
-        let (pattern, text) = (capturing_pattern(call)?, call.text(1)?);
+        let pattern = capturing_pattern(call)?;
+        let text = call.text(1)?;
         Ok(Value::list(pattern.captures_iter(&text).map(|found| captured(&pattern, &found)).collect()))
     }),
     function("replace", 3, Some(3), replace),
@@ -25,7 +27,9 @@ pub const ALL: &[Function] = &[
 
 /// A search string wrapped in slashes is a regular expression.
 fn replace(call: &mut Call) -> Result<Value, CallError> {
-    let (text, wanted, new) = (call.text(0)?, call.text(1)?, call.text(2)?);
+    let text = call.text(0)?;
+    let wanted = call.text(1)?;
+    let new = call.text(2)?;
     if let Some(inner) = wanted.strip_prefix('/').and_then(|rest| rest.strip_suffix('/')) {
         let pattern = compile(inner, 1)?;
         let matches = pattern.find_iter(&text).count();

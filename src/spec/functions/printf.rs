@@ -19,13 +19,15 @@ pub const ALL: &[Function] = &[
 ];
 
 fn format_list(call: &mut Call) -> Result<Value, CallError> {
-    let (template, arguments) = (call.text(0)?, &call.arguments[1..]);
+    let template = call.text(0)?;
+    let arguments = &call.arguments[1..];
     let mut lengths = arguments.iter().filter_map(Value::items).map(<[Value]>::len);
     let rows = lengths.next().unwrap_or(1);
     if lengths.any(|length| length != rows) {
         return Err(CallError { argument: None, detail: "All lists must have the same length.".to_owned() });
     }
-    let (mut texts, mut total) = (Vec::new(), 0);
+    let mut texts = Vec::new();
+    let mut total = 0;
     for row in 0..rows {
         let values: Vec<Value> =
             arguments.iter().map(|argument| argument.items().map_or(argument, |items| &items[row]).clone()).collect();
@@ -41,7 +43,8 @@ fn format(template: &str, values: &[Value]) -> Result<String, CallError> {
     let mut out = String::new();
     let mut rest = template;
     // Values are counted from 1, like the arguments that follow the template.
-    let (mut previous, mut highest) = (0, 0);
+    let mut previous = 0;
+    let mut highest = 0;
     while let Some((text, after)) = rest.split_once('%') {
         out.push_str(text);
         rest = after;
@@ -57,7 +60,8 @@ fn format(template: &str, values: &[Value]) -> Result<String, CallError> {
         let value = values.get(position - 1).ok_or_else(missing)?;
         out.push_str(&verb.render(value).map_err(|detail| argument_error(position, detail))?);
         check_length(out.len())?;
-        (previous, highest) = (position, highest.max(position));
+        previous = position;
+        highest = highest.max(position);
     }
     if highest < values.len() {
         return Err(argument_error(highest + 1, "The format string has no verb for this value."));
@@ -96,7 +100,8 @@ impl<'t> Verb<'t> {
     fn parse(rest: &mut &'t str) -> Result<Self, String> {
         let flags = take_while(rest, "-+0# ");
         let width = take_number(rest)?;
-        let (mut precision, mut position) = (None, None);
+        let mut precision = None;
+        let mut position = None;
         if let Some(after) = rest.strip_prefix('.') {
             *rest = after;
             precision = Some(take_number(rest)?);

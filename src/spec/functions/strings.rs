@@ -14,7 +14,8 @@ pub const ALL: &[Function] = &[
     function("join", 2, None, join),
     function("lower", 1, Some(1), |call| Ok(call.text(0)?.chars().map(lower).collect::<String>().into())),
     function("split", 2, Some(2), |call| {
-        let (separator, text) = (call.text(0)?, call.text(1)?);
+        let separator = call.text(0)?;
+        let text = call.text(1)?;
         if separator.is_empty() {
             return Ok(strings_to_list(text.chars().map(String::from)));
         }
@@ -25,16 +26,19 @@ pub const ALL: &[Function] = &[
     function("substr", 3, Some(3), substr),
     function("title", 1, Some(1), |call| Ok(title(&call.text(0)?).into())),
     function("trim", 2, Some(2), |call| {
-        let (text, cut) = (call.text(0)?, call.text(1)?);
+        let text = call.text(0)?;
+        let cut = call.text(1)?;
         Ok(text.trim_matches(|c| cut.contains(c)).into())
     }),
     function("trimprefix", 2, Some(2), |call| {
-        let (text, prefix) = (call.text(0)?, call.text(1)?);
+        let text = call.text(0)?;
+        let prefix = call.text(1)?;
         Ok(text.strip_prefix(prefix.as_str()).unwrap_or(&text).into())
     }),
     function("trimspace", 1, Some(1), |call| Ok(call.text(0)?.trim().into())),
     function("trimsuffix", 2, Some(2), |call| {
-        let (text, suffix) = (call.text(0)?, call.text(1)?);
+        let text = call.text(0)?;
+        let suffix = call.text(1)?;
         Ok(text.strip_suffix(suffix.as_str()).unwrap_or(&text).into())
     }),
     function("upper", 1, Some(1), |call| Ok(call.text(0)?.chars().map(upper).collect::<String>().into())),
@@ -57,7 +61,9 @@ fn indent(call: &mut Call) -> Result<Value, CallError> {
 }
 
 fn substr(call: &mut Call) -> Result<Value, CallError> {
-    let (text, offset, length) = (call.text(0)?, call.integer(1)?, call.integer(2)?);
+    let text = call.text(0)?;
+    let offset = call.integer(1)?;
+    let length = call.integer(2)?;
     let clamped = |count: i128| usize::try_from(count.max(0)).unwrap_or(usize::MAX);
     let start = if offset < 0 { offset + graphemes(&text).count() as i128 } else { offset };
     // OpenTofu also reads to the end when the offset is negative and the length is 0.

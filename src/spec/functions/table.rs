@@ -40,7 +40,9 @@ pub fn decode(content: &str) -> Result<Value, String> {
             1 => title_hint,
             _ => format!("Cells are separated by {separators}, and a cell that contains one must be in double quotes."),
         };
-        let (line, count, wanted) = (row.line, row.cells.len(), header.cells.len());
+        let line = row.line;
+        let count = row.cells.len();
+        let wanted = header.cells.len();
         return Err(format!("The number of cells is {count} on line {line}, but {wanted} in the header. {hint}"));
     }
     let mut columns = BTreeMap::new();

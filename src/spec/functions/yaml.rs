@@ -43,7 +43,8 @@ fn value_of(node: &Node) -> Result<Value, Error> {
             Ok(Value::tuple(items.iter().map(|item| value_of(item)).collect::<Result<_, _>>()?))
         }
         (NodeKind::Map(entries), None | Some("map")) => {
-            let (mut items, mut written) = (BTreeMap::new(), BTreeSet::new());
+            let mut items = BTreeMap::new();
+            let mut written = BTreeSet::new();
             for (key, value) in entries {
                 match (key.plain(), value_of(value)?) {
                     (Some("<<"), Value::Map(merged, _)) => items.extend(merged),

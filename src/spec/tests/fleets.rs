@@ -260,7 +260,8 @@ fn spaces_in_a_header_are_named_as_the_cause() {
 
 #[test]
 fn one_sensitive_element_does_not_mark_the_others() {
-    let (map, list) = (r#"{ a = "x", b = sensitive("hunter2") }"#, r#"["x", sensitive("hunter2")]"#);
+    let map = r#"{ a = "x", b = sensitive("hunter2") }"#;
+    let list = r#"["x", sensitive("hunter2")]"#;
     for (plain, secret) in [
         (format!("values({map})[0]"), format!("values({map})[1]")),
         (format!("lookup({map}, \"a\", 1)"), format!("lookup({map}, \"b\", 1)")),

@@ -61,7 +61,8 @@ fn misspelled_references() {
 #[test]
 fn unresolved_merge_conflict() {
     let member_at = |address: &str| format!("  member \"m1\" {{ address = \"{address}\" }}\n");
-    let (ours, theirs) = (member_at("10.0.0.1"), member_at("10.0.0.2"));
+    let ours = member_at("10.0.0.1");
+    let theirs = member_at("10.0.0.2");
     let marked = format!("<<<<<<< HEAD\n{ours}||||||| base\n{ours}=======\n{theirs}>>>>>>> other\n");
     assert_snapshot!(errors(&format!("cluster \"p\" {{\n  version = \"3.5\"\n{marked}}}\n")));
 }

@@ -21,7 +21,8 @@ struct Case {
 }
 
 fn cases() -> Vec<Case> {
-    let (mut cases, mut pending) = (Vec::new(), Vec::new());
+    let mut cases = Vec::new();
+    let mut pending = Vec::new();
     for line in recorded("expressions.txt").lines() {
         if let Some(result) = line.strip_prefix("=>") {
             cases.push(Case { expression: pending.join("\n"), opentofu: result.trim().to_owned(), quorate: None });
@@ -37,7 +38,8 @@ fn cases() -> Vec<Case> {
 
 /// Returns the value as JSON, or `error`.
 fn evaluate(expression: &str) -> String {
-    let (mut sources, mut reports) = (Sources::default(), Reports::default());
+    let mut sources = Sources::default();
+    let mut reports = Reports::default();
     let file = sources.add("", format!("x = {expression}\n"), Shown::Yes);
     let body = parse::parse(file, &sources, &mut reports);
     if reports.has_errors() {
@@ -58,7 +60,8 @@ fn expressions_give_the_recorded_results() {
             Some(&opentofu),
             "{expression} is marked as a difference, but the results are equal"
         );
-        let (expected, actual) = (quorate.unwrap_or(opentofu), evaluate(&expression));
+        let expected = quorate.unwrap_or(opentofu);
+        let actual = evaluate(&expression);
         if actual != expected {
             mismatches.push(format!("{expression}\n  expected {expected}\n  actual   {actual}"));
         }

@@ -56,7 +56,8 @@ struct Known {
 
 impl S3Store {
     pub fn new(shared: &SharedState, local_dir: &Path) -> Self {
-        let (bucket, local) = (Bucket::at(&shared.location), LocalStore::at(local_dir));
+        let bucket = Bucket::at(&shared.location);
+        let local = LocalStore::at(local_dir);
         Self { bucket, lock_ttl: shared.lock_ttl, local, cluster: None, known: Mutex::default() }
     }
 
@@ -103,7 +104,8 @@ impl StateStore for S3Store {
     }
 
     fn for_cluster(&self, cluster: &ClusterName) -> Arc<dyn StateStore> {
-        let (bucket, local) = (self.bucket.clone(), self.local.clone());
+        let bucket = self.bucket.clone();
+        let local = self.local.clone();
         Arc::new(Self {
             bucket,
             lock_ttl: self.lock_ttl,
@@ -178,7 +180,8 @@ impl StateStore for S3Store {
 
     fn run(&self, id: &str) -> Result<StoredRun, StateError> {
         self.check_exists(id)?;
-        let (plan_key, journal_key) = (run_key(id, PLAN), run_key(id, JOURNAL));
+        let plan_key = run_key(id, PLAN);
+        let journal_key = run_key(id, JOURNAL);
         let plan_url = self.bucket.url(&plan_key);
         let plan = match self.get(&plan_key, MAX_PLAN_BYTES)? {
             Some(bytes) => parse_plan(&bytes, &plan_url),
@@ -201,7 +204,8 @@ impl StateStore for S3Store {
     }
 
     fn begin_run(&self, id: &str, head: &RunHead, plan: &[u8]) -> Result<Run, StateError> {
-        let (key, dir) = (run_key(id, PLAN), self.local_dir(id));
+        let key = run_key(id, PLAN);
+        let dir = self.local_dir(id);
         make_private_dir(&dir)?;
         if self.bucket.put_if(&key, plan.to_vec(), None)?.is_none()
             && self.get(&key, MAX_PLAN_BYTES)?.as_deref() != Some(plan)

@@ -32,7 +32,8 @@ fn schemas() -> BTreeMap<String, String> {
     };
     let (outputs, definitions) = generate::<Output<'_>>();
     for output in outputs["oneOf"].as_array().unwrap() {
-        let (name, mut output) = (output["properties"]["type"]["const"].as_str().unwrap(), output.clone());
+        let name = output["properties"]["type"]["const"].as_str().unwrap();
+        let mut output = output.clone();
         if !["event", "summary", "drift-change", "explanation", "names", "version"].contains(&name) {
             output["properties"]["spec_warnings"] = json!({
                 "description": "Warnings about the spec, if there are any.",

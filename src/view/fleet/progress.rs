@@ -31,7 +31,8 @@ struct Display {
 
 impl FleetProgress {
     pub(crate) fn new(total: usize, format: ProgressFormat, out: Output, err: Output) -> Self {
-        let (area, active) = (Area::default(), BTreeSet::new());
+        let area = Area::default();
+        let active = BTreeSet::new();
         Self(Arc::new(Mutex::new(Display { format, out, err, area, total, done: 0, bad: 0, active })))
     }
 
@@ -51,7 +52,9 @@ impl FleetProgress {
         display.done += 1;
         display.bad += usize::from(row.outcome.tone() == Tone::Bad);
         if display.format == ProgressFormat::Lines {
-            let (done, total, word) = (display.done, display.total, row.outcome.word());
+            let done = display.done;
+            let total = display.total;
+            let word = row.outcome.word();
             display.err.write(&format!("{} {}: {word} ({done}/{total})\n", timestamp(), row.cluster));
         }
         display.draw("");

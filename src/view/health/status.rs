@@ -83,7 +83,8 @@ pub(in crate::view) fn members_up(status: &Status) -> String {
     let hidden = if hidden == 0 { String::new() } else { format!(", {hidden} not checked behind the one endpoint") };
     let members = count(status.members.len(), "member", "members");
     let with_role = |roles: &[Role]| status.members.iter().filter(|member| roles.contains(&member.role)).count();
-    let (unasked, unseen) = (with_role(&[Role::Unasked]), with_role(&[Role::Unseen, Role::Unreachable]));
+    let unasked = with_role(&[Role::Unasked]);
+    let unseen = with_role(&[Role::Unseen, Role::Unreachable]);
     match (up, unasked) {
         (0, _) if unasked + unseen > 0 => format!("{} of {members} could not be queried", unasked + unseen),
         (_, 0) => format!("{up} of {members} up{hidden}{leader}"),

@@ -250,7 +250,8 @@ fn write_options<'a>(page: &mut Page, indent: usize, steps: impl Iterator<Item =
 /// argument, because the file may hold all of it on one line.
 fn changed_options(change: &SettingsChange) -> Vec<String> {
     let args_differ = change.args_before != change.args;
-    let (mut old, mut new) = (change.args_before.clone(), change.args.clone());
+    let mut old = change.args_before.clone();
+    let mut new = change.args.clone();
     for file in &change.files {
         let is_command_line = |line: &str| match file.kind {
             SettingsKind::Arguments => true,
@@ -353,7 +354,8 @@ fn no_return_line(rung: &Rung, no_return: &NoReturn, next: &Step) -> String {
 fn write_later_stage(page: &mut Page, plan: &Plan, index: usize, later: &Foreseen) {
     let estimate = span(Span::from_secs(later.estimate.duration().as_secs().max(1)));
     page.text(2, Tone::Strong, &format!("{} (about {estimate})", later_title(plan, index, later)));
-    let (indent, stage) = (2, alone(plan, later));
+    let indent = 2;
+    let stage = alone(plan, later);
     write_members(page, indent, &stage);
     for (name, text) in certificates::changes(&stage) {
         write_attribute(page, indent, "~", name, &text);
@@ -400,7 +402,8 @@ fn write_notes(page: &mut Page, plan: &Plan) {
     for rung in plan.rungs.iter().chain(plan.later.iter().map(|later| &later.rung)) {
         match rung.from.filter(|from| *from < rung.to) {
             Some(from) if !rung.advisories.is_empty() => {
-                let (changes, to) = (count(rung.advisories.len(), "change", "changes"), rung.to);
+                let changes = count(rung.advisories.len(), "change", "changes");
+                let to = rung.to;
                 let text = format!("{changes} in {to} may affect clients or tools: quorate explain {from}-{to}");
                 page.text(0, Tone::Plain, &text);
             }

@@ -99,7 +99,8 @@ fn render(plan: &Plan, verdict: Option<&RehearsalVerdict>, detail: Detail) -> St
             " To apply exactly this plan, run `quorate apply FILE` on the file that `plan -out=FILE` saved.".to_owned()
         }
     };
-    let (made_by, digest) = (text(&plan.made_by), plan.digest().short());
+    let made_by = text(&plan.made_by);
+    let digest = plan.digest().short();
     page.paragraph(&format!("Plan {digest}, made by quorate {made_by}.{how}"));
     page.out
 }

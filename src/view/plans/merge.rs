@@ -95,7 +95,8 @@ mod tests {
     use crate::plan::testing::name;
 
     fn merged(first: &str, second: &str) -> Vec<String> {
-        let (m1, m2) = (name("m1"), name("m2"));
+        let m1 = name("m1");
+        let m2 = name("m2");
         merge([(Some(&m1), first), (Some(&m2), second)]).iter().map(Merged::with_members).collect()
     }
 

@@ -44,7 +44,8 @@ pub(in crate::view) fn answers_sentence(answers: &Answers) -> String {
 }
 
 fn latency(measured: &Measured) -> Option<String> {
-    let (p50, p99) = (measured.p50_ms?, measured.p99_ms?);
+    let p50 = measured.p50_ms?;
+    let p99 = measured.p99_ms?;
     Some(format!("p50 {}, p99 {}", milliseconds(p50), milliseconds(p99)))
 }
 
@@ -125,7 +126,8 @@ pub(in crate::view) fn time_line(elapsed: Duration, expected: &Expected, style: 
     let mut text = of_about(elapsed, run);
     if before.rungs + rungs_after > 0 {
         let all = Span::from(before.took + run.duration() + after.duration());
-        let (rung, rungs) = (before.rungs + 1, before.rungs + 1 + rungs_after);
+        let rung = before.rungs + 1;
+        let rungs = before.rungs + 1 + rungs_after;
         text = format!("{}; stage {rung} of {rungs}: {text}", of_about(before.took + elapsed, all));
     }
     paint(style.color, Tone::Faint, &text)
@@ -149,7 +151,8 @@ pub(in crate::view) fn short_name(member: &MemberName, width: usize) -> String {
 
 /// One member in the live view: its name, its state, and how it responds to the availability probe.
 pub(super) fn member_line(name: &str, state: &MemberState, probe: Option<&MemberStrip>, style: Style) -> String {
-    let (activity, state) = (state.activity, state.text.as_str());
+    let activity = state.activity;
+    let state = state.text.as_str();
     let Some(probe) = probe else { return format!("{name}  {state}") };
     let (tone, response) = match (probe.silent_ms, probe.took_ms) {
         (Some(silent), _) if silent >= MIN_STALL_MS => {

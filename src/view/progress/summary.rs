@@ -346,7 +346,8 @@ pub(in crate::view) fn row(page: &mut Page, label: &str, text: &str) {
 /// The outcome of the run in one sentence.
 pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
     let took = milliseconds(summary.took_ms);
-    let (cluster, to) = (&summary.cluster, &summary.to);
+    let cluster = &summary.cluster;
+    let to = &summary.to;
     let named = |id: StepId| {
         let title = summary.steps.iter().find(|step| step.step == id).map(|step| format!(", {}", step.title));
         format!("step {}{}", id.0, title.unwrap_or_default())

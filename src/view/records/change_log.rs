@@ -18,7 +18,8 @@ pub(crate) fn log_listing_text(LogListing { ranges, damage }: &LogListing, style
         page.blank();
         page.text(0, Tone::Strong, &format!("The change log of cluster {} can restore:", ranges[0].cluster));
         for (index, range) in ranges.iter().enumerate() {
-            let (first, last) = (grouped(range.first_revision.0), grouped(range.last_revision.0));
+            let first = grouped(range.first_revision.0);
+            let last = grouped(range.last_revision.0);
             let text = format!("{} to {}, revisions {first} to {last}", range.from, range.until);
             page.row(2, &[cell(Tone::Good, "range", LABEL)], Tone::Plain, &text);
             let why =
@@ -167,7 +168,8 @@ pub(crate) fn service_event_text(cluster: &ClusterName, event: &ServiceEvent, at
             (Tone::Bad, format!("{what}, and will try again: {message}"))
         }
     };
-    let (mut page, at) = (Page::new(style), whole_second(&at.to_string()));
+    let mut page = Page::new(style);
+    let at = whole_second(&at.to_string());
     page.row(0, &[cell(Tone::Faint, &at, at.len() + 1)], tone, &format!("{cluster}: {text}"));
     if let ServiceEvent::Problem { todo, .. } = event {
         todo.iter().for_each(|what| page.row(2, &[cell(Tone::Strong, "Fix:", 5)], Tone::Plain, what));

@@ -64,7 +64,8 @@ pub(crate) fn moved_json(moved: &MovedRecords) -> Value {
 }
 
 pub(crate) fn moved_text(moved: &MovedRecords, style: Style) -> String {
-    let (runs, backups) = (count(moved.runs, "run", "runs"), count(moved.backups, "backup", "backups"));
+    let runs = count(moved.runs, "run", "runs");
+    let backups = count(moved.backups, "backup", "backups");
     let mut page = Page::new(style);
     let text = match &moved.to {
         Some(to) => format!("Moved {runs}, {backups} and the baseline from {} to {to}.", moved.cluster),

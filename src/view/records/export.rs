@@ -12,7 +12,8 @@ pub(crate) fn exported_json(exported: &Exported) -> Value {
 
 pub(crate) fn exported_text(exported: &Exported, style: Style) -> String {
     let Exported { path, source, revision, taken_at, size, .. } = exported;
-    let (mut page, path) = (Page::new(style), path.display().to_string());
+    let mut page = Page::new(style);
+    let path = path.display().to_string();
     let revision = grouped(revision.0);
     page.text(0, Tone::Strong, &format!("Wrote {path}: {size}, revision {revision} of {taken_at}, from {source}."));
     let over_quota = exported.exceeded_quota.map(|quota| {

@@ -80,7 +80,8 @@ impl RunRecord {
     }
 
     pub fn new(id: &str, plan: Option<&Plan>, lines: &[Line], is_under_way: bool) -> Self {
-        let (first, last) = (lines.first().map(|line| line.at.clone()), lines.last().map(|line| line.at.clone()));
+        let first = lines.first().map(|line| line.at.clone());
+        let last = lines.last().map(|line| line.at.clone());
         let mut record = Self {
             cluster: plan.map(|plan| plan.cluster.to_string()),
             kind: plan.map(|plan| plan.kind),

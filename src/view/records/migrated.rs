@@ -10,7 +10,8 @@ use crate::view::prelude::*;
 pub(crate) fn migrated_text(from: &Path, to: &Path, clusters: &[Migrated], style: Style) -> String {
     let mut page = Page::new(style);
     for one in clusters {
-        let (runs, backups) = (count(one.runs, "run", "runs"), count(one.backups, "backup", "backups"));
+        let runs = count(one.runs, "run", "runs");
+        let backups = count(one.backups, "backup", "backups");
         let already =
             if one.already_there == 0 { String::new() } else { format!(", {} already there", one.already_there) };
         page.text(0, Tone::Plain, &format!("Cluster {}: copied {runs} and {backups}{already}.", one.cluster));

@@ -59,9 +59,11 @@ fn lanes(strip: &Strip, took_ms: u64) -> Vec<Value> {
         let mut spans = Vec::new();
         let mut place = 0;
         for same in marks.chunk_by(|one, next| one == next) {
-            let (from, to) = (place as u64 * strip.cell_ms, (place + same.len()) as u64 * strip.cell_ms);
+            let from = place as u64 * strip.cell_ms;
+            let to = (place + same.len()) as u64 * strip.cell_ms;
             place += same.len();
-            let (left, width) = (percent(from), percent(to) - percent(from));
+            let left = percent(from);
+            let width = percent(to) - percent(from);
             if same[0] != Mark::NotAsked && width >= 0.01 {
                 spans.push(json!({
                     "kind": kind(same[0]),

@@ -80,7 +80,8 @@ fn text_of(html: &str) -> String {
     let known = |list: &str, word: &str| list.split_whitespace().any(|one| one == word);
     assert!(!html.chars().any(|c| c != '\n' && is_hidden(c)));
     let mut rest = html.strip_prefix("<!DOCTYPE html>").unwrap();
-    let (mut open, mut text): (Vec<String>, String) = (Vec::new(), String::new());
+    let mut open: Vec<String> = Vec::new();
+    let mut text: String = String::new();
     while let Some(place) = rest.find('<') {
         let before = &rest[..place];
         assert!(!before.contains('>') || open.last().is_some_and(|tag| tag == "style"), "a bare > in {before:?}");
@@ -100,7 +101,8 @@ fn text_of(html: &str) -> String {
             if attribute == "style" {
                 let numbers = value.strip_prefix("left:").and_then(|value| value.strip_suffix('%')).unwrap();
                 let (left, width) = numbers.split_once("%;width:").unwrap();
-                let (left, width): (f64, f64) = (left.parse().unwrap(), width.parse().unwrap());
+                let left: f64 = left.parse().unwrap();
+                let width: f64 = width.parse().unwrap();
                 assert!(left >= 0.0 && width > 0.0 && left + width <= 100.02, "{value}");
             }
             if attribute == "title" {
@@ -318,7 +320,8 @@ fn large() -> (Plan, Vec<Line>) {
     plan.basis.members = names.iter().map(|name| (name.parse().unwrap(), basis.clone())).collect();
     let one = plan.rungs[0].clone();
     plan.rungs.clear();
-    let (mut lines, mut id) = (Vec::new(), 0);
+    let mut lines = Vec::new();
+    let mut id = 0;
     let sample = lines_of(&runs::good());
     for _ in 0..6 {
         let mut rung = one.clone();

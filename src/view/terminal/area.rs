@@ -83,7 +83,8 @@ impl Area {
             }
             out.push_str(&format!("{WRAP_ON}\u{1b}[{}A\r", rows.len()));
         }
-        (self.drawn, self.size) = (rows.len(), Some(size));
+        self.drawn = rows.len();
+        self.size = Some(size);
         out
     }
 }
@@ -147,7 +148,8 @@ pub(in crate::view) mod tests {
         }
 
         fn next_line(&mut self) {
-            (self.line, self.column) = (self.line + 1, 0);
+            self.line = self.line + 1;
+            self.column = 0;
             if self.line == self.lines.len() {
                 self.lines.push(Vec::new());
             }
@@ -174,7 +176,8 @@ pub(in crate::view) mod tests {
 
         /// Resizes like a terminal that rewraps its lines. The cursor stays on its line.
         pub(in crate::view) fn resize(&mut self, size: Size) {
-            let (mut lines, mut line) = (Vec::new(), 0);
+            let mut lines = Vec::new();
+            let mut line = 0;
             for (number, old) in self.lines.iter().enumerate() {
                 if number == self.line {
                     line = lines.len();
@@ -185,7 +188,9 @@ pub(in crate::view) mod tests {
                 }
             }
             self.top = lines.len().saturating_sub(size.rows).min(line);
-            (self.lines, self.line, self.size) = (lines, line, size);
+            self.lines = lines;
+            self.line = line;
+            self.size = size;
         }
     }
 
@@ -213,7 +218,8 @@ pub(in crate::view) mod tests {
 
     #[test]
     fn permanent_lines_stay_above_the_rows() {
-        let (mut area, mut screen) = (Area::default(), Screen::new(WIDE));
+        let mut area = Area::default();
+        let mut screen = Screen::new(WIDE);
         screen.write("$ quorate apply\n");
         screen.write(&area.frame("first", &rows(&["m1 ..", "m2 .."]), WIDE));
         screen.write(&area.frame("", &rows(&["m1 ...", "m2 ..x"]), WIDE));
@@ -227,7 +233,8 @@ pub(in crate::view) mod tests {
 
     #[test]
     fn scrolled_lines_stay_intact() {
-        let (mut area, mut screen) = (Area::default(), Screen::new(WIDE));
+        let mut area = Area::default();
+        let mut screen = Screen::new(WIDE);
         let permanent: Vec<String> =
             (0..20).map(|number| format!("line {number} {}", "x".repeat(30 + number))).collect();
         for line in &permanent {
@@ -241,7 +248,8 @@ pub(in crate::view) mod tests {
 
     #[test]
     fn a_resize_leaves_no_stale_rows() {
-        let (mut area, mut screen) = (Area::default(), Screen::new(WIDE));
+        let mut area = Area::default();
+        let mut screen = Screen::new(WIDE);
         let long = ["m1 ..................................", "m2 .................................."];
         screen.write(&area.frame("first", &rows(&long), WIDE));
         for (columns, lines) in [(20, 8), (70, 30), (25, 6), (40, 4)] {
@@ -261,7 +269,8 @@ pub(in crate::view) mod tests {
 
     #[test]
     fn a_resize_during_a_frame_leaves_no_stale_rows() {
-        let (mut area, mut screen) = (Area::default(), Screen::new(WIDE));
+        let mut area = Area::default();
+        let mut screen = Screen::new(WIDE);
         let long = ["m1 ...................................", "m2 ..................................."];
         let frame = area.frame("first", &rows(&long), WIDE);
         // Ctrl-C is echoed in the middle of a full-width row.
@@ -278,7 +287,8 @@ pub(in crate::view) mod tests {
 
     #[test]
     fn echoed_keys_do_not_corrupt_the_area() {
-        let (mut area, mut screen) = (Area::default(), Screen::new(WIDE));
+        let mut area = Area::default();
+        let mut screen = Screen::new(WIDE);
         screen.write(&area.frame("first", &rows(&["m1 ..", "m2 .."]), WIDE));
         screen.write("^C");
         screen.write(&area.frame("SIGINT", &rows(&["m1 ..", "m2 .."]), WIDE));
@@ -291,7 +301,8 @@ pub(in crate::view) mod tests {
     #[test]
     fn rows_beyond_the_terminal_height_are_dropped() {
         let low = Size { columns: 40, rows: 4 };
-        let (mut area, mut screen) = (Area::default(), Screen::new(low));
+        let mut area = Area::default();
+        let mut screen = Screen::new(low);
         for _ in 0..3 {
             screen.write(&area.frame("", &rows(&["m1", "m2", "m3"]), low));
         }

@@ -98,7 +98,8 @@ mod tests {
         let screen = MultiProgress::with_draw_target(ProgressDrawTarget::term_like(Box::new(canvas.clone())));
         let add =
             |place| screen.insert(place, ProgressBar::new_spinner().with_style(crate::view::progress::live::spinner()));
-        let (first, third) = (add(0), add(1));
+        let first = add(0);
+        let third = add(1);
         first.set_message("one");
         third.set_message("three ".repeat(300));
         let second = add(1);

@@ -41,7 +41,9 @@ pub fn format_duration(duration: Duration) -> String {
         return format!("{}.{} s", ms / 1000, ms % 1000 / 100);
     }
     let seconds = ms / 1000;
-    let (hours, minutes, rest) = (seconds / 3600, seconds / 60 % 60, seconds % 60);
+    let hours = seconds / 3600;
+    let minutes = seconds / 60 % 60;
+    let rest = seconds % 60;
     match (hours, minutes, rest) {
         (0, 0, s) => format!("{s} s"),
         (0, m, 0) => format!("{m} min"),

@@ -249,7 +249,8 @@ fn plan(kind: Kind, basis: Basis, from: Option<&str>, to: &str) -> Plan {
 
 /// An upgrade from 3.1.20 to 3.2.32 on three healthy members. m2 is the leader.
 pub fn upgrade() -> Plan {
-    let (from, to) = ("3.1.20", "3.2.32");
+    let from = "3.1.20";
+    let to = "3.2.32";
     let step = |id, member, role, why| {
         member_step(id, MemberFixture { member, role, from, to, how: HandOver::AtStop, settle: None, why })
     };
@@ -293,7 +294,8 @@ pub fn upgrade() -> Plan {
 
 /// A downgrade from 3.7.5 to 3.6.18: the upgrade's steps, preceded by enabling the downgrade.
 pub fn downgrade() -> Plan {
-    let (from, to) = ("3.7.5", "3.6.18");
+    let from = "3.7.5";
+    let to = "3.6.18";
     let mut plan = Plan { kind: Kind::Downgrade, ..upgrade() };
     plan.basis = basis([Some(from); 3], Some("3.7"));
     plan.summary.from = Some(version(from));
@@ -308,10 +310,12 @@ pub fn downgrade() -> Plan {
     enable.after = ready.to_vec();
     enable.undo = Undo::CancelDowngrade;
     for rung in &mut plan.rungs {
-        (rung.from, rung.to) = (Some(minor("3.7")), minor("3.6"));
+        rung.from = Some(minor("3.7"));
+        rung.to = minor("3.6");
         for step in &mut rung.steps {
             if let Action::Member(action) = &mut step.action {
-                (action.from, action.to) = (version(from), version(to));
+                action.from = version(from);
+                action.to = version(to);
                 step.before.extend(ready.clone());
             }
         }
@@ -333,7 +337,8 @@ pub fn paused_upgrade() -> Plan {
 
 /// An upgrade from 2.1.3 to 2.2.5 with 78 MB of v2 data, which takes two minutes per member.
 pub fn upgrade_with_settle() -> Plan {
-    let (from, to) = ("2.1.3", "2.2.5");
+    let from = "2.1.3";
+    let to = "2.2.5";
     let settle = || {
         Some(Gate::V2Settle {
             span: Span::from_secs(120),
@@ -384,7 +389,8 @@ pub fn upgrade_with_settle() -> Plan {
 
 /// m1 runs the new version, m3 has the new binary but an old process, and m2 runs the old version.
 pub fn mixed() -> Plan {
-    let (from, to) = ("3.1.20", "3.2.32");
+    let from = "3.1.20";
+    let to = "3.2.32";
     let mut plan = plan(Kind::Upgrade, basis([Some(to), Some(from), Some(from)], Some("3.1")), Some(from), to);
     let how = HandOver::AtStop;
     plan.rungs = vec![Rung {
@@ -559,7 +565,8 @@ fn replacement() -> Replacement {
 
 /// A rollback from 3.2.32 to 3.1.20 using all members' rollback points. m2 has the longest log.
 pub fn whole_rollback() -> Plan {
-    let (from, to) = ("3.2.32", "3.1.20");
+    let from = "3.2.32";
+    let to = "3.1.20";
     let mut plan = plan(Kind::Rollback, basis([Some(from); 3], Some("3.2")), Some(from), to);
     plan.releases.clear();
     let replacement = replacement();

@@ -88,8 +88,10 @@ pub fn inject(value: &mut Value, is_free: bool, text: &str) {
 pub fn two_rung_upgrade() -> Plan {
     let mut plan = upgrade();
     let mut rung = plan.rungs[0].clone();
-    (rung.from, rung.to) = (Some("3.2".parse().unwrap()), "3.3".parse().unwrap());
-    let (from, to) = ("3.2.32".parse().unwrap(), "3.3.27".parse().unwrap());
+    rung.from = Some("3.2".parse().unwrap());
+    rung.to = "3.3".parse().unwrap();
+    let from = "3.2.32".parse().unwrap();
+    let to = "3.3.27".parse().unwrap();
     plan.later = vec![Foreseen { from, to, rung, estimate: Span::from_secs(54) }];
     plan
 }

@@ -223,7 +223,9 @@ pub fn failed() -> (Vec<Event>, Ending) {
 
 fn measured(tries: u64, errors: u64, stall_ms: u64, stalled_at_ms: u64) -> Measured {
     let causes = Causes { unreachable: errors, ..Causes::default() };
-    let (p50_ms, p99_ms, stalled_at_ms) = (Some(2), Some(14), Some(stalled_at_ms));
+    let p50_ms = Some(2);
+    let p99_ms = Some(14);
+    let stalled_at_ms = Some(stalled_at_ms);
     Measured { tries, errors, causes, p50_ms, p99_ms, stall_ms, stalled_at_ms }
 }
 

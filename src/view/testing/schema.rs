@@ -14,7 +14,8 @@ impl Schema {
     }
 
     pub fn compile(schema: Value) -> Self {
-        let (mut schemas, mut compiler) = (boon::Schemas::new(), boon::Compiler::new());
+        let mut schemas = boon::Schemas::new();
+        let mut compiler = boon::Compiler::new();
         compiler.add_resource("file:///schema.json", schema).unwrap();
         let index = compiler.compile("file:///schema.json", &mut schemas).unwrap();
         Self(schemas, index)

@@ -12,7 +12,8 @@ use crate::view::testing::schema;
 pub(crate) fn accepted(schema: &str, document: &Value) -> BTreeSet<String> {
     let mut places = Vec::new();
     objects_of(document, String::new(), String::new(), &mut places);
-    let (mut tried, mut accepted) = (BTreeSet::new(), BTreeSet::new());
+    let mut tried = BTreeSet::new();
+    let mut accepted = BTreeSet::new();
     let mut try_change = |what: String, change: &dyn Fn(&mut Value)| {
         if tried.insert(what.clone()) {
             let mut changed = document.clone();

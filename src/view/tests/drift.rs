@@ -87,7 +87,8 @@ fn drift_as_markdown_junit_and_metrics() {
 #[test]
 fn json_of_status_and_drift() {
     let text = |value: serde_json::Value| serde_json::to_string_pretty(&value).unwrap();
-    let (status, drift) = (status_json(&unhealthy_status()), drift_json(&drifted()));
+    let status = status_json(&unhealthy_status());
+    let drift = drift_json(&drifted());
     assert_eq!((&status["type"], &status["well"], &drift["type"]), (&"status".into(), &false.into(), &"drift".into()));
     assert_eq!(drift["count"], drift["drift"]["findings"].as_array().unwrap().len());
     assert_snapshot!(format!("{}\n{}", text(status), text(drift)));
@@ -166,7 +167,8 @@ fn last(drift: Result<Drift, Trouble>) -> Last {
 #[test]
 fn the_page_and_the_log_of_the_service() {
     let every = Span::from_secs(900);
-    let (found, failed) = (last(Ok(drifted())), last(Err(Trouble::example("no route to host"))));
+    let found = last(Ok(drifted()));
+    let failed = last(Err(Trouble::example("no route to host")));
     let parts = [
         page_html(Some(&found), every),
         page_html(Some(&failed), every),
@@ -182,7 +184,8 @@ fn the_page_and_the_log_of_the_service() {
 
 #[test]
 fn notices() {
-    let (before, now) = (scenario(healthy("3.5.37").down("m3")).drift(), drifted());
+    let before = scenario(healthy("3.5.37").down("m3")).drift();
+    let now = drifted();
     let at = OffsetDateTime::from_unix_timestamp(1_767_323_045).unwrap();
     let heard = change::heard(&change::Notified::default(), Ok(&before));
     let change = change::change(&heard, Ok(&now));

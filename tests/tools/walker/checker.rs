@@ -38,7 +38,8 @@ impl Checker<'_> {
 
     pub fn matches_spec(&self) -> Verdict {
         self.is_healthy()?;
-        let (list, present) = (self.member_list()?, self.spec.with_presence(Presence::Present));
+        let list = self.member_list()?;
+        let present = self.spec.with_presence(Presence::Present);
         let mut listed: Vec<Slot> = list.iter().filter_map(|entry| Slot::named(&entry.name)).collect();
         listed.sort();
         require(listed == present, || format!("the member list has {listed:?}, not {present:?}"))?;
@@ -61,7 +62,8 @@ impl Checker<'_> {
         require(!binary.contains("(deleted)"), || "would restart on another binary".to_owned())?;
         let endpoint = self.client.healthy_endpoint(slot).ok_or("is not healthy")?;
         let get = |path| self.client.get(&endpoint, path).map_err(|_| format!("does not serve {path}"));
-        let (versions, declared) = (get("/version")?, VERSIONS[self.spec.version]);
+        let versions = get("/version")?;
+        let declared = VERSIONS[self.spec.version];
         let minor = declared.rsplit_once('.').map_or(declared, |(minor, _)| minor);
         let expected = [format!("\"etcdserver\":\"{declared}\""), format!("\"etcdcluster\":\"{minor}.")];
         require(expected.iter().all(|part| versions.contains(part)), || format!("reports {versions}, not {declared}"))?;
@@ -90,7 +92,8 @@ impl Checker<'_> {
         };
         require(schemes == expected, || format!("serves {schemes:?} at {}, not {expected:?}", place.address))?;
         let url = |is_tls, port| at(if is_tls { Access::Anonymous } else { Access::Plain }).url(port);
-        let (peer_url, client_url) = (url(schemes.tls_peers, Port::Peer), url(!schemes.plain_clients, Port::Client));
+        let peer_url = url(schemes.tls_peers, Port::Peer);
+        let client_url = url(!schemes.plain_clients, Port::Client);
         require(entry.peer_urls == [peer_url.as_str()], || {
             format!("is listed at {:?}, not {peer_url}", entry.peer_urls)
         })?;
@@ -98,7 +101,8 @@ impl Checker<'_> {
             format!("advertises {:?}, not {client_url}", entry.client_urls)
         })?;
         if let Some(tls) = self.spec.tls {
-            let (ca, other) = (self.spec.ca, 1 - self.spec.ca);
+            let ca = self.spec.ca;
+            let other = 1 - self.spec.ca;
             for port in [Port::Client, Port::Peer] {
                 require(serves(Access::Strict(ca), port), || format!("does not use CA {ca} on its {port:?} port"))?;
             }

@@ -132,7 +132,8 @@ impl Hosts {
         let known_hosts = self.dir.join("lab/known_hosts");
         let mut keys = std::fs::read_to_string(&known_hosts)?;
         for slot in Slot::all() {
-            let (first, second) = (self.place(slot, false).address, self.place(slot, true).address);
+            let first = self.place(slot, false).address;
+            let second = self.place(slot, true).address;
             // A unit adds the address, so that it is there again after a reboot.
             let unit = format!(
                 "[Unit]\nAfter=network-online.target\nBefore=etcd.service\n[Service]\nType=oneshot\n\

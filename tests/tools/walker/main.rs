@@ -154,7 +154,8 @@ fn walk_all(tools: &Tools, routes: Vec<Route>, out: &Path) -> Vec<FailureKind> {
 }
 
 fn walk_and_report(tools: &Tools, route: &Route, out: &Path) -> Option<FailureKind> {
-    let (started, evidence) = (Instant::now(), out.join(route.name()));
+    let started = Instant::now();
+    let evidence = out.join(route.name());
     let result = Walk::follow(tools, route, &evidence);
     let title = format!("{} from {}, {} s", route.name(), route.version(), started.elapsed().as_secs());
     match result {

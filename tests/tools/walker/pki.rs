@@ -12,7 +12,8 @@ pub const CAS: usize = 2;
 pub fn create(dir: &Path) -> Checked {
     let mut bundle = String::new();
     for number in 0..CAS {
-        let (ca, client) = (format!("ca{number}"), format!("client{number}"));
+        let ca = format!("ca{number}");
+        let client = format!("client{number}");
         let usage = "keyUsage=critical,keyCertSign,cRLSign";
         shell::output(request(dir, &ca, &format!("/CN={ca}")).args(["-addext", usage]))?;
         let signer = ["-CA", &format!("{ca}.pem"), "-CAkey", &format!("{ca}-key.pem")];

@@ -79,7 +79,9 @@ impl Quorate<'_> {
     /// Fails if quorate crashes or hangs.
     pub fn run_until(&self, args: &[&str], mut cut: Option<Cut>) -> Checked<Ran> {
         let path = self.transcript.with_extension("last");
-        let (file, entries_before, started) = (File::create(&path)?, self.journal_entries(), Instant::now());
+        let file = File::create(&path)?;
+        let entries_before = self.journal_entries();
+        let started = Instant::now();
         // A background job inherits an ignored SIGINT.
         let mut command = self.hosts.command("env");
         command
@@ -89,7 +91,8 @@ impl Quorate<'_> {
             .current_dir(&self.spec_dir)
             .env("NO_COLOR", "1");
         let mut child = command.stdin(Stdio::null()).stdout(file.try_clone()?).stderr(file).spawn()?;
-        let (mut sent, mut is_hung) = (None, false);
+        let mut sent = None;
+        let mut is_hung = false;
         let status = loop {
             if let Some(status) = child.try_wait()? {
                 break status;

@@ -158,7 +158,9 @@ impl Spec {
     }
 
     pub fn text(&self, hosts: &Hosts, releases: &Path) -> String {
-        let (version, quota, releases) = (VERSIONS[self.version], self.quota, releases.display());
+        let version = VERSIONS[self.version];
+        let quota = self.quota;
+        let releases = releases.display();
         let lenient = if self.has_lenient_clients { ", client-cert-auth = false" } else { "" };
         let users_policy = if self.are_users_frozen { "frozen" } else { "may-change" };
         let unlisted = if self.typo.is_some() { "remove" } else { "refuse" };
@@ -265,7 +267,8 @@ impl Spec {
 
     fn auth_block(&self) -> String {
         let Some(users) = self.users else { return String::new() };
-        let (is_enabled, password) = (users.is_enabled, users.app_password());
+        let is_enabled = users.is_enabled;
+        let password = users.app_password();
         format!(
             r#"  auth {{
     enabled = {is_enabled}

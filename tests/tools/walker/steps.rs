@@ -125,7 +125,8 @@ pub enum Fault {
 impl Route {
     pub fn from_seed(seed: u64, length: usize, layouts: &[Layout]) -> Self {
         let mut random = Random::new(seed);
-        let (layout, first_version) = (random.pick(layouts), random.below(VERSIONS.len()));
+        let layout = random.pick(layouts);
+        let first_version = random.below(VERSIONS.len());
         let mut steps: Vec<Step> = Vec::new();
         while steps.len() < length {
             steps.push(next_step(&mut random, steps.last()));

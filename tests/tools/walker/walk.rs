@@ -49,7 +49,8 @@ pub struct Tools {
 
 impl Tools {
     pub fn prepare(quorate: &Path, tests: &Path) -> Checked<Self> {
-        let (tests, releases) = (tests.canonicalize()?, TempDir::new()?);
+        let tests = tests.canonicalize()?;
+        let releases = TempDir::new()?;
         shell::output(Command::new(tests.join("fixtures/release-dir")).arg(releases.path()).args(VERSIONS))?;
         let fixture = shell::output(Command::new(tests.join("fixtures/get")).arg(VERSIONS[1]))?;
         Ok(Self {
@@ -158,7 +159,8 @@ impl Walk<'_> {
         }
         let status = self.quorate.run(&["status", "-json"])?.json();
         self.identity = status["status"]["identity"].as_str().map(str::to_owned);
-        let (ledger, client) = (self.ledger, self.client);
+        let ledger = self.ledger;
+        let client = self.client;
         std::thread::scope(|scope| {
             scope.spawn(|| ledger.write(client));
             let result = steps.iter().try_for_each(|step| {
@@ -230,7 +232,8 @@ impl Walk<'_> {
                 }
             }
             Step::Break { faults, is_repaired } => {
-                let (mut targets, began) = (Targets::find(self.client), SystemTime::now());
+                let mut targets = Targets::find(self.client);
+                let began = SystemTime::now();
                 for (fault, number) in faults {
                     if targets.inject(self.client, *fault, *number)? {
                         self.record_fault(began);
@@ -284,7 +287,8 @@ impl Walk<'_> {
 
     /// Runs a command that may change the cluster, approves whatever it plans, and checks its claim of success.
     pub fn change(&mut self, args: &[&str], cut: Option<Cut>) -> Checked<Ran> {
-        let (started, minor_before) = (SystemTime::now(), self.cluster_version());
+        let started = SystemTime::now();
+        let minor_before = self.cluster_version();
         let words: Vec<&str> = [args[0], "-auto-approve"].into_iter().chain(args[1..].iter().copied()).collect();
         let ran = self.quorate.run_until(&words, cut)?;
         self.counts.changes += 1;

@@ -123,7 +123,8 @@ impl Etcd {
     }
 
     async fn put_at(&self, endpoint: &Endpoint, worker: usize, number: usize) -> Result<u64, Failure> {
-        let (key, value) = (self.key(worker, number), self.value(worker, number));
+        let key = self.key(worker, number);
+        let value = self.value(worker, number);
         match self.api {
             Api::V2 => {
                 let request = self
@@ -341,7 +342,8 @@ fn http_client(args: &Args) -> Result<Client, Failure> {
 }
 
 async fn success(response: Response) -> Result<Value, Failure> {
-    let (status, url) = (response.status(), response.url().clone());
+    let status = response.status();
+    let url = response.url().clone();
     let answer = parse(response).await?;
     if status.is_success() { Ok(answer) } else { Err(format!("{url}: {status}: {answer}").into()) }
 }

@@ -118,9 +118,11 @@ impl Clock {
         }
         let now = Instant::now();
         if let Some(last) = self.last {
-            let (at, pause) = (last - self.started, now - last);
+            let at = last - self.started;
+            let pause = now - last;
             if pause > self.longest {
-                (self.longest, self.longest_at) = (pause, at);
+                self.longest = pause;
+                self.longest_at = at;
             }
             if pause >= MIN_LISTED_PAUSE && self.listed.len() < MAX_LISTED {
                 self.listed.push((at, pause));

@@ -54,7 +54,8 @@ async fn run(args: Args) -> Result<ExitCode, Failure> {
         tasks.spawn(load::read(etcd.clone(), ledger.clone(), reader, args.read_interval(), stopped.clone()));
     }
     for endpoint in 0..etcd.endpoints() {
-        let (etcd, stopped) = (etcd.clone(), stopped.clone());
+        let etcd = etcd.clone();
+        let stopped = stopped.clone();
         tasks.spawn(async move { etcd.reconnect(endpoint, stopped).await });
     }
     if let Some(file) = args.ready_file.clone() {

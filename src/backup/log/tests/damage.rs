@@ -44,7 +44,8 @@ struct Store {
 
 impl Store {
     async fn recorded() -> Self {
-        let (dir, scratch) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let dir = tempfile::tempdir().unwrap();
+        let scratch = tempfile::tempdir().unwrap();
         let log = log_in(dir.path());
         let store = Self { upkeep: Upkeep::new(log.clone()), dir, scratch, log };
         for (number, first, last) in TIMELINES {
@@ -68,7 +69,8 @@ impl Store {
     }
 
     async fn add_base(&self, timeline: TimelineId, revision: u64) {
-        let (id, at) = (format!("b{revision}"), Timestamp(revision * PACE + 2));
+        let id = format!("b{revision}");
+        let at = Timestamp(revision * PACE + 2);
         let dir = self.dir.path().join(&id);
         std::fs::create_dir(&dir).unwrap();
         let mut history = History::open(empty_database(), tempfile::tempfile().unwrap()).unwrap();
@@ -101,7 +103,9 @@ impl Store {
 
     /// Returns the value of the one key, which is the revision that wrote it.
     async fn restore(&self, route: &Route) -> Result<u64, BackupError> {
-        let (backups, identities, scratch) = (&self.log.backups, Identities::default(), self.scratch.path());
+        let backups = &self.log.backups;
+        let identities = Identities::default();
+        let scratch = self.scratch.path();
         let base = backups.open(backups.get(&route.base.backup)?, &identities, scratch, &|_| ()).await?;
         let restored = self.log.restore(route, base, &identities, scratch, &|_| ()).await?;
         Ok(keys(&restored).await.pop().map_or(1, |record| String::from_utf8(record.value).unwrap().parse().unwrap()))

@@ -42,7 +42,8 @@ impl Command for ExportArgs {
 fn run(args: &ExportArgs, context: &Context) -> Result<Exit, Failure> {
     let mut session = session::open(context)?;
     session.identity_files = args.identity.iter().map(|path| specs::expand_home(path)).collect();
-    let (source, out) = (args.source.source(), specs::expand_home(&args.out));
+    let source = args.source.source();
+    let out = specs::expand_home(&args.out);
     let reporter = context.screen.reporter(None);
     let exported = runtime()?.block_on(session.export(&source, &out, &|event| reporter.event(&event)));
     reporter.close();

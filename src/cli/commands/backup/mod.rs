@@ -164,14 +164,16 @@ fn run_fleet(options: &FleetOptions, context: &Context) -> Result<Exit, Failure>
     let fleet = options.open(context)?;
     let driver = Driver::of_fleet(context, options, &fleet)?;
     let signals = driver.listen()?;
-    let (screen, progress) = (&context.screen, driver.progress(fleet.clusters.len()));
+    let screen = &context.screen;
+    let progress = driver.progress(fleet.clusters.len());
     let reports = pool::each(&fleet.clusters, driver.parallelism(RUNS), |selected| {
         let name = &selected.cluster.name;
         if let Some(signal) = signals.requested() {
             return Report::new(Row::of_skip(name, &Skip::Signal(signal)), String::new()).finished(&progress, screen);
         }
         progress.start(name);
-        let (mut session, context) = (fleet.session(selected), driver.context_of(name, &progress));
+        let mut session = fleet.session(selected);
+        let context = driver.context_of(name, &progress);
         let reporter = context.screen.reporter(None);
         session.lock_wait.stop = Some(signals.stop());
         let taken = driver.run(async {
@@ -212,7 +214,8 @@ fn run_fleet(options: &FleetOptions, context: &Context) -> Result<Exit, Failure>
 fn list(args: &ListArgs, context: &Context) -> Result<Exit, Failure> {
     let mut listed = Vec::new();
     let mut broken = Vec::new();
-    let (mut records, mut logs) = (args.clusters.open_records(context)?, LogListing::default());
+    let mut records = args.clusters.open_records(context)?;
+    let mut logs = LogListing::default();
     if !args.clusters.narrows(context) {
         records.include_undeclared().map_err(failure_of)?;
     }

@@ -66,7 +66,9 @@ pub(super) fn run(args: &ServiceOptions, options: &FleetOptions, context: &Conte
     }
     let fleet = options.open(&selecting)?;
     let driver = Driver::of_fleet(context, options, &fleet)?;
-    let (signals, board, turns) = (driver.listen()?, Board::default(), Semaphore::new(driver.parallelism(RUNS)));
+    let signals = driver.listen()?;
+    let board = Board::default();
+    let turns = Semaphore::new(driver.parallelism(RUNS));
     let served = driver.runtime.block_on(board.serve(args.listen));
     served.map_err(|error| Failure::advised(CommandRule::MachineFit, error.advised()))?;
     let service = Service { driver, signals, board, is_fleet, turns };
@@ -152,7 +154,8 @@ impl Service<'_> {
     }
 
     fn report(&self, cluster: &ClusterName, event: &ServiceEvent) {
-        let (screen, now) = (&self.driver.context.screen, Timestamp::now());
+        let screen = &self.driver.context.screen;
+        let now = Timestamp::now();
         if self.board.record(cluster, event) {
             let style = log_style(&screen.terminal);
             screen
@@ -188,7 +191,8 @@ impl Host for Followed<'_, '_, '_> {
     }
 
     async fn take_backup(&self) -> Result<BackupSummary, Advised> {
-        let (service, (sender, result)) = (self.service, oneshot::channel());
+        let service = self.service;
+        let (sender, result) = oneshot::channel();
         let turn = service.turns.acquire().await;
         let mut session = self.open()?;
         session.is_for_recorder = true;

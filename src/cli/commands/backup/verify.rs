@@ -142,7 +142,8 @@ fn verify_stored_backups(args: &VerifyArgs, context: &Context) -> Result<Vec<Ver
             "run `quorate backup list` to list the backups, or pass the path of a snapshot file",
         ));
     }
-    let (identities, runtime) = (identities(args, chosen.iter().map(|(_, kept)| kept))?, runtime()?);
+    let identities = identities(args, chosen.iter().map(|(_, kept)| kept))?;
+    let runtime = runtime()?;
     let mut verified = Vec::new();
     for backups in chosen.chunk_by(|(one, _), (other, _)| one.name == other.name) {
         let cluster = backups[0].0;

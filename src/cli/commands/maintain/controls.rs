@@ -121,7 +121,8 @@ fn paused_member(session: &Session, given: &str) -> Option<MemberName> {
 
 /// Shows the holds in the state, as they are now.
 pub(in crate::cli) fn show_holds(context: &Context, session: &Session) -> Result<Exit, Failure> {
-    let (cluster, holds) = (&session.cluster.name, session.stored_holds().map_err(failure_of)?);
+    let cluster = &session.cluster.name;
+    let holds = session.stored_holds().map_err(failure_of)?;
     context.screen.print(|| holds_json(cluster, &holds), |style| holds_text(cluster, &holds, style));
     Ok(Exit::Success)
 }

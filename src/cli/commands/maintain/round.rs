@@ -77,7 +77,8 @@ impl Round<'_> {
     }
 
     fn check(&self, fleet: &Fleet, visit: &mut Visit<'_>) {
-        let (name, session) = (&visit.selected.cluster.name, fleet.session(visit.selected));
+        let name = &visit.selected.cluster.name;
+        let session = fleet.session(visit.selected);
         if let Some(signal) = self.signals.requested() {
             visit.report.get_or_insert_with(|| Report::new(Row::of_skip(name, &Skip::Signal(signal)), String::new()));
             return;
@@ -139,7 +140,8 @@ impl Round<'_> {
     }
 
     fn attempt(&self, fleet: &Fleet, visit: &mut Visit<'_>, chore: Chore) -> Attempt {
-        let (mut session, context) = (fleet.session(visit.selected), self.context_of(visit.selected));
+        let mut session = fleet.session(visit.selected);
+        let context = self.context_of(visit.selected);
         self.driver.run(Box::pin(self.perform(&context, &mut session, chore, visit))).unwrap_or_else(|failure| {
             let report = Report::of_failure(&session.cluster.name, failure, &context, &session.sensitive);
             Attempt::Failed(Box::new(report))
@@ -160,7 +162,8 @@ impl Round<'_> {
             terminal.show_planning(async |events| session.plan_chore(chore, self.cadence, events).await).await?;
         visit.check = Some(MaintenanceCheck::Agenda(agenda));
         let (Some(planned), Some(due)) = (planned, visit.due(chore).cloned()) else { return Ok(Attempt::NoLongerDue) };
-        let (plan, started) = (planned.plan.clone(), Instant::now());
+        let plan = planned.plan.clone();
+        let started = Instant::now();
         let rest = DueChore::new(chore, Vec::new());
         Ok(match session.apply_once(planned, &terminal).await {
             Ok(Ending::Succeeded) => Attempt::Done(due),

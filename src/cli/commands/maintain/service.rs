@@ -72,7 +72,8 @@ fn watch_drift(
 /// Updates the metrics, and forgets the clusters that are no longer selected.
 fn publish(visits: Vec<Visit<'_>>, board: &MaintenanceBoard) -> Vec<Report> {
     let mut board = board.lock().unwrap_or_else(PoisonError::into_inner);
-    let (mut earlier, mut reports) = (std::mem::take(&mut *board), Vec::new());
+    let mut earlier = std::mem::take(&mut *board);
+    let mut reports = Vec::new();
     for visit in visits {
         let name = &visit.selected.cluster.name;
         let mut metrics = earlier.remove(name).unwrap_or_default();

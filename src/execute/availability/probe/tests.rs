@@ -186,7 +186,8 @@ fn authenticated_v2_probes_are_throttled() {
             deadline: CONNECT_TIMEOUT,
         });
         let mut one = one(&shared, "m1".parse().unwrap(), client, &Quiet::default());
-        (one.requester.api, one.has_max_stall) = (Some(api), has_max_stall);
+        one.requester.api = Some(api);
+        one.has_max_stall = has_max_stall;
         one.longer_pause(0)
     };
     assert_eq!(pauses(ClientApi::V2, Some(login.clone()), false), V2_AUTH_INTERVAL);

@@ -93,7 +93,8 @@ fn a_long_stall_leaves_no_member_down() {
     let plan = upgrade();
     for at in 0..60 {
         let mut engine = Engine::new(&plan);
-        let (mut down, mut directives) = (BTreeSet::new(), 0);
+        let mut down = BTreeSet::new();
+        let mut directives = 0;
         let ending = loop {
             if directives == at {
                 engine.record(&stall());

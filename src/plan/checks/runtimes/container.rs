@@ -101,7 +101,8 @@ pub(in crate::plan) fn check_start_scripts(survey: &Survey<'_>, is_restore: bool
 /// Refuses to start a member with another version or other options under a script that deletes its data if that start fails.
 /// The script also removes it from the member list, so not even a rollback point would bring it back.
 pub(in crate::plan) fn check_untried_starts(plan: &Plan, inventory: &Inventory) -> Result<(), Vec<Refusal>> {
-    let (survey, mut findings) = (Survey::from_inventory(inventory), Findings::default());
+    let survey = Survey::from_inventory(inventory);
+    let mut findings = Findings::default();
     let has_script = |member: &&SurveyedMember<'_>| {
         member.host().and_then(|host| host.launch.start_script).is_some_and(|script| script.has_peers)
     };

@@ -50,9 +50,11 @@ fn check_pod(pod: &PodFacts, member: &SurveyedMember<'_>, findings: &mut Finding
     let mut refuse = |rule, seen: String, must: &str, fix: String| {
         findings.rule(rule).member(member.view).refuse(Finding { observed: seen, expected: must, hint: fix });
     };
-    let (name, is_serving) = (&member.view.name, matches!(member.status, MemberState::Serving { .. }));
+    let name = &member.view.name;
+    let is_serving = matches!(member.status, MemberState::Serving { .. });
     if !pod.kubelet_runs {
-        let (seen, fix) = (format!("the kubelet is not running on the host of {name}"), "start it there".to_owned());
+        let seen = format!("the kubelet is not running on the host of {name}");
+        let fix = "start it there".to_owned();
         refuse(PlanRule::KubeletRunning, seen, "only the kubelet can stop and start a static pod", fix);
     } else if let Some(parked) = pod.parked.as_ref().filter(|_| is_serving) {
         refuse(
@@ -88,7 +90,8 @@ fn check_probes(
     let manifest = |facts: &MemberFacts| {
         facts.files.iter().find(|file| file.kind == SettingsKind::Manifest).map(|file| file.text.clone())
     };
-    let (version, may_rewrite) = (&cluster.version, cluster.rollout.settings == SettingsPolicy::Rewrite);
+    let version = &cluster.version;
+    let may_rewrite = cluster.rollout.settings == SettingsPolicy::Rewrite;
     let wanted = RequiredOptions { declared: settings::declared(cluster, version, knowledge), ..Default::default() };
     let rewritten = may_rewrite.then(|| rewrite(facts, (facts.binary.version.as_ref(), version), &wanted, knowledge));
     let after = rewritten.as_ref().map_or(facts, |rewritten| &rewritten.after);

@@ -99,7 +99,8 @@ impl RollbackCase {
             cut_off: false,
             until: None,
         };
-        let (runs, backups) = (self.last.as_slice(), &self.backups);
+        let runs = self.last.as_slice();
+        let backups = &self.backups;
         plan_rollback(&RollbackInput { input, runs, backups, asked: &self.asked, is_unproved: self.is_unproved })
     }
 
@@ -417,7 +418,8 @@ fn point_of_a_replaced_member_refuses_the_rollback() {
         move |case: Situation| {
             case.facts(member, |facts| {
                 for point in &mut facts.data_dir.rollback_points {
-                    (point.member_id, point.listed) = (Some(MemberId(id)), ids(listed));
+                    point.member_id = Some(MemberId(id));
+                    point.listed = ids(listed);
                 }
             })
         }

@@ -35,7 +35,10 @@ fn shown(markdown: &str) -> String {
 
 /// Checks the page's tags and table widths, and returns the rendered text.
 fn check(markdown: &str) -> String {
-    let (mut open, mut width, mut cells, mut shown) = (Vec::new(), 0, 0, String::new());
+    let mut open = Vec::new();
+    let mut width = 0;
+    let mut cells = 0;
+    let mut shown = String::new();
     for event in parsed(markdown) {
         match event {
             Event::Html(html) | Event::InlineHtml(html) => match html.trim() {
