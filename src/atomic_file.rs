@@ -1,9 +1,12 @@
 //! Replaces a file atomically: a reader sees the old content or the new one, never a part.
 
-use std::fs::{File, Permissions};
-use std::io::{self, Write as _};
+use std::fs::File;
+use std::fs::Permissions;
+use std::io::Write as _;
+use std::io::{self};
 use std::os::unix::fs::PermissionsExt as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::path::PathBuf;
 
 /// The file's mode, and whether it must survive a power loss.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -4,7 +4,8 @@ use std::fmt;
 use std::path::PathBuf;
 
 use super::Platform;
-use crate::units::{Hinted, Version};
+use crate::units::Hinted;
+use crate::units::Version;
 
 #[derive(Debug, thiserror::Error)]
 pub enum ArtifactError {

@@ -2,9 +2,15 @@
 
 use std::path::Path;
 
-use super::unpack::{self, Limits, UnpackError};
-use super::{Checked, Platform, Release, cache};
-use crate::units::{Sha256, Version};
+use super::Checked;
+use super::Platform;
+use super::Release;
+use super::cache;
+use super::unpack::Limits;
+use super::unpack::UnpackError;
+use super::unpack::{self};
+use crate::units::Sha256;
+use crate::units::Version;
 
 /// An image of one release.
 #[derive(Clone)]

@@ -2,16 +2,35 @@
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::DirBuilderExt as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::path::PathBuf;
 use std::sync::OnceLock;
 
+use super::ArtifactError;
+use super::Attempt;
+use super::Binary;
+use super::Checked;
+use super::Fetched;
+use super::Platform;
+use super::Release;
+use super::cache;
 use super::digests::DIGESTS;
-use super::fetch::{self, DownloadError, DownloadLimits};
-use super::unpack::{self, Limits, UnpackError};
-use super::wanted::{Location, ResolvedSource, Sums, find_in_sums, redact_url, top_dir};
-use super::{ArtifactError, Attempt, Binary, Checked, Fetched, Platform, Release, cache};
+use super::fetch::DownloadError;
+use super::fetch::DownloadLimits;
+use super::fetch::{self};
+use super::unpack::Limits;
+use super::unpack::UnpackError;
+use super::unpack::{self};
+use super::wanted::Location;
+use super::wanted::ResolvedSource;
+use super::wanted::Sums;
+use super::wanted::find_in_sums;
+use super::wanted::redact_url;
+use super::wanted::top_dir;
 use crate::spec::model::ReleaseSource;
-use crate::units::{Bytes, Sha256, Version};
+use crate::units::Bytes;
+use crate::units::Sha256;
+use crate::units::Version;
 
 pub(super) struct Search<'a> {
     pub version: &'a Version,

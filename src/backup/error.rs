@@ -5,7 +5,11 @@ use std::path::PathBuf;
 use crate::etcd::EtcdError;
 use crate::etcd::snapshot::SnapshotFileError;
 use crate::host::HostError;
-use crate::units::{ClusterId, Hinted, MemberName, Revision, Version};
+use crate::units::ClusterId;
+use crate::units::Hinted;
+use crate::units::MemberName;
+use crate::units::Revision;
+use crate::units::Version;
 
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {

@@ -3,7 +3,8 @@
 use std::fs::File;
 use std::path::Path;
 
-use super::{BackupError, BackupFile};
+use super::BackupError;
+use super::BackupFile;
 use crate::etcd::snapshot;
 
 /// The file appears whole or not at all, is private, and never replaces another.

@@ -2,15 +2,19 @@
 
 use std::io::Write as _;
 use std::os::unix::fs::OpenOptionsExt as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::path::PathBuf;
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
+use super::BackupError;
+use super::archive;
 use super::manifest::file_digest;
-use super::{BackupError, archive};
-use crate::units::{Bytes, Sha256};
+use crate::units::Bytes;
+use crate::units::Sha256;
 
 /// A tar.gz of `member/`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,11 +2,14 @@
 //! crash must send these same ones, because members from different assemblies do not know each other.
 
 use std::os::unix::fs::DirBuilderExt as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::path::PathBuf;
 
+use super::BackupError;
 use super::assemble::Assembled;
-use super::{BackupError, directory};
-use crate::atomic_file::{self, WriteMode};
+use super::directory;
+use crate::atomic_file::WriteMode;
+use crate::atomic_file::{self};
 
 const FILE: &str = "set.json";
 /// The maximum size of the set's index file.
@@ -66,7 +69,8 @@ fn run_dir(dir: &Path, run: &str) -> Result<PathBuf, BackupError> {
 mod tests {
     use super::*;
     use crate::backup::Packed;
-    use crate::units::{Bytes, Sha256};
+    use crate::units::Bytes;
+    use crate::units::Sha256;
 
     #[tokio::test]
     async fn set_is_complete_or_absent() {

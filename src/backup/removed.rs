@@ -9,7 +9,8 @@ use std::io::Read;
 use std::path::Path;
 
 use super::manifest::SNAPSHOT;
-use crate::backup::prelude::*;
+use crate::backup::BackupError;
+use crate::units::MemberId;
 
 const WORD: &[u8] = b"removed";
 /// The maximum number of digits in an ID.

@@ -4,15 +4,19 @@
 //! not encrypted, like everything in the scratch directory.
 
 use std::io::ErrorKind;
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::path::PathBuf;
 
 use prost::Message as _;
 
 use super::BackupError;
-use crate::atomic_file::{self, WriteMode};
+use crate::atomic_file::WriteMode;
+use crate::atomic_file::{self};
 use crate::etcd::Record;
 use crate::plan::model::KeyFilter;
-use crate::units::{ClusterId, Revision, Sha256};
+use crate::units::ClusterId;
+use crate::units::Revision;
+use crate::units::Sha256;
 
 #[derive(prost::Message)]
 struct Content {

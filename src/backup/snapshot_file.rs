@@ -1,20 +1,35 @@
 //! Opens a plain snapshot file, as `etcdctl snapshot save` writes it, or a member's database, for a restore or a
 //! verification.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use time::OffsetDateTime;
 
+use super::BackupError;
+use super::PlainCopy;
 use super::copy::in_background;
 use super::directory::PartDir;
-use super::manifest::{self, Manifest, StoredBackup, V3Content};
-use super::open::{BackupFile, Opened, Origin};
-use super::{BackupError, PlainCopy, rebuilt, take};
+use super::manifest::Manifest;
+use super::manifest::StoredBackup;
+use super::manifest::V3Content;
+use super::manifest::{self};
+use super::open::BackupFile;
+use super::open::Opened;
+use super::open::Origin;
+use super::rebuilt;
+use super::take;
 use crate::etcd::SnapshotDb;
-use crate::etcd::snapshot::{self, SnapshotFileError};
+use crate::etcd::snapshot::SnapshotFileError;
+use crate::etcd::snapshot::{self};
 use crate::spec::model::Verify;
-use crate::units::{ClusterId, MemberId, RaftIndex, Revision, Sha256, Version};
+use crate::units::ClusterId;
+use crate::units::MemberId;
+use crate::units::RaftIndex;
+use crate::units::Revision;
+use crate::units::Sha256;
+use crate::units::Version;
 
 /// The placeholder for the names of the cluster and the member, which a snapshot does not record.
 const UNKNOWN: &str = "unknown";

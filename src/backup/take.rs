@@ -1,16 +1,33 @@
 //! Takes one backup from start to finish.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::path::PathBuf;
 use std::time::Instant;
 
+use time::OffsetDateTime;
+use time::UtcOffset;
 use time::format_description::well_known::Rfc3339;
-use time::{OffsetDateTime, UtcOffset};
 
+use super::Request;
+use super::V2Part;
+use super::V3Part;
 use super::directory::PartDir;
-use super::manifest::{self, Check, SNAPSHOT, StoredBackup, V2_ARCHIVE, V2Content, V3Content};
+use super::manifest::Check;
+use super::manifest::SNAPSHOT;
+use super::manifest::StoredBackup;
+use super::manifest::V2_ARCHIVE;
+use super::manifest::V2Content;
+use super::manifest::V3Content;
+use super::manifest::{self};
+use super::v2;
+use super::v3;
 use super::v3_compare::LiveMember;
-use super::{Request, V2Part, V3Part, v2, v3};
-use crate::backup::prelude::*;
+use crate::backup::BackupError;
+use crate::backup::manifest::Manifest;
+use crate::backup::test_restore::Release;
+use crate::spec::model::Verify;
+use crate::units::MemberId;
+use crate::units::RaftIndex;
 use crate::etcd::VersionAnswer;
 use crate::facts::identity::IdentityRecord;
 

@@ -3,20 +3,43 @@
 
 use std::path::Path;
 use std::pin::Pin;
-use std::task::{Context, Poll, ready};
+use std::task::Context;
+use std::task::Poll;
+use std::task::ready;
 use std::time::Duration;
 
-use tokio::io::{AsyncWrite, AsyncWriteExt};
+use tokio::io::AsyncWrite;
+use tokio::io::AsyncWriteExt;
 
-use super::archive::{self, Contents, Destination, PACKED_LIMIT};
-use super::manifest::{Check, V2_ARCHIVE, V2Content};
+use super::Progress;
+use super::Request;
+use super::V2Part;
+use super::archive::Contents;
+use super::archive::Destination;
+use super::archive::PACKED_LIMIT;
+use super::archive::{self};
+use super::directory;
+use super::manifest::Check;
+use super::manifest::V2_ARCHIVE;
+use super::manifest::V2Content;
 use super::network::Network;
 use super::take::Outcome;
-use super::test_restore::{Start, TestRestore, deadline_for};
-use super::{Progress, Request, V2Part, directory, v2_compare, v3};
-use crate::backup::prelude::*;
-use crate::etcd::{Consistency, V2Tree};
-use crate::host::{Command, Output, Privilege};
+use super::test_restore::Start;
+use super::test_restore::TestRestore;
+use super::test_restore::deadline_for;
+use super::v2_compare;
+use super::v3;
+use crate::backup::BackupError;
+use crate::backup::test_restore::Release;
+use crate::etcd::EtcdError;
+use crate::spec::model::Verify;
+use crate::units::Bytes;
+use crate::units::Sha256;
+use crate::etcd::Consistency;
+use crate::etcd::V2Tree;
+use crate::host::Command;
+use crate::host::Output;
+use crate::host::Privilege;
 use crate::units::Hasher;
 
 /// The timeout for creating the backup on the host and downloading it.

@@ -3,15 +3,19 @@
 use std::path::Path;
 
 use super::args::VariableInput;
-use super::context::{Context, Given};
+use super::context::Context;
+use super::context::Given;
 use super::failure::Failure;
 use super::specs;
-use crate::diagnosis::{Cause, Cure};
+use crate::diagnosis::Cause;
+use crate::diagnosis::Cure;
 use crate::drift::Finding;
-use crate::plan::model::{Plan, StageSubject};
+use crate::plan::model::Plan;
+use crate::plan::model::StageSubject;
 use crate::plan::rules::PlanRule;
 use crate::session::Records;
-use crate::session::fleet::{alternatives, is_glob};
+use crate::session::fleet::alternatives;
+use crate::session::fleet::is_glob;
 use crate::view::Again;
 
 /// Returns the command that finishes this plan if its run is interrupted. `sensitive` lists the variables whose values

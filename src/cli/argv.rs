@@ -1,7 +1,8 @@
 //! Long options with one dash, as in Terraform: `-auto-approve` and `--auto-approve` are the same.
 
 use std::ffi::OsString;
-use std::os::unix::ffi::{OsStrExt as _, OsStringExt as _};
+use std::os::unix::ffi::OsStrExt as _;
+use std::os::unix::ffi::OsStringExt as _;
 
 /// Adds a second dash to each `-name` and `-name=value` before a `--`.
 ///

@@ -2,12 +2,17 @@
 
 use std::path::PathBuf;
 
-use super::args::{Parsed, SpecOptions, VariableInput};
-use super::context::{Context, environment};
+use super::again;
+use super::args::Parsed;
+use super::args::SpecOptions;
+use super::args::VariableInput;
+use super::context::Context;
+use super::context::environment;
 use super::exit::Exit;
 use super::failure::Failure;
 use super::screen::Screen;
-use super::{again, specs, values};
+use super::specs;
+use super::values;
 use crate::session::StoredIds;
 use crate::spec::default_state_dir;
 use crate::state::State;
@@ -48,7 +53,7 @@ macro_rules! subcommands {
             $($variant($args)),+
         }
 
-        impl Subcommands for $name {
+        impl $crate::cli::command::Subcommands for $name {
             fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
                 match self { $(Self::$variant(args) => args.run(invocation)),+ }
             }
@@ -57,7 +62,7 @@ macro_rules! subcommands {
                 match self { $(Self::$variant(_) => <$args>::DOES_WORK),+ }
             }
 
-            fn candidates(&self, line: &PartialLine) -> Option<Vec<String>> {
+            fn candidates(&self, line: &$crate::cli::command::PartialLine) -> Option<Vec<String>> {
                 match self { $(Self::$variant(args) => args.candidates(line)),+ }
             }
 

@@ -2,19 +2,24 @@
 
 use std::time::Duration;
 
-use crate::plan::model::Plan;
-use crate::plan::restore::Begin;
-use crate::plan::rollback::RollbackRequest;
-use crate::view::Again;
-use crate::watch::Trouble;
-
-use super::failure::{Failure, session_failure};
+use super::failure::Failure;
+use super::failure::session_failure;
 use super::signals::Signals;
-use crate::session::{CommandRule, Events, Live, Planned, Ran, RollbackPlanned, Session};
-
 #[doc(hidden)]
 #[deprecated = "renamed"]
 pub use super::wait_notice::with_wait_notice as patiently;
+use crate::plan::model::Plan;
+use crate::plan::restore::Begin;
+use crate::plan::rollback::RollbackRequest;
+use crate::session::CommandRule;
+use crate::session::Events;
+use crate::session::Live;
+use crate::session::Planned;
+use crate::session::Ran;
+use crate::session::RollbackPlanned;
+use crate::session::Session;
+use crate::view::Again;
+use crate::watch::Trouble;
 
 impl Failure {
     #[doc(hidden)]

@@ -1,10 +1,13 @@
 //! The options and variables of etcdctl that `import` accepts.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::path::PathBuf;
 
-use crate::cli::prelude::*;
+use clap::Args;
+use crate::cli::failure::Failure;
 use crate::cli::specs::absolute;
-use crate::import::{PASSWORD, Target};
+use crate::import::PASSWORD;
+use crate::import::Target;
 
 #[derive(Debug, Args)]
 pub(super) struct EtcdctlOptions {

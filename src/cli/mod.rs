@@ -24,7 +24,6 @@ mod guard;
 mod inventory;
 mod keys;
 mod logging;
-mod prelude;
 mod records;
 mod screen;
 mod service;
@@ -41,17 +40,21 @@ mod wait_notice;
 use std::ffi::OsString;
 use std::process::ExitCode;
 
+use args::Parsed;
 pub use args::VariableInput;
 pub use argv::with_double_dashes;
 pub use command::Example;
+use command::Invocation;
+use command::Subcommands as _;
 pub use context::Context;
-pub use definition::{definition, examples_of};
-pub use exit::{Exit, MEANINGS, Meaning};
+pub use definition::definition;
+pub use definition::examples_of;
+pub use exit::Exit;
+pub use exit::MEANINGS;
+pub use exit::Meaning;
 pub use failure::Failure;
-pub use screen::{Format, Screen};
-
-use args::Parsed;
-use command::{Invocation, Subcommands as _};
+pub use screen::Format;
+pub use screen::Screen;
 
 use crate::session::CommandRule;
 

@@ -3,28 +3,40 @@
 use std::path::Path;
 use std::sync::PoisonError;
 
+pub use super::again::sensitive;
+pub use super::compat::*;
 use super::context::Context;
-use super::failure::{Failure, diagnostics, reports, session_failure};
+use super::failure::Failure;
+use super::failure::diagnostics;
+pub use super::failure::failure_of;
+use super::failure::reports;
+use super::failure::session_failure;
+pub use super::signals::Signals;
 use super::specs;
+pub use super::wait_notice::with_wait_notice;
 use crate::drift::Drift;
 use crate::drift::status::Status;
 use crate::execute::StopSignal;
 use crate::plan::model::Plan;
+use crate::session::CommandRule;
+pub use crate::session::Events;
+pub use crate::session::Live;
+pub use crate::session::Planned;
+pub use crate::session::Ran;
+use crate::session::Records;
+pub use crate::session::RollbackPlanned;
+use crate::session::Session;
+use crate::session::SessionError;
 use crate::session::fleet::Fleet;
 use crate::session::lock_wait::LockWait;
-use crate::session::{CommandRule, Records, Session, SessionError};
-use crate::spec::{Diagnostic, Inputs};
+use crate::spec::Diagnostic;
+use crate::spec::Inputs;
 use crate::state::StateError;
 use crate::units::MemberName;
+use crate::view::BackupSummary;
+use crate::view::diagnostics_text;
 use crate::view::notes::lock_wait_text;
-use crate::view::{BackupSummary, diagnostics_text, stale_lock_text};
-
-pub use super::again::sensitive;
-pub use super::compat::*;
-pub use super::failure::failure_of;
-pub use super::signals::Signals;
-pub use super::wait_notice::with_wait_notice;
-pub use crate::session::{Events, Live, Planned, Ran, RollbackPlanned};
+use crate::view::stale_lock_text;
 
 /// Builds the async runtime for commands that contact hosts. With two workers, one can compute digests while the other
 /// keeps connections alive. More would only cost memory.

@@ -1,12 +1,14 @@
 //! Prompts for unset variables in an interactive session.
 
-use std::io::{BufRead as _, Read as _};
+use std::io::BufRead as _;
+use std::io::Read as _;
 
+use super::approve;
 use super::approve::prompt_output;
 use super::args::VariableInput;
 use super::context::Context;
 use super::failure::Failure;
-use super::{approve, specs};
+use super::specs;
 use crate::spec::unset_variables;
 
 /// The maximum length of a typed value, in bytes.

@@ -2,10 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use super::{Cause, CauseKind, Cure, HostAction, Step};
+use super::Cause;
+use super::CauseKind;
+use super::Cure;
+use super::HostAction;
+use super::Step;
 use crate::facts::inventory::FailureKind;
-use crate::facts::survey::{Survey, SurveyedMember};
-use crate::health::{links, member, member_list};
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::health::links;
+use crate::health::member;
+use crate::health::member_list;
 
 /// `explained` are the other causes, which may already account for a failed handshake.
 pub(super) fn causes(survey: &Survey<'_>, explained: &[Cause]) -> Vec<Cause> {

@@ -1,8 +1,15 @@
 //! Members whose hosts have other addresses than the member list.
 
-use super::{Cause, CauseKind, Cure, HostAction, Input, Step, names};
+use super::Cause;
+use super::CauseKind;
+use super::Cure;
+use super::HostAction;
+use super::Input;
+use super::Step;
+use super::names;
 use crate::diff::Locator;
-use crate::facts::survey::{Survey, SurveyedMember};
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
 use crate::units::MemberName;
 
 /// Finds members whose declared address differs from the member list.

@@ -1,11 +1,21 @@
 //! Why one declared member does not serve, judged by its own host.
 
-use super::repair::{self, Repair};
-use super::{CauseKind, Input, access, silence};
-use crate::facts::inventory::{FailureKind, HostFacts, ListedMember, MemberFacts};
-use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use super::CauseKind;
+use super::Input;
+use super::access;
+use super::repair::Repair;
+use super::repair::{self};
+use super::silence;
+use crate::facts::inventory::FailureKind;
+use crate::facts::inventory::HostFacts;
+use crate::facts::inventory::ListedMember;
+use crate::facts::inventory::MemberFacts;
+use crate::facts::survey::MemberState;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
 use crate::health::capacity::is_disk_full;
-use crate::health::traces::{conflicts, other_data_dir};
+use crate::health::traces::conflicts;
+use crate::health::traces::other_data_dir;
 use crate::knowledge::Crash;
 use crate::units::MemberName;
 

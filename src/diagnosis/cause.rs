@@ -1,9 +1,13 @@
 //! The root causes that a diagnosis can name.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
-use super::{Cure, Symptom, names};
-use crate::units::{MemberName, one_line};
+use super::Cure;
+use super::Symptom;
+use super::names;
+use crate::units::MemberName;
+use crate::units::one_line;
 
 /// Why a cluster is unhealthy, and what to do about it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -174,7 +178,11 @@ impl Cause {
 
     /// Whether it only keeps quorate from seeing the members, which may be healthy.
     pub(crate) fn is_about_access(&self) -> bool {
-        use CauseKind::{ClientFilesUnusable, ForwardingRefused, HandshakeFailed, HostInaccessible, LoginDenied};
+        use CauseKind::ClientFilesUnusable;
+        use CauseKind::ForwardingRefused;
+        use CauseKind::HandshakeFailed;
+        use CauseKind::HostInaccessible;
+        use CauseKind::LoginDenied;
         matches!(self.kind, ClientFilesUnusable | ForwardingRefused | HandshakeFailed | HostInaccessible | LoginDenied)
     }
 
@@ -186,7 +194,9 @@ impl Cause {
 
     /// Whether a failed run cannot succeed when it is repeated, whatever is done on the hosts.
     pub(crate) fn needs_other_command(&self) -> bool {
-        use CauseKind::{DataDiffers, DatabaseDamaged, WalDamaged};
+        use CauseKind::DataDiffers;
+        use CauseKind::DatabaseDamaged;
+        use CauseKind::WalDamaged;
         matches!(self.kind, DatabaseDamaged | WalDamaged | DataDiffers)
     }
 

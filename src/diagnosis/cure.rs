@@ -2,9 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
-use crate::units::{MemberName, shell_words};
+use crate::units::MemberName;
+use crate::units::shell_words;
 
 /// Steps to take in order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

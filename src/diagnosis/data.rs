@@ -2,13 +2,25 @@
 
 use std::collections::BTreeMap;
 
-use super::{Cause, CauseKind, Cure, HostAction, Input, SpecEdit, Step, names};
+use super::Cause;
+use super::CauseKind;
+use super::Cure;
+use super::HostAction;
+use super::Input;
+use super::SpecEdit;
+use super::Step;
+use super::names;
 use crate::facts::inventory::Alarm;
-use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::facts::survey::MemberState;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
 use crate::facts::urls::host_of;
 use crate::health::capacity;
-use crate::health::cluster::{alarms, describe_hashes, is_stale};
-use crate::health::traces::{conflicts, other_data_dir};
+use crate::health::cluster::alarms;
+use crate::health::cluster::describe_hashes;
+use crate::health::cluster::is_stale;
+use crate::health::traces::conflicts;
+use crate::health::traces::other_data_dir;
 use crate::units::MemberName;
 
 /// The condition of a cure for missing data.

@@ -1,10 +1,22 @@
 //! The causes of a cluster that another tool runs. Its hosts are unknown, and that tool has to make most repairs.
 
-use super::cure::{Action, assignments};
-use super::{
-    Cause, CauseKind, Cure, HostAction, Input, SpecEdit, Step, data, member_list, names, network, replication,
-};
-use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use super::Cause;
+use super::CauseKind;
+use super::Cure;
+use super::HostAction;
+use super::Input;
+use super::SpecEdit;
+use super::Step;
+use super::cure::Action;
+use super::cure::assignments;
+use super::data;
+use super::member_list;
+use super::names;
+use super::network;
+use super::replication;
+use crate::facts::survey::MemberState;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
 use crate::health::links;
 
 pub(super) fn causes(input: &Input<'_>, survey: &Survey<'_>) -> Vec<Cause> {

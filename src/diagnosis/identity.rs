@@ -1,13 +1,28 @@
 //! The spec leads to another cluster or to old addresses, or the cluster has lost data.
 
-use super::{Cause, CauseKind, Cure, HostAction, Input, SpecEdit, Step, names};
-use crate::facts::identity::{Conflict, ForeignMember, ForeignOwner, Identification, KnownBackup};
+use super::Cause;
+use super::CauseKind;
+use super::Cure;
+use super::HostAction;
+use super::Input;
+use super::SpecEdit;
+use super::Step;
+use super::names;
+use crate::facts::identity::Conflict;
+use crate::facts::identity::ForeignMember;
+use crate::facts::identity::ForeignOwner;
+use crate::facts::identity::Identification;
+use crate::facts::identity::KnownBackup;
 use crate::facts::inventory::ListedMember;
-use crate::facts::survey::{Survey, SurveyedMember};
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
 use crate::facts::urls::host_of;
-use crate::health::identity::checks::{describe_conflict, describe_loss};
+use crate::health::identity::checks::describe_conflict;
+use crate::health::identity::checks::describe_loss;
 use crate::health::member_list::newest;
-use crate::units::{ClusterId, MemberName, whole_second};
+use crate::units::ClusterId;
+use crate::units::MemberName;
+use crate::units::whole_second;
 
 /// It is the only cause, because all else that was observed is about the wrong cluster.
 pub(super) fn wrong_cluster(input: &Input<'_>) -> Option<Cause> {

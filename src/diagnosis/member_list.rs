@@ -1,11 +1,18 @@
 //! Compares the cluster's member list with the spec.
 
+use super::Cause;
+use super::CauseKind;
+use super::Cure;
+use super::HostAction;
+use super::SpecEdit;
+use super::Step;
 use super::cure::assignments;
-use super::{Cause, CauseKind, Cure, HostAction, SpecEdit, Step};
 use crate::facts::inventory::ListedMember;
-use crate::facts::survey::{Survey, SurveyedMember};
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
 use crate::facts::urls::host_of;
-use crate::spec::model::{Cluster, Member};
+use crate::spec::model::Cluster;
+use crate::spec::model::Member;
 use crate::units::MemberName;
 
 /// Returns the entry of a declared member.

@@ -23,17 +23,24 @@ mod symptom;
 pub(crate) mod tests;
 mod unfinished;
 
+pub(crate) use cause::Cause;
+pub(crate) use cause::CauseKind;
+pub(crate) use cure::Action;
+pub(crate) use cure::Cure;
+pub(crate) use cure::HostAction;
+pub(crate) use cure::SpecEdit;
+pub(crate) use cure::Step;
+pub(crate) use symptom::Symptom;
+pub(crate) use symptom::advise_refusals;
+pub(crate) use symptom::cause_of;
 use time::OffsetDateTime;
 
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
 use crate::knowledge::Knowledge;
 use crate::spec::model::Cluster;
-use crate::units::{ClusterId, MemberName};
-
-pub(crate) use cause::{Cause, CauseKind};
-pub(crate) use cure::{Action, Cure, HostAction, SpecEdit, Step};
-pub(crate) use symptom::{Symptom, advise_refusals, cause_of};
+use crate::units::ClusterId;
+use crate::units::MemberName;
 
 #[derive(Clone, Copy)]
 pub(crate) struct Input<'a> {

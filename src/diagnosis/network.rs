@@ -3,11 +3,21 @@
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use super::{Cause, CauseKind, Cure, HostAction, Input, SpecEdit, Step, names};
+use super::Cause;
+use super::CauseKind;
+use super::Cure;
+use super::HostAction;
+use super::Input;
+use super::SpecEdit;
+use super::Step;
+use super::names;
 use crate::facts::inventory::CertificateFacts;
-use crate::facts::survey::{Survey, SurveyedMember};
-use crate::health::certificates::{self, Mismatch};
-use crate::health::{elections, links};
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::health::certificates::Mismatch;
+use crate::health::certificates::{self};
+use crate::health::elections;
+use crate::health::links;
 use crate::knowledge::Crash;
 use crate::units::MemberName;
 

@@ -2,13 +2,25 @@
 
 use std::collections::BTreeMap;
 
-use super::ailment::{self, Ailment, Listing, Outlook};
+use super::Cause;
+use super::CauseKind;
+use super::Cure;
+use super::HostAction;
+use super::Input;
+use super::SpecEdit;
+use super::Step;
+use super::ailment::Ailment;
+use super::ailment::Listing;
+use super::ailment::Outlook;
+use super::ailment::{self};
 use super::data::UNLESS_UNMOUNTED;
-use super::member_list::{self, Stray};
+use super::member_list::Stray;
+use super::member_list::{self};
+use super::names;
 use super::repair::Repair;
-use super::{Cause, CauseKind, Cure, HostAction, Input, SpecEdit, Step, names};
 use crate::facts::inventory::ListedMember;
-use crate::facts::survey::{Survey, SurveyedMember};
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
 use crate::health::links;
 use crate::health::member_list::newest;
 use crate::units::MemberName;

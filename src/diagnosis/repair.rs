@@ -1,15 +1,26 @@
 //! What has to be done on the host of a member, with the file, the account and the value.
 
-use super::{CauseKind, HostAction, Step, names};
+use super::CauseKind;
+use super::HostAction;
+use super::Step;
+use super::names;
 use crate::diff::url_list;
-use crate::diff::url_list::{LISTEN_CLIENT, LISTEN_PEER};
-use crate::facts::inventory::{DataDirFacts, Limit, MemberFacts, Permission};
-use crate::facts::survey::{Survey, SurveyedMember};
-use crate::facts::urls::{address_of, host_of};
+use crate::diff::url_list::LISTEN_CLIENT;
+use crate::diff::url_list::LISTEN_PEER;
+use crate::facts::inventory::DataDirFacts;
+use crate::facts::inventory::Limit;
+use crate::facts::inventory::MemberFacts;
+use crate::facts::inventory::Permission;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::facts::urls::address_of;
+use crate::facts::urls::host_of;
 use crate::health::capacity::DISK_HEADROOM;
 use crate::health::certificates;
 use crate::spec::listed;
-use crate::units::{MemberName, shell_word, shell_words};
+use crate::units::MemberName;
+use crate::units::shell_word;
+use crate::units::shell_words;
 
 /// More than the 40,000 that etcd's own unit sets.
 const ENOUGH_FILES: u64 = 65_536;

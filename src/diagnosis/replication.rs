@@ -1,10 +1,22 @@
 //! Why voters that respond do not count toward quorum.
 
-use super::{Cause, CauseKind, Cure, HostAction, Input, SpecEdit, Step, data, names, silence};
-use crate::facts::survey::{Survey, SurveyedMember};
+use super::Cause;
+use super::CauseKind;
+use super::Cure;
+use super::HostAction;
+use super::Input;
+use super::SpecEdit;
+use super::Step;
+use super::data;
+use super::names;
+use super::silence;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
 use crate::health::cluster::display_name;
-use crate::health::raft_voters::{self, Precautions};
-use crate::health::replication::{self, Shortfall};
+use crate::health::raft_voters::Precautions;
+use crate::health::raft_voters::{self};
+use crate::health::replication::Shortfall;
+use crate::health::replication::{self};
 use crate::units::MemberName;
 
 pub(super) fn stale_voters(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {

@@ -1,6 +1,7 @@
 //! Links the findings of checks to the causes that explain them.
 
-use super::{Cause, CauseKind};
+use super::Cause;
+use super::CauseKind;
 use crate::plan::model::Refusal;
 use crate::plan::rules::PlanRule;
 use crate::units::MemberName;
@@ -63,7 +64,11 @@ pub(crate) fn advise_refusals(causes: &[Cause], refusals: &mut [Refusal]) {
 
 /// Whether `apply` cures it unaided. Its refusal then says what stands in the way.
 fn is_planned(cause: &Cause) -> bool {
-    use CauseKind::{NotAdded, NotCreated, NotRemoved, Stopped, UnfinishedRun};
+    use CauseKind::NotAdded;
+    use CauseKind::NotCreated;
+    use CauseKind::NotRemoved;
+    use CauseKind::Stopped;
+    use CauseKind::UnfinishedRun;
     matches!(cause.kind, NotAdded | NotCreated | NotRemoved | Stopped | UnfinishedRun)
 }
 

@@ -9,15 +9,26 @@ use std::sync::Arc;
 use time::OffsetDateTime;
 use time::macros::datetime;
 
+use super::Cause;
+use super::CauseKind as Kind;
+use super::Input;
+use super::advise_refusals;
 use super::cure::Action;
-use super::{Cause, CauseKind as Kind, Input, advise_refusals, diagnose};
-use crate::drift::status::{Status, from_inventory};
-use crate::facts::inventory::{HashKv, Metrics, Observed};
+use super::diagnose;
+use crate::drift::status::Status;
+use crate::drift::status::from_inventory;
+use crate::facts::inventory::HashKv;
+use crate::facts::inventory::Metrics;
+use crate::facts::inventory::Observed;
 use crate::knowledge::Crash;
 use crate::plan::model::ReplacementPhase;
 use crate::plan::tests::builders::*;
-use crate::units::{Bytes, Histogram, MemberId, Revision};
-use crate::view::{Style, status_text};
+use crate::units::Bytes;
+use crate::units::Histogram;
+use crate::units::MemberId;
+use crate::units::Revision;
+use crate::view::Style;
+use crate::view::status_text;
 
 pub(crate) const NOW: OffsetDateTime = datetime!(2026-01-02 03:04:05 UTC);
 

@@ -1,11 +1,20 @@
 //! Changes that have begun, and that a command finishes.
 
+use super::Cause;
+use super::CauseKind;
+use super::Cure;
+use super::Input;
+use super::SpecEdit;
+use super::Step;
 use super::data::UNLESS_UNMOUNTED;
-use super::{Cause, CauseKind, Cure, Input, SpecEdit, Step};
-use crate::facts::survey::{Survey, SurveyedMember};
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
 use crate::knowledge::Rung;
-use crate::plan::data_swap::{self, Notes};
-use crate::plan::model::{Replacement, ReplacementKind, ReplacementPhase};
+use crate::plan::data_swap::Notes;
+use crate::plan::data_swap::{self};
+use crate::plan::model::Replacement;
+use crate::plan::model::ReplacementKind;
+use crate::plan::model::ReplacementPhase;
 use crate::units::Version;
 
 const NO_START_BY_HAND: &str = "Until then, do not start any member by hand.";

@@ -1,18 +1,36 @@
 //! Compares each member's address in the spec, in its options and in the member list.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
-use super::url_list::{
-    self, ADVERTISE_CLIENT, ADVERTISE_PEER, ANY_ADDRESS, LISTEN_CLIENT, LISTEN_HTTP, LISTEN_PEER, Options,
-};
-use crate::diff::prelude::*;
-use crate::facts::inventory::{HostAddresses, ListedMember};
+use super::url_list::ADVERTISE_CLIENT;
+use super::url_list::ADVERTISE_PEER;
+use super::url_list::ANY_ADDRESS;
+use super::url_list::LISTEN_CLIENT;
+use super::url_list::LISTEN_HTTP;
+use super::url_list::LISTEN_PEER;
+use super::url_list::Options;
+use super::url_list::{self};
+use crate::facts::inventory::Inventory;
+use crate::facts::inventory::MemberFacts;
+use crate::facts::survey::SurveyedMember;
+use crate::health::Judged;
+use crate::health::NotMade;
+use crate::health::Problem;
+use crate::health::one;
+use crate::spec::model::Cluster;
+use crate::units::MemberName;
+use crate::units::Version;
+use crate::facts::inventory::HostAddresses;
+use crate::facts::inventory::ListedMember;
 use crate::facts::settings::KeptSettings;
-use crate::facts::urls::{host_of, scheme_and_port};
+use crate::facts::urls::host_of;
+use crate::facts::urls::scheme_and_port;
 use crate::health::member::facts;
 use crate::knowledge::Crash;
 use crate::spec::model::Member;
-use crate::units::{MemberId, Minor};
+use crate::units::MemberId;
+use crate::units::Minor;
 
 /// Older versions are left alone, because no test covers their listeners.
 pub(crate) fn can_change_urls(version: &Version) -> bool {

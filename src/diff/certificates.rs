@@ -2,18 +2,29 @@
 
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 use time::OffsetDateTime;
 
 use super::Input;
-use crate::diff::prelude::*;
+use crate::facts::inventory::MemberFacts;
+use crate::facts::survey::MemberState;
+use crate::facts::survey::SurveyedMember;
+use crate::health::Judged;
+use crate::health::NotMade;
+use crate::health::Problem;
+use crate::units::MemberName;
 use crate::diff::url_list;
 use crate::facts::kubeadm::KubeadmPaths;
-use crate::facts::tls_files::{Purpose, Side, TlsFile};
+use crate::facts::tls_files::Purpose;
+use crate::facts::tls_files::Side;
+use crate::facts::tls_files::TlsFile;
 use crate::facts::urls::host_of;
 use crate::health::member::facts;
 use crate::knowledge::Feature;
-use crate::pki::{Authorities, Authority, Certificate};
+use crate::pki::Authorities;
+use crate::pki::Authority;
+use crate::pki::Certificate;
 use crate::spec::model::Certificates;
 
 const WILDCARDS: [&str; 3] = ["", "0.0.0.0", "::"];

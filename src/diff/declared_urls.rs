@@ -2,9 +2,16 @@
 
 use super::Locator;
 use super::address::peer_host;
-use super::url_list::{self, ADVERTISE_CLIENT, ADVERTISE_PEER, LISTEN_CLIENT};
-use crate::diff::prelude::*;
-use crate::facts::urls::{host_of, scheme_and_port};
+use super::url_list::ADVERTISE_CLIENT;
+use super::url_list::ADVERTISE_PEER;
+use super::url_list::LISTEN_CLIENT;
+use super::url_list::{self};
+use crate::facts::survey::SurveyedMember;
+use crate::health::Judged;
+use crate::health::Problem;
+use crate::spec::model::Cluster;
+use crate::facts::urls::host_of;
+use crate::facts::urls::scheme_and_port;
 use crate::health::member::facts;
 use crate::spec::model::Member;
 

@@ -1,8 +1,15 @@
 //! Compares the declared members with the member list and the hosts.
 
 use super::Input;
-use crate::diff::prelude::*;
-use crate::facts::inventory::{EtcdFacts, HostFacts};
+use crate::facts::survey::MemberState;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::health::Judged;
+use crate::health::Problem;
+use crate::health::one;
+use crate::spec::model::Cluster;
+use crate::facts::inventory::EtcdFacts;
+use crate::facts::inventory::HostFacts;
 use crate::health::member_list;
 
 /// `survey` has the members that are declared present, so an absent one that is still listed counts as undeclared.

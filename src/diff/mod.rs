@@ -10,7 +10,6 @@ mod declared_urls;
 pub(crate) mod members;
 pub(crate) mod obsolete;
 pub(crate) mod options;
-mod prelude;
 pub(crate) mod tls;
 pub(crate) mod tools;
 pub(crate) mod url_list;
@@ -20,9 +19,17 @@ mod versions;
 use std::collections::BTreeMap;
 
 pub(crate) use address::Locator;
-use prelude::*;
 pub(crate) use urls::UrlChange;
 
+use crate::facts::inventory::Inventory;
+use crate::facts::survey::Survey;
+use crate::health::Judged;
+use crate::health::NotMade;
+use crate::health::Problem;
+use crate::knowledge::Knowledge;
+use crate::spec::model::Cluster;
+use crate::spec::model::SettingsPolicy;
+use crate::units::MemberName;
 use crate::spec::model::ToolPolicy;
 
 /// What the spec declares, and what was observed.

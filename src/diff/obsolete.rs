@@ -7,10 +7,21 @@
 
 use std::borrow::Cow;
 
-use crate::diff::prelude::*;
-use crate::facts::inventory::{OptionFact, OptionSource};
-use crate::knowledge::{Check, FlagState, Replacement};
-use crate::settings::{FEATURE_GATES, is_as_declared, live, substitute_value};
+use crate::facts::inventory::Inventory;
+use crate::facts::inventory::MemberFacts;
+use crate::knowledge::Knowledge;
+use crate::spec::model::Cluster;
+use crate::spec::model::SettingsPolicy;
+use crate::units::Version;
+use crate::facts::inventory::OptionFact;
+use crate::facts::inventory::OptionSource;
+use crate::knowledge::Check;
+use crate::knowledge::FlagState;
+use crate::knowledge::Replacement;
+use crate::settings::FEATURE_GATES;
+use crate::settings::is_as_declared;
+use crate::settings::live;
+use crate::settings::substitute_value;
 
 /// A declared setting that is ignored.
 pub struct ObsoleteSetting {

@@ -3,8 +3,18 @@
 use std::borrow::Cow;
 use std::fmt;
 
-use super::url_list::{self, ADVERTISE_CLIENT, ADVERTISE_PEER, LISTEN_CLIENT};
-use crate::diff::prelude::*;
+use super::url_list::ADVERTISE_CLIENT;
+use super::url_list::ADVERTISE_PEER;
+use super::url_list::LISTEN_CLIENT;
+use super::url_list::{self};
+use crate::facts::inventory::MemberFacts;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::health::Judged;
+use crate::health::Problem;
+use crate::health::one;
+use crate::spec::model::Cluster;
+use crate::units::MemberName;
 use crate::facts::urls::host_of;
 use crate::spec::tls_settings;
 

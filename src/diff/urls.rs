@@ -1,9 +1,20 @@
 //! The changes of URLs in their order, and the options that each gives a member. A change is due while any member lacks
 //! them, so an interrupted run needs no record.
 
-use super::url_list::{self, ADVERTISE_CLIENT, ADVERTISE_PEER, LISTEN_CLIENT, LISTEN_HTTP, LISTEN_PEER, Options};
-use super::{Locator, may_edit, tls};
-use crate::diff::prelude::*;
+use super::Locator;
+use super::may_edit;
+use super::tls;
+use super::url_list::ADVERTISE_CLIENT;
+use super::url_list::ADVERTISE_PEER;
+use super::url_list::LISTEN_CLIENT;
+use super::url_list::LISTEN_HTTP;
+use super::url_list::LISTEN_PEER;
+use super::url_list::Options;
+use super::url_list::{self};
+use crate::facts::inventory::MemberFacts;
+use crate::facts::survey::SurveyedMember;
+use crate::health::Judged;
+use crate::health::Problem;
 use crate::health::member::facts;
 use crate::spec::model::TlsMode;
 use crate::spec::tls_settings;

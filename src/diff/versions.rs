@@ -1,6 +1,12 @@
 //! Compares the versions.
 
-use crate::diff::prelude::*;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::health::Judged;
+use crate::health::Problem;
+use crate::health::one;
+use crate::spec::model::Cluster;
+use crate::units::Version;
 use crate::health::member::etcd;
 
 pub(super) fn running(cluster: &Cluster, member: &SurveyedMember<'_>) -> Judged {

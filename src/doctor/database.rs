@@ -1,11 +1,18 @@
 //! Findings about size: growth, history and free pages.
 
+use super::Check;
+use super::Finding;
+use super::Input;
+use super::Measured;
+use super::Severity;
 use super::upkeep::auto_compaction;
-use super::{Check, Finding, Input, Measured, Severity};
-use crate::diagnosis::{Cure, HostAction, Step};
+use crate::diagnosis::Cure;
+use crate::diagnosis::HostAction;
+use crate::diagnosis::Step;
 use crate::facts::inventory::KeyUsage;
 use crate::health::capacity;
-use crate::units::{Bytes, Span};
+use crate::units::Bytes;
+use crate::units::Span;
 
 /// etcd's alerts warn of a database that will be full within this time.
 const GROWTH_HORIZON: Span = Span::from_secs(4 * 3600);

@@ -4,10 +4,22 @@
 
 use std::time::Duration;
 
-use super::{Check, Finding, Input, Latency, Link, Measured, Severity, format_latency, names};
-use crate::diagnosis::{Cure, HostAction, Step};
+use super::Check;
+use super::Finding;
+use super::Input;
+use super::Latency;
+use super::Link;
+use super::Measured;
+use super::Severity;
+use super::format_latency;
+use super::names;
+use crate::diagnosis::Cure;
+use crate::diagnosis::HostAction;
+use crate::diagnosis::Step;
 use crate::facts::survey::Survey;
-use crate::health::elections::{ELECTIONS_IN_WINDOW, SlowMember, slow_member};
+use crate::health::elections::ELECTIONS_IN_WINDOW;
+use crate::health::elections::SlowMember;
+use crate::health::elections::slow_member;
 use crate::units::MemberName;
 
 /// Limits for the 99th percentile.

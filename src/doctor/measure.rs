@@ -5,11 +5,14 @@ use std::time::Duration;
 use serde::Serialize;
 
 use super::Input;
-use crate::facts::inventory::{EtcdFacts, Metrics};
+use crate::facts::inventory::EtcdFacts;
+use crate::facts::inventory::Metrics;
 use crate::facts::survey::Survey;
 use crate::health::capacity;
 use crate::health::links;
-use crate::units::{Bytes, Histogram, MemberName};
+use crate::units::Bytes;
+use crate::units::Histogram;
+use crate::units::MemberName;
 
 /// With fewer disk syncs during the sample, those since the start of the process are used.
 const MIN_DISK_SAMPLES: u64 = 10;

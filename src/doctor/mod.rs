@@ -10,21 +10,30 @@ mod upkeep;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+pub(crate) use latency::COMMIT;
+pub(crate) use latency::FSYNC;
+pub(crate) use latency::Limits;
+pub(crate) use latency::ROUND_TRIP;
+pub(crate) use measure::ClockOffset;
+pub(crate) use measure::Latency;
+pub(crate) use measure::Link;
+pub(crate) use measure::Measured;
+pub(crate) use measure::format_latency;
 use serde::Serialize;
 use time::OffsetDateTime;
 
 use crate::diagnosis::Cure;
+use crate::drift::NewestBackup;
+use crate::drift::Outcome;
 use crate::drift::status::Status;
-use crate::drift::{NewestBackup, Outcome};
-use crate::facts::inventory::{Inventory, KeyUsage};
+use crate::facts::inventory::Inventory;
+use crate::facts::inventory::KeyUsage;
 use crate::facts::survey::Survey;
 use crate::health::exposure::Exposure;
 use crate::knowledge::Knowledge;
-use crate::spec::model::{Cluster, DriftPolicy};
+use crate::spec::model::Cluster;
+use crate::spec::model::DriftPolicy;
 use crate::units::MemberName;
-
-pub(crate) use latency::{COMMIT, FSYNC, Limits, ROUND_TRIP};
-pub(crate) use measure::{ClockOffset, Latency, Link, Measured, format_latency};
 
 pub(crate) struct Input<'a> {
     pub cluster: &'a Cluster,

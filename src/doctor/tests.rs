@@ -2,14 +2,24 @@
 
 use std::time::Duration;
 
-use super::{Check, ClockOffset, Input, Keys, Report, Severity, examine};
+use super::Check;
+use super::ClockOffset;
+use super::Input;
+use super::Keys;
+use super::Report;
+use super::Severity;
+use super::examine;
 use crate::diagnosis::tests::NOW;
 use crate::drift::NewestBackup;
 use crate::drift::status::from_inventory;
-use crate::facts::inventory::{HashKv, KeyUsage, Usage};
+use crate::facts::inventory::HashKv;
+use crate::facts::inventory::KeyUsage;
+use crate::facts::inventory::Usage;
 use crate::plan::tests::builders::*;
 use crate::spec::model::DriftPolicy;
-use crate::units::{Bytes, Histogram, Revision};
+use crate::units::Bytes;
+use crate::units::Histogram;
+use crate::units::Revision;
 use crate::view::Style;
 use crate::view::health::doctor::doctor_text;
 use crate::view::health::doctor_page::doctor_html;

@@ -2,15 +2,24 @@
 
 use std::collections::BTreeSet;
 
-use super::{Check, Finding, Input, Severity};
-use crate::diagnosis::{Cure, SpecEdit, Step};
-use crate::drift::memory::{age, format_duration};
+use super::Check;
+use super::Finding;
+use super::Input;
+use super::Severity;
+use crate::diagnosis::Cure;
+use crate::diagnosis::SpecEdit;
+use crate::diagnosis::Step;
+use crate::drift::memory::age;
+use crate::drift::memory::format_duration;
 use crate::facts::inventory::KeyUsage;
-use crate::facts::survey::{Survey, SurveyedMember};
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
 use crate::health::exposure::Exposure;
-use crate::knowledge::{Defect, Weight};
+use crate::knowledge::Defect;
+use crate::knowledge::Weight;
 use crate::spec::model::ExposurePolicy;
-use crate::units::{Age, Version};
+use crate::units::Age;
+use crate::units::Version;
 
 const RETENTION: &str = "auto-compaction-retention";
 const DEFAULT_BACKUP_AGE: Age = Age::from_days(1);

@@ -1,10 +1,14 @@
 //! The drift checks and their stable names. A check that the planner also makes uses the planner's name.
 
-use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde::Deserialize;
+use serde::Deserializer;
+use serde::Serialize;
+use serde::Serializer;
 
 use crate::diagnosis::Symptom;
 use crate::plan::rules;
-use crate::units::{Rule, RuleKind};
+use crate::units::Rule;
+use crate::units::RuleKind;
 
 /// Defines [`Check`] from one table, with each check's name, severity and nature.
 macro_rules! checks {

@@ -1,12 +1,28 @@
 //! Records the checks of the whole cluster.
 
 use crate::drift::judge::Judge;
-use crate::drift::prelude::*;
-use crate::facts::inventory::{EtcdFacts, Inventory};
-use crate::health::cluster::{self, MAX_CHEAP_HASH, describe_each, require_all_visible, require_serving_member};
-use crate::health::{elections, identity, links, member_list};
+use crate::drift::Check;
+use crate::drift::Input;
+use crate::facts::survey::Survey;
+use crate::health::Judged;
+use crate::health::NotMade;
+use crate::health::Problem;
+use crate::health::one;
+use crate::units::Version;
+use crate::facts::inventory::EtcdFacts;
+use crate::facts::inventory::Inventory;
+use crate::health::cluster::MAX_CHEAP_HASH;
+use crate::health::cluster::describe_each;
+use crate::health::cluster::require_all_visible;
+use crate::health::cluster::require_serving_member;
+use crate::health::cluster::{self};
+use crate::health::elections;
+use crate::health::identity;
+use crate::health::links;
+use crate::health::member_list;
 use crate::knowledge::Feature;
-use crate::spec::model::{DriftPolicy, Toggle};
+use crate::spec::model::DriftPolicy;
+use crate::spec::model::Toggle;
 use crate::units::Minor;
 
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {

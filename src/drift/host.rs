@@ -3,16 +3,36 @@
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use crate::diff::{Aspect, Diff};
+use crate::diff::Aspect;
+use crate::diff::Diff;
+use crate::drift::CertificateEnd;
+use crate::drift::RunOutcome;
+use crate::drift::baseline;
 use crate::drift::judge::Judge;
 use crate::drift::memory::format_duration;
-use crate::drift::prelude::*;
-use crate::drift::{CertificateEnd, RunOutcome, baseline, runtimes};
+use crate::drift::Check;
+use crate::drift::Input;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::health::Judged;
+use crate::health::NotMade;
+use crate::health::Problem;
+use crate::health::one;
+use crate::units::Version;
+use crate::drift::runtimes;
 use crate::facts::inventory::CertificateFacts;
-use crate::health::certificates::{describe, readable, valid};
+use crate::health::capacity;
+use crate::health::certificates::describe;
+use crate::health::certificates::readable;
+use crate::health::certificates::valid;
 use crate::health::cluster::is_without_data;
-use crate::health::member::{self, NOT_RUNNING, facts, host};
-use crate::health::{capacity, member_list, raft_voters, replication};
+use crate::health::member::NOT_RUNNING;
+use crate::health::member::facts;
+use crate::health::member::host;
+use crate::health::member::{self};
+use crate::health::member_list;
+use crate::health::raft_voters;
+use crate::health::replication;
 use crate::units::Sha256;
 
 pub(super) const STARTED_BY_WRAPPER: &str =

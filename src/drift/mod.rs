@@ -17,7 +17,6 @@ mod judge;
 pub(crate) mod latest;
 pub(crate) mod memory;
 pub(crate) mod muting;
-mod prelude;
 mod restart;
 mod runtimes;
 pub mod status;
@@ -29,29 +28,41 @@ mod urls;
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
-use time::OffsetDateTime;
-
 pub use baseline::Baseline;
-pub use checks::{Check, RULES, Severity};
+pub use checks::Check;
+pub use checks::RULES;
+pub use checks::Severity;
 pub(crate) use cluster::compares_hashes;
 pub use compat::*;
+use judge::Judge;
+use restart::RestartBlockers;
+use serde::Deserialize;
+use serde::Serialize;
+use time::OffsetDateTime;
 
-pub use crate::facts::log_damage::LogDamage;
-
-use crate::diagnosis::{self, Cause, CauseKind};
+use crate::diagnosis::Cause;
+use crate::diagnosis::CauseKind;
+use crate::diagnosis::{self};
+use crate::diff::Aspect;
+use crate::diff::Diff;
 use crate::diff::certificates::Observed;
 use crate::diff::obsolete;
-use crate::diff::{Aspect, Diff};
-use crate::drift::prelude::*;
+use crate::facts::survey::Survey;
+use crate::health::NotMade;
+use crate::health::one;
+use crate::units::ClusterName;
+use crate::units::MemberName;
+use crate::units::Version;
 use crate::facts::inventory::Inventory;
+pub use crate::facts::log_damage::LogDamage;
 use crate::health::exposure::Exposure;
 use crate::knowledge::Knowledge;
 use crate::plan::model::ReleasePin;
 use crate::plan::unattended::Owed;
-use crate::spec::model::{Cluster, DriftPolicy, ExposurePolicy, ToolPolicy};
-use judge::Judge;
-use restart::RestartBlockers;
+use crate::spec::model::Cluster;
+use crate::spec::model::DriftPolicy;
+use crate::spec::model::ExposurePolicy;
+use crate::spec::model::ToolPolicy;
 
 /// The input of drift detection.
 #[derive(Clone, Copy)]

@@ -1,9 +1,17 @@
 //! Reports what would make the planner refuse to restart a member. The checks themselves are the planner's.
 
+use crate::drift::Check;
+use crate::drift::Finding;
+use crate::drift::Input;
+use crate::drift::Outcome;
 use crate::drift::judge::Judge;
-use crate::drift::{Check, Finding, Input, Outcome};
-use crate::facts::survey::{MemberState, Survey, SurveyedMember};
-use crate::health::{Judged, NotMade, Problem, member};
+use crate::facts::survey::MemberState;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::health::Judged;
+use crate::health::NotMade;
+use crate::health::Problem;
+use crate::health::member;
 use crate::plan::model::Refusal;
 use crate::plan::restart_refusals;
 use crate::plan::rules::PlanRule;

@@ -1,7 +1,8 @@
 //! Errors of the drift service itself: a check that failed, or a notification that was not delivered.
 
 use super::latest::CHECK_TIMEOUT;
-use crate::units::{RuleKind, rules};
+use crate::units::RuleKind;
+use crate::units::rules;
 
 rules! {
     /// The rules of the drift service itself.

@@ -1,8 +1,11 @@
 //! Records whether a member's URLs match the spec, the member list and the other members.
 
-use crate::diff::{Aspect, Diff, UrlChange};
+use crate::diff::Aspect;
+use crate::diff::Diff;
+use crate::diff::UrlChange;
 use crate::drift::judge::Judge;
-use crate::drift::prelude::*;
+use crate::drift::Check;
+use crate::facts::survey::SurveyedMember;
 
 pub fn check(member: &SurveyedMember<'_>, diff: &Diff, judge: &mut Judge) {
     let compared = |aspect| diff.judged(aspect, Some(&member.view.name));

@@ -2,17 +2,33 @@
 
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::task::{Context, Poll, Waker};
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering;
+use std::task::Context;
+use std::task::Poll;
+use std::task::Waker;
 use std::time::Duration;
 
-use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::io::AsyncRead;
+use tokio::io::AsyncWrite;
+use tokio::io::ReadBuf;
 
+use super::Client;
+use super::Consistency;
+use super::Dialer;
+use super::Endpoint;
+use super::EtcdError;
+use super::Health;
+use super::Login;
+use super::V2Tree;
+use super::responses;
 use super::v2::error_code;
-use super::{Client, Consistency, Dialer, Endpoint, EtcdError, Health, Login, V2Tree, responses, v2tree};
+use super::v2tree;
 use crate::fuzzing::assert_no_control_chars;
 use crate::host::ByteStream;
-use crate::units::{MemberId, Minor, Revision};
+use crate::units::MemberId;
+use crate::units::Minor;
+use crate::units::Revision;
 
 /// Much longer than any in-memory response takes.
 const DEADLINE: Duration = Duration::from_secs(5);
@@ -280,8 +296,9 @@ pub fn status(text: &[u8]) -> Vec<u8> {
 /// Returns the seed inputs for the `connections` target.
 #[cfg(test)]
 pub fn seeds() -> Vec<Vec<u8>> {
-    use super::grpc::pb;
     use prost::Message as _;
+
+    use super::grpc::pb;
     let header = || Some(pb::ResponseHeader { cluster_id: 0xc1, member_id: 0xa1, revision: 7, raft_term: 2 });
     let member = pb::Member {
         id: 0xa1,

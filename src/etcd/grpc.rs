@@ -2,21 +2,32 @@
 //! can be closed on demand, because a member with open client connections takes a second longer to stop.
 
 use std::pin::Pin;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::task::{Context, Poll};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering;
+use std::task::Context;
+use std::task::Poll;
 use std::time::Duration;
 
-use http::{HeaderName, HeaderValue, Request, Response};
+use http::HeaderName;
+use http::HeaderValue;
+use http::Request;
+use http::Response;
 use hyper::body::Incoming;
-use hyper::client::conn::http2::{self, SendRequest};
+use hyper::client::conn::http2::SendRequest;
+use hyper::client::conn::http2::{self};
 use hyper_util::rt::TokioIo;
 use tokio::sync::Mutex;
-use tonic::{Code, Status};
+use tonic::Code;
+use tonic::Status;
 
 use super::Endpoint;
 use super::denied;
-use super::error::{Denial, EtcdError, quote_untrusted};
-use super::stream::{self, Fault, Lifetime};
+use super::error::Denial;
+use super::error::EtcdError;
+use super::error::quote_untrusted;
+use super::stream::Fault;
+use super::stream::Lifetime;
+use super::stream::{self};
 use super::tls::Protocol;
 
 /// The messages and clients that `build.rs` generates from `proto/rpc.proto`.

@@ -2,17 +2,26 @@
 //! Every request has a timeout, and every body has a size limit.
 
 use bytes::Bytes as Chunk;
-use http::{HeaderMap, HeaderValue, Method, StatusCode};
-use http_body_util::{BodyExt, Full};
+use http::HeaderMap;
+use http::HeaderValue;
+use http::Method;
+use http::StatusCode;
+use http_body_util::BodyExt;
+use http_body_util::Full;
 use hyper::body::Incoming;
-use hyper::client::conn::http1::{self, SendRequest};
+use hyper::client::conn::http1::SendRequest;
+use hyper::client::conn::http1::{self};
 use hyper_util::rt::TokioIo;
 use tokio::sync::Mutex;
 
 use super::Endpoint;
 use super::denied;
-use super::error::{AN_HTTP_RESPONSE, EtcdError, quote_untrusted};
-use super::stream::{self, Fault, Lifetime};
+use super::error::AN_HTTP_RESPONSE;
+use super::error::EtcdError;
+use super::error::quote_untrusted;
+use super::stream::Fault;
+use super::stream::Lifetime;
+use super::stream::{self};
 use super::tls::Protocol;
 use crate::units::Bytes;
 

@@ -2,7 +2,8 @@
 
 use super::client::Client;
 use super::error::EtcdError;
-use super::grpc::{Channel, pb};
+use super::grpc::Channel;
+use super::grpc::pb;
 use super::v3::origin;
 use crate::units::MemberId;
 

@@ -4,9 +4,11 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
+use super::Client;
+use super::EtcdError;
 use super::http::HttpRequest;
-use super::{Client, EtcdError};
-use crate::units::{MemberId, RaftIndex};
+use crate::units::MemberId;
+use crate::units::RaftIndex;
 
 #[derive(Deserialize)]
 struct Variables {

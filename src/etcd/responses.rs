@@ -4,9 +4,11 @@
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::{Health, VersionAnswer};
+use super::Health;
+use super::VersionAnswer;
 use crate::etcd::ListedMember;
-use crate::units::{MemberId, Version};
+use crate::units::MemberId;
+use crate::units::Version;
 
 /// The maximum length of a member list. etcd clusters have at most a few dozen members.
 const MAX_MEMBERS: usize = 1000;

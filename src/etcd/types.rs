@@ -1,8 +1,10 @@
 //! etcd responses that are also stored in plans and journals.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
-use crate::units::{MemberId, Revision};
+use crate::units::MemberId;
+use crate::units::Revision;
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]

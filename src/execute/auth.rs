@@ -1,7 +1,16 @@
 //! Changes users and roles.
 
-use crate::etcd::{AuthRequest, EtcdAdmin};
-use crate::execute::prelude::*;
+use crate::etcd::AuthRequest;
+use crate::etcd::EtcdAdmin;
+use crate::etcd::EtcdError;
+use crate::execute::ExecuteError;
+use crate::execute::effects::Performed;
+use crate::execute::effects::Performer;
+use crate::execute::effects::done;
+use crate::journal::Detail;
+use crate::journal::EffectResult;
+use crate::plan::model::Action;
+use crate::plan::model::Step;
 use crate::plan::model::AuthChange;
 use crate::spec::auth::ROOT;
 use crate::spec::model::Cluster;

@@ -1,6 +1,8 @@
 //! Time and background work during a run, behind an interface so that the simulator can supply virtual time.
 
-use std::time::{Duration, Instant, SystemTime};
+use std::time::Duration;
+use std::time::Instant;
+use std::time::SystemTime;
 
 use futures_util::future::BoxFuture;
 use tokio::task::JoinError;

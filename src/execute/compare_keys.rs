@@ -5,9 +5,24 @@
 use futures_util::future::join_all;
 
 use crate::backup::v2_compare;
-use crate::etcd::{Comparison, Consistency, EtcdAdmin, KeyDigest, V2Tree};
+use crate::etcd::Comparison;
+use crate::etcd::Consistency;
+use crate::etcd::EtcdAdmin;
+use crate::etcd::KeyDigest;
+use crate::etcd::V2Tree;
 use crate::execute::compare::ProgressSink;
-use crate::execute::prelude::*;
+use crate::etcd::EtcdError;
+use crate::execute::ExecuteError;
+use crate::execute::effects::Performed;
+use crate::execute::effects::done;
+use crate::execute::effects::skipped;
+use crate::execute::environment::Environment;
+use crate::execute::event::Event;
+use crate::journal::Detail;
+use crate::journal::EffectResult;
+use crate::units::Bytes;
+use crate::units::MemberName;
+use crate::units::Version;
 use crate::journal::KeysCompared;
 use crate::knowledge::Feature;
 

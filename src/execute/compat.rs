@@ -3,16 +3,24 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use crate::execute::availability::probe::{Reporter, Watcher};
-use crate::execute::availability::{Away, Outcome, Quiet, Record};
+use crate::execute::availability::Away;
+use crate::execute::availability::Outcome;
+use crate::execute::availability::Quiet;
+use crate::execute::availability::Record;
+use crate::execute::availability::probe::Reporter;
+use crate::execute::availability::probe::Watcher;
 use crate::execute::engine::Engine;
 use crate::execute::event::Event;
-use crate::execute::gates::{GateObservation, Judgement};
-use crate::execute::wait::{Verdict, Wait};
+use crate::execute::gates::GateObservation;
+use crate::execute::gates::Judgement;
+use crate::execute::wait::Verdict;
+use crate::execute::wait::Wait;
 use crate::execute::world::MemberWorld;
 use crate::facts::inventory::EtcdFacts;
-use crate::plan::model::{Gate, StepId};
-use crate::units::{MemberName, renamed_methods};
+use crate::plan::model::Gate;
+use crate::plan::model::StepId;
+use crate::units::MemberName;
+use crate::units::renamed_methods;
 
 renamed_methods! {
     impl Watcher {

@@ -1,7 +1,17 @@
 //! Reclaims database space: compaction, defragmentation, and disarming NOSPACE.
 
 use crate::etcd::Alarm;
-use crate::execute::prelude::*;
+use crate::etcd::EtcdError;
+use crate::execute::effects::Performed;
+use crate::execute::effects::Performer;
+use crate::execute::effects::done;
+use crate::execute::effects::skipped;
+use crate::execute::event::Event;
+use crate::execute::observer::Observer;
+use crate::journal::Detail;
+use crate::journal::EffectResult;
+use crate::plan::model::Action;
+use crate::plan::model::Step;
 use crate::health::capacity::has_room;
 
 /// Compacts through every member in turn. The first request compacts the whole cluster, but each member frees its pages

@@ -10,10 +10,23 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use crate::etcd::EtcdAdmin;
-use crate::execute::prelude::*;
+use crate::etcd::EtcdError;
+use crate::execute::ExecuteError;
+use crate::execute::effects::Performed;
+use crate::execute::effects::Performer;
+use crate::execute::effects::done;
+use crate::execute::effects::skipped;
+use crate::journal::Detail;
+use crate::journal::EffectResult;
+use crate::plan::model::Action;
+use crate::plan::model::Step;
+use crate::units::Hinted;
+use crate::units::MemberName;
+use crate::units::Version;
 use crate::knowledge::Feature;
 use crate::plan::model::DowngradeOrder;
-use crate::units::{Advised, Minor};
+use crate::units::Advised;
+use crate::units::Minor;
 
 /// The interval between polls of the members' status.
 const RETRY_DELAY: Duration = Duration::from_millis(100);

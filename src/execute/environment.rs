@@ -2,25 +2,56 @@
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use futures_util::future::LocalBoxFuture;
 use tonic::async_trait;
 
-use crate::backup::{Assembled, BackupFile, Examined, Progress};
-use crate::etcd::{Comparison, EtcdAdmin, KeyDigest, PageMismatch};
-use crate::execute::availability::{Answers, Away, Quiet, Stalled, probe};
+use crate::backup::Assembled;
+use crate::backup::BackupFile;
+use crate::backup::Examined;
+use crate::backup::Progress;
+use crate::etcd::Comparison;
+use crate::etcd::EtcdAdmin;
+use crate::etcd::KeyDigest;
+use crate::etcd::PageMismatch;
+use crate::execute::availability::Answers;
+use crate::execute::availability::Away;
+use crate::execute::availability::Quiet;
+use crate::execute::availability::Stalled;
+use crate::execute::availability::probe;
 use crate::execute::clock::Clock;
-use crate::execute::prelude::*;
-use crate::facts::inventory::{EtcdFacts, MemberFacts, Observed};
-use crate::journal::{Entry, Line};
+use crate::execute::ExecuteError;
+use crate::execute::effects::Performed;
+use crate::execute::event::Event;
+use crate::journal::Detail;
+use crate::plan::model::Plan;
+use crate::plan::model::Step;
+use crate::plan::model::StepId;
+use crate::units::MemberId;
+use crate::units::MemberName;
+use crate::units::Version;
+use crate::facts::inventory::EtcdFacts;
+use crate::facts::inventory::MemberFacts;
+use crate::facts::inventory::Observed;
+use crate::journal::Entry;
+use crate::journal::Line;
 use crate::knowledge::Knowledge;
 use crate::observe::QuickOptions;
-use crate::plan::model::{
-    BackupAction, CertificateAction, Certification, CreateAction, HookCall, Neighbor, Reboot, ReleasePin, RestoreAction,
-};
-use crate::runtime::{MemberHost, MemberRuntime, Site};
+use crate::plan::model::BackupAction;
+use crate::plan::model::CertificateAction;
+use crate::plan::model::Certification;
+use crate::plan::model::CreateAction;
+use crate::plan::model::HookCall;
+use crate::plan::model::Neighbor;
+use crate::plan::model::Reboot;
+use crate::plan::model::ReleasePin;
+use crate::plan::model::RestoreAction;
+use crate::runtime::MemberHost;
+use crate::runtime::MemberRuntime;
+use crate::runtime::Site;
 use crate::spec::model::Cluster;
 use crate::state::StateError;
 

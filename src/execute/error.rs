@@ -3,7 +3,11 @@
 use std::time::Duration;
 
 use crate::backup::BackupError;
-use crate::execute::prelude::*;
+use crate::etcd::EtcdError;
+use crate::plan::model::StepId;
+use crate::units::Hinted;
+use crate::units::MemberName;
+use crate::units::Version;
 use crate::runtime::RuntimeError;
 use crate::state::StateError;
 use crate::units::Minor;

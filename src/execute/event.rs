@@ -3,9 +3,12 @@
 
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
-use crate::execute::prelude::*;
+use crate::plan::model::StepId;
+use crate::units::Bytes;
+use crate::units::MemberName;
 use crate::execute::wait::millis;
 use crate::journal::Line;
 

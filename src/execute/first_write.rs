@@ -4,7 +4,14 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 
-use crate::execute::prelude::*;
+use crate::execute::ExecuteError;
+use crate::execute::effects::Performed;
+use crate::execute::effects::Performer;
+use crate::execute::effects::done;
+use crate::journal::Detail;
+use crate::plan::model::Action;
+use crate::plan::model::Step;
+use crate::units::MemberName;
 use crate::plan::model::FIRST_KEY;
 use crate::units::Revision;
 

@@ -1,14 +1,26 @@
 //! Evaluates gates, as pure functions of one fresh observation of the cluster.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::execute::prelude::*;
+use crate::execute::ExecuteError;
+use crate::plan::model::Gate;
+use crate::plan::model::MemberAction;
+use crate::units::MemberId;
+use crate::units::MemberName;
+use crate::units::Version;
 use crate::execute::votes;
-use crate::facts::inventory::{Alarm, EtcdFacts, ListedMember, Observed};
+use crate::facts::inventory::Alarm;
+use crate::facts::inventory::EtcdFacts;
+use crate::facts::inventory::ListedMember;
+use crate::facts::inventory::Observed;
 use crate::facts::raft::Progress;
 use crate::plan::checks::quorum::MIN_VOTERS;
-use crate::units::{Minor, RaftIndex, RaftTerm, Sha256};
+use crate::units::Minor;
+use crate::units::RaftIndex;
+use crate::units::RaftTerm;
+use crate::units::Sha256;
 
 /// How far a voter may lag behind the leader and still count as caught up when another member is about to be stopped.
 pub const QUORUM_LAG: RaftIndex = RaftIndex(1000);

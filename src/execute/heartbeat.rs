@@ -1,14 +1,21 @@
 //! Reports what a long effect waits for, and ends one that only waits if it cannot succeed.
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use crate::execute::environment::Events;
-use crate::execute::log_watch::{LogWatch, READ_INTERVAL};
-use crate::execute::prelude::*;
+use crate::execute::log_watch::LogWatch;
+use crate::execute::log_watch::READ_INTERVAL;
+use crate::execute::environment::Environment;
+use crate::execute::event::Event;
+use crate::journal::EffectResult;
+use crate::plan::model::StepId;
+use crate::units::MemberName;
 use crate::execute::wait::millis;
 use crate::journal::Effect;
-use crate::plan::model::{MembershipOperation, Operation};
+use crate::plan::model::MembershipOperation;
+use crate::plan::model::Operation;
 
 /// Counts the events that report progress, so that only an effect without any gets a heartbeat.
 #[derive(Default)]

@@ -5,8 +5,11 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::execute::prelude::*;
-use crate::knowledge::{Knowledge, Stall, last_warning};
+use crate::execute::environment::Environment;
+use crate::units::MemberName;
+use crate::knowledge::Knowledge;
+use crate::knowledge::Stall;
+use crate::knowledge::last_warning;
 use crate::runtime::LogCursor;
 
 /// A member retries its peers every five seconds, so each read sees at least one attempt.

@@ -1,14 +1,25 @@
 //! Reads the members' logs for the duration of a run, and reports the lines that are not expected.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use futures_util::future::join_all;
 
-use crate::execute::event::{KnownCause, LogLine, UnexpectedLines};
-use crate::execute::prelude::*;
-use crate::facts::inventory::{ListedMember, Observed};
-use crate::knowledge::{Knowledge, LogVerdict};
-use crate::runtime::{LOG_DEADLINE, LogCursor};
+use crate::execute::event::KnownCause;
+use crate::execute::event::LogLine;
+use crate::execute::event::UnexpectedLines;
+use crate::execute::environment::Environment;
+use crate::execute::event::Event;
+use crate::execute::gates::GateObservation;
+use crate::plan::model::Plan;
+use crate::plan::model::StepId;
+use crate::units::MemberName;
+use crate::facts::inventory::ListedMember;
+use crate::facts::inventory::Observed;
+use crate::knowledge::Knowledge;
+use crate::knowledge::LogVerdict;
+use crate::runtime::LOG_DEADLINE;
+use crate::runtime::LogCursor;
 
 /// The maximum number of lines that are read from each member at the end of a run.
 const MAX_LINES_READ: u32 = 2000;

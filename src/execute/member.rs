@@ -7,16 +7,45 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use crate::execute::environment::MemberHandle;
-use crate::execute::gates::{QUORUM_LAG, is_healthy, runs_older};
+use crate::execute::gates::QUORUM_LAG;
+use crate::execute::gates::is_healthy;
+use crate::execute::gates::runs_older;
 use crate::execute::pending::PendingResponses;
-use crate::execute::prelude::*;
-use crate::execute::{settings, stale_voters};
+use crate::execute::ExecuteError;
+use crate::execute::effects::Performer;
+use crate::execute::effects::done;
+use crate::execute::effects::skipped;
+use crate::execute::environment::Environment;
+use crate::execute::gates::GateObservation;
+use crate::execute::observer::Observer;
+use crate::journal::Detail;
+use crate::journal::EffectResult;
+use crate::plan::model::Action;
+use crate::plan::model::MemberAction;
+use crate::plan::model::Step;
+use crate::units::Bytes;
+use crate::units::MemberId;
+use crate::units::MemberName;
+use crate::units::Version;
+use crate::execute::settings;
+use crate::execute::stale_voters;
 use crate::facts::settings::SettingsChange;
 use crate::knowledge::fatal_message;
-use crate::plan::model::{BinaryChange, HandOver, Operation};
-use crate::runtime::{
-    COPY_DEADLINE, Death, Digest, Exit, Keep, MemberNow, PreparedSwap, Room, StartOutcome, StopOutcome, Swap, SwapState,
-};
+use crate::plan::model::BinaryChange;
+use crate::plan::model::HandOver;
+use crate::plan::model::Operation;
+use crate::runtime::COPY_DEADLINE;
+use crate::runtime::Death;
+use crate::runtime::Digest;
+use crate::runtime::Exit;
+use crate::runtime::Keep;
+use crate::runtime::MemberNow;
+use crate::runtime::PreparedSwap;
+use crate::runtime::Room;
+use crate::runtime::StartOutcome;
+use crate::runtime::StopOutcome;
+use crate::runtime::Swap;
+use crate::runtime::SwapState;
 use crate::units::Span;
 
 /// The timeout for a leadership transfer.
@@ -390,10 +419,16 @@ pub(super) fn with_fatal_message(text: String, log: &[String]) -> String {
 
 #[doc(hidden)]
 #[deprecated = "renamed"]
-pub use self::{
-    LEADER_TRANSFER_TIMEOUT as HAND_OVER_BOUND, copy_timeout as copy_bound, describe_death as obituary,
-    refuse_if_unexpected_version as runs_another,
-};
+pub use self::LEADER_TRANSFER_TIMEOUT as HAND_OVER_BOUND;
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::copy_timeout as copy_bound;
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::describe_death as obituary;
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::refuse_if_unexpected_version as runs_another;
 
 #[cfg(test)]
 mod tests {

@@ -34,7 +34,6 @@ mod nudge;
 mod observer;
 mod peer_ports;
 mod pending;
-mod prelude;
 mod raft_snapshots;
 mod repair;
 mod restore;
@@ -52,11 +51,13 @@ mod votes;
 pub mod wait;
 pub mod world;
 
-pub use crate::journal;
 pub use driver::StopSignal;
 pub use effects::NONE_CAME_UP;
 pub use error::ExecuteError;
+pub use live::Controller;
+pub use live::execute;
 pub(crate) use live::prepare_stop::prepare_stop;
 pub(crate) use live::signing::sign;
 pub(crate) use live::veto::ask_hooks;
-pub use live::{Controller, execute};
+
+pub use crate::journal;

@@ -7,9 +7,12 @@ use std::convert::Infallible;
 use std::pin::pin;
 use std::time::Duration;
 
-use futures_util::future::{Either, select};
+use futures_util::future::Either;
+use futures_util::future::select;
 
-use crate::execute::prelude::*;
+use crate::execute::environment::Environment;
+use crate::units::MemberName;
+use crate::units::Version;
 use crate::knowledge::Feature;
 
 /// Most starts are over before the first interval ends.

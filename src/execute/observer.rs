@@ -2,19 +2,30 @@
 //! the members being changed.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
+use std::sync::Mutex;
+use std::sync::PoisonError;
 use std::time::Duration;
 
 use crate::execute::clock::Stopwatch;
 use crate::execute::environment::MemberHandle;
 use crate::execute::gates::judge;
-use crate::execute::prelude::*;
+use crate::execute::environment::Environment;
+use crate::execute::gates::GateObservation;
+use crate::plan::model::Gate;
+use crate::units::Hinted;
+use crate::units::MemberName;
+use crate::units::Version;
 use crate::execute::votes;
-use crate::facts::inventory::{Alarm, Observed};
+use crate::facts::inventory::Alarm;
+use crate::facts::inventory::Observed;
 use crate::observe::QuickOptions;
-use crate::runtime::{Digest, MemberNow, Started};
+use crate::runtime::Digest;
+use crate::runtime::MemberNow;
+use crate::runtime::Started;
 use crate::spec::model::Toggle;
-use crate::units::{RaftIndex, Sha256};
+use crate::units::RaftIndex;
+use crate::units::Sha256;
 
 /// The timeout for one member's responses in one observation.
 const OBSERVATION_TIMEOUT: Duration = Duration::from_secs(3);

@@ -1,8 +1,16 @@
 //! Checks that a joining member and the others can reach each other's peer ports, before the member list changes.
 
-use futures_util::future::{join, join_all};
+use futures_util::future::join;
+use futures_util::future::join_all;
 
-use crate::execute::prelude::*;
+use crate::execute::ExecuteError;
+use crate::execute::effects::Performed;
+use crate::execute::effects::Performer;
+use crate::execute::effects::done;
+use crate::execute::effects::skipped;
+use crate::journal::Detail;
+use crate::journal::EffectResult;
+use crate::units::MemberName;
 use crate::facts::urls::host_of;
 use crate::plan::layout;
 use crate::runtime::PortState;

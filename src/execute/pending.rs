@@ -3,10 +3,13 @@
 
 use std::collections::BTreeSet;
 use std::future::Future;
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
+use std::sync::PoisonError;
 use std::time::Duration;
 
-use crate::execute::prelude::*;
+use crate::execute::event::Event;
+use crate::plan::model::StepId;
+use crate::units::MemberName;
 
 /// The members that were queried in parallel and have not responded yet.
 pub struct PendingResponses<'a> {

@@ -3,17 +3,34 @@
 
 use std::time::Duration;
 
-use futures_util::future::{join_all, try_join_all};
+use futures_util::future::join_all;
+use futures_util::future::try_join_all;
 
 use crate::execute::clock::Stopwatch;
 use crate::execute::environment::Events;
-use crate::execute::prelude::*;
+use crate::etcd::EtcdError;
+use crate::execute::ExecuteError;
+use crate::execute::effects::Performed;
+use crate::execute::effects::Performer;
+use crate::execute::effects::done;
+use crate::execute::effects::skipped;
+use crate::execute::environment::Environment;
+use crate::execute::event::Event;
+use crate::journal::Detail;
+use crate::journal::EffectResult;
+use crate::plan::model::Action;
+use crate::plan::model::Step;
+use crate::plan::model::StepId;
+use crate::units::Bytes;
+use crate::units::MemberName;
 use crate::execute::wait::millis;
 use crate::facts::inventory::V2Entries;
 use crate::observe::wal::WalTail;
 use crate::plan::checks::advice;
-use crate::plan::model::{RaftSnapshots, V2KeysInSnapshot};
-use crate::plan::preparation::raft_snapshots::{MAX_NO_OPS, until_next};
+use crate::plan::model::RaftSnapshots;
+use crate::plan::model::V2KeysInSnapshot;
+use crate::plan::preparation::raft_snapshots::MAX_NO_OPS;
+use crate::plan::preparation::raft_snapshots::until_next;
 use crate::spec::model::Cluster;
 use crate::units::RaftIndex;
 

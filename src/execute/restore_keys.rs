@@ -1,7 +1,15 @@
 //! Writes the keys of a restore, each only if it is still as the plan saw it.
 
-use crate::etcd::{Client, ConditionalPut, PutOutcome};
-use crate::execute::prelude::*;
+use crate::etcd::Client;
+use crate::etcd::ConditionalPut;
+use crate::etcd::PutOutcome;
+use crate::execute::effects::Performed;
+use crate::execute::effects::Performer;
+use crate::execute::effects::done;
+use crate::journal::Detail;
+use crate::journal::EffectResult;
+use crate::plan::model::Action;
+use crate::plan::model::Step;
 use crate::plan::model::KeyCount;
 
 /// The values of a restore of keys, which are kept out of its plan.

@@ -3,14 +3,28 @@
 use std::time::Duration;
 
 use crate::execute::gates::rollback_blocker;
-use crate::execute::member::{refuse_if_unexpected_version, start_member};
-use crate::execute::membership::readd::{self, Readd};
-use crate::execute::prelude::*;
+use crate::execute::member::refuse_if_unexpected_version;
+use crate::execute::member::start_member;
+use crate::execute::membership::readd::Readd;
+use crate::execute::membership::readd::{self};
+use crate::execute::ExecuteError;
+use crate::execute::effects::Performed;
+use crate::execute::effects::Performer;
+use crate::execute::effects::skipped;
+use crate::execute::observer::Observer;
+use crate::journal::EffectResult;
+use crate::plan::model::MemberAction;
+use crate::units::Hinted;
+use crate::units::MemberName;
 use crate::execute::settings;
 use crate::facts::inventory::OptionSource;
 use crate::knowledge::FlagState;
 use crate::plan::model::Operation;
-use crate::runtime::{Digest, MemberNow, Room, StopOutcome, SwapBack};
+use crate::runtime::Digest;
+use crate::runtime::MemberNow;
+use crate::runtime::Room;
+use crate::runtime::StopOutcome;
+use crate::runtime::SwapBack;
 
 /// Restores the old binary and starts it, whatever state the failed attempt left.
 pub async fn roll_back(performer: &mut Performer<'_>, action: &MemberAction, observer: &mut Observer<'_>) -> Performed {

@@ -1,9 +1,24 @@
 //! Takes a member's rollback point. A large one is copied while the member still runs, and brought up to date after its stop.
 
 use crate::execute::member::copy_timeout;
-use crate::execute::prelude::*;
+use crate::execute::ExecuteError;
+use crate::execute::effects::Performed;
+use crate::execute::effects::Performer;
+use crate::execute::effects::done;
+use crate::execute::event::Event;
+use crate::execute::observer::Observer;
+use crate::journal::Detail;
+use crate::plan::model::Action;
+use crate::plan::model::MemberAction;
+use crate::plan::model::Plan;
+use crate::plan::model::Step;
+use crate::plan::model::StepId;
+use crate::units::Bytes;
+use crate::units::Hinted;
+use crate::units::MemberName;
 use crate::plan::model::Operation;
-use crate::runtime::{CopyRequest, FLUSH_DEADLINE};
+use crate::runtime::CopyRequest;
+use crate::runtime::FLUSH_DEADLINE;
 
 /// A smaller database is copied in about the time that comparing it takes.
 const MIN_SIZE_AHEAD: Bytes = Bytes(128 << 20);

@@ -5,12 +5,29 @@
 //! changes before it is stopped, and a stopped member's snapshot is corrected before it is started.
 
 use crate::execute::environment::Events;
-use crate::execute::prelude::*;
-use crate::execute::raft_snapshots::{self, Request};
+use crate::execute::ExecuteError;
+use crate::execute::effects::Performer;
+use crate::execute::environment::Environment;
+use crate::execute::gates::GateObservation;
+use crate::execute::observer::Observer;
+use crate::journal::EffectResult;
+use crate::plan::model::Action;
+use crate::plan::model::Plan;
+use crate::plan::model::Step;
+use crate::plan::model::StepId;
+use crate::units::Hinted;
+use crate::units::MemberName;
+use crate::units::Version;
+use crate::execute::raft_snapshots::Request;
+use crate::execute::raft_snapshots::{self};
 use crate::facts::inventory::V2Entries;
 use crate::knowledge::Feature;
-use crate::plan::model::{MembershipChange, RaftSnapshots, V2KeysInSnapshot};
-use crate::plan::preparation::raft_snapshots::{SNAPSHOT_COUNT, effective_count, timeout};
+use crate::plan::model::MembershipChange;
+use crate::plan::model::RaftSnapshots;
+use crate::plan::model::V2KeysInSnapshot;
+use crate::plan::preparation::raft_snapshots::SNAPSHOT_COUNT;
+use crate::plan::preparation::raft_snapshots::effective_count;
+use crate::plan::preparation::raft_snapshots::timeout;
 use crate::spec::listed;
 
 /// Whether a log was cleared.

@@ -1,6 +1,11 @@
 //! Replaces the `etcdctl` and `etcdutl` beside the members' binaries.
 
-use crate::execute::prelude::*;
+use crate::execute::effects::Performed;
+use crate::execute::effects::Performer;
+use crate::execute::effects::done;
+use crate::journal::Detail;
+use crate::plan::model::Action;
+use crate::plan::model::Step;
 use crate::plan::model::ToolSource;
 
 /// Takes one file at a time, because members may share a directory.

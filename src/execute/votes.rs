@@ -3,12 +3,21 @@
 
 use std::collections::BTreeSet;
 
-use crate::execute::gates::{Judgement, QUORUM_LAG, applied, is_healthy};
-use crate::execute::prelude::*;
+use crate::execute::gates::Judgement;
+use crate::execute::gates::QUORUM_LAG;
+use crate::execute::gates::applied;
+use crate::execute::gates::is_healthy;
+use crate::execute::environment::Environment;
+use crate::execute::gates::GateObservation;
+use crate::plan::model::Gate;
+use crate::units::MemberId;
+use crate::units::MemberName;
 use crate::facts::inventory::EtcdFacts;
 use crate::facts::raft::current_leader;
-use crate::health::{raft_voters, replication};
-use crate::observe::progress::{self, Awaited};
+use crate::health::raft_voters;
+use crate::health::replication;
+use crate::observe::progress::Awaited;
+use crate::observe::progress::{self};
 
 /// Adds what `gates` need besides the members' own responses.
 pub(super) async fn gather(world: &Environment<'_>, gates: &[Gate], observation: &mut GateObservation) {

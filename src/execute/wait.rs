@@ -3,10 +3,16 @@
 
 use std::time::Duration;
 
-use crate::execute::gates::{GateObservation, Judgement};
-use crate::journal::{Entry, GateStage};
-use crate::plan::model::{Action, Gate, Step, StepId};
-use crate::units::{MemberName, RaftTerm};
+use crate::execute::gates::GateObservation;
+use crate::execute::gates::Judgement;
+use crate::journal::Entry;
+use crate::journal::GateStage;
+use crate::plan::model::Action;
+use crate::plan::model::Gate;
+use crate::plan::model::Step;
+use crate::plan::model::StepId;
+use crate::units::MemberName;
+use crate::units::RaftTerm;
 
 /// The initial interval between polls. It grows up to [`MAX_POLL_INTERVAL`].
 const MIN_POLL_INTERVAL: Duration = Duration::from_millis(15);

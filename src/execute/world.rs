@@ -3,16 +3,25 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use crate::backup::{Examined, Opened};
+use crate::backup::Examined;
+use crate::backup::Opened;
 use crate::etcd::Client;
-use crate::execute::availability::{Away, Quiet};
+use crate::execute::availability::Away;
+use crate::execute::availability::Quiet;
 use crate::execute::locks::Locks;
-use crate::execute::prelude::*;
-use crate::facts::inventory::{Inventory, MemberFacts};
+use crate::execute::ExecuteError;
+use crate::plan::model::Plan;
+use crate::units::MemberName;
+use crate::units::Version;
+use crate::facts::inventory::Inventory;
+use crate::facts::inventory::MemberFacts;
 use crate::host::Host;
 use crate::knowledge::Knowledge;
 use crate::plan::model::ReleasePin;
-use crate::runtime::{KnownPaths, RuntimeError, Site, layout};
+use crate::runtime::KnownPaths;
+use crate::runtime::RuntimeError;
+use crate::runtime::Site;
+use crate::runtime::layout;
 use crate::spec::model::Cluster;
 
 /// Everything that the driver acts on.

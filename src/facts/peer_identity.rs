@@ -2,7 +2,8 @@
 
 use std::net::IpAddr;
 
-use crate::facts::inventory::{CertificateFacts, EtcdFacts};
+use crate::facts::inventory::CertificateFacts;
+use crate::facts::inventory::EtcdFacts;
 
 /// The options that name the certificate for outgoing peer connections, in order of precedence.
 pub(crate) const OPTIONS: [&str; 2] = ["peer-client-cert-file", "peer-cert-file"];

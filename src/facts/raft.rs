@@ -1,6 +1,7 @@
 //! What raft itself knows of the members. It may differ from the member list, and from what the members report.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use crate::facts::inventory::EtcdFacts;
 use crate::units::MemberId;

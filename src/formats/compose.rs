@@ -3,7 +3,8 @@
 use std::ops::Range;
 
 use crate::facts::settings::FileEdit;
-use crate::yaml::{Node, NodeKind};
+use crate::yaml::Node;
+use crate::yaml::NodeKind;
 
 pub(super) fn indent(line: &str) -> usize {
     line.len() - line.trim_start_matches(' ').len()

@@ -9,8 +9,11 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
-use super::compose::{Block, indent};
-use crate::yaml::{self, Node, Scalar};
+use super::compose::Block;
+use super::compose::indent;
+use crate::yaml::Node;
+use crate::yaml::Scalar;
+use crate::yaml::{self};
 
 const PIN: &str = " # pinned by quorate";
 const WAS: &str = ", was: ";

@@ -1,7 +1,8 @@
 //! Parses the output of `systemctl show` and `busctl` into a unit's facts, and the command line and environment that it
 //! would start the member with. Pure functions.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::ops::Range;
 
 use crate::facts::inventory::UnitFacts;

@@ -1,6 +1,7 @@
 //! Helpers for the targets: input splitting, scratch directories and output assertions.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::path::PathBuf;
 
 use crate::view;
 

@@ -1,6 +1,7 @@
 //! Fuzzes the readers and editors of static pod manifests and Compose files.
 
-use super::{choose, parts};
+use super::choose;
+use super::parts;
 use crate::formats::bare_container::Definition;
 use crate::formats::compose;
 use crate::formats::compose_image::Project;

@@ -5,17 +5,39 @@ use std::path::Path;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
-use crate::facts::inventory::{EtcdFacts, HostFacts, Inventory, MemberView, Observed};
+use super::assert_displayable;
+use super::assert_no_control_chars;
+use super::choose;
+use super::parts;
+use crate::facts::inventory::EtcdFacts;
+use crate::facts::inventory::HostFacts;
+use crate::facts::inventory::Inventory;
+use crate::facts::inventory::MemberView;
+use crate::facts::inventory::Observed;
 use crate::observe::fuzzing as doors;
+use crate::plan::Creation;
+use crate::plan::Input;
 use crate::plan::model::Plan;
-use crate::plan::testing::{KNOWLEDGE, cluster, listed, member_id, pin, version};
-use crate::plan::{Creation, Input, plan};
+use crate::plan::plan;
+use crate::plan::testing::KNOWLEDGE;
+use crate::plan::testing::cluster;
+use crate::plan::testing::listed;
+use crate::plan::testing::member_id;
+use crate::plan::testing::pin;
+use crate::plan::testing::version;
 use crate::runtime::Templates;
-use crate::spec::model::{Cluster, Process, Runtime};
-use crate::units::{Bytes, ClusterId, RaftIndex, RaftTerm, Revision, Version};
-use crate::view::{Style, plan_text, refusals_text};
-
-use super::{assert_displayable, assert_no_control_chars, choose, parts};
+use crate::spec::model::Cluster;
+use crate::spec::model::Process;
+use crate::spec::model::Runtime;
+use crate::units::Bytes;
+use crate::units::ClusterId;
+use crate::units::RaftIndex;
+use crate::units::RaftTerm;
+use crate::units::Revision;
+use crate::units::Version;
+use crate::view::Style;
+use crate::view::plan_text;
+use crate::view::refusals_text;
 
 /// The probe output for an adopted member. `#` is the member's number.
 const HOST: &str = include_str!("host.txt");

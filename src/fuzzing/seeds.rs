@@ -2,12 +2,12 @@
 //! writes them to the directory in `QUORATE_FUZZ_SEEDS`, with one subdirectory per target. The corpus that the fuzzer
 //! derives from them is in `tests/fuzz/corpus`.
 
+use super::common::scratch;
 use crate::execute::event::Event;
 use crate::state::Holder;
 use crate::units::Sha256;
-use crate::view::testing::{fixtures, runs};
-
-use super::common::scratch;
+use crate::view::testing::fixtures;
+use crate::view::testing::runs;
 
 type Seed = (&'static str, String, Vec<u8>);
 
@@ -75,7 +75,9 @@ fn tar(entries: &[(&str, tar::EntryType, &[u8])]) -> Vec<u8> {
 }
 
 fn archives() -> Vec<Seed> {
-    use tar::EntryType::{Directory, Regular, Symlink};
+    use tar::EntryType::Directory;
+    use tar::EntryType::Regular;
+    use tar::EntryType::Symlink;
     let mut program = vec![0x7f, b'E', b'L', b'F', 2, 1, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 2, 0, 62, 0];
     program.resize(64, 1);
     let release = tar(&[

@@ -18,4 +18,7 @@ pub(crate) mod replication;
 pub(crate) mod traces;
 mod verdict;
 
-pub(crate) use verdict::{Judged, NotMade, Problem, one};
+pub(crate) use verdict::Judged;
+pub(crate) use verdict::NotMade;
+pub(crate) use verdict::Problem;
+pub(crate) use verdict::one;

@@ -1,22 +1,40 @@
 //! Runs one command over a link: feeds its input, reads its output, enforces its limits, and reports how it exited.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::AtomicBool;
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::io::AsyncRead;
+use tokio::io::AsyncReadExt;
+use tokio::io::AsyncWrite;
+use tokio::io::AsyncWriteExt;
 use tokio::sync::OnceCell;
 
-use super::command::{Output, Privilege, STDERR_LIMIT};
+use super::Host;
+use super::HostError;
+use super::command::Output;
+use super::command::Privilege;
+use super::command::STDERR_LIMIT;
 use super::connect_errors::explain_not_started;
 use super::error::reconnect_failed;
-use super::framing::{Marker, MarkerFinder, Progress, RemoteProcess, STOP, words};
-use super::link::{Exit, Link, LinkError, Running, spawn_local};
+use super::framing::Marker;
+use super::framing::MarkerFinder;
+use super::framing::Progress;
+use super::framing::RemoteProcess;
+use super::framing::STOP;
+use super::framing::words;
+use super::link::Exit;
+use super::link::Link;
+use super::link::LinkError;
+use super::link::Running;
+use super::link::spawn_local;
 use super::pace::Pace;
 use super::session_script::run_script;
-use super::spare::{Loan, Spare};
+use super::spare::Loan;
+use super::spare::Spare;
 use super::ssh::SshLink;
-use super::{Host, HostError};
 use crate::spec::model::Become;
 use crate::units::Bytes;
 

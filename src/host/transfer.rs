@@ -5,13 +5,19 @@ use std::time::Duration;
 
 use tokio::io::AsyncWrite;
 
-use super::command::{Output, Privilege};
+use super::Host;
+use super::HostError;
+use super::command::Output;
+use super::command::Privilege;
 use super::error::last_line;
 use super::link::Link;
-use super::pace::{CHUNK_SIZE, pace, paced_chunks};
-use super::perform::{Input, Job};
-use super::{Host, HostError};
-use crate::units::{Bytes, Sha256};
+use super::pace::CHUNK_SIZE;
+use super::pace::pace;
+use super::pace::paced_chunks;
+use super::perform::Input;
+use super::perform::Job;
+use crate::units::Bytes;
+use crate::units::Sha256;
 
 /// Checks whether the file already exists. Arguments: target, digest, mode.
 const CHECK: &str = "t=$1; [ -L \"$t\" ] && exit 4; [ -d \"$t\" ] && exit 3; [ -f \"$t\" ] || exit 4; \

@@ -1,11 +1,23 @@
 //! Generates the spec of a cluster that quorate cannot control, from what its members report.
 
-use super::text::{client, comment, connection, member_connection, password, quoted};
-use super::{ImportRequest, Obstacles, Reach, Target};
-use crate::facts::inventory::{EtcdFacts, HostFacts, Inventory, ListedMember};
+use super::ImportRequest;
+use super::Obstacles;
+use super::Reach;
+use super::Target;
+use super::text::client;
+use super::text::comment;
+use super::text::connection;
+use super::text::member_connection;
+use super::text::password;
+use super::text::quoted;
+use crate::facts::inventory::EtcdFacts;
+use crate::facts::inventory::HostFacts;
+use crate::facts::inventory::Inventory;
+use crate::facts::inventory::ListedMember;
 use crate::facts::urls::host_of;
 use crate::spec::model::External;
-use crate::units::{MemberName, Version};
+use crate::units::MemberName;
+use crate::units::Version;
 
 pub(super) const RANCHER_DIR: &str = "/var/lib/rancher/";
 /// The distributions with their files there, and the port on which their etcd serves HTTP.

@@ -24,16 +24,22 @@ mod tests;
 
 use std::collections::BTreeSet;
 
-use crate::facts::inventory::{CertificateFacts, Inventory, MemberView};
-use crate::units::{Advised, ClusterName, Version};
-
 pub(crate) use access::missing_permissions;
 pub(crate) use auth::with_auth;
 pub use compat::*;
+pub use draft::Target;
+pub use draft::TargetError;
+pub use draft::draft;
 pub(crate) use draft::next_request;
-pub use draft::{Target, TargetError, draft};
 pub(crate) use pin::with_pin;
 pub(crate) use text::write_spec;
+
+use crate::facts::inventory::CertificateFacts;
+use crate::facts::inventory::Inventory;
+use crate::facts::inventory::MemberView;
+use crate::units::Advised;
+use crate::units::ClusterName;
+use crate::units::Version;
 
 /// How to reach the hosts, as in a `connection` block.
 #[derive(Debug, Clone, PartialEq, Eq)]

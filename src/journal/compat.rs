@@ -1,6 +1,7 @@
 //! Exported items that only earlier releases need.
 
-use crate::journal::{Effect, Entry};
+use crate::journal::Effect;
+use crate::journal::Entry;
 use crate::units::renamed_methods;
 
 renamed_methods! {

@@ -1,6 +1,7 @@
 //! How each version's data is backed up, and what each method requires.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
 use super::block::Reader;
 use super::error::Problem;

@@ -4,7 +4,9 @@ use crate::knowledge::Knowledge;
 use crate::knowledge::log::LogLevel;
 use crate::knowledge::release::ReleaseStatus;
 use crate::knowledge::rung::Rung;
-use crate::units::{Minor, Version, renamed_methods};
+use crate::units::Minor;
+use crate::units::Version;
+use crate::units::renamed_methods;
 
 renamed_methods! {
     impl LogLevel {

@@ -1,6 +1,7 @@
 //! What each version requires of a member's configuration, apart from option names.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
 use super::block::Reader;
 use super::error::Problem;

@@ -1,10 +1,12 @@
 //! What all facts have in common: a stable name, descriptive texts, and sources.
 
-use crate::units::stored_as_text;
 use std::fmt;
 use std::str::FromStr;
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
+
+use crate::units::stored_as_text;
 
 /// The human-readable part of a fact, which `quorate explain NAME` shows.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

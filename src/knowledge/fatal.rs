@@ -1,9 +1,12 @@
 //! Finds the line of a log that says why etcd has exited, or is stuck.
 
-use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value};
+use serde::Deserialize;
+use serde::Serialize;
+use serde_json::Map;
+use serde_json::Value;
 
-use super::{Knowledge, LogLevel};
+use super::Knowledge;
+use super::LogLevel;
 
 /// What keeps a member from running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,11 +1,15 @@
 //! The flaws that a release exposes a cluster to: security advisories, and defects that lose data.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
+use super::Fact;
+use super::Knowledge;
+use super::Versions;
 use super::block::Reader;
 use super::error::Problem;
-use super::{Fact, Knowledge, Versions};
-use crate::units::{Minor, Version};
+use crate::units::Minor;
+use crate::units::Version;
 
 /// The name of the one flaw that quorate works around.
 const DEFRAG_NOT_SYNCED: &str = "defrag-not-synced";

@@ -36,30 +36,86 @@ mod tests;
 
 use std::path::Path;
 
-use crate::units::{Minor, Version};
-
-pub use backup::{BackupMeans, BackupRule, KeySpace};
+pub use backup::BackupMeans;
+pub use backup::BackupRule;
+pub use backup::KeySpace;
 pub use compat::*;
-pub use config::{ConfigRule, ConfigRuleKind, Effect, LooksAt, YamlType};
-pub use error::{KnowledgeError, Problem};
-pub use explain::{Explanation, FactKind};
-pub use fact::{Fact, Source, SourceKind};
-pub(crate) use fatal::{Crash, Stall, fatal_message, last_warning, peer_error};
-pub use feature::{ClientApi, Feature, FeatureFact, Features};
+pub use config::ConfigRule;
+pub use config::ConfigRuleKind;
+pub use config::Effect;
+pub use config::LooksAt;
+pub use config::YamlType;
+pub use error::KnowledgeError;
+pub use error::Problem;
+pub use explain::Explanation;
+pub use explain::FactKind;
+pub use fact::Fact;
+pub use fact::Source;
+pub use fact::SourceKind;
+pub(crate) use fatal::Crash;
+pub(crate) use fatal::Stall;
+pub(crate) use fatal::fatal_message;
+pub(crate) use fatal::last_warning;
+pub(crate) use fatal::peer_error;
+pub use feature::ClientApi;
+pub use feature::Feature;
+pub use feature::FeatureFact;
+pub use feature::Features;
 pub use files::option_types;
-pub use flag::{Flag, FlagDefault, FlagKind, FlagState, OptionChange, OptionChangeKind, Replacement, UrlOfAddress};
-pub(crate) use flaw::{Flaw, FlawCondition, FlawKind};
-pub(crate) use listeners::{may_lose_plain_listener, plain_listener_fix};
-pub use log::{LogClass, LogLevel, LogMoment, LogPattern, LogVerdict};
-pub use release::{Defect, Line, ReleaseStatus, Support, Weight};
-pub use requirement::{Check, Cure, Hazard, HazardKind, Requirement, Severity, When};
-pub use restore::{RestoreMeans, RestoreRule};
-pub use rung::{
-    Advisory, Affected, Audience, Change, Downgrade, DowngradeMeans, MixedRollback, OldBinary, Proof, ProofKind,
-    RollbackMethod, RollbackRule, Rung,
-};
-pub use timing::{SettleRule, StopTimeout, Timing, VersionCheck};
-pub use versions::{Versions, VersionsError};
+pub use flag::Flag;
+pub use flag::FlagDefault;
+pub use flag::FlagKind;
+pub use flag::FlagState;
+pub use flag::OptionChange;
+pub use flag::OptionChangeKind;
+pub use flag::Replacement;
+pub use flag::UrlOfAddress;
+pub(crate) use flaw::Flaw;
+pub(crate) use flaw::FlawCondition;
+pub(crate) use flaw::FlawKind;
+pub(crate) use listeners::may_lose_plain_listener;
+pub(crate) use listeners::plain_listener_fix;
+pub use log::LogClass;
+pub use log::LogLevel;
+pub use log::LogMoment;
+pub use log::LogPattern;
+pub use log::LogVerdict;
+pub use release::Defect;
+pub use release::Line;
+pub use release::ReleaseStatus;
+pub use release::Support;
+pub use release::Weight;
+pub use requirement::Check;
+pub use requirement::Cure;
+pub use requirement::Hazard;
+pub use requirement::HazardKind;
+pub use requirement::Requirement;
+pub use requirement::Severity;
+pub use requirement::When;
+pub use restore::RestoreMeans;
+pub use restore::RestoreRule;
+pub use rung::Advisory;
+pub use rung::Affected;
+pub use rung::Audience;
+pub use rung::Change;
+pub use rung::Downgrade;
+pub use rung::DowngradeMeans;
+pub use rung::MixedRollback;
+pub use rung::OldBinary;
+pub use rung::Proof;
+pub use rung::ProofKind;
+pub use rung::RollbackMethod;
+pub use rung::RollbackRule;
+pub use rung::Rung;
+pub use timing::SettleRule;
+pub use timing::StopTimeout;
+pub use timing::Timing;
+pub use timing::VersionCheck;
+pub use versions::Versions;
+pub use versions::VersionsError;
+
+use crate::units::Minor;
+use crate::units::Version;
 
 /// All known facts. They are loaded once and then shared read-only.
 #[derive(Debug, Clone)]

@@ -4,7 +4,8 @@
 use std::sync::OnceLock;
 
 use regex::Regex;
-use serde::{Serialize, Serializer};
+use serde::Serialize;
+use serde::Serializer;
 
 #[derive(Debug, Clone)]
 pub struct Pattern {

@@ -1,7 +1,8 @@
 //! A rung's requirements, and the hazards in a cluster's data. The kinds are fixed here, and their parameters come from
 //! the data files.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
 use super::block::Reader;
 use super::error::Problem;

@@ -1,6 +1,7 @@
 //! Which releases a backup can be restored to, and how.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
 use super::backup::KeySpace;
 use super::block::Reader;

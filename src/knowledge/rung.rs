@@ -1,14 +1,17 @@
 //! A rung: everything known about the upgrade from one minor version to the next.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
 use super::block::Reader;
 use super::error::Problem;
 use super::fact::Fact;
 use super::pattern::Pattern;
-use super::requirement::{Hazard, Requirement};
+use super::requirement::Hazard;
+use super::requirement::Requirement;
 use super::versions::Versions;
-use crate::units::{Minor, Version};
+use crate::units::Minor;
+use crate::units::Version;
 
 /// The upgrade from one minor version to the next, including the facts that apply to every rung.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

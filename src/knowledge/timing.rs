@@ -2,13 +2,16 @@
 
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
 use super::block::Reader;
 use super::error::Problem;
 use super::fact::Fact;
 use super::versions::Versions;
-use crate::units::{Bytes, Span, Version};
+use crate::units::Bytes;
+use crate::units::Span;
+use crate::units::Version;
 
 /// How often the leader checks whether it can raise the cluster version.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

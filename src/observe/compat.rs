@@ -2,6 +2,13 @@
 
 #[doc(hidden)]
 #[deprecated = "renamed"]
-pub use super::{
-    FileCache as SeenFiles, MemberObservation as Look, combine_observations as conclude, observe_member as look_at,
-};
+pub use super::FileCache as SeenFiles;
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use super::MemberObservation as Look;
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use super::combine_observations as conclude;
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use super::observe_member as look_at;

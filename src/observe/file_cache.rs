@@ -4,10 +4,14 @@
 
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, Serialize};
-use time::{Duration, OffsetDateTime};
+use serde::Deserialize;
+use serde::Serialize;
+use time::Duration;
+use time::OffsetDateTime;
 
-use crate::observe::prelude::*;
+use crate::observe::probe_output::ProbeOutput;
+use crate::units::MemberName;
+use crate::units::Sha256;
 
 /// How long a cached digest is valid.
 const TTL: Duration = Duration::days(1);
@@ -106,8 +110,9 @@ impl FileCache {
 
 #[cfg(test)]
 mod tests {
-    use super::*;
     use time::macros::datetime;
+
+    use super::*;
 
     const NOW: OffsetDateTime = datetime!(2026-03-01 12:00 UTC);
     const PRINT: &str = "65024:77:16000000:2026-02-01 10:00:00.123456789 +0000:2026-02-01 10:00:01.000000001 +0000";

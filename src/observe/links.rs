@@ -7,17 +7,28 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
-use futures_util::future::{join, join_all};
+use futures_util::future::join;
+use futures_util::future::join_all;
 
-use crate::diff::{Locator, url_list};
-use crate::facts::inventory::{Dial, DialOutcome, Inventory, Unobserved};
-use crate::facts::survey::{Survey, SurveyedMember};
+use crate::diff::Locator;
+use crate::diff::url_list;
+use crate::facts::inventory::Dial;
+use crate::facts::inventory::DialOutcome;
+use crate::facts::inventory::Inventory;
+use crate::facts::inventory::Unobserved;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
 use crate::facts::urls::address_of;
 use crate::health::member_list;
 use crate::observe::ObserveOptions;
-use crate::observe::prelude::*;
-use crate::observe::probe::{self, ProbeRequest};
-use crate::spec::model::{Cluster, Member};
+use crate::facts::inventory::Observed;
+use crate::host::Host;
+use crate::observe::probe_output::ProbeOutput;
+use crate::units::MemberName;
+use crate::observe::probe::ProbeRequest;
+use crate::observe::probe::{self};
+use crate::spec::model::Cluster;
+use crate::spec::model::Member;
 
 /// A host dials no more URLs than this. etcd is not meant for more than seven members.
 const MAX_DIALS: usize = 32;

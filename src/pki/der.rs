@@ -1,6 +1,7 @@
 //! Splits and joins DER sequences.
 
-use x509_parser::der_parser::asn1_rs::{Any, FromDer as _};
+use x509_parser::der_parser::asn1_rs::Any;
+use x509_parser::der_parser::asn1_rs::FromDer as _;
 
 pub const SEQUENCE: u8 = 0x30;
 pub const BIT_STRING: u8 = 0x03;

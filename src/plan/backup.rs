@@ -2,13 +2,32 @@
 
 use std::collections::BTreeSet;
 
-use crate::plan::checks::backup::{check_test_restore_auth, check_v2_has_host};
-use crate::plan::checks::{disk_space, health, restart};
+use crate::plan::checks::backup::check_test_restore_auth;
+use crate::plan::checks::backup::check_v2_has_host;
+use crate::plan::checks::disk_space;
+use crate::plan::checks::health;
+use crate::plan::checks::restart;
 use crate::plan::data_swap;
-use crate::plan::model::{BackupAction, Rung};
-use crate::plan::needs::{Gathered, Lookup, Need, Outcome};
-use crate::plan::prelude::*;
-use crate::plan::preparation::backup::{action, source};
+use crate::plan::model::BackupAction;
+use crate::plan::model::Rung;
+use crate::plan::needs::Gathered;
+use crate::plan::needs::Lookup;
+use crate::plan::needs::Need;
+use crate::plan::needs::Outcome;
+use crate::facts::survey::Survey;
+use crate::plan::draft::Draft;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::model::Kind;
+use crate::plan::model::Plan;
+use crate::plan::model::Refusal;
+use crate::plan::rules::PlanRule;
+use crate::spec::model::Cluster;
+use crate::units::MemberName;
+use crate::units::Version;
+use crate::plan::preparation::backup::action;
+use crate::plan::preparation::backup::source;
 use crate::plan::steps::backup::push_steps;
 use crate::spec::model::Verify;
 

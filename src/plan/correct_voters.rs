@@ -4,16 +4,44 @@
 //! The usual gates cannot pass, because raft may need every vote that it has, and may send a listed member nothing. So each
 //! step only requires that the members that served before it serve again.
 
+use crate::health::member_list;
+use crate::health::raft_voters;
 use crate::health::raft_voters::Precautions;
-use crate::health::{member_list, raft_voters, replication};
-use crate::plan::checks::external::{self, HostCommand};
-use crate::plan::checks::{health, restart, safe_start};
-use crate::plan::model::{HandOver, MemberAction, Operation};
-use crate::plan::needs::{Gathered, Outcome};
+use crate::health::replication;
+use crate::plan::backup;
+use crate::plan::checks::external::HostCommand;
+use crate::plan::checks::external::{self};
+use crate::plan::checks::health;
+use crate::plan::checks::restart;
+use crate::plan::checks::safe_start;
+use crate::plan::data_swap;
+use crate::plan::model::HandOver;
+use crate::plan::model::MemberAction;
+use crate::plan::model::Operation;
+use crate::plan::needs::Gathered;
+use crate::plan::needs::Outcome;
 use crate::plan::pass::check_binaries_on_disk;
-use crate::plan::prelude::*;
+use crate::facts::inventory::EtcdFacts;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::plan::draft::Draft;
+use crate::plan::estimate;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::model::Action;
+use crate::plan::model::BinaryChange;
+use crate::plan::model::Gate;
+use crate::plan::model::Kind;
+use crate::plan::model::Plan;
+use crate::plan::model::Refusal;
+use crate::plan::model::Step;
+use crate::plan::rules::PlanRule;
+use crate::units::MemberName;
+use crate::units::Span;
+use crate::plan::projection;
 use crate::plan::steps::rolling;
-use crate::plan::{backup, data_swap, projection, stopped};
+use crate::plan::stopped;
 use crate::spec::listed;
 
 pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome {

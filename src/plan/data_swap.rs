@@ -2,8 +2,22 @@
 //! started it may continue.
 
 use crate::facts::inventory::RollbackPointFacts;
-use crate::plan::model::{REPLACEMENT_FORMAT, Replacement, ReplacementKind, ReplacementPhase};
-use crate::plan::prelude::*;
+use crate::plan::model::REPLACEMENT_FORMAT;
+use crate::plan::model::Replacement;
+use crate::plan::model::ReplacementKind;
+use crate::plan::model::ReplacementPhase;
+use crate::facts::inventory::Inventory;
+use crate::facts::inventory::MemberView;
+use crate::facts::survey::MemberState;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::model::Action;
+use crate::plan::model::Plan;
+use crate::plan::model::Refusal;
+use crate::plan::rules::PlanRule;
+use crate::units::MemberName;
 
 /// The combined state of the marker files on all hosts.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -6,12 +6,39 @@
 use std::collections::BTreeSet;
 
 use crate::health::traces;
-use crate::plan::checks::{disk_space, health, restart};
-use crate::plan::model::{BackupAction, MembershipAction, MembershipChange, Note, Retirement, Rung};
-use crate::plan::needs::{FOR_BACKUP, Gathered, Outcome};
-use crate::plan::prelude::*;
+use crate::plan::checks::disk_space;
+use crate::plan::checks::health;
+use crate::plan::checks::restart;
+use crate::plan::create;
+use crate::plan::data_swap;
+use crate::plan::model::BackupAction;
+use crate::plan::model::MembershipAction;
+use crate::plan::model::MembershipChange;
+use crate::plan::model::Note;
+use crate::plan::model::Retirement;
+use crate::plan::model::Rung;
+use crate::plan::needs::FOR_BACKUP;
+use crate::plan::needs::Gathered;
+use crate::plan::needs::Outcome;
+use crate::facts::inventory::Inventory;
+use crate::facts::survey::MemberState;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::plan::draft::Draft;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::model::Action;
+use crate::plan::model::Kind;
+use crate::plan::model::Plan;
+use crate::plan::model::Refusal;
+use crate::plan::model::Step;
+use crate::plan::model::Undo;
+use crate::plan::releases;
+use crate::plan::rules::PlanRule;
+use crate::spec::model::Cluster;
+use crate::units::Version;
 use crate::plan::steps::backup;
-use crate::plan::{create, data_swap};
 use crate::units::ClusterName;
 
 /// What the user asked for, and what earlier runs have done.

@@ -4,17 +4,30 @@ use std::path::Path;
 
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
+use crate::health::Problem;
 use crate::health::cluster::MAX_CHEAP_HASH;
 use crate::health::identity::checks::other_name;
-use crate::health::{Problem, raft_voters};
+use crate::health::raft_voters;
 use crate::plan::basis;
 use crate::plan::estimate;
 use crate::plan::findings::Findings;
 use crate::plan::input::Input;
-use crate::plan::model::{Action, Kind, Note, Plan, ReleasePin, Step};
-use crate::plan::model::{CheckOutcome, Foreseen, PLAN_FORMAT, Rung, StepId, Summary};
+use crate::plan::model::Action;
+use crate::plan::model::CheckOutcome;
+use crate::plan::model::Foreseen;
+use crate::plan::model::Kind;
+use crate::plan::model::Note;
+use crate::plan::model::PLAN_FORMAT;
+use crate::plan::model::Plan;
+use crate::plan::model::ReleasePin;
+use crate::plan::model::Rung;
+use crate::plan::model::Step;
+use crate::plan::model::StepId;
+use crate::plan::model::Summary;
 use crate::plan::rules::PlanRule;
-use crate::units::{Bytes, MemberName, Version};
+use crate::units::Bytes;
+use crate::units::MemberName;
+use crate::units::Version;
 
 /// The parts of a plan that depend on its kind.
 #[must_use]

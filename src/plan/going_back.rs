@@ -3,8 +3,23 @@
 use std::collections::BTreeSet;
 
 use crate::diff::tls::Usage;
-use crate::diff::url_list::{self, ADVERTISE_CLIENT, ADVERTISE_PEER};
-use crate::plan::prelude::*;
+use crate::diff::url_list::ADVERTISE_CLIENT;
+use crate::diff::url_list::ADVERTISE_PEER;
+use crate::diff::url_list::{self};
+use crate::facts::inventory::MemberFacts;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::knowledge::Knowledge;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::model::Action;
+use crate::plan::model::Plan;
+use crate::plan::model::Refusal;
+use crate::plan::rules::PlanRule;
+use crate::spec::model::Cluster;
+use crate::units::MemberName;
+use crate::units::Version;
 use crate::plan::preparation::settings::at_start;
 use crate::settings::after_change;
 use crate::spec::listed;

@@ -87,8 +87,10 @@ crate::units::renamed!(self: for_rule as of);
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::knowledge::{Source, Versions};
-    use crate::{drift, plan::rules};
+    use crate::drift;
+    use crate::knowledge::Source;
+    use crate::knowledge::Versions;
+    use crate::plan::rules;
 
     #[test]
     fn entries_name_existing_rules_once_and_parse() {

@@ -2,8 +2,9 @@
 
 use std::path::Path;
 
+use crate::diff::Locator;
 use crate::diff::certificates::Observed;
-use crate::diff::{self, Locator};
+use crate::diff::{self};
 use crate::facts::inventory::Inventory;
 use crate::knowledge::Knowledge;
 use crate::plan::hold::Held;

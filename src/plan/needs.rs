@@ -1,10 +1,18 @@
 //! What the planner needs before it can decide. It returns its needs as data, the caller meets them, and it plans again.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use crate::facts::inventory::Damage;
 use crate::plan::past_changes::PastChanges;
-use crate::plan::prelude::*;
+use crate::plan::input::Input;
+use crate::plan::model::Plan;
+use crate::plan::model::Refusal;
+use crate::plan::model::ReleasePin;
+use crate::plan::releases;
+use crate::plan::rules::PlanRule;
+use crate::units::MemberName;
+use crate::units::Version;
 use crate::plan::releases::MissingRelease;
 use crate::site::Trial;
 use crate::units::MemberId;

@@ -3,10 +3,34 @@
 use std::collections::BTreeMap;
 
 use crate::knowledge::MixedRollback;
-use crate::plan::checks::{disk_space, health, hosts, options, quorum, readd, requirements};
+use crate::plan::checks::disk_space;
+use crate::plan::checks::health;
+use crate::plan::checks::hosts;
+use crate::plan::checks::options;
+use crate::plan::checks::quorum;
+use crate::plan::checks::readd;
+use crate::plan::checks::requirements;
 use crate::plan::model::Rung;
 use crate::plan::path::downgrade_path;
-use crate::plan::prelude::*;
+use crate::facts::inventory::HostFacts;
+use crate::facts::inventory::MemberFacts;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::plan::draft::Draft;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::model::Action;
+use crate::plan::model::Kind;
+use crate::plan::model::Plan;
+use crate::plan::model::Refusal;
+use crate::plan::model::ReleasePin;
+use crate::plan::rules::PlanRule;
+use crate::plan::transition::Transition;
+use crate::spec::model::Cluster;
+use crate::spec::model::Toggle;
+use crate::units::Bytes;
+use crate::units::Version;
 use crate::plan::steps::backup;
 use crate::plan::transition::Direction;
 

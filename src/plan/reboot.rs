@@ -2,15 +2,37 @@
 
 use std::collections::BTreeMap;
 
-use crate::facts::boot::{BootFacts, BootObstacle};
-use crate::plan::checks::{health, quorum};
+use crate::facts::boot::BootFacts;
+use crate::facts::boot::BootObstacle;
+use crate::plan::checks::health;
+use crate::plan::checks::quorum;
 use crate::plan::draft::edit_steps;
 use crate::plan::hooks;
-use crate::plan::maintenance::{self, Job};
-use crate::plan::model::{MemberAction, Neighbor, Operation, Reboot, StopConditions};
-use crate::plan::needs::{Gathered, Outcome};
-use crate::plan::prelude::*;
-use crate::spec::hooks::{HookPoint, RollingOperation};
+use crate::plan::maintenance::Job;
+use crate::plan::maintenance::{self};
+use crate::plan::model::MemberAction;
+use crate::plan::model::Neighbor;
+use crate::plan::model::Operation;
+use crate::plan::model::Reboot;
+use crate::plan::model::StopConditions;
+use crate::plan::needs::Gathered;
+use crate::plan::needs::Outcome;
+use crate::facts::inventory::MemberView;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::plan::estimate;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::model::Action;
+use crate::plan::model::Kind;
+use crate::plan::model::Plan;
+use crate::plan::model::Undo;
+use crate::plan::rules::PlanRule;
+use crate::spec::model::Cluster;
+use crate::units::MemberName;
+use crate::spec::hooks::HookPoint;
+use crate::spec::hooks::RollingOperation;
 use crate::spec::model::Rollout;
 use crate::units::ClusterName;
 

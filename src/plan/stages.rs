@@ -2,8 +2,10 @@
 //! its forecast.
 
 use crate::plan::draft::number_steps;
-use crate::plan::model::{Foreseen, Rung, StageSubject};
-use crate::plan::prelude::*;
+use crate::plan::model::Foreseen;
+use crate::plan::model::Rung;
+use crate::plan::model::StageSubject;
+use crate::plan::model::Plan;
 
 impl Plan {
     /// Records what the plan changes, if its steps do not show it.

@@ -3,14 +3,37 @@
 
 use std::collections::BTreeSet;
 
-use crate::diff::tools::{OutdatedTool, outdated};
+use crate::diff::tools::OutdatedTool;
+use crate::diff::tools::outdated;
 use crate::facts::inventory::Observed;
-use crate::facts::tools::{ToolFile, path_beside};
+use crate::facts::tools::ToolFile;
+use crate::facts::tools::path_beside;
 use crate::plan::draft::number_steps;
 use crate::plan::layout;
-use crate::plan::model::{ToolChange, ToolSource};
-use crate::plan::needs::{Gathered, Outcome};
-use crate::plan::prelude::*;
+use crate::plan::model::ToolChange;
+use crate::plan::model::ToolSource;
+use crate::plan::needs::Gathered;
+use crate::plan::needs::Outcome;
+use crate::facts::inventory::HostFacts;
+use crate::facts::inventory::Inventory;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::plan::draft::Draft;
+use crate::plan::draft::Projected;
+use crate::plan::estimate;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::model::Action;
+use crate::plan::model::Kind;
+use crate::plan::model::Plan;
+use crate::plan::model::Refusal;
+use crate::plan::model::ReleasePin;
+use crate::plan::model::Step;
+use crate::plan::releases;
+use crate::plan::rules::PlanRule;
+use crate::units::MemberName;
+use crate::units::Sha256;
 
 /// Returns the plan, and the inventory that it leaves.
 pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<Projected> {

@@ -3,7 +3,11 @@
 use crate::facts::boot::BootObstacle;
 use crate::facts::holds::Hold;
 use crate::facts::inventory::HostFacts;
-use crate::runtime::prelude::*;
+use crate::host::Host;
+use crate::runtime::RuntimeError;
+use crate::runtime::response::run_script;
+use crate::runtime::scripts;
+use crate::runtime::service::MARGIN;
 use crate::runtime::response::Response;
 use crate::units::MemberName;
 

@@ -2,10 +2,14 @@
 
 use std::time::Duration;
 
-use crate::runtime::prelude::*;
-use crate::units::Version;
-
 use super::response::sanitize;
+use crate::host::Host;
+use crate::runtime::RuntimeError;
+use crate::runtime::response::run_script;
+use crate::runtime::scripts;
+use crate::site::check_path;
+use crate::units::Sha256;
+use crate::units::Version;
 
 /// The timeout for copying and hashing a binary on its host. It allows for copying, flushing and reading 50 MB on a
 /// slow disk.

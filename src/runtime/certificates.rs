@@ -1,7 +1,11 @@
 //! Reads and replaces certificate files. A private key travels only on standard input or output.
 
 use super::response::run_script_with_input;
-use crate::runtime::prelude::*;
+use crate::host::Host;
+use crate::runtime::RuntimeError;
+use crate::runtime::response::run_script;
+use crate::runtime::scripts;
+use crate::runtime::service::MARGIN;
 
 /// The PEM blocks of one kind in a file.
 pub(crate) struct PemFile {

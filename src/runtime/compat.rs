@@ -1,10 +1,19 @@
 //! Exported items that only earlier releases need.
 
-use super::{CreateSpec, KnownPaths, RuntimeError, Site, Templates, layout};
+use super::CreateSpec;
+use super::KnownPaths;
+use super::RuntimeError;
+use super::Site;
+use super::Templates;
+use super::layout;
 use crate::runtime::binary::Swap;
-use crate::site::{self, Layout as _};
-use crate::spec::model::{Process, Runtime, Systemd};
-use crate::units::{MemberName, renamed_methods};
+use crate::site::Layout as _;
+use crate::site::{self};
+use crate::spec::model::Process;
+use crate::spec::model::Runtime;
+use crate::spec::model::Systemd;
+use crate::units::MemberName;
+use crate::units::renamed_methods;
 
 pub fn member_args(spec: &CreateSpec) -> Result<Vec<String>, RuntimeError> {
     Ok(site::member_args(spec)?)
@@ -60,8 +69,25 @@ renamed_methods! {
 
 #[doc(hidden)]
 #[deprecated = "renamed"]
-pub use super::{
-    DataState as InPlace, StagedCopy as Laid, StagedRestore as LaidReady, abandon_points as give_up_points,
-    inspect_data as look_at_data, restore_settings as put_settings_back, stage_rollback_point as lay_ready,
-    stage_settings as ready_settings,
-};
+pub use super::DataState as InPlace;
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use super::StagedCopy as Laid;
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use super::StagedRestore as LaidReady;
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use super::abandon_points as give_up_points;
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use super::inspect_data as look_at_data;
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use super::restore_settings as put_settings_back;
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use super::stage_rollback_point as lay_ready;
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use super::stage_settings as ready_settings;

@@ -3,7 +3,10 @@
 use std::future::Future;
 use std::time::Duration;
 
-use crate::runtime::prelude::*;
+use crate::host::Host;
+use crate::runtime::response::run_script;
+use crate::runtime::scripts;
+use crate::units::Bytes;
 
 /// The interval between progress checks. A copy that finishes sooner is never checked or reported.
 const POLL_INTERVAL: Duration = Duration::from_secs(2);

@@ -2,9 +2,12 @@
 
 use std::time::Duration;
 
+use super::CreateSpec;
+use super::RuntimeError;
+use super::Site;
+use super::Templates;
+use super::member_runtime;
 use crate::host::Host;
-
-use super::{CreateSpec, RuntimeError, Site, Templates, member_runtime};
 
 /// The timeout for creating a user, copying two binaries and reloading systemd on a slow host.
 pub(super) const CREATE_DEADLINE: Duration = Duration::from_secs(300);

@@ -3,8 +3,14 @@
 
 use std::time::Duration;
 
-use super::copy_progress::{CopyProgress, while_copying};
-use crate::runtime::prelude::*;
+use super::copy_progress::CopyProgress;
+use super::copy_progress::while_copying;
+use crate::host::Host;
+use crate::runtime::RuntimeError;
+use crate::runtime::response::run_script;
+use crate::runtime::scripts;
+use crate::site::check_path;
+use crate::units::Bytes;
 
 /// The timeout for renaming, writing small files and flushing on a slow disk.
 pub(super) const RENAME_DEADLINE: Duration = Duration::from_secs(120);

@@ -6,7 +6,10 @@ use std::time::Duration;
 use super::member_runtime;
 use super::response::sanitize;
 use super::scripts::Text;
-use crate::runtime::prelude::*;
+use crate::host::Host;
+use crate::runtime::RuntimeError;
+use crate::runtime::Site;
+use crate::runtime::response::run_script;
 
 /// The timeout for reading a member's log.
 pub const LOG_DEADLINE: Duration = Duration::from_secs(60);

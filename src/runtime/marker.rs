@@ -1,7 +1,12 @@
 //! Writes and removes the marker file that says whose member a data directory is.
 
 use crate::facts::identity::MARKER_SUFFIX;
-use crate::runtime::prelude::*;
+use crate::host::Host;
+use crate::runtime::RuntimeError;
+use crate::runtime::response::run_script;
+use crate::runtime::scripts;
+use crate::runtime::service::MARGIN;
+use crate::site::check_path;
 
 /// Without a text, removes the file.
 pub(crate) async fn set_marker(host: &Host, data_dir: &str, text: Option<&str>) -> Result<(), RuntimeError> {

@@ -3,7 +3,12 @@
 use std::time::Duration;
 
 use super::data_swap::check_id;
-use crate::runtime::prelude::*;
+use crate::host::Host;
+use crate::runtime::RuntimeError;
+use crate::runtime::Site;
+use crate::runtime::response::run_script;
+use crate::runtime::scripts;
+use crate::runtime::service::MARGIN;
 use crate::units::Version;
 
 /// The timeout of a script that may copy a whole data directory.

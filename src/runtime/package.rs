@@ -3,8 +3,12 @@
 use std::time::Duration;
 
 use super::response::sanitize;
-use crate::facts::inventory::{OwningPackage, PackageManager};
-use crate::runtime::prelude::*;
+use crate::facts::inventory::OwningPackage;
+use crate::facts::inventory::PackageManager;
+use crate::host::Host;
+use crate::runtime::RuntimeError;
+use crate::runtime::response::run_script;
+use crate::runtime::scripts;
 
 /// Returns the package that installs `path`, if there is one.
 pub(crate) async fn owning_package(

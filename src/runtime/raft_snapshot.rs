@@ -8,7 +8,13 @@ use base64::prelude::BASE64_STANDARD;
 use super::response::run_script_with_input;
 use crate::host::Command;
 use crate::observe::snap_file::RaftSnapshotFile;
-use crate::runtime::prelude::*;
+use crate::host::Host;
+use crate::runtime::RuntimeError;
+use crate::runtime::Site;
+use crate::runtime::response::run_script;
+use crate::runtime::scripts;
+use crate::runtime::service::MARGIN;
+use crate::units::Sha256;
 use crate::units::RaftIndex;
 
 /// The timeout for listing one directory and scanning one file in it.

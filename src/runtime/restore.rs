@@ -4,7 +4,14 @@
 use std::path::Path;
 use std::time::Duration;
 
-use crate::runtime::prelude::*;
+use crate::host::Host;
+use crate::runtime::RuntimeError;
+use crate::runtime::Site;
+use crate::runtime::response::run_script;
+use crate::runtime::scripts;
+use crate::site::check_path;
+use crate::units::Bytes;
+use crate::units::Sha256;
 use crate::site::room_for_restore;
 use crate::units::MemberName;
 

@@ -3,8 +3,12 @@
 use std::time::Duration;
 
 use super::member_runtime;
-use super::response::{Response, sanitize};
-use crate::runtime::prelude::*;
+use super::response::Response;
+use super::response::sanitize;
+use crate::host::Host;
+use crate::runtime::RuntimeError;
+use crate::runtime::Site;
+use crate::units::Sha256;
 
 /// The extra time that a script may take beyond what it waits for.
 pub(super) const MARGIN: Duration = Duration::from_secs(30);

@@ -4,10 +4,14 @@
 
 use std::time::Duration;
 
-use crate::facts::settings::{FileEdit, SettingsKind};
-use crate::runtime::prelude::*;
-
 use super::definition::Definition;
+use crate::facts::settings::FileEdit;
+use crate::facts::settings::SettingsKind;
+use crate::host::Host;
+use crate::runtime::RuntimeError;
+use crate::runtime::response::run_script;
+use crate::runtime::scripts;
+use crate::site::check_path;
 
 /// The timeout for reading and writing a small file on a slow disk, and for systemd to reload its units.
 const DEADLINE: Duration = Duration::from_secs(90);

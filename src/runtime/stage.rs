@@ -4,12 +4,20 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use crate::host::{HostError, Sent, Stored};
-use crate::runtime::prelude::*;
-use crate::units::Version;
-
-use super::response::{Response, sanitize};
+use super::response::Response;
+use super::response::sanitize;
+use crate::host::HostError;
+use crate::host::Sent;
+use crate::host::Stored;
+use crate::host::Host;
+use crate::runtime::RuntimeError;
+use crate::runtime::response::run_script;
+use crate::runtime::scripts;
+use crate::site::check_path;
+use crate::units::Bytes;
+use crate::units::Sha256;
 use crate::site::staged_path;
+use crate::units::Version;
 
 /// The timeout for reading three binaries on a slow disk.
 pub const PREFLIGHT_DEADLINE: Duration = Duration::from_secs(300);

@@ -4,10 +4,18 @@
 use std::time::Duration;
 
 use super::move_back::COPY_DEADLINE;
-use super::scripts::{self, Text};
+use super::scripts::Text;
+use super::scripts::{self};
 use super::service::LAST_LINES;
-use crate::runtime::prelude::*;
-use crate::site::{Service, Trial, TrialProgram};
+use crate::host::Host;
+use crate::runtime::RuntimeError;
+use crate::runtime::Site;
+use crate::runtime::response::run_script;
+use crate::runtime::service::MARGIN;
+use crate::site::check_path;
+use crate::site::Service;
+use crate::site::Trial;
+use crate::site::TrialProgram;
 
 /// How a trial ended.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,6 +1,7 @@
 //! Gets a profile's credentials from the AWS CLI, which implements SSO, roles and `credential_process`.
 
-use std::process::{Output, Stdio};
+use std::process::Output;
+use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,7 +11,8 @@ use serde::Deserialize;
 use time::OffsetDateTime;
 use tokio::sync::Mutex;
 
-use super::error::{Cause, shown};
+use super::error::Cause;
+use super::error::shown;
 
 /// Leaves time to confirm a password manager's prompt.
 const TIMEOUT: Duration = Duration::from_secs(60);

@@ -1,7 +1,8 @@
 //! Reads the selected profile from the AWS CLI's files, to find its settings and whether it provides credentials.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::path::PathBuf;
 
 use super::error::Cause;
 use super::settings::Variables;

@@ -6,12 +6,23 @@ use serde::Serialize;
 
 use crate::execute::StopSignal;
 use crate::health::identity::checks::describe_loss;
-use crate::journal::{Detail, EffectResult};
+use crate::journal::Detail;
+use crate::journal::EffectResult;
 use crate::plan::backup;
 use crate::plan::identity::Intent;
 use crate::session::change_log;
-use crate::session::prelude::*;
-use crate::units::{Bytes, Revision};
+use crate::execute::event::Event;
+use crate::journal::Ending;
+use crate::journal::Entry;
+use crate::plan::model::Plan;
+use crate::session::Events;
+use crate::session::Session;
+use crate::session::SessionError;
+use crate::units::ClusterName;
+use crate::units::MemberName;
+use crate::units::Version;
+use crate::units::Bytes;
+use crate::units::Revision;
 
 /// A summary of a backup's manifest.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

@@ -6,7 +6,12 @@ use crate::drift::Baseline;
 use crate::facts::identity::IdentityRecord;
 use crate::health::identity::Evidence;
 use crate::plan::apply::FormerName;
-use crate::session::prelude::*;
+use crate::facts::inventory::Inventory;
+use crate::session::Session;
+use crate::session::SessionError;
+use crate::session::observe::Live;
+use crate::units::ClusterName;
+use crate::units::MemberName;
 use crate::session::records::changing_runs;
 use crate::units::ClusterId;
 

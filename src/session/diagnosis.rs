@@ -2,11 +2,19 @@
 
 use time::OffsetDateTime;
 
-use crate::diagnosis::{self, Cause, Cure, Step};
+use crate::diagnosis::Cause;
+use crate::diagnosis::Cure;
+use crate::diagnosis::Step;
+use crate::diagnosis::{self};
 use crate::drift::Finding;
 use crate::observe::Purpose;
 use crate::session::drift::run_on_hosts;
-use crate::session::prelude::*;
+use crate::facts::inventory::Inventory;
+use crate::journal::Ending;
+use crate::plan::model::Plan;
+use crate::session::Session;
+use crate::session::SessionError;
+use crate::session::observe::Live;
 use crate::session::run_under_way;
 
 impl Session {

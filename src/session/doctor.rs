@@ -8,18 +8,35 @@ use futures_util::future::join_all;
 use time::OffsetDateTime;
 
 use crate::backup::BackupError;
-use crate::doctor::{self, ClockOffset, Keys, Report};
+use crate::doctor::ClockOffset;
+use crate::doctor::Keys;
+use crate::doctor::Report;
+use crate::doctor::{self};
 use crate::drift;
-use crate::etcd::{Client, HashKv, History, SnapshotDb};
+use crate::etcd::Client;
+use crate::etcd::HashKv;
+use crate::etcd::History;
+use crate::etcd::SnapshotDb;
 use crate::facts::inventory::Observed;
 use crate::facts::survey::Survey;
-use crate::host::{Command, Host};
-use crate::observe::{Observation, Purpose};
+use crate::host::Command;
+use crate::host::Host;
+use crate::observe::Observation;
+use crate::observe::Purpose;
 use crate::plan::model::StepId;
-use crate::session::observe::{PROBE_DEADLINE, Scope};
-use crate::session::prelude::*;
+use crate::session::observe::PROBE_DEADLINE;
+use crate::session::observe::Scope;
+use crate::execute::event::Event;
+use crate::session::Events;
+use crate::session::Session;
+use crate::session::SessionError;
+use crate::session::observe::Live;
+use crate::spec::model::Toggle;
+use crate::units::Hinted;
+use crate::units::MemberName;
 use crate::spec::model::DriftPolicy;
-use crate::units::{Revision, Span};
+use crate::units::Revision;
+use crate::units::Span;
 
 impl Session {
     /// Reads the keys from `backup` if one is named, and otherwise from a member.

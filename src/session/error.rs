@@ -7,13 +7,17 @@ use crate::backup::BackupError;
 use crate::etcd::EtcdError;
 use crate::execute::ExecuteError;
 use crate::host::HostError;
-use crate::import::{ImportError, Obstacles};
+use crate::import::ImportError;
+use crate::import::Obstacles;
 use crate::knowledge::KnowledgeError;
 use crate::plan::model::Refusal;
 use crate::runtime::RuntimeError;
 use crate::spec::Diagnostics;
 use crate::state::StateError;
-use crate::units::{Advised, ClusterName, Hinted, MemberName};
+use crate::units::Advised;
+use crate::units::ClusterName;
+use crate::units::Hinted;
+use crate::units::MemberName;
 
 #[derive(Debug, thiserror::Error)]
 pub enum SessionError {

@@ -1,17 +1,23 @@
 //! Writes a backup, or a moment of the change log, as an ordinary snapshot file. The cluster is not contacted.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::path::PathBuf;
 
 use serde::Serialize;
 
-use crate::backup::{self, BackupError};
+use crate::backup::BackupError;
+use crate::backup::{self};
 use crate::health::capacity::has_room;
 use crate::plan::restore::quota;
 use crate::plan::restore::revisions::recommended_bump;
 use crate::session::RestoreOrigin;
-use crate::session::prelude::*;
+use crate::session::Events;
+use crate::session::Session;
+use crate::session::SessionError;
 use crate::session::restore::has_kubernetes_keys;
-use crate::units::{Bytes, Revision, Sha256};
+use crate::units::Bytes;
+use crate::units::Revision;
+use crate::units::Sha256;
 
 /// A snapshot file that was written.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

@@ -4,13 +4,23 @@ use std::path::Path;
 
 use futures_util::future::join_all;
 
-use crate::artifact::{Image, Platform, Release, resolve};
-use crate::facts::inventory::{Engine, HostFacts};
+use crate::artifact::Image;
+use crate::artifact::Platform;
+use crate::artifact::Release;
+use crate::artifact::resolve;
+use crate::facts::inventory::Engine;
+use crate::facts::inventory::HostFacts;
 use crate::host::Host;
 use crate::knowledge::Feature;
 use crate::plan::images_for;
-use crate::runtime::{ImageDownload, RuntimeError, download_programs, pull_image};
-use crate::session::prelude::*;
+use crate::runtime::ImageDownload;
+use crate::runtime::RuntimeError;
+use crate::runtime::download_programs;
+use crate::runtime::pull_image;
+use crate::session::Session;
+use crate::session::observe::Live;
+use crate::units::Hinted;
+use crate::units::Version;
 use crate::spec::model::ReleaseSource;
 
 /// A reachable host of a declared member.

@@ -1,6 +1,7 @@
 //! Waits for another run to release a lock.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use std::time::Instant;
 
 use crate::execute::StopSignal;
 use crate::state::StateError;

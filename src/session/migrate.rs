@@ -1,15 +1,21 @@
 //! Copies a local state and its backups to the store that the spec names.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::collections::BTreeMap;
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::path::PathBuf;
 
 use serde::Serialize;
 
+use crate::backup::BackupError;
+use crate::backup::Repository;
 use crate::backup::log::ChangeLog;
-use crate::backup::{BackupError, Repository};
-use crate::session::prelude::*;
+use crate::session::Records;
+use crate::session::SessionError;
+use crate::spec::model::Cluster;
+use crate::units::ClusterName;
 use crate::session::records::stored_scope;
-use crate::session::{Records, this_process};
+use crate::session::this_process;
 use crate::spec::default_backup_dir;
 use crate::state::State;
 

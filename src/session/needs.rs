@@ -1,10 +1,21 @@
 //! Calls a planner until it has what it needs.
 
-use crate::observe::{peer_names, v2_left, wal};
+use crate::observe::peer_names;
+use crate::observe::v2_left;
+use crate::observe::wal;
 use crate::plan::Input;
-use crate::plan::needs::{Gathered, Lookup, Need, NoPlan, Outcome};
-use crate::session::observe::{Live, PROBE_DEADLINE};
-use crate::session::{Events, Session, SessionError, packages, releases};
+use crate::plan::needs::Gathered;
+use crate::plan::needs::Lookup;
+use crate::plan::needs::Need;
+use crate::plan::needs::NoPlan;
+use crate::plan::needs::Outcome;
+use crate::session::Events;
+use crate::session::Session;
+use crate::session::SessionError;
+use crate::session::observe::Live;
+use crate::session::observe::PROBE_DEADLINE;
+use crate::session::packages;
+use crate::session::releases;
 use crate::state::new_id;
 
 impl Session {

@@ -5,7 +5,11 @@ use std::time::Duration;
 use crate::execute::prepare_stop;
 use crate::facts::holds::Reservation;
 use crate::plan::model::StopConditions;
-use crate::session::prelude::*;
+use crate::session::Session;
+use crate::session::SessionError;
+use crate::session::observe::Live;
+use crate::spec::model::Toggle;
+use crate::units::MemberName;
 use crate::units::Span;
 
 /// Long enough for the members to agree on the new leader.

@@ -3,10 +3,17 @@
 use futures_util::future::join_all;
 
 use crate::plan::checks::external::HostCommand;
-use crate::plan::reboot::{self, Boots, RebootRequest, Turn};
+use crate::plan::reboot::Boots;
+use crate::plan::reboot::RebootRequest;
+use crate::plan::reboot::Turn;
+use crate::plan::reboot::{self};
 use crate::runtime::boot;
 use crate::session::Planned;
-use crate::session::prelude::*;
+use crate::plan::model::Plan;
+use crate::session::Events;
+use crate::session::Session;
+use crate::session::SessionError;
+use crate::session::observe::Live;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RebootScope {

@@ -1,13 +1,26 @@
 //! Compares the clusters in the state with those in the spec.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::collections::BTreeMap;
+use std::collections::BTreeSet;
+use std::sync::Mutex;
+use std::sync::MutexGuard;
+use std::sync::OnceLock;
+use std::sync::PoisonError;
 
 use crate::drift::Baseline;
-use crate::session::prelude::*;
-use crate::spec::model::{BackupPolicy, Spec, ToolSettings};
-use crate::spec::{Diagnostic, Severity, SpecRule, default_backup_dir, default_backup_of};
-use crate::state::{State, StateError};
+use crate::plan::model::Plan;
+use crate::spec::model::Cluster;
+use crate::units::ClusterName;
+use crate::spec::Diagnostic;
+use crate::spec::Severity;
+use crate::spec::SpecRule;
+use crate::spec::default_backup_dir;
+use crate::spec::default_backup_of;
+use crate::spec::model::BackupPolicy;
+use crate::spec::model::Spec;
+use crate::spec::model::ToolSettings;
+use crate::state::State;
+use crate::state::StateError;
 use crate::units::ClusterId;
 
 /// How many of a cluster's latest runs are read for what they know about it.

@@ -4,7 +4,8 @@
 use super::error::SessionError;
 use crate::execute::ExecuteError;
 use crate::state::StateError;
-use crate::units::{RuleKind, rules};
+use crate::units::RuleKind;
+use crate::units::rules;
 
 rules! {
     /// A rule that commands must satisfy.

@@ -2,10 +2,25 @@
 
 use std::path::Path;
 
-use crate::backup::log::{ChangeLog, LogError, Restorable, Route, Target, parse_replayed_id};
-use crate::backup::{self, BackupError, BackupScope, Identities, Opened, Repository, StoredBackup};
+use crate::backup::BackupError;
+use crate::backup::BackupScope;
+use crate::backup::Identities;
+use crate::backup::Opened;
+use crate::backup::Repository;
+use crate::backup::StoredBackup;
+use crate::backup::log::ChangeLog;
+use crate::backup::log::LogError;
+use crate::backup::log::Restorable;
+use crate::backup::log::Route;
+use crate::backup::log::Target;
+use crate::backup::log::parse_replayed_id;
+use crate::backup::{self};
 use crate::plan::model::StepId;
-use crate::session::prelude::*;
+use crate::execute::event::Event;
+use crate::session::Events;
+use crate::session::Session;
+use crate::session::SessionError;
+use crate::units::Hinted;
 use crate::units::Timestamp;
 
 /// What to restore from.

@@ -5,14 +5,22 @@ use std::path::PathBuf;
 
 use serde::Serialize;
 
-use crate::backup::{self, BackupScope, Repository};
+use crate::backup::BackupScope;
+use crate::backup::Repository;
+use crate::backup::{self};
+use crate::session::Records;
 use crate::session::lock_wait::LockWait;
-use crate::session::prelude::*;
+use crate::session::SessionError;
+use crate::spec::model::Cluster;
+use crate::units::ClusterName;
 use crate::session::registry::Registry;
-use crate::session::{Records, this_process};
-use crate::spec::model::{BackupPolicy, S3Location};
-use crate::state::{StateError, StateLock};
-use crate::units::{ClusterId, ClusterIdentity};
+use crate::session::this_process;
+use crate::spec::model::BackupPolicy;
+use crate::spec::model::S3Location;
+use crate::state::StateError;
+use crate::state::StateLock;
+use crate::units::ClusterId;
+use crate::units::ClusterIdentity;
 
 /// A cluster that the spec or the state has.
 #[derive(Debug, Serialize)]

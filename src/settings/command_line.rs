@@ -2,7 +2,8 @@
 
 use crate::formats::options::flags;
 use crate::knowledge::Knowledge;
-use crate::settings::decide::{Decision, Setting};
+use crate::settings::decide::Decision;
+use crate::settings::decide::Setting;
 
 /// The change to one word.
 #[derive(Debug, Clone, PartialEq, Eq)]

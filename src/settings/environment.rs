@@ -5,8 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::formats::environment_file::{Assignment, assignments};
-use crate::settings::unit::{self, Token, is_safe};
+use crate::formats::environment_file::Assignment;
+use crate::formats::environment_file::assignments;
+use crate::settings::unit::Token;
+use crate::settings::unit::is_safe;
+use crate::settings::unit::{self};
 
 /// Why a file is not edited.
 const UNSUPPORTED_SYNTAX: &str =

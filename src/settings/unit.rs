@@ -3,8 +3,10 @@
 
 use std::ops::Range;
 
-use crate::settings::command_line::{WordChange, renamed};
-use crate::settings::{drop_in, shell};
+use crate::settings::command_line::WordChange;
+use crate::settings::command_line::renamed;
+use crate::settings::drop_in;
+use crate::settings::shell;
 
 const EXEC_START: &str = "ExecStart";
 const NEEDS_QUOTES: &str = "the new value has characters that would need quotes";

@@ -1,21 +1,36 @@
 //! The recovery trial. A majority of members fails. Then faults occur, controllers die, and the operator repeats
 //! `recover`.
 
-use crate::facts::inventory::{Inventory, Observed};
-use crate::journal::{Effect, Ending, Entry, FailureCause};
-use crate::plan::model::{Kind, MembershipOperation, Plan};
-use crate::plan::needs::{Proof, Verdict};
+use crate::facts::inventory::Inventory;
+use crate::facts::inventory::Observed;
+use crate::journal::Effect;
+use crate::journal::Ending;
+use crate::journal::Entry;
+use crate::journal::FailureCause;
+use crate::plan::model::Kind;
+use crate::plan::model::MembershipOperation;
+use crate::plan::model::Plan;
+use crate::plan::needs::Proof;
+use crate::plan::needs::Verdict;
 use crate::plan::recover::RecoveryRequest;
 use crate::runtime::TrialOutcome;
-use crate::sim::controller::{Applied, Command, Halt, Sim};
+use crate::sim::controller::Applied;
+use crate::sim::controller::Command;
+use crate::sim::controller::Halt;
+use crate::sim::controller::Sim;
 use crate::sim::member::Declared;
 use crate::sim::member_list::ListChange;
 use crate::sim::membership::Condition;
 use crate::sim::mutation::Mutation;
 use crate::sim::raft::Payload;
-use crate::sim::render::{log_ends, number_of};
-use crate::sim::world::{MAX_MEMBERS, MemberNo, TICK, World};
-use crate::units::{MemberName, RaftIndex};
+use crate::sim::render::log_ends;
+use crate::sim::render::number_of;
+use crate::sim::world::MAX_MEMBERS;
+use crate::sim::world::MemberNo;
+use crate::sim::world::TICK;
+use crate::sim::world::World;
+use crate::units::MemberName;
+use crate::units::RaftIndex;
 
 /// The operator's options, and what the journals say about recoveries.
 #[derive(Debug, Clone, Default)]

@@ -1,6 +1,7 @@
 //! What quorate leaves on a host.
 
-use crate::units::{Bytes, Version};
+use crate::units::Bytes;
+use crate::units::Version;
 
 /// A file or directory that quorate has left on a host.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,6 +1,7 @@
 //! How a trial start runs etcd.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
 /// How to start etcd for a trial.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,13 +3,26 @@
 use std::collections::BTreeSet;
 
 use hcl_edit::Ident;
-use hcl_edit::expr::{ForIntro, FuncCall};
+use hcl_edit::expr::ForIntro;
+use hcl_edit::expr::FuncCall;
 use hcl_edit::template::ForTemplateExpr;
-use hcl_edit::visit::{Visit, visit_expr, visit_for_intro, visit_for_template_expr};
+use hcl_edit::visit::Visit;
+use hcl_edit::visit::visit_expr;
+use hcl_edit::visit::visit_for_intro;
+use hcl_edit::visit::visit_for_template_expr;
 
 use super::eval::site_of;
 use super::source::Shown;
-use crate::spec::prelude::*;
+use hcl_edit::expr::Expression;
+use crate::spec::diagnostic::Failed;
+use crate::spec::diagnostic::Reports;
+use crate::spec::eval::Cx;
+use crate::spec::eval::Outcome;
+use crate::spec::rule::SpecRule;
+use crate::spec::source::Site;
+use crate::spec::source::Sources;
+use crate::spec::text;
+use crate::spec::value::Value;
 
 const NOT_CONSTANT: &str = "A variable value cannot contain references or function calls. Use a local value instead.";
 const HIDDEN_REASON: &str = "Strings must be quoted, and references and function calls are not allowed. The value is not shown because the \

@@ -1,13 +1,17 @@
 //! Errors and warnings about a spec. They are collected during loading and shown together at the end.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::Range;
 
 use serde::Serialize;
 
 use super::sensitive;
-use crate::spec::prelude::*;
+use crate::spec::rule::SpecRule;
+use crate::spec::source::Site;
+use crate::spec::source::Sources;
+use crate::spec::text;
 
 /// Errors beyond this limit are counted but not shown.
 const MAX_SHOWN: usize = 100;

@@ -1,6 +1,7 @@
 //! The user's commands that run around each member of a rolling pass.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
 use crate::units::Span;
 

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::mismatch::Step;
-use crate::spec::prelude::*;
+use crate::spec::number::Number;
+use crate::spec::value::Value;
 
 /// `serde_json` rejects JSON that is nested more than 128 levels deep.
 pub fn is_too_deep(error: &serde_json::Error) -> bool {

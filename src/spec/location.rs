@@ -1,6 +1,7 @@
 //! Places in an S3-compatible store.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
 use super::model::Cluster;
 use crate::units::Span;

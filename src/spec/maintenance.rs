@@ -1,7 +1,8 @@
 //! What `quorate maintain` may do, and when.
 
 use jiff::tz::TimeZone;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 use time::OffsetDateTime;
 
 use crate::units::Bytes;

@@ -7,7 +7,9 @@ use hcl_edit::Ident;
 
 use super::eval::site_of;
 use super::json;
-use crate::spec::prelude::*;
+use hcl_edit::expr::Expression;
+use crate::spec::source::Site;
+use crate::spec::text;
 
 /// The maximum number of type errors reported for one value.
 const MAX_REPORTED: usize = 20;

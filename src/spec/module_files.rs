@@ -1,15 +1,24 @@
 //! Reads the directories that `module` blocks name. Each is parsed once, before anything is evaluated.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::path::PathBuf;
 
 use hcl_edit::structure::Body;
 
 use super::eval::site_of;
-use super::load::{MAX_FILES, spec_files};
+use super::load::MAX_FILES;
+use super::load::spec_files;
 use super::parse;
-use super::source::{self, Shown};
-use crate::spec::prelude::*;
+use super::source::Shown;
+use super::source::{self};
+use hcl_edit::structure::Block;
+use crate::spec::diagnostic::Reports;
+use crate::spec::rule::SpecRule;
+use crate::spec::source::FileId;
+use crate::spec::source::Site;
+use crate::spec::source::Sources;
+use crate::spec::text;
 
 /// How deeply modules can call each other.
 const MAX_DEPTH: usize = 16;

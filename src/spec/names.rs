@@ -1,7 +1,9 @@
 //! Hints for unsupported arguments and blocks: what the user probably meant, and where it belongs.
 
 use super::blocks;
-use crate::spec::prelude::*;
+use crate::spec::eval::Cx;
+use crate::spec::section::Schema;
+use crate::spec::text;
 
 /// The names that other tools, such as etcdctl, use for our arguments.
 const ALIASES: [(&str, &str); 19] = [

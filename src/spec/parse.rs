@@ -4,10 +4,18 @@ use std::ops::Range;
 
 use hcl_edit::structure::Body;
 
-use super::diagnostic::{Diagnostic, Severity};
-use super::scan::{self, Token, TokenKind};
+use super::diagnostic::Diagnostic;
+use super::diagnostic::Severity;
+use super::scan::Token;
+use super::scan::TokenKind;
+use super::scan::{self};
 use super::source;
-use crate::spec::prelude::*;
+use crate::spec::diagnostic::Reports;
+use crate::spec::rule::SpecRule;
+use crate::spec::source::FileId;
+use crate::spec::source::Site;
+use crate::spec::source::Sources;
+use crate::spec::text;
 
 /// The stack size for parsing and evaluation. Both have a depth limit, and this is several times what they need.
 const STACK_BYTES: usize = 32 * 1024 * 1024;

@@ -1,7 +1,8 @@
 //! The rules for specs and variable values. Every diagnostic names one of them, and `quorate explain NAME` describes
 //! it.
 
-use crate::units::{RuleKind, rules};
+use crate::units::RuleKind;
+use crate::units::rules;
 
 rules! {
     /// The rule that an error or warning refers to.

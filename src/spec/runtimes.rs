@@ -1,6 +1,7 @@
 //! The `runtime` block, as plain data.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
 /// How members are run on their hosts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -6,7 +6,8 @@ use std::ops::Range;
 
 use hcl_edit::Ident;
 
-use crate::spec::prelude::*;
+use crate::spec::rule::SpecRule;
+use crate::spec::text;
 
 /// The maximum nesting depth of brackets, blocks and templates. The parser's own limit is 64.
 pub const MAX_NESTING: usize = 48;

@@ -1,6 +1,7 @@
 //! Source files and locations in them.
 
-use std::io::{ErrorKind, Read as _};
+use std::io::ErrorKind;
+use std::io::Read as _;
 use std::ops::Range;
 use std::os::unix::fs::FileTypeExt as _;
 use std::path::Path;
@@ -9,7 +10,9 @@ use std::sync::mpsc;
 use std::time::Duration;
 
 use super::diagnostic::Place;
-use crate::spec::prelude::*;
+use crate::spec::diagnostic::Reports;
+use crate::spec::rule::SpecRule;
+use crate::spec::text;
 
 /// The maximum size of a spec file or variable file.
 pub const MAX_FILE_BYTES: u64 = 4 * 1024 * 1024;

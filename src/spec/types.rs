@@ -4,13 +4,23 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use hcl_edit::Span as _;
-use hcl_edit::expr::{FuncCall, Object};
+use hcl_edit::expr::FuncCall;
+use hcl_edit::expr::Object;
 
 use super::eval::site_of;
-use super::mismatch::{Mismatch, Step, name_of};
+use super::mismatch::Mismatch;
+use super::mismatch::Step;
+use super::mismatch::name_of;
 use super::unify::type_of;
 use super::value::Typing;
-use crate::spec::prelude::*;
+use hcl_edit::expr::Expression;
+use crate::spec::diagnostic::Failed;
+use crate::spec::eval::Cx;
+use crate::spec::rule::SpecRule;
+use crate::spec::source::FileId;
+use crate::spec::source::Site;
+use crate::spec::text;
+use crate::spec::value::Value;
 
 #[derive(Debug, Clone, PartialEq)]
 pub enum Type {

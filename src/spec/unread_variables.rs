@@ -2,7 +2,10 @@
 
 use std::path::Path;
 
-use crate::spec::prelude::*;
+use crate::spec::eval::Cx;
+use crate::spec::rule::SpecRule;
+use crate::spec::source::FileId;
+use crate::spec::text;
 
 const CONVENTIONAL_NAMES: [&str; 3] = ["terraform.tfvars", "quorate.tfvars", "quorate.hclvars"];
 const MAX_FILE_BYTES: u64 = 16 * 1024 * 1024;

@@ -4,8 +4,12 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use super::diagnostic::REDACTED;
-use super::shared::{Entries, HEAD, Items, Summary};
-use crate::spec::prelude::*;
+use super::shared::Entries;
+use super::shared::HEAD;
+use super::shared::Items;
+use super::shared::Summary;
+use crate::spec::number::Number;
+use crate::spec::text;
 
 /// The maximum nesting depth of lists and maps in a value.
 pub const MAX_DEPTH: usize = 64;

@@ -1,10 +1,12 @@
 //! etcd's IDs and counters, and digests. As in etcd, IDs are shown in hexadecimal without leading zeros.
 
-use crate::units::stored_as_text;
 use std::fmt;
 use std::str::FromStr;
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
+
+use crate::units::stored_as_text;
 
 macro_rules! hex_id {
     ($(#[$doc:meta])* $name:ident) => {

@@ -3,7 +3,8 @@
 use std::fmt;
 use std::str::FromStr;
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
 /// The maximum name length in characters. It allows long host names but must still fit in a file name.
 const MAX_NAME_LEN: usize = 200;

@@ -1,11 +1,13 @@
 //! etcd versions: `MAJOR.MINOR.PATCH` for a release, and `MAJOR.MINOR` for a cluster version.
 
-use crate::units::stored_as_text;
 use std::cmp::Ordering;
 use std::fmt;
 use std::str::FromStr;
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
+
+use crate::units::stored_as_text;
 
 /// An etcd release, such as `3.2.32`. Pre-release suffixes are kept so that errors can name them.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]

@@ -1,10 +1,17 @@
 //! Adds the user's options to suggested commands. Without them, the spec might not be found, or might declare a
 //! different version.
 
-use crate::diagnosis::{Action, Step};
+use crate::diagnosis::Action;
+use crate::diagnosis::Step;
 use crate::units::shell_words;
-use crate::view::prelude::*;
-use crate::view::suggested::{self, Needs, Part, SuggestedCommand};
+use crate::units::Version;
+use crate::units::escape::escape;
+use crate::view::terminal::page::Page;
+use crate::view::terminal::page::Tone;
+use crate::view::suggested::Needs;
+use crate::view::suggested::Part;
+use crate::view::suggested::SuggestedCommand;
+use crate::view::suggested::{self};
 
 /// A suggested command.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]

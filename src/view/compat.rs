@@ -22,7 +22,22 @@ renamed_methods! {
 
 #[doc(hidden)]
 #[deprecated = "renamed"]
-pub use super::{
-    AbortReport as LastWords, CompletedRungs as Climbed, ProgressFormat as Face, ReportInput as ReportOf,
-    active_run_text as under_way_text, check_log_text as look_text, stale_lock_text as left_by_text,
-};
+pub use super::AbortReport as LastWords;
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use super::CompletedRungs as Climbed;
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use super::ProgressFormat as Face;
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use super::ReportInput as ReportOf;
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use super::active_run_text as under_way_text;
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use super::check_log_text as look_text;
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use super::stale_lock_text as left_by_text;

@@ -4,13 +4,27 @@ use serde::Serialize;
 use serde_json::Value;
 
 use crate::drift;
-use crate::knowledge::{Explanation, Fact, FactKind, Flag, Knowledge, Replacement, Rung};
-use crate::plan::grounds::{self, Grounds};
+use crate::knowledge::Explanation;
+use crate::knowledge::Fact;
+use crate::knowledge::FactKind;
+use crate::knowledge::Flag;
+use crate::knowledge::Knowledge;
+use crate::knowledge::Replacement;
+use crate::knowledge::Rung;
+use crate::plan::grounds::Grounds;
+use crate::plan::grounds::{self};
 use crate::plan::rules;
-use crate::units::{Rule, RuleKind};
-use crate::view::output::{NameEntry, Output};
-use crate::view::terminal::page::{Page, Style, Tone, cell};
-use crate::{session, spec, watch};
+use crate::session;
+use crate::spec;
+use crate::units::Rule;
+use crate::units::RuleKind;
+use crate::view::output::NameEntry;
+use crate::view::output::Output;
+use crate::view::terminal::page::Page;
+use crate::view::terminal::page::Style;
+use crate::view::terminal::page::Tone;
+use crate::view::terminal::page::cell;
+use crate::watch;
 
 const LABEL: usize = 10;
 

@@ -4,7 +4,8 @@
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::plan::model::{Plan, Refusal};
+use crate::plan::model::Plan;
+use crate::plan::model::Refusal;
 use crate::units::escape::escape_json;
 use crate::view::output::Output;
 

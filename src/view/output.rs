@@ -5,24 +5,40 @@ use serde_json::Value;
 
 use crate::diagnosis::Cause;
 use crate::doctor::Report;
+use crate::drift::Drift;
+use crate::drift::Finding;
 use crate::drift::status::Status;
 use crate::drift::sweep::Shards;
-use crate::drift::{Drift, Finding};
-use crate::facts::holds::{Hold, Reservation};
+use crate::facts::holds::Hold;
+use crate::facts::holds::Reservation;
 use crate::plan::grounds::Grounds;
 use crate::plan::model::Refusal;
 use crate::plan::rollback::PointSet;
-use crate::plan::unattended::{Chore, Owed};
+use crate::plan::unattended::Chore;
+use crate::plan::unattended::Owed;
 use crate::session::BackupSummary;
 use crate::session::rehearse::Rehearsal;
 use crate::state::Holder;
-use crate::units::{ClusterName, Minor, Revision, Sha256};
+use crate::units::ClusterName;
+use crate::units::Minor;
+use crate::units::Revision;
+use crate::units::Sha256;
 use crate::view::explain::Explained;
-use crate::view::fleet::{FleetCommand, Outcome, Row};
+use crate::view::fleet::FleetCommand;
+use crate::view::fleet::Outcome;
+use crate::view::fleet::Row;
 use crate::view::json::JSON_FORMAT;
-use crate::view::prelude::*;
+use crate::execute::event::Event;
+use crate::journal::Line;
+use crate::plan::model::Plan;
+use crate::units::MemberName;
+use crate::units::Version;
+use crate::view::progress::summary::RunSummary;
 use crate::view::records::history::RunRecord;
-use crate::view::records::maintenance::{CleanReport, KeptBackup, PruneReport, Verified};
+use crate::view::records::maintenance::CleanReport;
+use crate::view::records::maintenance::KeptBackup;
+use crate::view::records::maintenance::PruneReport;
+use crate::view::records::maintenance::Verified;
 
 #[derive(Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]

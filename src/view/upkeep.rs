@@ -2,14 +2,30 @@
 
 use serde_json::Value;
 
-use crate::facts::holds::{Hold, OutOfService, Reservation};
-use crate::plan::unattended::{Agenda, Chore, Delay, DueChore, Expiring, Hindrance, MAX_REPLACEMENTS, Owed};
+use crate::facts::holds::Hold;
+use crate::facts::holds::OutOfService;
+use crate::facts::holds::Reservation;
+use crate::plan::unattended::Agenda;
+use crate::plan::unattended::Chore;
+use crate::plan::unattended::Delay;
+use crate::plan::unattended::DueChore;
+use crate::plan::unattended::Expiring;
+use crate::plan::unattended::Hindrance;
+use crate::plan::unattended::MAX_REPLACEMENTS;
+use crate::plan::unattended::Owed;
 use crate::session::maintain::MaintenanceCheck;
-use crate::units::{ClusterName, Timestamp, whole_second};
-use crate::view::fleet::{Outcome, Row};
+use crate::units::ClusterName;
+use crate::units::Timestamp;
+use crate::units::whole_second;
+use crate::view::fleet::Outcome;
+use crate::view::fleet::Row;
 use crate::view::output::Output;
-use crate::view::prelude::*;
-use crate::view::terminal::words::{listed, names};
+use crate::units::MemberName;
+use crate::view::terminal::page::Page;
+use crate::view::terminal::page::Style;
+use crate::view::terminal::page::Tone;
+use crate::view::terminal::words::listed;
+use crate::view::terminal::words::names;
 
 fn line(tone: Tone, text: &str, style: Style) -> String {
     let mut page = Page::new(style.unwrapped());

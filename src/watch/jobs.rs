@@ -1,17 +1,23 @@
 //! Notifies a cluster's receivers of what `maintain` has done, and of what it could not do.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use serde_json::Value;
 
 use super::Trouble;
-use super::send::{ALERTS, Sender};
+use super::send::ALERTS;
+use super::send::Sender;
 use crate::plan::unattended::Chore;
 use crate::spec::model::DriftPolicy;
-use crate::units::{ClusterName, Span, Timestamp};
+use crate::units::ClusterName;
+use crate::units::Span;
+use crate::units::Timestamp;
 use crate::view::fleet::Outcome;
-use crate::view::health::notice::{JobNotice, job_alert_json, job_json};
+use crate::view::health::notice::JobNotice;
+use crate::view::health::notice::job_alert_json;
+use crate::view::health::notice::job_json;
 
 /// While a webhook is down, this many of a cluster's notifications are kept for it.
 const MAX_UNDELIVERED: usize = 20;

@@ -17,10 +17,17 @@ mod tests;
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
-use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::net::Ipv4Addr;
+use std::net::Ipv6Addr;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::sync::Mutex;
+use std::sync::PoisonError;
 use std::time::Instant;
 
+use change::NotificationState;
+pub use compat::*;
+use send::Sender;
 use time::OffsetDateTime;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
@@ -29,18 +36,18 @@ use tokio::task::JoinHandle;
 use crate::drift::Drift;
 pub use crate::drift::change;
 use crate::drift::latest::CHECK_TIMEOUT;
-pub use crate::drift::latest::{Counts, Last};
+pub use crate::drift::latest::Counts;
+pub use crate::drift::latest::Last;
 use crate::drift::sweep::LastSweep;
-use crate::spec::model::DriftPolicy;
-use crate::units::{ClusterName, Hinted, Span};
-use crate::view::health::metrics::MaintenanceMetrics;
-use change::NotificationState;
-pub use compat::*;
-use send::Sender;
-
+pub use crate::drift::trouble::RULES;
+pub use crate::drift::trouble::Trouble;
 #[cfg(test)]
 pub use crate::drift::trouble::WatchRule;
-pub use crate::drift::trouble::{RULES, Trouble};
+use crate::spec::model::DriftPolicy;
+use crate::units::ClusterName;
+use crate::units::Hinted;
+use crate::units::Span;
+use crate::view::health::metrics::MaintenanceMetrics;
 
 /// The result of one check.
 #[derive(Debug, Clone)]

@@ -7,10 +7,12 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use granit_parser::{Event, Parser, ScalarStyle};
+pub(crate) use edit::replace;
+use granit_parser::Event;
+use granit_parser::Parser;
+use granit_parser::ScalarStyle;
 
 use crate::units::host_text::sanitize;
-pub(crate) use edit::replace;
 
 const CORE_TAGS: &str = "tag:yaml.org,2002:";
 const MAX_DEPTH: usize = 64;

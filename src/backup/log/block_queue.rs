@@ -1,15 +1,23 @@
 //! Turns the revisions that a recorder receives into blocks, and queues those until they are stored. No I/O and no clock.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
+use std::collections::VecDeque;
 use std::io;
 use std::time::Duration;
 
 use prost::Message as _;
 
-use super::block::{self, Checkpoint, Header, Payload};
-use super::{Extent, TimelineId};
-use crate::etcd::{HashKv, Transaction};
-use crate::units::{Hasher, Revision, Timestamp};
+use super::Extent;
+use super::TimelineId;
+use super::block::Checkpoint;
+use super::block::Header;
+use super::block::Payload;
+use super::block::{self};
+use crate::etcd::HashKv;
+use crate::etcd::Transaction;
+use crate::units::Hasher;
+use crate::units::Revision;
+use crate::units::Timestamp;
 
 /// A block is sealed early at this size, before compression.
 const MAX_BLOCK_SIZE: usize = 1024 * 1024;

@@ -2,7 +2,9 @@
 
 use std::path::PathBuf;
 
-use crate::units::{Hinted, Revision, Timestamp};
+use crate::units::Hinted;
+use crate::units::Revision;
+use crate::units::Timestamp;
 
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]

@@ -2,8 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use super::{ChangeLog, Objects, TimelineId};
-use crate::backup::{BackupError, BackupScope};
+use super::ChangeLog;
+use super::Objects;
+use super::TimelineId;
+use crate::backup::BackupError;
+use crate::backup::BackupScope;
 use crate::units::ClusterIdentity;
 
 const SUFFIX: &str = ".owner";

@@ -3,7 +3,8 @@
 //! For ordinary keys, that is the revision before the deletion. A Kubernetes object may have had its `deletionTimestamp`
 //! long before, and so may its namespace. So their writes are traced back to the first one with that timestamp.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use serde::Serialize;
@@ -11,9 +12,11 @@ use serde::Serialize;
 use super::Target;
 use super::search::Moment;
 use crate::etcd::Transaction;
-use crate::formats::kubernetes::{self, Lifecycle};
+use crate::formats::kubernetes::Lifecycle;
+use crate::formats::kubernetes::{self};
 use crate::plan::model::KeyFilter;
-use crate::units::{Revision, Timestamp};
+use crate::units::Revision;
+use crate::units::Timestamp;
 
 /// The log is read this far back from the earliest known sign of a deletion. An object's previous write may be months old,
 /// so there has to be a limit.

@@ -5,9 +5,18 @@
 
 use std::time::Duration;
 
+use super::Base;
+use super::Catalog;
+use super::ChangeLog;
+use super::Extent;
+use super::Restorable;
+use super::TimelineId;
+use super::block;
 use super::catalog::Timeline;
-use super::{Base, Catalog, ChangeLog, Extent, Restorable, TimelineId, block};
-use crate::backup::{BackupError, StoredBackup, damage, retention};
+use crate::backup::BackupError;
+use crate::backup::StoredBackup;
+use crate::backup::damage;
+use crate::backup::retention;
 use crate::units::Timestamp;
 
 const MAX_MERGED_SIZE: u64 = 8 * 1024 * 1024;

@@ -1,25 +1,48 @@
 //! `quorate apply`: plans and applies after approval, or applies a saved plan. Many clusters get one plan and one
 //! approval, and are then changed in waves.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::path::PathBuf;
 
-use crate::cli::approve::{self, ApprovalRequest};
+use crate::cli::approve::ApprovalRequest;
+use crate::cli::approve::{self};
 use crate::cli::args::parse_minor;
 use crate::cli::context::Given;
 use crate::cli::fleet::args::FleetOptions;
-use crate::cli::fleet::driver::{Driver, RUNS};
-use crate::cli::fleet::{self, report};
+use crate::cli::fleet::driver::Driver;
+use crate::cli::fleet::driver::RUNS;
+use crate::cli::fleet::report;
+use crate::cli::fleet::{self};
 use crate::cli::frontend::TerminalFrontend;
-use crate::cli::prelude::*;
+use clap::Args;
+use crate::cli::again;
+use crate::cli::args::Json;
+use crate::cli::args::LockOptions;
+use crate::cli::args::SpecOptions;
+use crate::cli::command::Command;
+use crate::cli::command::Example;
+use crate::cli::command::Invocation;
+use crate::cli::command::example;
+use crate::cli::context::Context;
+use crate::cli::exit::Exit;
+use crate::cli::failure::Failure;
+use crate::cli::session;
+use crate::cli::session::runtime;
 use crate::plan::fleet::FleetPlan;
 use crate::plan::model::Plan;
+use crate::session::Planned;
+use crate::session::Session;
 use crate::session::rehearse::latest_of_saved;
-use crate::session::{Planned, Session};
-use crate::state::plan_file::{self, Saved};
-use crate::units::{MemberName, Minor};
-use crate::view::fleet::{FleetCommand, Outcome, approval_scope};
+use crate::state::plan_file::Saved;
+use crate::state::plan_file::{self};
+use crate::units::MemberName;
+use crate::units::Minor;
+use crate::view::applying_text;
+use crate::view::fleet::FleetCommand;
+use crate::view::fleet::Outcome;
+use crate::view::fleet::approval_scope;
 use crate::view::rehearsal::with_verdict;
-use crate::view::{applying_text, rehearsed_plan_json};
+use crate::view::rehearsed_plan_json;
 
 /// Create or update the cluster, or apply a saved plan.
 #[derive(Debug, Args)]

@@ -1,7 +1,14 @@
 //! `quorate completion`: prints a shell completion script.
 
-use crate::cli::completion::{Shell, script};
-use crate::cli::prelude::*;
+use crate::cli::completion::Shell;
+use crate::cli::completion::script;
+use clap::Args;
+use crate::cli::command::Command;
+use crate::cli::command::Example;
+use crate::cli::command::Invocation;
+use crate::cli::command::example;
+use crate::cli::exit::Exit;
+use crate::cli::failure::Failure;
 
 /// Generate a shell completion script.
 #[derive(Debug, Args)]

@@ -2,19 +2,43 @@
 
 use std::path::PathBuf;
 
-use super::rollback::{self, RollbackOptions, RollbackPlanning};
+use super::rollback::RollbackOptions;
+use super::rollback::RollbackPlanning;
+use super::rollback::{self};
 use crate::cli::args::parse_minor;
 use crate::cli::fleet::args::FleetOptions;
 use crate::cli::fleet::driver::Driver;
 use crate::cli::fleet::plan::NO_SHARDS;
-use crate::cli::fleet::{self, report};
-use crate::cli::prelude::*;
+use crate::cli::fleet::report;
+use crate::cli::fleet::{self};
+use clap::Args;
+use crate::cli::again;
+use crate::cli::args::Json;
+use crate::cli::args::LockOptions;
+use crate::cli::args::SpecOptions;
+use crate::cli::command::Command;
+use crate::cli::command::Example;
+use crate::cli::command::Invocation;
+use crate::cli::command::example;
+use crate::cli::context::Context;
+use crate::cli::exit::Exit;
+use crate::cli::failure::Failure;
+use crate::cli::failure::failure_of;
+use crate::cli::screen::Format;
+use crate::cli::session;
+use crate::cli::session::runtime;
+use crate::session::CommandRule;
+use crate::session::Planned;
+use crate::session::run_under_way;
 use crate::session::upgrade_path::stop_at;
-use crate::session::{CommandRule, Planned, run_under_way};
 use crate::state::plan_file as file;
-use crate::units::{MemberName, Minor};
-use crate::view::fleet::{FleetCommand, Outcome, next_step_text};
-use crate::view::{active_run_text, saved_text};
+use crate::units::MemberName;
+use crate::units::Minor;
+use crate::view::active_run_text;
+use crate::view::fleet::FleetCommand;
+use crate::view::fleet::Outcome;
+use crate::view::fleet::next_step_text;
+use crate::view::saved_text;
 
 /// Show the changes required by the current spec.
 #[derive(Debug, Args)]

@@ -1,11 +1,30 @@
 //! `quorate prepare-stop`: answers whether another tool may stop a member now.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use std::time::Instant;
 
-use crate::cli::prelude::*;
+use clap::Args;
+use crate::session::Session;
+use crate::view::upkeep::holds_json;
+use crate::view::upkeep::holds_text;
+use crate::cli::args::Json;
+use crate::cli::args::SpecOptions;
+use crate::cli::command::Command;
+use crate::cli::command::Example;
+use crate::cli::command::Invocation;
+use crate::cli::command::example;
+use crate::cli::context::Context;
+use crate::cli::exit::Exit;
+use crate::cli::failure::Failure;
+use crate::cli::failure::failure_of;
+use crate::cli::failure::session_failure;
+use crate::cli::session;
+use crate::cli::session::runtime;
 use crate::execute::event::Event;
-use crate::units::{MemberName, Span};
-use crate::view::upkeep::{stop_prepared_json, stop_prepared_text};
+use crate::units::MemberName;
+use crate::units::Span;
+use crate::view::upkeep::stop_prepared_json;
+use crate::view::upkeep::stop_prepared_text;
 
 const RETRY_DELAY: Duration = Duration::from_secs(2);
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -54,7 +73,7 @@ async fn prepare(args: &PrepareStopArgs, context: &Context) -> Result<Exit, Fail
         let lock_timeout = args.wait.map_or(RELEASE_TIMEOUT, Span::duration);
         session::lock_for_task(&Context { lock_timeout, ..context.clone() }, &mut session, "prepare-stop")?;
         session.release(&member).map_err(failure_of)?;
-        return super::maintain::show_holds(context, &session);
+        return show_holds(context, &session);
     }
     let started = Instant::now();
     let mut next_report = Duration::ZERO;
@@ -100,4 +119,12 @@ pub(super) fn find_member(cluster: &crate::spec::model::Cluster, given: &str) ->
             )))
         }
     }
+}
+
+/// Shows the holds in the state, as they are now.
+pub(super) fn show_holds(context: &Context, session: &Session) -> Result<Exit, Failure> {
+    let cluster = &session.cluster.name;
+    let holds = session.stored_holds().map_err(failure_of)?;
+    context.screen.print(|| holds_json(cluster, &holds), |style| holds_text(cluster, &holds, style));
+    Ok(Exit::Success)
 }

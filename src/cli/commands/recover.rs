@@ -2,7 +2,15 @@
 
 use crate::cli::approve::ApprovalRequest;
 use crate::cli::frontend::plan_and_run;
-use crate::cli::prelude::*;
+use clap::Args;
+use crate::cli::args::RunOptions;
+use crate::cli::command::Command;
+use crate::cli::command::Example;
+use crate::cli::command::Invocation;
+use crate::cli::command::Subcommands;
+use crate::cli::command::example;
+use crate::cli::exit::Exit;
+use crate::cli::failure::Failure;
 use crate::units::MemberName;
 
 /// Rebuild a cluster that has lost its quorum from the member with the newest log.

@@ -1,6 +1,7 @@
 //! What may follow at each position of a command line, according to the clap definition.
 
-use clap::{Arg, Command};
+use clap::Arg;
+use clap::Command;
 
 /// A position on the command line, such as after `quorate`, `quorate plan` or `quorate backup list`.
 pub(super) struct Place {

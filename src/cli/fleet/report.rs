@@ -4,14 +4,21 @@ use crate::cli::again;
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
-use crate::cli::screen::{Format, Screen};
+use crate::cli::screen::Format;
+use crate::cli::screen::Screen;
 use crate::drift::sweep::Shards;
 use crate::drift::trouble::Trouble;
 use crate::units::ClusterName;
-use crate::view::fleet::{
-    FleetCommand, FleetProgress, Outcome, Row, cluster_error_json, cluster_heading, fleet_json, fleet_text,
-};
-use crate::view::{json_line, ruled_error_text};
+use crate::view::fleet::FleetCommand;
+use crate::view::fleet::FleetProgress;
+use crate::view::fleet::Outcome;
+use crate::view::fleet::Row;
+use crate::view::fleet::cluster_error_json;
+use crate::view::fleet::cluster_heading;
+use crate::view::fleet::fleet_json;
+use crate::view::fleet::fleet_text;
+use crate::view::json_line;
+use crate::view::ruled_error_text;
 
 /// One cluster's row, and the text that the command would print for that cluster alone, if it is worth reading.
 pub(in crate::cli) struct Report {

@@ -2,22 +2,33 @@
 
 use std::time::Instant;
 
-use super::driver::{Driver, RUNS};
-use super::report::{self, Report};
+use super::driver::Driver;
+use super::driver::RUNS;
+use super::report::Report;
+use super::report::{self};
+use crate::cli::again;
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::frontend::TerminalFrontend;
 use crate::cli::screen::Format;
+use crate::cli::session;
 use crate::cli::signals::Signals;
-use crate::cli::{again, session};
 use crate::drift::status::Role;
 use crate::journal::Ending;
-use crate::plan::fleet::{ClusterPlan, FleetPlan, Wave};
+use crate::plan::fleet::ClusterPlan;
+use crate::plan::fleet::FleetPlan;
+use crate::plan::fleet::Wave;
 use crate::plan::model::Plan;
-use crate::session::fleet::waves::{self, Verdict};
-use crate::session::{CommandRule, Planned, Session};
-use crate::view::fleet::{FleetCommand, Outcome, Row, resume_text};
+use crate::session::CommandRule;
+use crate::session::Planned;
+use crate::session::Session;
+use crate::session::fleet::waves::Verdict;
+use crate::session::fleet::waves::{self};
+use crate::view::fleet::FleetCommand;
+use crate::view::fleet::Outcome;
+use crate::view::fleet::Row;
+use crate::view::fleet::resume_text;
 
 /// Runs the waves, and prints the table with `others`, the clusters that the plan does not change.
 pub(in crate::cli) fn apply(

@@ -1,7 +1,9 @@
 //! What quorate cannot see is neither fine nor broken.
 
 use super::*;
-use crate::facts::inventory::{Dial, DialOutcome, FailureKind};
+use crate::facts::inventory::Dial;
+use crate::facts::inventory::DialOutcome;
+use crate::facts::inventory::FailureKind;
 
 const NAMES: [&str; 3] = ["m1", "m2", "m3"];
 

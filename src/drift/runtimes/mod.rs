@@ -4,7 +4,10 @@ mod process;
 mod static_pod;
 mod systemd;
 
-use crate::drift::prelude::*;
+use crate::drift::Check;
+use crate::drift::Input;
+use crate::facts::survey::SurveyedMember;
+use crate::health::Judged;
 use crate::spec::model::Runtime;
 
 /// The results for one member, in the order in which they are reported.

@@ -2,7 +2,13 @@
 
 use crate::drift::baseline;
 use crate::drift::host::require_usable_baseline;
-use crate::drift::prelude::*;
+use crate::drift::Check;
+use crate::drift::Input;
+use crate::facts::survey::SurveyedMember;
+use crate::health::Judged;
+use crate::health::NotMade;
+use crate::health::Problem;
+use crate::health::one;
 use crate::facts::inventory::CaKeyState;
 use crate::facts::kubeadm::KubeadmPaths;
 use crate::health::member::host;

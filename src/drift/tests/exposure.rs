@@ -2,7 +2,8 @@
 
 use super::scenario;
 use crate::drift::Check;
-use crate::health::exposure::{ApplicableFlaw, Exposure};
+use crate::health::exposure::ApplicableFlaw;
+use crate::health::exposure::Exposure;
 use crate::knowledge::FlawKind;
 use crate::plan::tests::builders::*;
 use crate::spec::model::ExposurePolicy;

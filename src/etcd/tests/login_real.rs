@@ -3,8 +3,16 @@
 
 use std::time::Duration;
 
-use crate::etcd::testing::{RealMember, eventually, release};
-use crate::etcd::{AuthState, Client, Consistency, Denial, Endpoint, EtcdError, Login};
+use crate::etcd::AuthState;
+use crate::etcd::Client;
+use crate::etcd::Consistency;
+use crate::etcd::Denial;
+use crate::etcd::Endpoint;
+use crate::etcd::EtcdError;
+use crate::etcd::Login;
+use crate::etcd::testing::RealMember;
+use crate::etcd::testing::eventually;
+use crate::etcd::testing::release;
 
 /// Runs the release's `etcdctl` with `stdin`.
 fn etcdctl(release: &std::path::Path, port: u16, args: &[&str], stdin: &str) {

@@ -21,8 +21,15 @@ mod strip;
 #[cfg(test)]
 mod tests;
 
-pub use crate::journal::availability::{Answers, Causes, Measured, Strip};
-pub use quiet::{Away, Quiet};
+pub use quiet::Away;
+pub use quiet::Quiet;
+pub use record::Cause;
 pub(crate) use record::Outcome;
-pub use record::{Cause, Record, Stalled};
+pub use record::Record;
+pub use record::Stalled;
 pub use strip::Mark;
+
+pub use crate::journal::availability::Answers;
+pub use crate::journal::availability::Causes;
+pub use crate::journal::availability::Measured;
+pub use crate::journal::availability::Strip;

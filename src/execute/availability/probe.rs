@@ -2,22 +2,40 @@
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant};
+use std::sync::Arc;
+use std::sync::Mutex;
+use std::sync::MutexGuard;
+use std::sync::PoisonError;
+use std::time::Duration;
+use std::time::Instant;
 
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{MissedTickBehavior, interval_at, timeout};
+use tokio::time::MissedTickBehavior;
+use tokio::time::interval_at;
+use tokio::time::timeout;
 
 use crate::etcd::Client;
+use crate::execute::availability::Answers;
+use crate::execute::availability::Cause;
+use crate::execute::availability::Record;
+use crate::execute::availability::Stalled;
 use crate::execute::availability::record::Outcome;
 use crate::execute::availability::strip::LIVE_CELL;
-use crate::execute::availability::{Answers, Cause, Record, Stalled};
-use crate::execute::prelude::*;
+use crate::etcd::EtcdError;
+use crate::execute::event::Event;
+use crate::plan::model::Action;
+use crate::plan::model::Gate;
+use crate::plan::model::Plan;
+use crate::plan::model::StepId;
+use crate::units::Hinted;
+use crate::units::MemberName;
 use crate::execute::world::World;
-use crate::knowledge::{ClientApi, Knowledge};
+use crate::knowledge::ClientApi;
+use crate::knowledge::Knowledge;
 use crate::observe::served_as;
-use crate::spec::model::{Availability, Probe};
+use crate::spec::model::Availability;
+use crate::spec::model::Probe;
 
 /// The key that is read, or written if the spec asks for that. It need not exist.
 pub const KEY: &str = "quorate-availability";

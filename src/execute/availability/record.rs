@@ -4,11 +4,18 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::execute::availability::Answers;
+use crate::execute::availability::Causes;
+use crate::execute::availability::Measured;
+use crate::execute::availability::Strip;
 use crate::execute::availability::histogram::Histogram;
-use crate::execute::availability::strip::{LIVE_CELL, Mark, RecentStrip, RunStrip};
-use crate::execute::availability::{Answers, Causes, Measured, Strip};
+use crate::execute::availability::strip::LIVE_CELL;
+use crate::execute::availability::strip::Mark;
+use crate::execute::availability::strip::RecentStrip;
+use crate::execute::availability::strip::RunStrip;
 use crate::execute::event::MemberStrip;
-use crate::execute::prelude::*;
+use crate::plan::model::StepId;
+use crate::units::MemberName;
 use crate::execute::wait::millis;
 use crate::spec::model::Probe;
 

@@ -4,10 +4,16 @@ use std::time::Duration;
 
 use proptest::prelude::*;
 
+use crate::execute::availability::Answers;
+use crate::execute::availability::Cause;
+use crate::execute::availability::Mark;
+use crate::execute::availability::Quiet;
+use crate::execute::availability::Record;
 use crate::execute::availability::histogram::Histogram;
 use crate::execute::availability::record::Outcome;
-use crate::execute::availability::strip::{MAX_CELLS, RecentStrip, RunStrip};
-use crate::execute::availability::{Answers, Cause, Mark, Quiet, Record};
+use crate::execute::availability::strip::MAX_CELLS;
+use crate::execute::availability::strip::RecentStrip;
+use crate::execute::availability::strip::RunStrip;
 use crate::plan::model::StepId;
 use crate::spec::model::Probe;
 use crate::units::MemberName;

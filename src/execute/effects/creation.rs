@@ -4,16 +4,28 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
+use super::NONE_CAME_UP;
 use crate::execute::clock::Clock;
 use crate::execute::environment::MemberHandle;
-use crate::execute::prelude::*;
-use crate::execute::{member, stale_voters};
+use crate::execute::member;
+use crate::execute::ExecuteError;
+use crate::execute::effects::Performed;
+use crate::execute::effects::Performer;
+use crate::execute::effects::done;
+use crate::execute::observer::Observer;
+use crate::journal::Detail;
+use crate::journal::EffectResult;
+use crate::plan::model::Action;
+use crate::plan::model::Step;
+use crate::units::MemberName;
+use crate::execute::stale_voters;
 use crate::journal::FailureCause;
 use crate::plan::model::CreateAction;
-use crate::runtime::{Room, StartOutcome, StopOutcome, Templates};
+use crate::runtime::Room;
+use crate::runtime::StartOutcome;
+use crate::runtime::StopOutcome;
+use crate::runtime::Templates;
 use crate::units::one_line;
-
-use super::NONE_CAME_UP;
 
 /// How long newly created members are watched before the gates take over.
 const CREATED_START_WATCH: Duration = Duration::from_millis(300);

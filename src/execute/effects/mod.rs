@@ -11,22 +11,48 @@ use futures_util::future::join_all;
 use tokio::sync::Mutex;
 
 use crate::execute::clock::TaskHandle;
+use crate::execute::compare;
+use crate::execute::data_swap;
+use crate::execute::defrag;
+use crate::execute::downgrade;
 use crate::execute::engine::can_roll_back;
 use crate::execute::environment::Turn;
+use crate::execute::first_write;
 use crate::execute::log_watch::LogWatch;
 use crate::execute::logs::Logs;
+use crate::execute::member;
 use crate::execute::membership::peer_urls;
 use crate::execute::membership::readd::Readd;
-use crate::execute::prelude::*;
+use crate::execute::ExecuteError;
+use crate::execute::environment::Environment;
+use crate::execute::event::Event;
+use crate::execute::observer::Observer;
+use crate::journal::Detail;
+use crate::journal::EffectResult;
+use crate::plan::model::Action;
+use crate::plan::model::MemberAction;
+use crate::plan::model::Plan;
+use crate::plan::model::Step;
+use crate::plan::model::StepId;
+use crate::units::Bytes;
+use crate::units::Hinted;
+use crate::units::MemberName;
+use crate::units::Version;
+use crate::execute::raft_snapshots;
+use crate::execute::restore;
 use crate::execute::rollback::roll_back;
+use crate::execute::rollback_point;
+use crate::execute::settings;
+use crate::execute::take_backup;
+use crate::execute::v2_keys;
 use crate::execute::wait::millis;
-use crate::execute::{
-    compare, data_swap, defrag, downgrade, first_write, member, raft_snapshots, restore, rollback_point, settings,
-    take_backup, v2_keys,
-};
 use crate::journal::Effect;
-use crate::plan::model::{HandOver, Operation};
-use crate::runtime::{FLUSH_DEADLINE, PreflightOutcome, PreparedSwap, RollbackPoint};
+use crate::plan::model::HandOver;
+use crate::plan::model::Operation;
+use crate::runtime::FLUSH_DEADLINE;
+use crate::runtime::PreflightOutcome;
+use crate::runtime::PreparedSwap;
+use crate::runtime::RollbackPoint;
 use crate::state::stamp_of;
 use crate::units::one_line;
 

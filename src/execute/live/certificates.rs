@@ -6,15 +6,29 @@ use time::OffsetDateTime;
 use tonic::async_trait;
 
 use super::issuing::Issued;
-use crate::etcd::{Handshake, TlsAccess, handshake};
+use crate::etcd::Handshake;
+use crate::etcd::TlsAccess;
+use crate::etcd::handshake;
 use crate::execute::ExecuteError;
 use crate::execute::environment::Certificates;
-use crate::execute::world::{MemberWorld, World};
-use crate::facts::tls_files::{Purpose, Side, TLS_OPTIONS};
+use crate::execute::world::MemberWorld;
+use crate::execute::world::World;
+use crate::facts::tls_files::Purpose;
+use crate::facts::tls_files::Side;
+use crate::facts::tls_files::TLS_OPTIONS;
 use crate::observe::tls_files;
-use crate::pki::{Authority, Certificate, to_pem};
-use crate::plan::model::{CertificateAction, CertificateChange, CertificateFile, Certification, CreateAction};
-use crate::runtime::{PemTarget, read_certificates, write_certificates, write_key};
+use crate::pki::Authority;
+use crate::pki::Certificate;
+use crate::pki::to_pem;
+use crate::plan::model::CertificateAction;
+use crate::plan::model::CertificateChange;
+use crate::plan::model::CertificateFile;
+use crate::plan::model::Certification;
+use crate::plan::model::CreateAction;
+use crate::runtime::PemTarget;
+use crate::runtime::read_certificates;
+use crate::runtime::write_certificates;
+use crate::runtime::write_key;
 use crate::units::MemberName;
 
 /// How often a port that does not complete a handshake is tried, and the pause between the attempts.

@@ -4,11 +4,13 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::execute::prelude::*;
+use crate::units::MemberName;
 use crate::execute::world::World;
-use crate::facts::inventory::{Dial, EtcdFacts};
+use crate::facts::inventory::Dial;
+use crate::facts::inventory::EtcdFacts;
 use crate::health::links::are_disconnected;
-use crate::observe::links::{self, Peer};
+use crate::observe::links::Peer;
+use crate::observe::links::{self};
 use crate::state::new_id;
 
 /// A dial gives up after two seconds.

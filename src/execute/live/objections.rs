@@ -2,7 +2,11 @@
 
 use super::hooks::is_edited;
 use crate::execute::environment::TurnMoment;
-use crate::execute::prelude::*;
+use crate::execute::ExecuteError;
+use crate::plan::model::Action;
+use crate::plan::model::Plan;
+use crate::plan::model::Step;
+use crate::units::MemberName;
 use crate::execute::world::World;
 use crate::facts::inventory::HostFacts;
 use crate::runtime::activity;

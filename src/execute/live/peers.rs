@@ -2,12 +2,19 @@
 
 use std::sync::Arc;
 
-use crate::etcd::{Client, Dialer, Endpoint, TlsAccess};
-use crate::execute::prelude::*;
-use crate::execute::world::{MemberWorld, World};
+use crate::etcd::Client;
+use crate::etcd::Dialer;
+use crate::etcd::Endpoint;
+use crate::etcd::TlsAccess;
+use crate::execute::ExecuteError;
+use crate::units::MemberName;
+use crate::execute::world::MemberWorld;
+use crate::execute::world::World;
 use crate::facts::urls::host_of;
 use crate::facts::urls::scheme_and_port;
-use crate::runtime::{layout, read_certificates, read_key};
+use crate::runtime::layout;
+use crate::runtime::read_certificates;
+use crate::runtime::read_key;
 use crate::units::absolute;
 
 /// Succeeds without a request if the URL has no TCP port, or the member has no CA to verify it with. Without forwarding, no

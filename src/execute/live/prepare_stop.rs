@@ -1,14 +1,22 @@
 //! Prepares a member for a stop that is no step of a run of its own cluster.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
+use std::time::Instant;
 
 use super::environment;
 use crate::execute::gates::judge;
 use crate::execute::member::transfer_leadership;
-use crate::execute::prelude::*;
-use crate::execute::stale_voters::{self, Cleared, NotCleared};
+use crate::execute::ExecuteError;
+use crate::execute::observer::Observer;
+use crate::plan::model::Gate;
+use crate::plan::model::StepId;
+use crate::units::MemberName;
+use crate::execute::stale_voters::Cleared;
+use crate::execute::stale_voters::NotCleared;
+use crate::execute::stale_voters::{self};
 use crate::execute::world::World;
-use crate::plan::model::{HandOver, StopConditions};
+use crate::plan::model::HandOver;
+use crate::plan::model::StopConditions;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 

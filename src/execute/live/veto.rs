@@ -1,10 +1,14 @@
 //! Runs the `before_job` hooks, which may keep a job from starting.
 
-use super::hooks::{describe_failure, launch};
-use crate::execute::environment::{Events, Turn};
-use crate::execute::prelude::*;
+use super::hooks::describe_failure;
+use super::hooks::launch;
+use crate::execute::environment::Events;
+use crate::execute::environment::Turn;
+use crate::execute::ExecuteError;
+use crate::plan::model::Plan;
 use crate::execute::world::World;
-use crate::plan::hooks::{self, Veto};
+use crate::plan::hooks::Veto;
+use crate::plan::hooks::{self};
 use crate::runtime::hook::HookOutcome;
 
 /// The status with which a hook says "not now". Any other failure means that the hook is broken.

@@ -4,15 +4,32 @@ use std::time::Duration;
 
 use futures_util::future::join;
 
-use super::{POLL_INTERVAL, Task, blocked_by};
+use super::POLL_INTERVAL;
+use super::Task;
+use super::blocked_by;
 use crate::etcd::MemberRequest;
-use crate::execute::member::{describe_death, with_fatal_message};
+use crate::execute::member::describe_death;
+use crate::execute::member::with_fatal_message;
 use crate::execute::nudge;
-use crate::execute::prelude::*;
+use crate::execute::ExecuteError;
+use crate::execute::effects::Performed;
+use crate::execute::effects::done;
+use crate::execute::event::Event;
+use crate::execute::gates::GateObservation;
+use crate::execute::observer::Observer;
+use crate::journal::Detail;
+use crate::journal::EffectResult;
+use crate::plan::model::Gate;
 use crate::facts::inventory::ListedMember;
 use crate::knowledge::peer_error;
 use crate::plan::model::Joining;
-use crate::runtime::{Digest, LogCursor, MemberNow, RuntimeError, StartOutcome, Trial, TrialOutcome};
+use crate::runtime::Digest;
+use crate::runtime::LogCursor;
+use crate::runtime::MemberNow;
+use crate::runtime::RuntimeError;
+use crate::runtime::StartOutcome;
+use crate::runtime::Trial;
+use crate::runtime::TrialOutcome;
 
 /// The number of log lines that are shown if a start fails.
 const LOG_LINES: u32 = 20;

@@ -1,12 +1,27 @@
 //! Changes a member's peer URLs in the member list, and checks that the others reach it there.
 
-use super::{POLL_INTERVAL, Task};
+use super::POLL_INTERVAL;
+use super::Task;
 use crate::diff::url_list::are_same;
 use crate::etcd::MemberRequest;
-use crate::execute::prelude::*;
+use crate::execute::ExecuteError;
+use crate::execute::effects::Performed;
+use crate::execute::effects::Performer;
+use crate::execute::effects::done;
+use crate::execute::observer::Observer;
+use crate::journal::Detail;
+use crate::plan::model::Action;
+use crate::plan::model::Gate;
+use crate::plan::model::MemberAction;
+use crate::plan::model::Step;
+use crate::plan::model::StepId;
+use crate::units::MemberId;
+use crate::units::MemberName;
 use crate::facts::inventory::ListedMember;
-use crate::plan::model::{Operation, PeerUrlChange};
-use crate::runtime::{Digest, MemberNow};
+use crate::plan::model::Operation;
+use crate::plan::model::PeerUrlChange;
+use crate::runtime::Digest;
+use crate::runtime::MemberNow;
 
 fn task<'t, 'w>(
     performer: &'t Performer<'w>,

@@ -7,14 +7,31 @@
 
 use std::time::Duration;
 
+use super::Task;
+use super::blocked_by;
 use super::join::find;
-use super::{Task, blocked_by};
-use crate::execute::prelude::*;
+use crate::execute::ExecuteError;
+use crate::execute::effects::Performed;
+use crate::execute::effects::Performer;
+use crate::execute::effects::done;
+use crate::execute::effects::skipped;
+use crate::execute::gates::GateObservation;
+use crate::execute::observer::Observer;
+use crate::journal::Detail;
+use crate::journal::EffectResult;
+use crate::plan::model::Action;
+use crate::plan::model::MemberAction;
+use crate::plan::model::Step;
+use crate::units::MemberName;
 use crate::execute::rollback::restore_binary;
 use crate::facts::inventory::ListedMember;
-use crate::knowledge::{self, Flag, Knowledge};
-use crate::plan::model::{MemberReplacement, Replacement};
-use crate::runtime::{DataPaths, DataState};
+use crate::knowledge::Flag;
+use crate::knowledge::Knowledge;
+use crate::knowledge::{self};
+use crate::plan::model::MemberReplacement;
+use crate::plan::model::Replacement;
+use crate::runtime::DataPaths;
+use crate::runtime::DataState;
 
 const PEER_URLS: &str = "initial-advertise-peer-urls";
 

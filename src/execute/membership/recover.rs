@@ -1,15 +1,34 @@
 //! Turns the survivor of a lost quorum into a cluster of one. Until it has served as one, a failure returns every member to where
 //! it was.
 
-use super::{POLL_INTERVAL, Task};
+use super::POLL_INTERVAL;
+use super::Task;
 use crate::etcd::MemberRequest;
-use crate::execute::member::{copy_timeout, describe_death};
-use crate::execute::prelude::*;
+use crate::execute::member::copy_timeout;
+use crate::execute::member::describe_death;
+use crate::execute::ExecuteError;
+use crate::execute::effects::Performed;
+use crate::execute::effects::done;
+use crate::execute::effects::skipped;
+use crate::execute::event::Event;
+use crate::execute::observer::Observer;
+use crate::journal::Detail;
+use crate::journal::EffectResult;
+use crate::units::Bytes;
+use crate::units::MemberId;
+use crate::units::MemberName;
 use crate::execute::stale_voters;
-use crate::facts::inventory::{Alarm, EtcdFacts};
+use crate::facts::inventory::Alarm;
+use crate::facts::inventory::EtcdFacts;
 use crate::journal::FailureCause;
-use crate::plan::model::{MembershipChange, Suspension};
-use crate::runtime::{Aside, CopyRequest, DataPaths, RuntimeError, START_WATCH, StartOutcome};
+use crate::plan::model::MembershipChange;
+use crate::plan::model::Suspension;
+use crate::runtime::Aside;
+use crate::runtime::CopyRequest;
+use crate::runtime::DataPaths;
+use crate::runtime::RuntimeError;
+use crate::runtime::START_WATCH;
+use crate::runtime::StartOutcome;
 use crate::spec::listed;
 
 /// How a forced start ended.

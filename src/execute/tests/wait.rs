@@ -3,9 +3,14 @@
 use std::time::Duration;
 
 use crate::execute::gates::Judgement;
-use crate::execute::wait::{Verdict, Wait};
+use crate::execute::wait::Verdict;
+use crate::execute::wait::Wait;
 use crate::plan::model::Gate;
-use crate::units::{MemberName, RaftTerm, Sha256, Span, Version};
+use crate::units::MemberName;
+use crate::units::RaftTerm;
+use crate::units::Sha256;
+use crate::units::Span;
+use crate::units::Version;
 
 const START: usize = 0;
 const HEALTHY: usize = 1;

@@ -1,13 +1,23 @@
 //! What was observed of a host: its disks, units and processes.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
-use super::{BinaryFacts, CertificateFacts, DataDirFacts, LaunchFacts, MemberFacts, PodFacts, Vitals};
+use super::BinaryFacts;
+use super::CertificateFacts;
+use super::DataDirFacts;
+use super::LaunchFacts;
+use super::MemberFacts;
+use super::PodFacts;
+use super::Vitals;
 use crate::facts::settings::KeptSettings;
 use crate::knowledge::Crash;
-use crate::units::{Bytes, Sha256, Version};
+use crate::units::Bytes;
+use crate::units::Sha256;
+use crate::units::Version;
 
 /// The device number of a file system. Paths with the same number on one host share its space.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -1,6 +1,7 @@
 //! How Docker or podman starts a member.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
 use super::Engine;
 use crate::facts::settings::SettingsFile;

@@ -2,11 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
-use super::{ContainerFacts, DataDirFacts, Device};
+use super::ContainerFacts;
+use super::DataDirFacts;
+use super::Device;
 use crate::facts::settings::SettingsFile;
-use crate::units::{Bytes, MemberName, Sha256, Version};
+use crate::units::Bytes;
+use crate::units::MemberName;
+use crate::units::Sha256;
+use crate::units::Version;
 
 /// The declared member on its host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -4,7 +4,8 @@ use std::fmt;
 
 use crate::knowledge::Stall;
 use crate::pki::Certificate;
-use crate::units::{Bytes, MemberName};
+use crate::units::Bytes;
+use crate::units::MemberName;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Vitals {

@@ -1,10 +1,19 @@
 //! Compares the cluster's position with the recorded one, and brings the record up to date.
 
-use super::{Case, Need, Reading, Rewind};
-use crate::facts::identity::{
-    DataDoubt, DataVerdict, IdentityRecord, KeySample, KnownMember, Likeness, Loss, Position,
-};
-use crate::facts::inventory::{EtcdFacts, ListedMember};
+use super::Case;
+use super::Need;
+use super::Reading;
+use super::Rewind;
+use crate::facts::identity::DataDoubt;
+use crate::facts::identity::DataVerdict;
+use crate::facts::identity::IdentityRecord;
+use crate::facts::identity::KeySample;
+use crate::facts::identity::KnownMember;
+use crate::facts::identity::Likeness;
+use crate::facts::identity::Loss;
+use crate::facts::identity::Position;
+use crate::facts::inventory::EtcdFacts;
+use crate::facts::inventory::ListedMember;
 use crate::health::member_list::newest;
 use crate::units::Bytes;
 

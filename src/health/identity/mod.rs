@@ -13,15 +13,22 @@ mod sighting;
 #[cfg(test)]
 pub(crate) mod tests;
 
-use crate::facts::identity::{
-    Conflict, DataVerdict, Identification, IdentityRecord, IdentityVerdict, KeySample, KnownBackup,
-};
+pub(crate) use known::accepted_record;
+use sighting::Sighting;
+
+use crate::facts::identity::Conflict;
+use crate::facts::identity::DataVerdict;
+use crate::facts::identity::Identification;
+use crate::facts::identity::IdentityRecord;
+use crate::facts::identity::IdentityVerdict;
+use crate::facts::identity::KeySample;
+use crate::facts::identity::KnownBackup;
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
 use crate::spec::model::Cluster;
-use crate::units::{Advised, Revision, Timestamp};
-pub(crate) use known::accepted_record;
-use sighting::Sighting;
+use crate::units::Advised;
+use crate::units::Revision;
+use crate::units::Timestamp;
 
 /// What is known besides the observation.
 #[derive(Debug, Clone, Default)]

@@ -1,7 +1,15 @@
 //! Inventories and variable files in YAML, and the JSON that `ansible-inventory --list` prints.
 
-use super::{AnsibleInventory, EXPORT_HINT, InventoryError, Variable, Variables};
-use crate::yaml::{self, Node, NodeKind, Scalar, Tag};
+use super::AnsibleInventory;
+use super::EXPORT_HINT;
+use super::InventoryError;
+use super::Variable;
+use super::Variables;
+use crate::yaml::Node;
+use crate::yaml::NodeKind;
+use crate::yaml::Scalar;
+use crate::yaml::Tag;
+use crate::yaml::{self};
 
 impl From<yaml::Error> for InventoryError {
     fn from(error: yaml::Error) -> Self {

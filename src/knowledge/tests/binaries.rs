@@ -1,10 +1,13 @@
 //! Checks the options of each version against the flag parser of the real etcd binary.
 
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::path::Path;
+use std::path::PathBuf;
+use std::process::Command;
+use std::process::Stdio;
 
-use super::super::{FlagKind, FlagState};
+use super::super::FlagKind;
+use super::super::FlagState;
 use super::knowledge;
 use crate::etcd::testing;
 

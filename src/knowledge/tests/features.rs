@@ -2,14 +2,18 @@
 
 use std::time::Duration;
 
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::io::AsyncReadExt as _;
+use tokio::io::AsyncWriteExt as _;
 use tokio::net::TcpStream;
 
 use super::super::Feature;
-use super::{knowledge, version};
+use super::knowledge;
+use super::version;
 use crate::etcd::EtcdError;
-use crate::etcd::testing::{RealMember, release};
-use crate::units::{MemberId, Revision};
+use crate::etcd::testing::RealMember;
+use crate::etcd::testing::release;
+use crate::units::MemberId;
+use crate::units::Revision;
 
 /// The timeout for one request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);

@@ -2,12 +2,24 @@
 
 use std::time::Duration;
 
-use super::super::{
-    Check, ClientApi, Cure, Feature, HazardKind, KeySpace, MixedRollback, OldBinary, ReleaseStatus, RestoreMeans,
-    RollbackMethod, SourceKind, Support,
-};
-use super::{knowledge, version};
-use crate::units::{Bytes, Minor, Span};
+use super::super::Check;
+use super::super::ClientApi;
+use super::super::Cure;
+use super::super::Feature;
+use super::super::HazardKind;
+use super::super::KeySpace;
+use super::super::MixedRollback;
+use super::super::OldBinary;
+use super::super::ReleaseStatus;
+use super::super::RestoreMeans;
+use super::super::RollbackMethod;
+use super::super::SourceKind;
+use super::super::Support;
+use super::knowledge;
+use super::version;
+use crate::units::Bytes;
+use crate::units::Minor;
+use crate::units::Span;
 
 #[test]
 fn leads_from_2_0_to_3_8_without_a_gap() {
@@ -126,7 +138,8 @@ fn an_entry_is_written_only_where_every_version_in_the_cluster_applies_it() {
     let apply = |feature, server: &str, cluster: Option<&str>| {
         knowledge.all_apply(feature, &version(server), cluster.map(version).as_ref())
     };
-    use Feature::{AppliesAlarmEntries as Alarm, AppliesV2Entries as V2};
+    use Feature::AppliesAlarmEntries as Alarm;
+    use Feature::AppliesV2Entries as V2;
     for (server, cluster) in
         [("2.0.13", None), ("2.1.3", Some("2.1.0")), ("3.4.45", Some("3.4.0")), ("3.5.33", Some("3.4.0"))]
     {

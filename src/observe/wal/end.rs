@@ -4,12 +4,21 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 
-use super::format::{EndScan, Progress};
-use super::{BLOCK_SIZE, MAX_BLOCKS_PER_READ, MAX_RECORD_SIZE, files_from, list, read_blocks};
+use super::BLOCK_SIZE;
+use super::MAX_BLOCKS_PER_READ;
+use super::MAX_RECORD_SIZE;
+use super::files_from;
+use super::format::EndScan;
+use super::format::Progress;
+use super::list;
+use super::read_blocks;
+use crate::facts::inventory::DataDirFacts;
+use crate::facts::inventory::Inventory;
 use crate::facts::inventory::Unobserved;
-use crate::facts::inventory::{DataDirFacts, Inventory};
 use crate::facts::log_end::LogEnd;
-use crate::observe::prelude::*;
+use crate::host::Host;
+use crate::units::MemberName;
+use crate::units::RaftIndex;
 
 /// etcd starts a new file after 64 MB, and the last batch of entries may exceed that.
 const MAX_BLOCKS: u64 = 4096;

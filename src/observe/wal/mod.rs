@@ -10,12 +10,17 @@ use std::collections::BTreeMap;
 use futures_util::future::join_all;
 
 pub(crate) use self::end::log_ends;
-use self::format::{Progress, Scan};
+use self::format::Progress;
+use self::format::Scan;
+use crate::facts::inventory::Observed;
 use crate::facts::inventory::Unobserved;
-use crate::facts::inventory::{Observed, V2Entries};
-use crate::host::{Command, Host};
+use crate::facts::inventory::V2Entries;
+use crate::host::Command;
+use crate::host::Host;
 use crate::observe::observation::Observation;
-use crate::units::{Bytes, MemberName, RaftIndex};
+use crate::units::Bytes;
+use crate::units::MemberName;
+use crate::units::RaftIndex;
 
 /// A plan must be quick, so it reads less than a run does. Its estimate then assumes that the log needs clearing.
 const MAX_READ_FOR_PLAN: Bytes = Bytes::mebi(64);

@@ -2,20 +2,45 @@
 
 use std::borrow::Cow;
 
-use super::{ApplyRequest, Stage};
+use super::ApplyRequest;
+use super::Stage;
+use crate::diff::Aspect;
+use crate::diff::Diff;
 use crate::diff::address::can_change_urls;
 use crate::diff::certificates::Observed;
-use crate::diff::{Aspect, Diff, tls};
+use crate::diff::tls;
 use crate::facts::auth::AuthFacts;
 use crate::facts::inventory;
+use crate::plan::auth;
+use crate::plan::certificates;
 use crate::plan::checks::runtimes::check_untried_starts;
+use crate::plan::external;
+use crate::plan::hooks;
+use crate::plan::maintenance;
+use crate::plan::membership;
 use crate::plan::model::StageSubject;
-use crate::plan::needs::{FOR_BACKUP, Gathered, NoPlan, Outcome};
-use crate::plan::prelude::*;
-use crate::plan::rollback::{self, RollbackMethod, RollbackRequest};
-use crate::plan::{
-    auth, certificates, external, hooks, maintenance, membership, projection, stopped, tools, urls, versions,
-};
+use crate::plan::needs::FOR_BACKUP;
+use crate::plan::needs::Gathered;
+use crate::plan::needs::NoPlan;
+use crate::plan::needs::Outcome;
+use crate::facts::inventory::Inventory;
+use crate::facts::survey::Survey;
+use crate::plan::draft::Projected;
+use crate::plan::input::Input;
+use crate::plan::model::Action;
+use crate::plan::model::Plan;
+use crate::plan::model::Refusal;
+use crate::plan::model::Step;
+use crate::plan::rules::PlanRule;
+use crate::units::MemberName;
+use crate::plan::projection;
+use crate::plan::rollback::RollbackMethod;
+use crate::plan::rollback::RollbackRequest;
+use crate::plan::rollback::{self};
+use crate::plan::stopped;
+use crate::plan::tools;
+use crate::plan::urls;
+use crate::plan::versions;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ChangeKind {

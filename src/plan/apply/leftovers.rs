@@ -1,9 +1,17 @@
 //! Reports the differences that a plan leaves, so that it never passes for complete.
 
 use super::End;
-use crate::diff::{self, Aspect, Diff, Difference};
+use crate::diff::Aspect;
+use crate::diff::Diff;
+use crate::diff::Difference;
+use crate::diff::{self};
 use crate::plan::model::StageSubject;
-use crate::plan::prelude::*;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::model::Plan;
+use crate::plan::model::Refusal;
+use crate::plan::rules::PlanRule;
 use crate::plan::rules;
 
 fn rule(aspect: Aspect) -> PlanRule {

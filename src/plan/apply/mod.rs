@@ -7,17 +7,38 @@ mod past;
 
 use std::borrow::Cow;
 
-use kinds::{ChangeKind, Facts, Next, Planned, Planner};
-pub(crate) use past::{FormerName, Past};
+use kinds::ChangeKind;
+use kinds::Facts;
+use kinds::Next;
+use kinds::Planned;
+use kinds::Planner;
+pub(crate) use past::FormerName;
+pub(crate) use past::Past;
 
 use crate::diff::Diff;
 use crate::diff::certificates::Observed;
+use crate::plan::certificates;
 use crate::plan::checks::min_members;
-use crate::plan::membership::{History, Replacements};
-use crate::plan::model::{Note, StageSubject};
-use crate::plan::needs::{Gathered, Lookup, Need, NoPlan, Outcome};
-use crate::plan::prelude::*;
-use crate::plan::{certificates, stages, urls, versions};
+use crate::plan::membership::History;
+use crate::plan::membership::Replacements;
+use crate::plan::model::Note;
+use crate::plan::model::StageSubject;
+use crate::plan::needs::Gathered;
+use crate::plan::needs::Lookup;
+use crate::plan::needs::Need;
+use crate::plan::needs::NoPlan;
+use crate::plan::needs::Outcome;
+use crate::plan::draft::Projected;
+use crate::plan::input::Input;
+use crate::plan::model::Plan;
+use crate::plan::model::Refusal;
+use crate::plan::model::Step;
+use crate::plan::rules::PlanRule;
+use crate::units::MemberName;
+use crate::units::Minor;
+use crate::plan::stages;
+use crate::plan::urls;
+use crate::plan::versions;
 
 /// Every kind of change fits twice. All the legs of an upgrade count as one.
 const MAX_STAGES: usize = 20;

@@ -4,7 +4,11 @@ use crate::plan::destroy::Begun;
 use crate::plan::identity;
 use crate::plan::model::Note;
 use crate::plan::needs::Outcome;
-use crate::plan::prelude::*;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::model::Plan;
+use crate::plan::rules::PlanRule;
 use crate::units::ClusterName;
 
 /// What the state has about an earlier life of the cluster.

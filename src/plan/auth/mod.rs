@@ -3,16 +3,41 @@
 #[cfg(test)]
 mod tests;
 
-use crate::diff::{auth as diff, tls};
+use crate::diff::auth as diff;
+use crate::diff::tls;
 use crate::facts::auth::AuthFacts;
 use crate::health::NotMade;
-use crate::plan::checks::{disk_space, gateway, health};
+use crate::plan::checks::disk_space;
+use crate::plan::checks::gateway;
+use crate::plan::checks::health;
 use crate::plan::maintenance::wanted_releases;
-use crate::plan::model::{AuthAction, AuthChange};
-use crate::plan::needs::{FOR_BACKUP, Gathered, Outcome, needs};
-use crate::plan::prelude::*;
+use crate::plan::model::AuthAction;
+use crate::plan::model::AuthChange;
+use crate::plan::needs::FOR_BACKUP;
+use crate::plan::needs::Gathered;
+use crate::plan::needs::Outcome;
+use crate::plan::needs::needs;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::plan::draft::Draft;
+use crate::plan::draft::Projected;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::model::Action;
+use crate::plan::model::Gate;
+use crate::plan::model::Kind;
+use crate::plan::model::Refusal;
+use crate::plan::model::Step;
+use crate::plan::model::Undo;
+use crate::plan::rules::PlanRule;
+use crate::spec::model::Cluster;
+use crate::units::MemberName;
+use crate::units::Minor;
+use crate::units::Version;
 use crate::plan::steps::backup;
-use crate::spec::auth::{Auth, ROOT};
+use crate::spec::auth::Auth;
+use crate::spec::auth::ROOT;
 
 /// Whether users can be without a password, which the user root may need.
 pub(crate) fn is_supported(version: &Version) -> bool {

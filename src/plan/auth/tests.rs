@@ -1,10 +1,14 @@
 use std::collections::BTreeSet;
 
-use super::{check, diff};
-use crate::facts::auth::{Accounts, AuthFacts};
+use super::check;
+use super::diff;
+use crate::facts::auth::Accounts;
+use crate::facts::auth::AuthFacts;
 use crate::plan::findings::Findings;
 use crate::spec::model::Cluster;
-use crate::units::{Access, KeyRange, Permission};
+use crate::units::Access;
+use crate::units::KeyRange;
+use crate::units::Permission;
 
 fn cluster(body: &str) -> Cluster {
     let dir = tempfile::tempdir().unwrap();

@@ -1,7 +1,16 @@
 //! Checks that a backup can be taken, has all the data, and can be verified.
 
 use crate::knowledge::KeySpace;
-use crate::plan::prelude::*;
+use crate::facts::inventory::EtcdFacts;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::knowledge::Knowledge;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::rules::PlanRule;
+use crate::plan::transition::Transition;
+use crate::spec::model::Cluster;
 use crate::plan::preparation::backup;
 use crate::plan::releases::why_missing;
 use crate::spec::model::Verify;

@@ -4,10 +4,20 @@
 use std::collections::BTreeMap;
 
 use crate::facts::urls::host_of;
-use crate::knowledge::{ConfigRuleKind, Effect, FlagState, Replacement};
-use crate::plan::prelude::*;
+use crate::knowledge::ConfigRuleKind;
+use crate::knowledge::Effect;
+use crate::knowledge::FlagState;
+use crate::knowledge::Replacement;
+use crate::knowledge::Knowledge;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::rules::PlanRule;
+use crate::units::Span;
+use crate::units::Version;
 use crate::plan::rules::RuleName;
-use crate::settings::{FEATURE_GATES, gates, older_form};
+use crate::settings::FEATURE_GATES;
+use crate::settings::gates;
+use crate::settings::older_form;
 use crate::spec::Takes;
 
 /// A declared option that would keep a version from starting.

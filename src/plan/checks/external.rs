@@ -1,6 +1,11 @@
 //! Refuses whatever would stop a member that another tool runs, or change its host.
 
-use crate::plan::prelude::*;
+use crate::facts::survey::SurveyedMember;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::model::Refusal;
+use crate::plan::rules::PlanRule;
+use crate::spec::model::Cluster;
 
 pub const HINT: &str = "do that with the tool that runs the cluster";
 

@@ -1,11 +1,26 @@
 //! Refuses unless the cluster is healthy enough to change. The checks themselves are those of [`crate::health`]. This module
 //! says why a plan needs each, and defers those that pass once the plan has started the stopped members.
 
-use crate::health::{self, capacity, links, member, raft_voters, replication, traces};
+use crate::health::capacity;
+use crate::health::links;
+use crate::health::member;
+use crate::health::raft_voters;
+use crate::health::replication;
+use crate::health::traces;
+use crate::health::{self};
 use crate::plan::checks::external;
-use crate::plan::checks::{member_list, own_data};
+use crate::plan::checks::member_list;
+use crate::plan::checks::own_data;
 use crate::plan::findings::names_with_verb;
-use crate::plan::prelude::*;
+use crate::facts::survey::MemberState;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::knowledge::Knowledge;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::rules::PlanRule;
+use crate::spec::model::Cluster;
+use crate::units::MemberName;
 
 /// The hint for a cluster without quorum.
 const RECOVER_HINT: &str = "If a majority of the members is lost, run `quorate recover`";
@@ -61,8 +76,12 @@ fn check_raft_voters(survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut 
 
 /// Adds the hint to the refusals that a lost quorum causes, if too few members have their data to restore it.
 fn suggest_recovery(survey: &Survey<'_>, findings: &mut Findings) {
+    use PlanRule::HostReachable;
+    use PlanRule::MemberFound;
+    use PlanRule::MemberHasData;
+    use PlanRule::OneLeader;
+
     use crate::facts::inventory::FailureKind;
-    use PlanRule::{HostReachable, MemberFound, MemberHasData, OneLeader};
     let has_data = |member: &&SurveyedMember<'_>| member.facts().is_some_and(|facts| facts.data_dir.has_member);
     let with_data = survey.members.iter().filter(has_data).count();
     let is_hidden = |member: &SurveyedMember<'_>| member.view.failure.kind == FailureKind::HostDenied;

@@ -3,7 +3,10 @@
 use std::collections::BTreeSet;
 
 use crate::health::member_list;
-use crate::plan::prelude::*;
+use crate::facts::survey::MemberState;
+use crate::facts::survey::Survey;
+use crate::plan::findings::Findings;
+use crate::plan::rules::PlanRule;
 
 pub fn check(survey: &Survey<'_>, findings: &mut Findings) {
     let expected = "all members must report the same member list";

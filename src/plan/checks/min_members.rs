@@ -1,6 +1,10 @@
 //! Guards against a generated member list that has come back incomplete.
 
-use crate::plan::prelude::*;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::model::Refusal;
+use crate::plan::rules::PlanRule;
+use crate::spec::model::Cluster;
 
 /// `apply`, `restore` and `recover` all end with the declared members.
 pub(crate) fn check(cluster: &Cluster) -> Result<(), Vec<Refusal>> {

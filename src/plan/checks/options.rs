@@ -4,17 +4,39 @@ use std::borrow::Cow;
 use std::collections::BTreeSet;
 
 use crate::diff::obsolete::newer_form;
-use crate::facts::inventory::{OptionFact, OptionSource};
+use crate::facts::inventory::OptionFact;
+use crate::facts::inventory::OptionSource;
 use crate::facts::peer_identity;
-use crate::knowledge::{ConfigRule, ConfigRuleKind, Effect, FlagState, LooksAt, Replacement, YamlType};
+use crate::knowledge::ConfigRule;
+use crate::knowledge::ConfigRuleKind;
+use crate::knowledge::Effect;
+use crate::knowledge::FlagState;
+use crate::knowledge::LooksAt;
+use crate::knowledge::Replacement;
+use crate::knowledge::YamlType;
 use crate::plan::checks::config_keys;
 use crate::plan::checks::declared::wrong_values;
 use crate::plan::findings::names_with_verb;
-use crate::plan::prelude::*;
+use crate::facts::inventory::MemberFacts;
+use crate::facts::survey::SurveyedMember;
+use crate::knowledge::Knowledge;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::rules::PlanRule;
+use crate::plan::transition;
+use crate::plan::transition::Transition;
+use crate::spec::model::Cluster;
+use crate::spec::model::SettingsPolicy;
+use crate::units::Version;
 use crate::plan::preparation::settings;
 use crate::plan::preparation::settings::option_turned_off;
 use crate::plan::rules::FactRule;
-use crate::settings::{FEATURE_GATES, Rewrite, UnrewritableOption, gates, line_to_write, older_form};
+use crate::settings::FEATURE_GATES;
+use crate::settings::Rewrite;
+use crate::settings::UnrewritableOption;
+use crate::settings::gates;
+use crate::settings::line_to_write;
+use crate::settings::older_form;
 
 /// Checks the members that have not been changed yet.
 pub fn check(

@@ -2,9 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::facts::inventory::{OwningPackage, PackageManager};
+use crate::facts::inventory::OwningPackage;
+use crate::facts::inventory::PackageManager;
 use crate::plan::findings::names_with_verb;
-use crate::plan::prelude::*;
+use crate::facts::survey::SurveyedMember;
+use crate::plan::findings::Findings;
+use crate::plan::rules::PlanRule;
+use crate::units::MemberName;
 
 /// Warns once for each package that owns a binary of `members`, whose binaries are about to be replaced.
 pub fn warn_package_owned<'s, 'a: 's>(members: impl Iterator<Item = &'s SurveyedMember<'a>>, findings: &mut Findings) {

@@ -2,7 +2,12 @@
 //! behind.
 
 use crate::diff::tls::Usage;
-use crate::plan::prelude::*;
+use crate::facts::inventory::MemberFacts;
+use crate::facts::survey::SurveyedMember;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::rules::PlanRule;
+use crate::spec::model::Cluster;
 use crate::spec::model::Member;
 
 /// With either of these options, a member can dial a peer that uses TLS.

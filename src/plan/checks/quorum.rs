@@ -3,7 +3,18 @@
 use std::time::Duration;
 
 use crate::plan::checks::readd;
-use crate::plan::prelude::*;
+use crate::facts::survey::Survey;
+use crate::plan::estimate;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::model::Action;
+use crate::plan::model::Step;
+use crate::plan::rules::PlanRule;
+use crate::plan::transition;
+use crate::plan::transition::Transition;
+use crate::spec::model::Cluster;
+use crate::units::Span;
 
 /// The smallest cluster that has quorum without one of its voters.
 pub const MIN_VOTERS: usize = 3;

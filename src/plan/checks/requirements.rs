@@ -1,13 +1,32 @@
 //! Checks the observed cluster against the rung's requirements in `modules/etcd`.
 
 use crate::diff::obsolete::v2_api_option;
-use crate::knowledge::{
-    Affected, Change, Check, Cure, Downgrade, Hazard, HazardKind, Requirement, Rung, Severity, When,
-};
+use crate::knowledge::Affected;
+use crate::knowledge::Change;
+use crate::knowledge::Check;
+use crate::knowledge::Cure;
+use crate::knowledge::Downgrade;
+use crate::knowledge::Hazard;
+use crate::knowledge::HazardKind;
+use crate::knowledge::Requirement;
+use crate::knowledge::Rung;
+use crate::knowledge::Severity;
+use crate::knowledge::When;
 use crate::plan::checks::advice;
 use crate::plan::model::Note;
-use crate::plan::prelude::*;
-use crate::plan::preparation::{first_write, raft_snapshots, settings, v2_content};
+use crate::facts::inventory::MemberFacts;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::knowledge::Knowledge;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::transition::Transition;
+use crate::spec::model::Cluster;
+use crate::spec::model::SettingsPolicy;
+use crate::plan::preparation::first_write;
+use crate::plan::preparation::raft_snapshots;
+use crate::plan::preparation::settings;
+use crate::plan::preparation::v2_content;
 use crate::spec::model::Users;
 
 /// Checks every requirement, hazard and silent change of a rung against the cluster.

@@ -1,8 +1,14 @@
 //! Checks that a member would restart with its current data and configuration, whichever binary it gets.
 
-use crate::facts::inventory::{DeniedFile, OptionFact, Permission};
+use crate::facts::inventory::DeniedFile;
+use crate::facts::inventory::OptionFact;
+use crate::facts::inventory::Permission;
 use crate::facts::settings::SettingsKind;
-use crate::plan::prelude::*;
+use crate::facts::inventory::MemberFacts;
+use crate::facts::survey::SurveyedMember;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::rules::PlanRule;
 
 /// Checks a member that will be stopped and started.
 pub fn check(member: &SurveyedMember<'_>, findings: &mut Findings) {

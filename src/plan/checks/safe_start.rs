@@ -3,7 +3,19 @@
 use crate::knowledge::Rung;
 use crate::plan::checks::runtimes::static_pod;
 use crate::plan::model::Replacement;
-use crate::plan::prelude::*;
+use crate::facts::inventory::MemberFacts;
+use crate::facts::survey::MemberState;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::knowledge::Feature;
+use crate::knowledge::Knowledge;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::rules::PlanRule;
+use crate::spec::model::Cluster;
+use crate::spec::model::Toggle;
+use crate::units::Minor;
+use crate::units::Version;
 use crate::plan::preparation::settings::at_start;
 
 /// The option for a single start during recovery. It makes the member form a new cluster without the others.

@@ -3,11 +3,31 @@
 
 use std::collections::BTreeSet;
 
+use crate::plan::checks::hosts;
 use crate::plan::checks::own_data;
-use crate::plan::checks::{hosts, quorum, safe_start};
+use crate::plan::checks::quorum;
+use crate::plan::checks::safe_start;
 use crate::plan::create;
 use crate::plan::input::Creation;
-use crate::plan::prelude::*;
+use crate::facts::survey::MemberState;
+use crate::facts::survey::Survey;
+use crate::knowledge::Knowledge;
+use crate::plan::draft::Draft;
+use crate::plan::estimate;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::model::Action;
+use crate::plan::model::Gate;
+use crate::plan::model::Kind;
+use crate::plan::model::Plan;
+use crate::plan::model::Refusal;
+use crate::plan::model::Step;
+use crate::plan::model::Undo;
+use crate::plan::rules::PlanRule;
+use crate::spec::model::Cluster;
+use crate::units::MemberName;
+use crate::units::Version;
 use crate::plan::preparation::settings;
 
 /// Plans the start of existing members.

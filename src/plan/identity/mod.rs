@@ -7,7 +7,15 @@ use crate::health::identity::checks;
 use crate::health::one;
 use crate::plan::input::Creation;
 use crate::plan::model::Note;
-use crate::plan::prelude::*;
+use crate::facts::inventory::Inventory;
+use crate::facts::inventory::MemberView;
+use crate::facts::survey::Survey;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::model::Refusal;
+use crate::plan::rules::PlanRule;
+use crate::spec::model::Cluster;
 
 /// What a command would do to the cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

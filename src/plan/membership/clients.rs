@@ -5,9 +5,11 @@ use std::collections::BTreeSet;
 use super::Purpose;
 use super::changes::Changes;
 use super::joining::Joiners;
-use crate::plan::prelude::*;
+use crate::plan::findings::Findings;
+use crate::plan::rules::PlanRule;
 use crate::spec::listed;
-use crate::spec::model::{HoldPoint, Rollout};
+use crate::spec::model::HoldPoint;
+use crate::spec::model::Rollout;
 
 /// Warns if a client URL of the member list does not exist afterwards.
 pub fn warn(

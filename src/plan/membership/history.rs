@@ -3,7 +3,13 @@
 use std::borrow::Borrow;
 
 use crate::facts::inventory::Alarm;
-use crate::plan::prelude::*;
+use crate::facts::inventory::Inventory;
+use crate::facts::survey::MemberState;
+use crate::facts::survey::Survey;
+use crate::plan::model::Action;
+use crate::plan::model::Plan;
+use crate::spec::model::Cluster;
+use crate::units::MemberName;
 
 /// How an earlier run ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -20,16 +20,33 @@ pub(super) mod trial;
 pub(crate) mod unlisted;
 mod version_rise;
 
-use crate::facts::inventory::ListedMember;
-use crate::plan::checks::{disk_space, quota, safe_start};
-use crate::plan::data_swap;
-use crate::plan::needs::{FOR_BACKUP, Gathered, Lookup, Need, Outcome};
-use crate::plan::prelude::*;
-use crate::plan::steps::backup;
-
 use changes::Changes;
 pub(crate) use derive::derived_cluster;
-pub(crate) use history::{History, Replacements, RunOutcome};
+pub(crate) use history::History;
+pub(crate) use history::Replacements;
+pub(crate) use history::RunOutcome;
+
+use crate::facts::inventory::ListedMember;
+use crate::plan::checks::disk_space;
+use crate::plan::checks::quota;
+use crate::plan::checks::safe_start;
+use crate::plan::data_swap;
+use crate::plan::needs::FOR_BACKUP;
+use crate::plan::needs::Gathered;
+use crate::plan::needs::Lookup;
+use crate::plan::needs::Need;
+use crate::plan::needs::Outcome;
+use crate::facts::inventory::Inventory;
+use crate::facts::survey::Survey;
+use crate::plan::draft::Draft;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::model::Kind;
+use crate::plan::model::Plan;
+use crate::plan::model::Refusal;
+use crate::plan::releases;
+use crate::units::MemberName;
+use crate::plan::steps::backup;
 
 /// A plan, and the cluster as it leaves it.
 pub(crate) struct Changed {

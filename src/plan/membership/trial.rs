@@ -1,16 +1,21 @@
 //! Decides how a member is started for a trial. It gets the arguments of its real start, and then those that keep it away
 //! from the member's ports and peers.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use super::derive::flags;
 use crate::facts::inventory::ContainerFacts;
 use crate::facts::urls::host_of;
 use crate::plan::layout;
 use crate::plan::model::CreateAction;
-use crate::plan::prelude::*;
+use crate::facts::inventory::MemberFacts;
+use crate::knowledge::Knowledge;
+use crate::units::MemberName;
+use crate::units::Version;
 use crate::plan::preparation::settings::at_start;
-use crate::site::{Trial, TrialProgram};
+use crate::site::Trial;
+use crate::site::TrialProgram;
 
 type Options<'a> = BTreeMap<&'a str, &'a str>;
 

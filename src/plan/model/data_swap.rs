@@ -11,12 +11,15 @@
 
 use std::collections::BTreeMap;
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
 use crate::facts::inventory::ListedMember;
 use crate::facts::settings::SettingsChange;
 use crate::plan::model::BinaryChange;
-use crate::units::{Bytes, MemberName, Version};
+use crate::units::Bytes;
+use crate::units::MemberName;
+use crate::units::Version;
 
 /// The format version of the marker file. A marker with another version is refused.
 pub const REPLACEMENT_FORMAT: u32 = 1;

@@ -2,10 +2,12 @@
 
 use std::ops::Range;
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
 use crate::formats::kubernetes;
-use crate::units::{MemberName, Revision};
+use crate::units::MemberName;
+use crate::units::Revision;
 
 /// The keys that have one of the prefixes or one of the names, or are of one of the Kubernetes namespaces.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

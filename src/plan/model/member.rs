@@ -1,11 +1,16 @@
 //! The change to one member: its binary, its role and the operations to perform.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
 use crate::facts::settings::SettingsChange;
 use crate::plan::model::Replacement;
 use crate::spec::model::OnFailure;
-use crate::units::{Bytes, MemberName, Sha256, Span, Version};
+use crate::units::Bytes;
+use crate::units::MemberName;
+use crate::units::Sha256;
+use crate::units::Span;
+use crate::units::Version;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]

@@ -1,11 +1,15 @@
 //! The steps of a membership change, each for one member.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
 use crate::diff::address::PeerUrlChange;
 use crate::facts::settings::SettingsChange;
 use crate::site::Trial;
-use crate::units::{Bytes, ClusterId, MemberId, MemberName};
+use crate::units::Bytes;
+use crate::units::ClusterId;
+use crate::units::MemberId;
+use crate::units::MemberName;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -132,7 +136,13 @@ pub enum MembershipOperation {
 impl MembershipChange {
     /// Returns the effects, in order.
     pub(crate) fn operations(&self) -> &'static [MembershipOperation] {
-        use MembershipOperation::{Add, CheckPeers, Promote, Remove, Retire, Start, TransferLeadership};
+        use MembershipOperation::Add;
+        use MembershipOperation::CheckPeers;
+        use MembershipOperation::Promote;
+        use MembershipOperation::Remove;
+        use MembershipOperation::Retire;
+        use MembershipOperation::Start;
+        use MembershipOperation::TransferLeadership;
         match self {
             Self::CheckPeers { .. } => &[CheckPeers],
             Self::Remove { transferee: Some(_), .. } => &[TransferLeadership, Remove],

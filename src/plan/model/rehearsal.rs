@@ -1,12 +1,18 @@
 //! What a plan says about the rehearsal of its change.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
-use super::{Action, MembershipChange, Plan, Step};
-use crate::units::{MemberName, Version};
+use super::Action;
+use super::MembershipChange;
+use super::Plan;
+use super::Step;
+use crate::units::MemberName;
+use crate::units::Version;
 
 /// The result of a rehearsal, in brief.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,8 +1,13 @@
 //! What the stages of a plan change.
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
-use super::{Action, Foreseen, Kind, Plan, Step};
+use super::Action;
+use super::Foreseen;
+use super::Kind;
+use super::Plan;
+use super::Step;
 use crate::units::Version;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -8,12 +8,25 @@
 
 use std::collections::BTreeSet;
 
-use crate::knowledge::{Downgrade, Rung};
+use crate::knowledge::Downgrade;
+use crate::knowledge::Rung;
 use crate::plan::checks::requirements;
 use crate::plan::findings::names_with_verb;
 use crate::plan::path::target::describe_versions;
 use crate::plan::path::unsupported_downgrade;
-use crate::plan::prelude::*;
+use crate::facts::inventory::MemberView;
+use crate::facts::survey::MemberState;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::knowledge::Knowledge;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::rules::PlanRule;
+use crate::plan::transition::Transition;
+use crate::spec::model::Cluster;
+use crate::units::MemberName;
+use crate::units::Minor;
+use crate::units::Version;
 use crate::plan::preparation::settings;
 use crate::plan::transition::Direction;
 use crate::plan::transition::runs;

@@ -1,8 +1,16 @@
 //! Decides whether a rung needs a first v3 write before any member is stopped.
 
-use crate::knowledge::{Cure, Hazard, HazardKind};
+use crate::knowledge::Cure;
+use crate::knowledge::Hazard;
+use crate::knowledge::HazardKind;
 use crate::plan::model::FirstWrite;
-use crate::plan::prelude::*;
+use crate::facts::inventory::EtcdFacts;
+use crate::facts::inventory::MemberFacts;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::knowledge::Knowledge;
+use crate::plan::transition::Transition;
+use crate::units::Span;
 
 /// The timeout for the write to be applied on every member.
 const TIMEOUT: Span = Span::from_secs(60);

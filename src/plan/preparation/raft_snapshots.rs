@@ -3,11 +3,22 @@
 use std::collections::BTreeMap;
 
 use crate::facts::inventory::V2Entries;
-use crate::knowledge::{Cure, Hazard, HazardKind};
+use crate::knowledge::Cure;
+use crate::knowledge::Hazard;
+use crate::knowledge::HazardKind;
 use crate::plan::estimate::NO_OPS_PER_SECOND;
 pub use crate::plan::estimate::raft_snapshots as estimate;
-use crate::plan::model::{RaftSnapshots, V2KeysInSnapshot};
-use crate::plan::prelude::*;
+use crate::plan::model::RaftSnapshots;
+use crate::plan::model::V2KeysInSnapshot;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::knowledge::Knowledge;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::transition::Transition;
+use crate::units::MemberName;
+use crate::units::Span;
+use crate::units::Version;
 use crate::units::RaftIndex;
 
 /// The maximum number of no-ops. With a higher snapshot-count, a restart is cheaper.

@@ -5,9 +5,26 @@
 use std::collections::BTreeSet;
 
 use crate::diff::obsolete::v2_api_option;
-use crate::facts::inventory::{Observed, V2Left};
+use crate::facts::inventory::Observed;
+use crate::facts::inventory::V2Left;
 use crate::knowledge::Check;
-use crate::plan::prelude::*;
+use crate::facts::inventory::EtcdFacts;
+use crate::facts::inventory::HostFacts;
+use crate::facts::inventory::MemberFacts;
+use crate::facts::inventory::MemberView;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::knowledge::Knowledge;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::model::Action;
+use crate::plan::model::Refusal;
+use crate::plan::model::Step;
+use crate::plan::transition::Transition;
+use crate::spec::model::Cluster;
+use crate::spec::model::SettingsPolicy;
+use crate::units::Minor;
+use crate::units::Version;
 use crate::plan::preparation::settings;
 use crate::plan::rules::FactRule;
 use crate::spec::model::V2Content;

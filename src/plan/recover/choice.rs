@@ -2,11 +2,19 @@
 
 use std::cmp::Reverse;
 
+use super::RecoveryRequest;
+use super::checks;
 use super::survivor::Survivor;
-use super::{RecoveryRequest, checks};
 use crate::plan::checks::health;
-use crate::plan::needs::{Proof, Verdict};
-use crate::plan::prelude::*;
+use crate::plan::needs::Proof;
+use crate::plan::needs::Verdict;
+use crate::facts::inventory::EtcdFacts;
+use crate::facts::survey::Survey;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::rules::PlanRule;
+use crate::units::MemberName;
 
 pub enum Choice<'a> {
     Survivor(Survivor<'a>),

@@ -11,19 +11,42 @@ mod survivor;
 
 use std::collections::BTreeMap;
 
-use crate::facts::inventory::Observed;
-use crate::facts::log_end::LogEnd;
-use crate::plan::checks::safe_start::is_forced;
-use crate::plan::draft::number_steps;
-use crate::plan::membership::changes::Changes;
-use crate::plan::membership::{Purpose, plan_changes};
-use crate::plan::needs::{Gathered, Need, NoPlan, Outcome, Verdict};
-use crate::plan::prelude::*;
-use crate::plan::{basis, data_swap, going_back};
-use crate::units::{ClusterId, Revision, Timestamp};
-
 use choice::Choice;
 use survivor::Survivor;
+
+use crate::facts::inventory::Observed;
+use crate::facts::log_end::LogEnd;
+use crate::plan::basis;
+use crate::plan::checks::safe_start::is_forced;
+use crate::plan::data_swap;
+use crate::plan::draft::number_steps;
+use crate::plan::going_back;
+use crate::plan::membership::Purpose;
+use crate::plan::membership::changes::Changes;
+use crate::plan::membership::plan_changes;
+use crate::plan::needs::Gathered;
+use crate::plan::needs::Need;
+use crate::plan::needs::NoPlan;
+use crate::plan::needs::Outcome;
+use crate::plan::needs::Verdict;
+use crate::facts::inventory::EtcdFacts;
+use crate::facts::inventory::HostFacts;
+use crate::facts::inventory::Inventory;
+use crate::facts::survey::Survey;
+use crate::plan::draft::Draft;
+use crate::plan::estimate;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::model::Kind;
+use crate::plan::model::Plan;
+use crate::plan::model::Refusal;
+use crate::plan::releases;
+use crate::plan::rules::PlanRule;
+use crate::spec::model::Cluster;
+use crate::units::MemberName;
+use crate::units::ClusterId;
+use crate::units::Revision;
+use crate::units::Timestamp;
 
 /// What the user asks for, and what is known besides the inventory.
 #[derive(Debug, Clone, Default)]
@@ -139,7 +162,10 @@ fn plan_move_back(input: &Input<'_>, survey: &Survey<'_>, name: &MemberName, run
 }
 
 fn is_about_health(rule: PlanRule) -> bool {
-    use PlanRule::{MemberListAgreed, MembersHealthy, MembershipQuorum, OneLeader};
+    use PlanRule::MemberListAgreed;
+    use PlanRule::MembersHealthy;
+    use PlanRule::MembershipQuorum;
+    use PlanRule::OneLeader;
     matches!(rule, MemberListAgreed | MembersHealthy | MembershipQuorum | OneLeader)
 }
 

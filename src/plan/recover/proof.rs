@@ -5,7 +5,8 @@ use crate::health::capacity::DISK_HEADROOM;
 use crate::knowledge::Knowledge;
 use crate::plan::checks::hosts::rollback_point_size;
 use crate::plan::membership::trial::Existing;
-use crate::plan::needs::{Proof, Verdict};
+use crate::plan::needs::Proof;
+use crate::plan::needs::Verdict;
 use crate::units::Bytes;
 
 impl Verdict {

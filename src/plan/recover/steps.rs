@@ -3,8 +3,17 @@
 use super::RecoveryRequest;
 use super::survivor::Survivor;
 use crate::plan::checks::hosts::rollback_point_size;
-use crate::plan::model::{MembershipChange, Suspension};
-use crate::plan::prelude::*;
+use crate::plan::model::MembershipChange;
+use crate::plan::model::Suspension;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::plan::estimate;
+use crate::plan::input::Input;
+use crate::plan::model::Action;
+use crate::plan::model::Gate;
+use crate::plan::model::Step;
+use crate::plan::model::Undo;
+use crate::units::MemberName;
 use crate::plan::steps::action;
 
 /// Puts the forced start after the steps that only prove something, and before the membership change. The other members are

@@ -3,15 +3,29 @@
 use std::collections::BTreeMap;
 
 use crate::diff::Locator;
-use crate::diff::url_list::{self, ADVERTISE_PEER};
+use crate::diff::url_list::ADVERTISE_PEER;
+use crate::diff::url_list::{self};
 use crate::facts::inventory::ListedMember;
 use crate::health::traces;
 use crate::plan::checks::peer_tls;
-use crate::plan::model::{CreateAction, RestoreMember};
-use crate::plan::prelude::*;
-use crate::plan::preparation::settings::{at_start, rollback_change};
+use crate::plan::create;
+use crate::plan::layout;
+use crate::plan::model::CreateAction;
+use crate::plan::model::RestoreMember;
+use crate::facts::inventory::MemberFacts;
+use crate::facts::survey::MemberState;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::model::BinaryChange;
+use crate::plan::model::ReleasePin;
+use crate::plan::rules::PlanRule;
+use crate::units::MemberName;
+use crate::plan::preparation::settings::at_start;
+use crate::plan::preparation::settings::rollback_change;
 use crate::plan::restore::RestoreInput;
-use crate::plan::{create, layout};
 use crate::settings::after_change;
 use crate::units::is_below;
 

@@ -5,7 +5,16 @@ use crate::health::capacity;
 use crate::health::capacity::QUOTA_SHARE_PERCENT;
 use crate::plan::checks::quota;
 pub(crate) use crate::plan::checks::quota::declared;
-use crate::plan::prelude::*;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::knowledge::Knowledge;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::rules::PlanRule;
+use crate::spec::model::Cluster;
+use crate::spec::model::SettingsPolicy;
+use crate::units::Bytes;
 use crate::plan::restore::RestoreInput;
 
 /// Returns the smallest quota that a member will start with after a whole restore, or `None` if none has one. A restore

@@ -1,7 +1,13 @@
 //! Decides whether a restore can bump the revision, and warns about the effect on watchers if it does not.
 
 use crate::plan::model::RestoreSource;
-use crate::plan::prelude::*;
+use crate::facts::survey::Survey;
+use crate::knowledge::Feature;
+use crate::knowledge::Knowledge;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::rules::PlanRule;
+use crate::units::Version;
 use crate::plan::restore::RestoreInput;
 use crate::units::Revision;
 

@@ -4,7 +4,16 @@ use std::collections::BTreeSet;
 
 use crate::plan::checks::options;
 use crate::plan::layout;
-use crate::plan::prelude::*;
+use crate::facts::survey::MemberState;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::model::BinaryChange;
+use crate::plan::model::ReleasePin;
+use crate::plan::rules::PlanRule;
+use crate::units::Sha256;
+use crate::units::Version;
 use crate::plan::preparation::settings;
 use crate::plan::releases::why_missing;
 use crate::plan::rollback::RollbackInput;

@@ -13,26 +13,44 @@ mod points;
 mod steps;
 mod swap_back;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
+use binaries::MemberVersions;
 #[doc(hidden)]
 #[allow(deprecated)]
 pub use binaries::NOT_KEPT;
-pub use choices::{Choices, PointSet};
-
-pub use crate::plan::past_changes::{BackupTaken, LastRun};
+pub use choices::Choices;
+pub use choices::PointSet;
 
 use crate::knowledge::Rung;
+use crate::plan::checks::health;
 use crate::plan::checks::own_data;
-use crate::plan::checks::{health, safe_start};
-use crate::plan::data_swap::{self, Notes};
+use crate::plan::checks::safe_start;
+use crate::plan::data_swap::Notes;
+use crate::plan::data_swap::{self};
 use crate::plan::going_back;
 use crate::plan::model::ReplacementKind;
-use crate::plan::needs::{Gathered, Need, Outcome};
+use crate::plan::needs::Gathered;
+use crate::plan::needs::Need;
+use crate::plan::needs::Outcome;
+pub use crate::plan::past_changes::BackupTaken;
+pub use crate::plan::past_changes::LastRun;
 use crate::plan::past_changes::PastChanges;
-use crate::plan::prelude::*;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::plan::draft::Draft;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::model::Kind;
+use crate::plan::model::Plan;
+use crate::plan::model::Refusal;
+use crate::plan::model::Step;
+use crate::plan::rules::PlanRule;
+use crate::units::Minor;
+use crate::units::Version;
 use crate::plan::readd;
-use binaries::MemberVersions;
 
 /// The rollback that the user requested.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -1,7 +1,23 @@
 //! The steps that replace a whole cluster's data and start it again, from the phase recorded on the hosts.
 
-use crate::plan::model::{MemberAction, Moment, Operation, ReplaceAction, Replacement, ReplacementPhase, Role};
-use crate::plan::prelude::*;
+use crate::plan::model::MemberAction;
+use crate::plan::model::Moment;
+use crate::plan::model::Operation;
+use crate::plan::model::ReplaceAction;
+use crate::plan::model::Replacement;
+use crate::plan::model::ReplacementPhase;
+use crate::plan::model::Role;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::plan::estimate;
+use crate::plan::model::Action;
+use crate::plan::model::BinaryChange;
+use crate::plan::model::Gate;
+use crate::plan::model::Step;
+use crate::plan::model::Undo;
+use crate::spec::model::Cluster;
+use crate::units::MemberName;
+use crate::units::Sha256;
 use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
 use crate::spec::model::OnFailure;
 

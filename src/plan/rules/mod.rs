@@ -3,10 +3,13 @@
 
 mod table;
 
-pub use table::{PlanRule, RULES};
+pub use table::PlanRule;
+pub use table::RULES;
 
 use crate::knowledge::Fact;
-use crate::plan::model::{Check, Note, Refusal};
+use crate::plan::model::Check;
+use crate::plan::model::Note;
+use crate::plan::model::Refusal;
 use crate::units::Rule;
 
 /// Returns the rule called `name`.
@@ -102,7 +105,12 @@ mod tests {
     fn every_gate_is_explained() {
         use crate::facts::inventory::ListedMembers;
         use crate::plan::model::Gate;
-        use crate::units::{MemberName, Minor, RaftIndex, Sha256, Span, Version};
+        use crate::units::MemberName;
+        use crate::units::Minor;
+        use crate::units::RaftIndex;
+        use crate::units::Sha256;
+        use crate::units::Span;
+        use crate::units::Version;
         let within: Span = Span::from_secs(1);
         let member: MemberName = "m1".parse().unwrap();
         let version = Version::new(3, 2, 32);

@@ -1,7 +1,8 @@
 //! The planner's checks in the order of their names, and then the gates. Each has its name, what it requires, why, and the
 //! fix.
 
-use crate::units::{Rule, RuleKind};
+use crate::units::Rule;
+use crate::units::RuleKind;
 
 /// Defines [`PlanRule`] and [`RULES`] from one table, so that every variant has an explanation.
 macro_rules! plan_rules {

@@ -1,8 +1,15 @@
 //! What all rolling passes have in common: the order of the members, and the precautions before each is disrupted.
 
 use crate::plan::checks::quorum;
-use crate::plan::model::{HandOver, Role};
-use crate::plan::prelude::*;
+use crate::plan::model::HandOver;
+use crate::plan::model::Role;
+use crate::facts::survey::MemberState;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::knowledge::Feature;
+use crate::plan::model::Gate;
+use crate::units::MemberName;
+use crate::units::Version;
 use crate::plan::steps::upgrade::StepInputs;
 
 /// Returns the wanted members in order: stopped members, followers in spec order, then the leader.

@@ -1,6 +1,8 @@
 //! The wait that the upgrade guides recommend after each member of a cluster with a lot of v2 data.
 
-use crate::plan::prelude::*;
+use crate::facts::survey::SurveyedMember;
+use crate::plan::model::Gate;
+use crate::units::Span;
 use crate::plan::preparation::backup::v2_size;
 use crate::plan::steps::upgrade::StepInputs;
 

@@ -4,7 +4,12 @@
 use std::mem::discriminant;
 use std::time::Duration;
 
-use crate::plan::prelude::*;
+use crate::plan::estimate;
+use crate::plan::model::Action;
+use crate::plan::model::Plan;
+use crate::plan::model::Step;
+use crate::units::Bytes;
+use crate::units::Span;
 
 /// A completed step and its duration, including the waits after it.
 #[derive(Debug, Clone)]

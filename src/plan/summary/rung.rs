@@ -1,11 +1,24 @@
 //! Builds a rung with its descriptions: the point of no return, the effect on clients, and the advisories.
 
-use crate::knowledge::{MixedRollback, RollbackMethod, Rung as KnownRung};
-use crate::plan::checks::{hosts, requirements};
+use crate::knowledge::MixedRollback;
+use crate::knowledge::RollbackMethod;
+use crate::knowledge::Rung as KnownRung;
+use crate::plan::checks::hosts;
+use crate::plan::checks::requirements;
 use crate::plan::findings::names_with_verb;
 use crate::plan::hold;
-use crate::plan::model::{NoReturn, Note, Rung};
-use crate::plan::prelude::*;
+use crate::plan::model::NoReturn;
+use crate::plan::model::Note;
+use crate::plan::model::Rung;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::plan::input::Input;
+use crate::plan::model::Step;
+use crate::plan::rules::PlanRule;
+use crate::plan::transition::Transition;
+use crate::spec::model::Toggle;
+use crate::units::MemberName;
+use crate::units::Version;
 use crate::plan::summary::clients;
 use crate::plan::transition::Direction;
 use crate::spec::model::HoldPoint;

@@ -3,15 +3,24 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::builders::{Situation, healthy};
+use super::builders::Situation;
+use super::builders::healthy;
 use crate::diff::Diff;
+use crate::plan::Held;
+use crate::plan::Input;
+use crate::plan::apply;
 use crate::plan::membership::History;
-use crate::plan::model::{Kind, Plan, Refusal};
+use crate::plan::model::Kind;
+use crate::plan::model::Plan;
+use crate::plan::model::Refusal;
+use crate::plan::needs::Gathered;
+use crate::plan::needs::Lookup;
+use crate::plan::needs::Need;
+use crate::plan::needs::NoPlan;
+use crate::plan::needs::Outcome;
 use crate::plan::needs::Verdict;
-use crate::plan::needs::{Gathered, Lookup, Need, NoPlan, Outcome};
 use crate::plan::releases::MissingRelease;
 use crate::plan::testing::KNOWLEDGE;
-use crate::plan::{Held, Input, apply};
 use crate::site::Templates;
 use crate::units::MemberName;
 

@@ -1,17 +1,24 @@
 //! Recovering from a lost quorum.
 
 use super::builders::*;
-use super::membership_changes::{outline, warns};
+use super::membership_changes::outline;
+use super::membership_changes::warns;
 use crate::facts::inventory::NextStart;
 use crate::facts::log_end::LogEnd;
-use crate::plan::model::{Plan, Refusal};
-use crate::plan::needs::{Need, NoPlan, Outcome};
-use crate::plan::needs::{Proof, Verdict};
+use crate::plan::model::Plan;
+use crate::plan::model::Refusal;
+use crate::plan::needs::Need;
+use crate::plan::needs::NoPlan;
+use crate::plan::needs::Outcome;
+use crate::plan::needs::Proof;
+use crate::plan::needs::Verdict;
 use crate::plan::recover;
 use crate::plan::recover::RecoveryRequest;
 use crate::plan::testing::member_id;
-use crate::units::{ClusterId, RaftIndex};
-use crate::view::{Style, plan_text};
+use crate::units::ClusterId;
+use crate::units::RaftIndex;
+use crate::view::Style;
+use crate::view::plan_text;
 
 const ALL_STEPS_FROM_M1: &str = "stop m1, copy m1, stop m2, stop m3, force m1, retire m2, retire m3, backup m1, create m2, join m2, create m3, join m3";
 

@@ -4,11 +4,23 @@ use std::time::Duration;
 
 use time::OffsetDateTime;
 
-use super::routine::{self, Renewal};
-use super::{Cadence, Chore, DueChore, Fault, FaultKind, Owed, Situation, healing};
+use super::Cadence;
+use super::Chore;
+use super::DueChore;
+use super::Fault;
+use super::FaultKind;
+use super::Owed;
+use super::Situation;
+use super::healing;
+use super::routine::Renewal;
+use super::routine::{self};
 use crate::facts::boot::BootObstacle;
-use crate::facts::holds::{Hold, OutOfService};
-use crate::plan::prelude::*;
+use crate::facts::holds::Hold;
+use crate::facts::holds::OutOfService;
+use crate::facts::inventory::HostFacts;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::units::MemberName;
 use crate::spec::maintenance::Maintenance;
 use crate::units::Timestamp;
 

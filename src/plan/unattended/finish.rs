@@ -3,10 +3,20 @@
 use super::OwedTurn;
 use crate::plan::draft::edit_steps;
 use crate::plan::hooks;
-use crate::plan::maintenance::{self, Job};
+use crate::plan::maintenance::Job;
+use crate::plan::maintenance::{self};
 use crate::plan::model::Rung;
-use crate::plan::needs::{Gathered, Outcome};
-use crate::plan::prelude::*;
+use crate::plan::needs::Gathered;
+use crate::plan::needs::Outcome;
+use crate::facts::survey::Survey;
+use crate::plan::draft::Draft;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::model::Action;
+use crate::plan::model::Gate;
+use crate::plan::model::Kind;
+use crate::plan::model::Step;
+use crate::spec::model::Cluster;
 use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
 use crate::spec::hooks::HookPoint;
 

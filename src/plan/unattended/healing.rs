@@ -2,9 +2,16 @@
 
 use std::time::Duration;
 
-use super::{Chore, FaultKind, Hindrance, Owed, Situation};
+use super::Chore;
+use super::FaultKind;
+use super::Hindrance;
+use super::Owed;
+use super::Situation;
 use crate::plan::membership::RunOutcome;
-use crate::plan::prelude::*;
+use crate::facts::inventory::HostFacts;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::units::MemberName;
 use crate::units::Timestamp;
 
 /// More damage than this suggests a common cause, and each replacement leaves one original copy of the data fewer.

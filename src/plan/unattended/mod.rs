@@ -12,25 +12,41 @@ mod warnings;
 
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-
-pub(crate) use agenda::{Agenda, Delay, Expiring, Hindrance, agenda};
+pub(crate) use agenda::Agenda;
+pub(crate) use agenda::Delay;
+pub(crate) use agenda::Expiring;
+pub(crate) use agenda::Hindrance;
+pub(crate) use agenda::agenda;
 pub(crate) use dispute::Dispute;
 pub(crate) use finish::decide as decide_finish;
 pub(crate) use healing::MAX_REPLACEMENTS;
-pub(crate) use owed::{Owed, OwedTurn};
-pub(crate) use situation::{Cadence, Fault, FaultKind, Situation};
-pub(crate) use warnings::{doubt_about_next_start, refuse_unread};
+pub(crate) use owed::Owed;
+pub(crate) use owed::OwedTurn;
+pub(crate) use repair::decide as decide_replacement;
+use serde::Deserialize;
+use serde::Serialize;
+pub(crate) use situation::Cadence;
+pub(crate) use situation::Fault;
+pub(crate) use situation::FaultKind;
+pub(crate) use situation::Situation;
+pub(crate) use warnings::doubt_about_next_start;
+pub(crate) use warnings::refuse_unread;
 
 use crate::diff::certificates::Observed;
+use crate::plan::certificates;
 use crate::plan::draft::edit_steps;
-use crate::plan::maintenance::{self, Job};
+use crate::plan::hooks;
+use crate::plan::maintenance::Job;
+use crate::plan::maintenance::{self};
 use crate::plan::membership::RunOutcome;
-use crate::plan::needs::{FOR_BACKUP, Gathered, Outcome};
-use crate::plan::prelude::*;
-use crate::plan::{certificates, hooks};
-
-pub(crate) use repair::decide as decide_replacement;
+use crate::plan::needs::FOR_BACKUP;
+use crate::plan::needs::Gathered;
+use crate::plan::needs::Outcome;
+use crate::plan::input::Input;
+use crate::plan::model::Action;
+use crate::plan::model::Kind;
+use crate::plan::model::Plan;
+use crate::units::MemberName;
 
 /// The kinds of work, in the order in which they are done.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

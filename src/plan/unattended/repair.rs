@@ -1,12 +1,22 @@
 //! Plans the replacement of a damaged member, with stricter checks than a person's `apply -replace` has.
 
-use crate::diff::certificates::{Needs, Observed};
-use crate::diff::{Aspect, Diff};
+use crate::diff::Aspect;
+use crate::diff::Diff;
+use crate::diff::certificates::Needs;
+use crate::diff::certificates::Observed;
 use crate::plan::checks::quorum::MIN_VOTERS;
 use crate::plan::maintenance::common_release;
 use crate::plan::membership;
-use crate::plan::needs::{Gathered, NoPlan, Outcome};
-use crate::plan::prelude::*;
+use crate::plan::needs::Gathered;
+use crate::plan::needs::NoPlan;
+use crate::plan::needs::Outcome;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::rules::PlanRule;
+use crate::units::MemberName;
 
 pub(crate) fn decide(
     input: &Input<'_>,

@@ -4,11 +4,18 @@ use std::time::Duration;
 
 use time::OffsetDateTime;
 
-use super::{Cadence, Chore, Expiring, Hindrance, Situation};
-use crate::diff::certificates::{Needs, Observed};
+use super::Cadence;
+use super::Chore;
+use super::Expiring;
+use super::Hindrance;
+use super::Situation;
+use crate::diff::certificates::Needs;
+use crate::diff::certificates::Observed;
 use crate::pki::Certificate;
-use crate::plan::prelude::*;
-use crate::spec::maintenance::{DefragThreshold, Maintenance};
+use crate::facts::survey::Survey;
+use crate::units::MemberName;
+use crate::spec::maintenance::DefragThreshold;
+use crate::spec::maintenance::Maintenance;
 
 /// The service defragments a member at most this often, however fast its database frees space.
 const MIN_DEFRAG_INTERVAL: Duration = Duration::from_secs(3600);

@@ -2,7 +2,12 @@
 
 use crate::plan::checks::restart;
 use crate::plan::model::Note;
-use crate::plan::prelude::*;
+use crate::facts::survey::SurveyedMember;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::model::Plan;
+use crate::plan::model::Refusal;
+use crate::plan::rules::PlanRule;
 
 /// Refuses a plan of `maintain` for each warning that needs a reader.
 pub(crate) fn refuse_unread(plan: &Plan) -> Result<(), Vec<Refusal>> {

@@ -7,17 +7,44 @@ pub(crate) mod repair;
 pub(crate) mod shared_port;
 mod warnings;
 
-use crate::diff::{Locator, UrlChange, may_edit};
-use crate::facts::inventory::{HostAddresses, Observed};
-use crate::plan::checks::health;
-use crate::plan::maintenance::{self, Job};
-use crate::plan::model::{MembershipChange, Operation, PeerUrlChange, StageSubject};
-use crate::plan::needs::{FOR_BACKUP, Gathered, Outcome};
-use crate::plan::prelude::*;
-use crate::plan::steps::action;
-use crate::spec::listed;
 use edit::Edit;
 pub(crate) use warnings::notes;
+
+use crate::diff::Locator;
+use crate::diff::UrlChange;
+use crate::diff::may_edit;
+use crate::facts::inventory::HostAddresses;
+use crate::facts::inventory::Observed;
+use crate::plan::checks::health;
+use crate::plan::maintenance::Job;
+use crate::plan::maintenance::{self};
+use crate::plan::model::MembershipChange;
+use crate::plan::model::Operation;
+use crate::plan::model::PeerUrlChange;
+use crate::plan::model::StageSubject;
+use crate::plan::needs::FOR_BACKUP;
+use crate::plan::needs::Gathered;
+use crate::plan::needs::Outcome;
+use crate::facts::inventory::Inventory;
+use crate::facts::survey::MemberState;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::plan::draft::Draft;
+use crate::plan::estimate;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::model::Action;
+use crate::plan::model::Gate;
+use crate::plan::model::Kind;
+use crate::plan::model::Plan;
+use crate::plan::model::Refusal;
+use crate::plan::model::Step;
+use crate::plan::rules::PlanRule;
+use crate::spec::model::Cluster;
+use crate::units::MemberName;
+use crate::plan::steps::action;
+use crate::spec::listed;
 
 /// Returns the first change that is due. A spec that allows no edits is refused only for what it has newly declared, so
 /// that it stays usable if a `peer_url` has always been wrong.

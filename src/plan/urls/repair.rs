@@ -1,13 +1,28 @@
 //! Lets a replacement or a recovery work with the declared addresses. It is planned for members that have them already, and then gets
 //! the steps that make that true.
 
-use super::edit::{self, Edit};
-use super::{project, renumbered, update_step};
-use crate::diff::{Locator, url_list};
+use super::edit::Edit;
+use super::edit::{self};
+use super::project;
+use super::renumbered;
+use super::update_step;
+use crate::diff::Locator;
+use crate::diff::url_list;
 use crate::plan::membership::Changed;
-use crate::plan::model::{MembershipChange, PeerUrlChange};
+use crate::plan::model::MembershipChange;
+use crate::plan::model::PeerUrlChange;
 use crate::plan::needs::Outcome;
-use crate::plan::prelude::*;
+use crate::facts::inventory::Inventory;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::model::Action;
+use crate::plan::model::Gate;
+use crate::plan::model::Plan;
+use crate::plan::model::Refusal;
+use crate::plan::model::Step;
+use crate::units::MemberName;
 
 /// Plans a membership change, after the corrections that the member list needs.
 pub(crate) fn for_membership(

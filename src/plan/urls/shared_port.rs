@@ -4,9 +4,17 @@
 
 use super::edit::Edit;
 use crate::diff::UrlChange;
-use crate::diff::url_list::{self, LISTEN_CLIENT};
+use crate::diff::url_list::LISTEN_CLIENT;
+use crate::diff::url_list::{self};
 use crate::knowledge::plain_listener_fix;
-use crate::plan::prelude::*;
+use crate::facts::inventory::MemberFacts;
+use crate::facts::survey::Survey;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::model::Refusal;
+use crate::plan::rules::PlanRule;
+use crate::spec::model::Cluster;
+use crate::units::Version;
 use crate::spec::model::TlsMode;
 
 const EXPECTED: &str = "a member must serve its clients after every start";

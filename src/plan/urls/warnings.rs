@@ -2,11 +2,19 @@
 
 use super::edit::Edit;
 use super::shared_port;
-use crate::diff::{Locator, UrlChange, tls, url_list};
+use crate::diff::Locator;
+use crate::diff::UrlChange;
+use crate::diff::tls;
+use crate::diff::url_list;
 use crate::facts::inventory::HostAddresses;
 use crate::plan::checks::gateway;
 use crate::plan::model::Note;
-use crate::plan::prelude::*;
+use crate::facts::inventory::MemberFacts;
+use crate::facts::survey::Survey;
+use crate::plan::findings::Findings;
+use crate::plan::input::Input;
+use crate::plan::rules::PlanRule;
+use crate::spec::model::Cluster;
 use crate::spec::listed;
 use crate::spec::model::TlsMode;
 

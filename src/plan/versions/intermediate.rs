@@ -4,10 +4,15 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::multi_version::{legs, minimum_patch};
+use super::multi_version::legs;
+use super::multi_version::minimum_patch;
 use crate::knowledge::ReleaseStatus;
 use crate::plan::needs::Gathered;
-use crate::plan::prelude::*;
+use crate::facts::survey::Survey;
+use crate::plan::input::Input;
+use crate::spec::model::Cluster;
+use crate::units::Minor;
+use crate::units::Version;
 use crate::spec::model::ReleaseSource;
 
 /// A source that does not respond takes its whole timeout for each patch, so the search ends after this long.

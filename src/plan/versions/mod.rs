@@ -10,10 +10,24 @@ mod repair;
 
 use std::collections::BTreeSet;
 
-use crate::diff::obsolete::{self, ObsoleteSetting, PrunedSpec};
+use crate::diff::obsolete::ObsoleteSetting;
+use crate::diff::obsolete::PrunedSpec;
+use crate::diff::obsolete::{self};
 use crate::plan::model::Note;
-use crate::plan::needs::{FOR_BACKUP, Gathered, Lookup, Need, Outcome};
-use crate::plan::prelude::*;
+use crate::plan::needs::FOR_BACKUP;
+use crate::plan::needs::Gathered;
+use crate::plan::needs::Lookup;
+use crate::plan::needs::Need;
+use crate::plan::needs::Outcome;
+use crate::facts::inventory::Inventory;
+use crate::knowledge::Knowledge;
+use crate::plan::draft::Projected;
+use crate::plan::input::Input;
+use crate::plan::model::Plan;
+use crate::plan::model::Refusal;
+use crate::plan::rules::PlanRule;
+use crate::spec::model::Cluster;
+use crate::units::Version;
 use crate::plan::releases::for_each_host;
 
 /// Returns the plan, or every reason to refuse. If the declared version is several rungs away, the first rung is

@@ -3,7 +3,13 @@
 use crate::health::exposure;
 use crate::knowledge::ReleaseStatus;
 use crate::plan::model::Note;
-use crate::plan::prelude::*;
+use crate::facts::inventory::Inventory;
+use crate::facts::survey::Survey;
+use crate::knowledge::Knowledge;
+use crate::plan::model::Action;
+use crate::plan::model::Plan;
+use crate::plan::model::Step;
+use crate::plan::rules::PlanRule;
 use crate::spec::listed;
 
 pub(in crate::plan) fn about_release(plan: &Plan, inventory: &Inventory, knowledge: &Knowledge) -> Vec<Note> {

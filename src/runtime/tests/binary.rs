@@ -1,12 +1,19 @@
 //! Tests saving, swapping and restoring binaries.
 
-use futures_util::future::join_all;
 use std::fs;
-use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, symlink};
+use std::os::unix::fs::MetadataExt as _;
+use std::os::unix::fs::PermissionsExt as _;
+use std::os::unix::fs::symlink;
 
-use super::{Fixture, digest_of, is_root, program};
+use futures_util::future::join_all;
+
+use super::Fixture;
+use super::digest_of;
+use super::is_root;
+use super::program;
 use crate::runtime::*;
-use crate::units::{Sha256, Version};
+use crate::units::Sha256;
+use crate::units::Version;
 
 const OLD: Version = Version::new(3, 1, 20);
 

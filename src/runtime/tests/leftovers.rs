@@ -4,7 +4,8 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 
-use super::{Fixture, program};
+use super::Fixture;
+use super::program;
 use crate::runtime::*;
 
 const POINT: &str = "quorate-20260101T000000Z-aa-v3.1.20";

@@ -4,10 +4,13 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::sync::Mutex;
 
-use super::{Fixture, digest_of, program};
+use super::Fixture;
+use super::digest_of;
+use super::program;
 use crate::host::Sent;
 use crate::runtime::*;
-use crate::units::{Sha256, Version};
+use crate::units::Sha256;
+use crate::units::Version;
 
 const NEW: Version = Version::new(3, 2, 32);
 

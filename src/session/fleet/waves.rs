@@ -1,10 +1,13 @@
 //! Applies a fleet plan wave by wave. A wave starts only after every cluster of the earlier ones is done.
 
 use std::collections::BTreeMap;
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
+use std::sync::PoisonError;
 
 use super::pool;
-use crate::plan::fleet::{ClusterPlan, HostId, Wave};
+use crate::plan::fleet::ClusterPlan;
+use crate::plan::fleet::HostId;
+use crate::plan::fleet::Wave;
 use crate::units::ClusterName;
 
 /// What a cluster's run means for the other clusters.

@@ -4,9 +4,14 @@ use std::time::Duration;
 
 use super::read_run::ReadRun;
 use crate::drift::muting::RunScope;
-use crate::plan::model::{Action, Kind, Step};
+use crate::plan::model::Action;
+use crate::plan::model::Kind;
+use crate::plan::model::Step;
 use crate::plan::rules::PlanRule;
-use crate::session::prelude::*;
+use crate::facts::inventory::Inventory;
+use crate::journal::Entry;
+use crate::session::Session;
+use crate::units::MemberName;
 use crate::session::run_under_way;
 use crate::spec::model::Rollout;
 use crate::state::Holder;

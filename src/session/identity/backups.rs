@@ -1,15 +1,24 @@
 //! Keeps a cluster to its own backups and change log, in a store that it shares with others of its name.
 
+use crate::backup::BackupScope;
+use crate::backup::Manifest;
+use crate::backup::Repository;
+use crate::backup::StoredBackup;
 use crate::backup::log::ChangeLog;
-use crate::backup::{BackupScope, Manifest, Repository, StoredBackup};
-use crate::facts::identity::{IdentityRecord, Ownership};
+use crate::facts::identity::IdentityRecord;
+use crate::facts::identity::Ownership;
 use crate::health::identity::checks::describe_clusters;
 use crate::observe::Purpose;
-use crate::plan::data_swap::{self, Notes};
-use crate::plan::findings::{Finding, Findings};
+use crate::plan::data_swap::Notes;
+use crate::plan::data_swap::{self};
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
 use crate::plan::rules::PlanRule;
 use crate::session::observe::Scope;
-use crate::session::prelude::*;
+use crate::session::Session;
+use crate::session::SessionError;
+use crate::session::observe::Live;
+use crate::spec::model::Toggle;
 use crate::session::records::scope_of;
 
 impl Session {

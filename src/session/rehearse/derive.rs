@@ -1,17 +1,33 @@
 //! Derives the clone's spec from the live cluster and the declared change. Pure.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::path::Path;
 
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
+use serde::Serialize;
 
-use super::pki::{self, Names};
-use crate::facts::inventory::{MemberFacts, OptionFact, OptionSource};
+use super::pki::Names;
+use super::pki::{self};
+use crate::facts::inventory::MemberFacts;
+use crate::facts::inventory::OptionFact;
+use crate::facts::inventory::OptionSource;
 use crate::knowledge::Knowledge;
-use crate::session::prelude::*;
-use crate::spec::model::{
-    BackupPolicy, Become, ClientAccess, Connection, Member, Pem, Process, ReleaseSource, Runtime, UrlSource,
-};
+use crate::facts::inventory::Inventory;
+use crate::plan::model::Plan;
+use crate::spec::model::Cluster;
+use crate::units::MemberName;
+use crate::units::Version;
+use crate::spec::model::BackupPolicy;
+use crate::spec::model::Become;
+use crate::spec::model::ClientAccess;
+use crate::spec::model::Connection;
+use crate::spec::model::Member;
+use crate::spec::model::Pem;
+use crate::spec::model::Process;
+use crate::spec::model::ReleaseSource;
+use crate::spec::model::Runtime;
+use crate::spec::model::UrlSource;
 
 /// The first client port. All ports are free in the clone's network.
 const FIRST_PORT: usize = 2379;

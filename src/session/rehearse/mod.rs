@@ -11,23 +11,42 @@ mod sandbox;
 mod worker;
 
 use std::collections::BTreeSet;
-use std::os::unix::fs::{FileExt as _, symlink};
-use std::path::{Path, PathBuf};
+use std::os::unix::fs::FileExt as _;
+use std::os::unix::fs::symlink;
+use std::path::Path;
+use std::path::PathBuf;
 
 pub(crate) use check::Check;
-pub(crate) use record::{Phase, Rehearsal, latest_of_saved};
+pub(crate) use record::Phase;
+pub(crate) use record::Rehearsal;
+pub(crate) use record::latest_of_saved;
 use sandbox::Sandbox;
 use worker::Job;
-pub(crate) use worker::{Message, work_if_asked};
+pub(crate) use worker::Message;
+pub(crate) use worker::work_if_asked;
 
 use crate::artifact::Platform;
 use crate::execute::StopSignal;
 use crate::plan::model::PhaseKind;
-use crate::session::prelude::*;
+use crate::session::CommandRule;
+use crate::session::Live;
+use crate::session::Modules;
+use crate::session::Planned;
+use crate::execute::event::Event;
+use crate::plan::model::Plan;
+use crate::session::Session;
+use crate::session::SessionError;
+use crate::spec::model::Cluster;
+use crate::units::Version;
 use crate::session::releases::get;
-use crate::session::{CommandRule, Live, Modules, Planned};
-use crate::spec::model::{Password, Verify};
-use crate::state::{State, StateError, make_private_dir, new_id, timestamp, write_private};
+use crate::spec::model::Password;
+use crate::spec::model::Verify;
+use crate::state::State;
+use crate::state::StateError;
+use crate::state::make_private_dir;
+use crate::state::new_id;
+use crate::state::timestamp;
+use crate::state::write_private;
 
 /// How much of a check's output or of a log is kept.
 const TAIL_BYTES: u64 = 8 * 1024;

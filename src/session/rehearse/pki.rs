@@ -1,9 +1,14 @@
 //! Throwaway certificates for a clone of a cluster that uses TLS. No live key is ever copied.
 
-use rcgen::{
-    BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
-    KeyUsagePurpose,
-};
+use rcgen::BasicConstraints;
+use rcgen::CertificateParams;
+use rcgen::DistinguishedName;
+use rcgen::DnType;
+use rcgen::ExtendedKeyUsagePurpose;
+use rcgen::IsCa;
+use rcgen::Issuer;
+use rcgen::KeyPair;
+use rcgen::KeyUsagePurpose;
 
 pub(super) const CA: &str = "ca.crt";
 pub(super) const MEMBER: [&str; 2] = ["member.crt", "member.key"];

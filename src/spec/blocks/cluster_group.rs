@@ -4,11 +4,22 @@
 use super::super::eval::Each;
 use super::super::model::ToolSettings;
 use super::super::section::sentence;
-use super::cluster::{self, DecodedCluster, SCHEMA};
-use super::for_each::{self, Repeated};
+use super::cluster::DecodedCluster;
+use super::cluster::SCHEMA;
+use super::cluster::{self};
+use super::for_each::Repeated;
+use super::for_each::{self};
 use super::output::attributes;
-use crate::spec::prelude::*;
-use crate::units::{ClusterName, NameError};
+use hcl_edit::structure::Block;
+use crate::spec::eval::Cx;
+use crate::spec::rule::SpecRule;
+use crate::spec::section::Section;
+use crate::spec::source::FileId;
+use crate::spec::source::Site;
+use crate::spec::text;
+use crate::spec::value::Value;
+use crate::units::ClusterName;
+use crate::units::NameError;
 
 /// The maximum number of clusters in a spec.
 pub const MAX_CLUSTERS: usize = 50_000;

@@ -2,7 +2,10 @@
 
 use super::super::model::External;
 use super::member;
-use crate::spec::prelude::*;
+use crate::spec::eval::Cx;
+use crate::spec::model::Runtime;
+use crate::spec::section::Schema;
+use crate::spec::section::Section;
 
 const SCHEMA: Schema = Schema { attributes: &["endpoint", "http_port"], blocks: &[] };
 

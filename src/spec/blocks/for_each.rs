@@ -2,7 +2,10 @@
 
 use super::super::eval::Each;
 use super::super::section::wrong_type;
-use crate::spec::prelude::*;
+use crate::spec::eval::Cx;
+use crate::spec::rule::SpecRule;
+use crate::spec::section::Section;
+use crate::spec::value::Value;
 
 const EXPECTED: &str = "a map or a set of strings";
 

@@ -1,7 +1,12 @@
 //! Attributes that are lists of strings.
 
 use super::super::section::wrong_type;
-use crate::spec::prelude::*;
+use crate::spec::eval::Cx;
+use crate::spec::rule::SpecRule;
+use crate::spec::section::Placed;
+use crate::spec::section::Section;
+use crate::spec::text;
+use crate::spec::value::Value;
 
 pub(super) fn strings(section: &Section, name: &str, cx: &mut Cx) -> Vec<Placed<String>> {
     let Some(Placed { value, site }) = section.plain_value(name, cx) else { return Vec::new() };

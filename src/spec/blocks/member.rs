@@ -4,11 +4,25 @@
 use super::super::eval::Each;
 use super::super::model::Member;
 use super::super::section::sentence;
-use super::address::{self, EndpointUrl};
-use super::connection::{self, ConnectionConfig};
-use super::for_each::{self, Repeated};
-use super::{container, paths, runtime};
-use crate::spec::prelude::*;
+use super::address::EndpointUrl;
+use super::address::{self};
+use super::connection::ConnectionConfig;
+use super::connection::{self};
+use super::container;
+use super::for_each::Repeated;
+use super::for_each::{self};
+use super::paths;
+use super::runtime;
+use hcl_edit::structure::Block;
+use crate::spec::eval::Cx;
+use crate::spec::rule::SpecRule;
+use crate::spec::section::Placed;
+use crate::spec::section::Schema;
+use crate::spec::section::Section;
+use crate::spec::source::FileId;
+use crate::spec::source::Site;
+use crate::spec::text;
+use crate::spec::value::Value;
 use crate::units::MemberName;
 
 pub const SCHEMA: Schema = Schema {

@@ -1,8 +1,13 @@
 //! Validates paths. Controller paths may be relative to the spec directory, and host paths must be absolute.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
+use std::path::PathBuf;
 
-use crate::spec::prelude::*;
+use crate::spec::eval::Cx;
+use crate::spec::rule::SpecRule;
+use crate::spec::section::Placed;
+use crate::spec::section::Section;
+use crate::spec::text;
 
 /// The maximum path length, which is Linux's limit.
 const MAX_PATH_LEN: usize = 4096;

@@ -6,7 +6,13 @@ use super::super::load::UnfitSetting;
 use super::super::model::SettingsPolicy;
 use super::super::section::check_characters;
 use super::super::takes::Takes;
-use crate::spec::prelude::*;
+use crate::spec::eval::Cx;
+use crate::spec::rule::SpecRule;
+use crate::spec::section::Placed;
+use crate::spec::section::Section;
+use crate::spec::source::Site;
+use crate::spec::text;
+use crate::spec::value::Value;
 use crate::units::Version;
 
 /// The options that are not allowed in `settings`, because the spec sets them elsewhere or must never set them, each

@@ -3,10 +3,15 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::super::model::{Connection, Ownership};
+use super::super::model::Connection;
+use super::super::model::Ownership;
 use super::member;
-use crate::spec::prelude::*;
-use crate::units::{ClusterName, MemberName};
+use crate::spec::eval::Cx;
+use crate::spec::model::Runtime;
+use crate::spec::rule::SpecRule;
+use crate::spec::source::Site;
+use crate::units::ClusterName;
+use crate::units::MemberName;
 
 /// The client endpoint that a member uses.
 pub struct UsedEndpoint {

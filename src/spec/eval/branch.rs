@@ -2,11 +2,19 @@
 //!
 //! An undeclared name or an unknown function is an error even in a discarded operand.
 
-use hcl_edit::expr::{BinaryOp, BinaryOperator, Conditional, FuncCall};
+use hcl_edit::expr::BinaryOp;
+use hcl_edit::expr::BinaryOperator;
+use hcl_edit::expr::Conditional;
+use hcl_edit::expr::FuncCall;
 
 use super::super::unify::common_type;
 use super::Evaluator;
-use crate::spec::prelude::*;
+use hcl_edit::expr::Expression;
+use crate::spec::diagnostic::Failed;
+use crate::spec::eval::Outcome;
+use crate::spec::rule::SpecRule;
+use crate::spec::source::Site;
+use crate::spec::value::Value;
 
 impl Evaluator<'_, '_> {
     /// Evaluates an expression and discards its errors. Fails only when the budget is exhausted.

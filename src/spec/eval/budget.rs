@@ -2,11 +2,18 @@
 //!
 //! The budget is counted in bytes of new values. It grows with the input, so that only a mistake exhausts it.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::path::{Path, PathBuf};
+use std::collections::BTreeMap;
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::path::PathBuf;
 
 use super::super::value::LARGE;
-use crate::spec::prelude::*;
+use crate::spec::diagnostic::Failed;
+use crate::spec::eval::Cx;
+use crate::spec::eval::Outcome;
+use crate::spec::rule::SpecRule;
+use crate::spec::source::Site;
+use crate::spec::value::Value;
 
 /// The budget of a spec before its files and clusters are counted.
 const BASE: u64 = 64 * 1024 * 1024;

@@ -6,10 +6,13 @@
 
 use std::collections::BTreeMap;
 
-use hcl_edit::template::{Directive, Element, Strip};
+use hcl_edit::template::Directive;
+use hcl_edit::template::Element;
+use hcl_edit::template::Strip;
 
 use super::Evaluator;
-use crate::spec::prelude::*;
+use crate::spec::diagnostic::Failed;
+use crate::spec::rule::SpecRule;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Quoting {

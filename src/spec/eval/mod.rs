@@ -15,17 +15,32 @@ mod unused;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use hcl_edit::expr::{Array, ForExpr, FuncCall, Object, ObjectKey};
-use hcl_edit::{Formatted, Span};
-
 pub use budget::Budget;
-pub use scope::{Each, Scope};
+use hcl_edit::Formatted;
+use hcl_edit::Span;
+use hcl_edit::expr::Array;
+use hcl_edit::expr::ForExpr;
+use hcl_edit::expr::FuncCall;
+use hcl_edit::expr::Object;
+use hcl_edit::expr::ObjectKey;
+pub use scope::Each;
+pub use scope::Scope;
 
-use super::functions::{self, Arguments};
+use super::functions::Arguments;
+use super::functions::{self};
 use super::load::Names;
 use super::shared::Summary;
 use super::value::MAX_DEPTH;
-use crate::spec::prelude::*;
+use hcl_edit::expr::Expression;
+use crate::spec::diagnostic::Failed;
+use crate::spec::diagnostic::Reports;
+use crate::spec::number::Number;
+use crate::spec::rule::SpecRule;
+use crate::spec::source::FileId;
+use crate::spec::source::Site;
+use crate::spec::source::Sources;
+use crate::spec::text;
+use crate::spec::value::Value;
 
 /// The fixed cost of a reference or function call, in addition to the size of its value.
 const STEP: u64 = 16;

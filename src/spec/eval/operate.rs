@@ -1,9 +1,17 @@
 //! Arithmetic, comparison and negation.
 
-use hcl_edit::expr::{BinaryOp, BinaryOperator, UnaryOp, UnaryOperator};
+use hcl_edit::expr::BinaryOp;
+use hcl_edit::expr::BinaryOperator;
+use hcl_edit::expr::UnaryOp;
+use hcl_edit::expr::UnaryOperator;
 
 use super::Evaluator;
-use crate::spec::prelude::*;
+use crate::spec::diagnostic::Failed;
+use crate::spec::eval::Outcome;
+use crate::spec::number::Number;
+use crate::spec::rule::SpecRule;
+use crate::spec::source::Site;
+use crate::spec::value::Value;
 
 impl Evaluator<'_, '_> {
     pub(super) fn unary(&mut self, operation: &UnaryOp) -> Outcome {

@@ -1,10 +1,21 @@
 //! Templates: `"${…}"`, `%{ if … }` and `%{ for … }`, in quotes or in a heredoc.
 
-use hcl_edit::template::{Directive, Element, ForDirective, HeredocTemplate, IfDirective, StringTemplate, Template};
+use hcl_edit::template::Directive;
+use hcl_edit::template::Element;
+use hcl_edit::template::ForDirective;
+use hcl_edit::template::HeredocTemplate;
+use hcl_edit::template::IfDirective;
+use hcl_edit::template::StringTemplate;
+use hcl_edit::template::Template;
 
 use super::Evaluator;
-use super::literals::{Literals, Quoting};
-use crate::spec::prelude::*;
+use super::literals::Literals;
+use super::literals::Quoting;
+use hcl_edit::expr::Expression;
+use crate::spec::diagnostic::Failed;
+use crate::spec::eval::Outcome;
+use crate::spec::rule::SpecRule;
+use crate::spec::value::Value;
 
 /// The text rendered so far, and whether any part of it is sensitive.
 struct Rendered {

@@ -7,7 +7,15 @@ use super::super::functions;
 use super::super::shared::Entries;
 use super::super::source::Shown;
 use super::Evaluator;
-use crate::spec::prelude::*;
+use crate::spec::diagnostic::Failed;
+use crate::spec::diagnostic::Reports;
+use crate::spec::eval::Cx;
+use crate::spec::eval::Outcome;
+use crate::spec::rule::SpecRule;
+use crate::spec::source::Site;
+use crate::spec::source::Sources;
+use crate::spec::text;
+use crate::spec::value::Value;
 
 /// How deeply templates can include each other.
 const MAX_TEMPLATES: usize = 8;

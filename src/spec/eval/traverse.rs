@@ -1,12 +1,19 @@
 //! References, attributes, indexes and splats: `var.x`, `each.value.address`, `list[0]`, `members[*].name`.
 
 use hcl_edit::Decorated;
-use hcl_edit::expr::{Traversal, TraversalOperator};
+use hcl_edit::expr::Traversal;
+use hcl_edit::expr::TraversalOperator;
 
 use super::super::value::MAX_DEPTH;
 use super::Each;
 use super::Evaluator;
-use crate::spec::prelude::*;
+use hcl_edit::expr::Expression;
+use crate::spec::diagnostic::Failed;
+use crate::spec::eval::Outcome;
+use crate::spec::rule::SpecRule;
+use crate::spec::source::Site;
+use crate::spec::text;
+use crate::spec::value::Value;
 
 /// The root names, which must be followed by `.name`.
 const ROOTS: [&str; 5] = ["var", "local", "each", "path", "module"];

@@ -18,11 +18,19 @@ mod yaml;
 
 use std::path::Path;
 
-use super::eval::Budget;
-use super::shared::{Entries, Items};
-use super::value::Typing;
-use crate::spec::prelude::*;
 pub use files::read_text;
+
+use super::eval::Budget;
+use super::shared::Entries;
+use super::shared::Items;
+use super::value::Typing;
+use crate::spec::diagnostic::Failed;
+use crate::spec::eval::Cx;
+use crate::spec::eval::Outcome;
+use crate::spec::number::Number;
+use crate::spec::rule::SpecRule;
+use crate::spec::source::Site;
+use crate::spec::value::Value;
 
 /// The maximum length of a string that one call can produce.
 const MAX_TEXT: usize = 16 * 1024 * 1024;

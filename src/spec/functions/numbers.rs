@@ -1,9 +1,15 @@
 //! Functions on numbers.
 
-use num_bigint::{BigInt, Sign};
+use num_bigint::BigInt;
+use num_bigint::Sign;
 
-use super::{argument_error, function};
-use crate::spec::prelude::*;
+use super::argument_error;
+use super::function;
+use crate::spec::functions::Call;
+use crate::spec::functions::CallError;
+use crate::spec::functions::Function;
+use crate::spec::number::Number;
+use crate::spec::value::Value;
 
 /// The digits of `parseint`. Bases up to 36 are case-insensitive.
 const DIGITS: &str = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";

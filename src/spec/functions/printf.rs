@@ -1,11 +1,19 @@
 //! `format` and `formatlist`.
 
-use num_bigint::{BigInt, Sign};
+use num_bigint::BigInt;
+use num_bigint::Sign;
 
 use super::super::json;
 use super::super::text::graphemes;
-use super::{argument_error, check_length, function, strings_to_list};
-use crate::spec::prelude::*;
+use super::argument_error;
+use super::check_length;
+use super::function;
+use super::strings_to_list;
+use crate::spec::functions::Call;
+use crate::spec::functions::CallError;
+use crate::spec::functions::Function;
+use crate::spec::number::Number;
+use crate::spec::value::Value;
 
 /// The maximum width or precision of a verb.
 const MAX_WIDTH: usize = 1000;

@@ -3,7 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::spec::prelude::*;
+use crate::spec::text;
+use crate::spec::value::Value;
 
 /// In order of precedence, if the header has equally many of each.
 const DELIMITERS: [(u8, &str); 3] = [(b',', "commas"), (b';', "semicolons"), (b'\t', "tabs")];

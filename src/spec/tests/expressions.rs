@@ -1,6 +1,7 @@
 //! Expressions in a spec on disk. `opentofu.rs` covers the results of operators and functions.
 
-use super::{Fixture, setting};
+use super::Fixture;
+use super::setting;
 
 #[test]
 fn file_paths_are_relative_to_the_spec() {

@@ -1,6 +1,7 @@
 //! The keys of a sensitive map are as sensitive as its values.
 
-use super::{Fixture, setting};
+use super::Fixture;
+use super::setting;
 
 const KEY: &str = "hunter2";
 

@@ -1,10 +1,23 @@
 //! Converts the value or the default of a variable to its type, and reports what does not fit.
 
-use super::{Assignment, Declaration, Origin, PREFIX, Raw, SCHEMA};
+use super::Assignment;
+use super::Declaration;
+use super::Origin;
+use super::PREFIX;
+use super::Raw;
+use super::SCHEMA;
 use crate::spec::constant;
 use crate::spec::eval::site_of;
-use crate::spec::mismatch::{LocatedError, Mismatch, TypeError};
-use crate::spec::prelude::*;
+use crate::spec::mismatch::LocatedError;
+use crate::spec::mismatch::Mismatch;
+use crate::spec::mismatch::TypeError;
+use crate::spec::diagnostic::Failed;
+use crate::spec::eval::Cx;
+use crate::spec::rule::SpecRule;
+use crate::spec::section::Section;
+use crate::spec::source::Site;
+use crate::spec::text;
+use crate::spec::value::Value;
 use crate::spec::scan;
 use crate::spec::types::Type;
 

@@ -1,7 +1,12 @@
 //! Evaluates the `validation` blocks of variables.
 
-use super::{Declaration, SCHEMA};
-use crate::spec::prelude::*;
+use super::Declaration;
+use super::SCHEMA;
+use crate::spec::eval::Cx;
+use crate::spec::rule::SpecRule;
+use crate::spec::section::Schema;
+use crate::spec::section::Section;
+use crate::spec::text;
 use crate::spec::section::check_prose;
 
 const VALIDATION: Schema = Schema { attributes: &["condition", "error_message"], blocks: &[] };

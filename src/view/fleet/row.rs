@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use serde::Serialize;
 
+use crate::drift::Finding;
+use crate::drift::Severity;
 use crate::drift::status::Status;
 use crate::drift::sweep::Checked;
 use crate::drift::trouble::Trouble;
-use crate::drift::{Finding, Severity};
 use crate::health::exposure::Exposure;
 use crate::journal::Ending;
 use crate::plan::fleet::ClusterPlan;
@@ -17,9 +18,14 @@ use crate::session::fleet::waves::Skip;
 use crate::units::ClusterName;
 use crate::view::health::drift::unknown_count;
 use crate::view::health::status::members_up;
-use crate::view::plans::plan::{change_summary, version_path};
-use crate::view::prelude::*;
-use crate::view::records::history::{RunState, describe_state};
+use crate::view::plans::plan::change_summary;
+use crate::view::plans::plan::version_path;
+use crate::plan::model::Plan;
+use crate::units::Version;
+use crate::view::terminal::page::Tone;
+use crate::view::terminal::words::count;
+use crate::view::records::history::RunState;
+use crate::view::records::history::describe_state;
 use crate::view::rehearsal::result_word;
 use crate::view::terminal::words::format_duration;
 

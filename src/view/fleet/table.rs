@@ -1,22 +1,34 @@
 //! The closing table of a command on many clusters, as text, Markdown and JSON.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::time::Duration;
 
-use console::{measure_text_width, truncate_str};
+use console::measure_text_width;
+use console::truncate_str;
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::drift::sweep::{MissingShard, ShardGap, Shards};
+use crate::drift::sweep::MissingShard;
+use crate::drift::sweep::ShardGap;
+use crate::drift::sweep::Shards;
 use crate::drift::trouble::Trouble;
 use crate::plan::fleet::ClusterPlan;
 use crate::units::ClusterName;
 use crate::view::Again;
-use crate::view::fleet::{Outcome, Row};
+use crate::view::fleet::Outcome;
+use crate::view::fleet::Row;
 use crate::view::health::drift::markdown;
 use crate::view::health::exposure::brief;
-use crate::view::prelude::*;
+use crate::units::escape::escape;
+use crate::view::output::Output;
+use crate::view::terminal::page::Page;
+use crate::view::terminal::page::Style;
+use crate::view::terminal::page::Tone;
+use crate::view::terminal::page::cell;
+use crate::view::terminal::words::count;
+use crate::view::terminal::words::grouped;
 use crate::view::rehearsal::reminder;
 use crate::view::terminal::words::format_duration;
 

@@ -1,7 +1,12 @@
 //! Root causes with their evidence and cures.
 
-use crate::diagnosis::{Action, Cause, Cure};
-use crate::view::prelude::*;
+use crate::diagnosis::Action;
+use crate::diagnosis::Cause;
+use crate::diagnosis::Cure;
+use crate::view::terminal::page::Page;
+use crate::view::terminal::page::Style;
+use crate::view::terminal::page::Tone;
+use crate::view::terminal::page::cell;
 use crate::view::suggested::Line;
 
 /// Without `-verbose`, a cause shows this many pieces of evidence, and this many characters of each.

@@ -4,15 +4,31 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::doctor::{
-    COMMIT, Check, FSYNC, Finding, Latency, Limits, Measured, ROUND_TRIP, Report, Severity, format_latency,
-};
+use crate::doctor::COMMIT;
+use crate::doctor::Check;
+use crate::doctor::FSYNC;
+use crate::doctor::Finding;
+use crate::doctor::Latency;
+use crate::doctor::Limits;
+use crate::doctor::Measured;
+use crate::doctor::ROUND_TRIP;
+use crate::doctor::Report;
+use crate::doctor::Severity;
+use crate::doctor::format_latency;
 use crate::facts::inventory::Usage;
 use crate::units::Span;
-use crate::view::health::causes::{write_causes, write_cures};
+use crate::view::health::causes::write_causes;
+use crate::view::health::causes::write_cures;
 use crate::view::health::drift::write_findings;
-use crate::view::health::status::{self, members_up};
-use crate::view::prelude::*;
+use crate::view::health::status::members_up;
+use crate::view::health::status::{self};
+use crate::view::output::Output;
+use crate::view::terminal::page::Page;
+use crate::view::terminal::page::Style;
+use crate::view::terminal::page::Tone;
+use crate::view::terminal::page::cell;
+use crate::view::terminal::words::count;
+use crate::view::terminal::words::grouped;
 use crate::view::terminal::words::format_duration;
 
 const LABEL: usize = 10;

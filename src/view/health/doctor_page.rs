@@ -2,16 +2,29 @@
 
 use std::time::Duration;
 
-use serde_json::{Value, json};
+use serde_json::Value;
+use serde_json::json;
 
-use super::doctor::{headline, label, summary, usage_name};
+use super::doctor::headline;
+use super::doctor::label;
+use super::doctor::summary;
+use super::doctor::usage_name;
 use crate::diagnosis::Cure;
-use crate::doctor::{COMMIT, FSYNC, Latency, Limits, ROUND_TRIP, Report, format_latency};
+use crate::doctor::COMMIT;
+use crate::doctor::FSYNC;
+use crate::doctor::Latency;
+use crate::doctor::Limits;
+use crate::doctor::ROUND_TRIP;
+use crate::doctor::Report;
+use crate::doctor::format_latency;
 use crate::facts::inventory::Usage;
 use crate::units::whole_second;
-use crate::view::prelude::*;
+use crate::units::MemberName;
+use crate::view::terminal::page::Tone;
+use crate::view::terminal::words::grouped;
 use crate::view::report::render;
-use crate::view::suggested::{self, Line};
+use crate::view::suggested::Line;
+use crate::view::suggested::{self};
 
 const TEMPLATE: &str = include_str!("../report/doctor.html.j2");
 const MAX_PREFIXES: usize = 15;

@@ -1,20 +1,34 @@
 //! Renders drift and health findings as text, JSON, Markdown and JUnit.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
 use serde_json::Value;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use crate::diagnosis::{Cause, CauseKind};
+use crate::diagnosis::Cause;
+use crate::diagnosis::CauseKind;
+use crate::drift::CheckResult;
+use crate::drift::Drift;
+use crate::drift::Finding;
+use crate::drift::Outcome;
+use crate::drift::Severity;
 use crate::drift::latest::Last;
 use crate::drift::sweep::Checked;
-use crate::drift::{CheckResult, Drift, Finding, Outcome, Severity};
 use crate::units::whole_second;
-use crate::view::fleet::{self, Row};
+use crate::view::fleet::Row;
+use crate::view::fleet::{self};
 use crate::view::health::causes::write_causes;
 use crate::view::health::exposure;
-use crate::view::prelude::*;
+use crate::units::MemberName;
+use crate::units::escape::escape;
+use crate::view::output::Output;
+use crate::view::terminal::page::Page;
+use crate::view::terminal::page::Style;
+use crate::view::terminal::page::Tone;
+use crate::view::terminal::page::cell;
+use crate::view::terminal::words::count;
 use crate::view::terminal::words;
 
 const LABEL: usize = 10;

@@ -3,15 +3,24 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use crate::drift::latest::{Counts, Last};
+use crate::drift::Drift;
+use crate::drift::Severity;
+use crate::drift::latest::Counts;
+use crate::drift::latest::Last;
 use crate::drift::sweep::LastSweep;
-use crate::drift::{Drift, Severity};
 use crate::units::Span;
 use crate::units::escape::escape;
-use crate::view::fleet::{self, Outcome, Row};
-use crate::view::health::drift::{headline, omitted_checks, subject, tally};
+use crate::view::fleet::Outcome;
+use crate::view::fleet::Row;
+use crate::view::fleet::{self};
+use crate::view::health::drift::headline;
+use crate::view::health::drift::omitted_checks;
+use crate::view::health::drift::subject;
+use crate::view::health::drift::tally;
 use crate::view::health::exposure;
-use crate::view::terminal::words::{count, format_duration, span};
+use crate::view::terminal::words::count;
+use crate::view::terminal::words::format_duration;
+use crate::view::terminal::words::span;
 
 /// The browser's refresh interval, in seconds.
 const REFRESH: u32 = 60;

@@ -1,16 +1,26 @@
 //! The payloads of change notifications, for a webhook and for Alertmanager.
 
-use serde_json::{Value, json};
+use serde_json::Value;
+use serde_json::json;
+use time::Duration;
+use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
-use time::{Duration, OffsetDateTime};
 
-use crate::drift::change::{Change, Key, Sight};
-use crate::drift::{Drift, Finding, Severity};
+use crate::drift::Drift;
+use crate::drift::Finding;
+use crate::drift::Severity;
+use crate::drift::change::Change;
+use crate::drift::change::Key;
+use crate::drift::change::Sight;
 use crate::plan::unattended::Chore;
-use crate::units::{ClusterName, Timestamp};
-use crate::view::fleet::{Outcome, Row};
-use crate::view::health::drift::{headline, subject};
-use crate::view::output::{Output, Reachability};
+use crate::units::ClusterName;
+use crate::units::Timestamp;
+use crate::view::fleet::Outcome;
+use crate::view::fleet::Row;
+use crate::view::health::drift::headline;
+use crate::view::health::drift::subject;
+use crate::view::output::Output;
+use crate::view::output::Reachability;
 
 /// Renders a change for a webhook. `text` is a one-line summary, in the field that chat services display.
 pub fn change_json(cluster: &str, at: OffsetDateTime, drift: Option<&Drift>, change: &Change) -> Value {

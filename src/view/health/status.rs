@@ -3,15 +3,27 @@
 use console::measure_text_width;
 use serde_json::Value;
 
-use crate::diagnosis::{Cause, CauseKind};
+use crate::diagnosis::Cause;
+use crate::diagnosis::CauseKind;
 use crate::drift::Check;
-use crate::drift::status::{MemberStatus, Role, Status};
+use crate::drift::status::MemberStatus;
+use crate::drift::status::Role;
+use crate::drift::status::Status;
 use crate::facts::inventory::Alarm;
 use crate::units::Bytes;
 use crate::units::whole_second;
 use crate::view::health::causes::write_causes;
-use crate::view::health::drift::{by_reason, unknown_count, write_findings};
-use crate::view::prelude::*;
+use crate::view::health::drift::by_reason;
+use crate::view::health::drift::unknown_count;
+use crate::view::health::drift::write_findings;
+use crate::units::escape::escape;
+use crate::view::output::Output;
+use crate::view::terminal::page::Page;
+use crate::view::terminal::page::Style;
+use crate::view::terminal::page::Tone;
+use crate::view::terminal::page::cell;
+use crate::view::terminal::words::count;
+use crate::view::terminal::words::grouped;
 
 const LABEL: usize = 10;
 

@@ -1,9 +1,18 @@
 //! Describes the backup that a plan restores.
 
 use crate::knowledge::RestoreMeans;
-use crate::plan::model::{Proof, RestoreAction, RestoreMember, RestoreSource};
+use crate::plan::model::Proof;
+use crate::plan::model::RestoreAction;
+use crate::plan::model::RestoreMember;
+use crate::plan::model::RestoreSource;
 use crate::view::plans::phrases::joined;
-use crate::view::prelude::*;
+use crate::plan::model::Plan;
+use crate::units::MemberName;
+use crate::view::terminal::page::Page;
+use crate::view::terminal::page::Tone;
+use crate::view::terminal::page::cell;
+use crate::view::terminal::words::count;
+use crate::view::terminal::words::grouped;
 
 const LABEL: usize = 10;
 /// Placeholder for the run ID, which is not known at plan time.

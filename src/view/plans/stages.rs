@@ -1,8 +1,10 @@
 //! Names the stages of a plan by what they change.
 
-use crate::plan::model::{Foreseen, Rung, StageSubject};
+use crate::plan::model::Foreseen;
+use crate::plan::model::Rung;
+use crate::plan::model::StageSubject;
 use crate::units::Version;
-use crate::view::prelude::*;
+use crate::plan::model::Plan;
 
 /// The caveat that is shown with every later stage.
 pub(in crate::view) const FORECAST_NOTE: &str =

@@ -6,7 +6,15 @@ use crate::plan::model::Operation;
 use crate::view::plans::actions::describe;
 use crate::view::plans::phrases::effect;
 use crate::view::plans::refusal::error_text;
-use crate::view::prelude::*;
+use crate::execute::event::Event;
+use crate::journal::Effect;
+use crate::journal::EffectResult;
+use crate::journal::Entry;
+use crate::plan::model::Action;
+use crate::plan::model::Plan;
+use crate::units::MemberName;
+use crate::view::again::Again;
+use crate::view::terminal::page::Style;
 
 const UNTOUCHED: &str = "was not stopped by this run";
 const STOPPING: &str = "was being stopped";
@@ -140,7 +148,9 @@ fn state_after(effect: &Effect, result: &EffectResult) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::journal::{Detail, JOURNAL_FORMAT, Line};
+    use crate::journal::Detail;
+    use crate::journal::JOURNAL_FORMAT;
+    use crate::journal::Line;
     use crate::plan::model::Step;
     use crate::view::testing::fixtures::upgrade;
 

@@ -2,10 +2,19 @@
 
 use std::cmp::Reverse;
 
-use crate::execute::event::{KnownCause, LogLine, UnexpectedLines};
+use crate::execute::event::KnownCause;
+use crate::execute::event::LogLine;
+use crate::execute::event::UnexpectedLines;
 use crate::knowledge::LogLevel;
-use crate::view::prelude::*;
-use crate::view::progress::summary::{LABEL, row};
+use crate::units::MemberName;
+use crate::view::terminal::page::Page;
+use crate::view::terminal::page::Style;
+use crate::view::terminal::page::Tone;
+use crate::view::terminal::page::cell;
+use crate::view::terminal::words::count;
+use crate::view::terminal::words::grouped;
+use crate::view::progress::summary::LABEL;
+use crate::view::progress::summary::row;
 
 /// The default summary shows at most this many messages.
 const MAX_MESSAGES: usize = 3;

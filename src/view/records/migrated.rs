@@ -5,7 +5,12 @@ use std::path::Path;
 use serde_json::Value;
 
 use crate::session::Migrated;
-use crate::view::prelude::*;
+use crate::view::output::Output;
+use crate::view::terminal::page::Page;
+use crate::view::terminal::page::Style;
+use crate::view::terminal::page::Tone;
+use crate::view::terminal::page::cell;
+use crate::view::terminal::words::count;
 
 pub(crate) fn migrated_text(from: &Path, to: &Path, clusters: &[Migrated], style: Style) -> String {
     let mut page = Page::new(style);

@@ -2,9 +2,24 @@
 
 use std::path::PathBuf;
 
-use crate::cli::prelude::*;
+use clap::Args;
+use crate::cli::args::Json;
+use crate::cli::args::SpecOptions;
+use crate::cli::command::Command;
+use crate::cli::command::Example;
+use crate::cli::command::Invocation;
+use crate::cli::command::PartialLine;
+use crate::cli::command::example;
+use crate::cli::context::Context;
+use crate::cli::exit::Exit;
+use crate::cli::failure::Failure;
+use crate::cli::failure::session_failure;
+use crate::cli::session;
+use crate::cli::session::runtime;
+use crate::cli::specs;
 use crate::cli::source::SourceOptions;
-use crate::view::records::export::{exported_json, exported_text};
+use crate::view::records::export::exported_json;
+use crate::view::records::export::exported_text;
 
 /// Write a backup, or a moment of the change log, as a snapshot file for `etcdutl snapshot restore`.
 #[derive(Debug, Args)]

@@ -2,11 +2,17 @@
 
 use std::sync::Mutex;
 
-use crate::cli::prelude::*;
+use crate::cli::again;
+use crate::cli::context::Context;
+use crate::cli::failure::Failure;
+use crate::cli::session;
 use crate::cli::records;
 use crate::cli::signals::Signals;
-use crate::execute::event::{Event, UnexpectedLines};
-use crate::session::{BackupSummary, Events, Session};
+use crate::execute::event::Event;
+use crate::execute::event::UnexpectedLines;
+use crate::session::BackupSummary;
+use crate::session::Events;
+use crate::session::Session;
 
 /// Takes a backup under the session's lock. Also returns, and records, the unexpected lines that the members logged.
 pub(super) async fn take(

@@ -1,26 +1,40 @@
 //! One round of maintenance: checks the clusters in parallel, and then changes them one at a time, so that two runs never meet on
 //! a shared host.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
+use std::sync::PoisonError;
 use std::time::Instant;
 
 use super::visit::Visit;
 use crate::cli::approve::ApprovalRequest;
-use crate::cli::fleet::driver::{Driver, READS};
+use crate::cli::fleet::driver::Driver;
+use crate::cli::fleet::driver::READS;
 use crate::cli::fleet::report::Report;
 use crate::cli::fleet::sweep::show_troubles;
 use crate::cli::frontend::TerminalFrontend;
-use crate::cli::prelude::*;
+use crate::cli::command::Command;
+use crate::cli::command::Subcommands;
+use crate::cli::context::Context;
+use crate::cli::failure::Failure;
+use crate::cli::failure::session_failure;
+use crate::cli::session;
 use crate::cli::signals::Signals;
 use crate::journal::Ending;
 use crate::plan::rules::PlanRule;
-use crate::plan::unattended::{Agenda, Cadence, Chore, Delay, DueChore};
+use crate::plan::unattended::Agenda;
+use crate::plan::unattended::Cadence;
+use crate::plan::unattended::Chore;
+use crate::plan::unattended::Delay;
+use crate::plan::unattended::DueChore;
 use crate::session::Session;
+use crate::session::fleet::Fleet;
+use crate::session::fleet::Selected;
+use crate::session::fleet::pool;
 use crate::session::fleet::waves::Skip;
-use crate::session::fleet::{Fleet, Selected, pool};
 use crate::session::frontend::Frontend as _;
 use crate::session::maintain::MaintenanceCheck;
-use crate::view::fleet::{Outcome, Row};
+use crate::view::fleet::Outcome;
+use crate::view::fleet::Row;
 use crate::view::health::notice::JobNotice;
 use crate::view::upkeep::maintenance_row;
 use crate::watch::jobs::JobNotifier;

@@ -5,21 +5,35 @@
 
 use std::collections::BTreeMap;
 use std::sync::PoisonError;
-use std::sync::mpsc::{SyncSender, sync_channel};
+use std::sync::mpsc::SyncSender;
+use std::sync::mpsc::sync_channel;
 
 use super::round::Round;
 use super::visit::Visit;
-use crate::cli::fleet::report::{self, Report};
-use crate::cli::fleet::sweep::{show_troubles, sweep_quietly};
-use crate::cli::prelude::*;
+use crate::cli::fleet::report::Report;
+use crate::cli::fleet::report::{self};
+use crate::cli::fleet::sweep::show_troubles;
+use crate::cli::fleet::sweep::sweep_quietly;
+use crate::cli::command::Command;
+use crate::cli::command::Subcommands;
+use crate::cli::exit::Exit;
+use crate::cli::failure::Failure;
+use crate::cli::screen::Screen;
 use crate::cli::service::log_style;
 use crate::drift::sweep::LastSweep;
 use crate::session::CommandRule;
 use crate::session::fleet::Fleet;
-use crate::units::{ClusterName, Hinted, Timestamp};
-use crate::view::fleet::{FleetCommand, Outcome, Row, fleet_json};
+use crate::units::ClusterName;
+use crate::units::Hinted;
+use crate::units::Timestamp;
+use crate::view::fleet::FleetCommand;
+use crate::view::fleet::Outcome;
+use crate::view::fleet::Row;
+use crate::view::fleet::fleet_json;
 use crate::view::upkeep::maintenance_line;
-use crate::watch::{self, MaintenanceBoard, Trouble};
+use crate::watch::MaintenanceBoard;
+use crate::watch::Trouble;
+use crate::watch::{self};
 
 /// The stack of a main thread, which evaluating a spec may need.
 const STACK_BYTES: usize = 8 * 1024 * 1024;

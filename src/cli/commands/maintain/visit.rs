@@ -1,10 +1,15 @@
 //! What one round of maintenance finds and does in one cluster.
 
 use crate::cli::fleet::report::Report;
-use crate::plan::unattended::{Agenda, Chore, Delay, DueChore, Hindrance};
+use crate::plan::unattended::Agenda;
+use crate::plan::unattended::Chore;
+use crate::plan::unattended::Delay;
+use crate::plan::unattended::DueChore;
+use crate::plan::unattended::Hindrance;
 use crate::session::fleet::Selected;
 use crate::session::maintain::MaintenanceCheck;
-use crate::view::fleet::{Outcome, Row};
+use crate::view::fleet::Outcome;
+use crate::view::fleet::Row;
 use crate::view::upkeep::maintenance_row;
 
 pub(super) struct Visit<'f> {

@@ -3,7 +3,8 @@
 use super::launch::Launch;
 use super::records::Inspected;
 use crate::facts::inventory::StartScript;
-use crate::observe::prelude::*;
+use crate::formats::options::Sources;
+use crate::observe::probe_output::Process;
 
 /// What Bitnami's `etcd-env.sh` sets unless the container does, as far as it decides where the member is found.
 const BITNAMI_DEFAULTS: [(&str, &str); 3] = [

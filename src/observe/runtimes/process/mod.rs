@@ -2,10 +2,19 @@
 
 pub(super) mod records;
 
-use super::{RuntimeObserver, text_file};
+use super::RuntimeObserver;
+use super::text_file;
 use crate::facts::inventory::ManagedProcess;
 use crate::observe::member::apply_process;
-use crate::observe::prelude::*;
+use crate::facts::inventory::HostFacts;
+use crate::facts::settings::SettingsFile;
+use crate::facts::settings::SettingsKind;
+use crate::formats::options::Sources;
+use crate::observe::member::Setup;
+use crate::observe::probe_output::ProbeOutput;
+use crate::observe::probe_output::Process;
+use crate::observe::runtimes::ProbeTarget;
+use crate::units::MemberName;
 use crate::spec::model;
 
 impl RuntimeObserver for model::Process {

@@ -2,7 +2,8 @@
 
 use crate::facts::inventory::PodFacts;
 use crate::formats::manifest::Manifest;
-use crate::observe::prelude::*;
+use crate::observe::records::Record;
+use crate::units::Sha256;
 
 /// The probe's records about a static pod.
 #[derive(Debug, Clone, Default)]

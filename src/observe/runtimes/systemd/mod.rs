@@ -2,13 +2,25 @@
 
 pub(super) mod records;
 
-use super::{RuntimeObserver, text_file};
+use super::RuntimeObserver;
+use super::text_file;
 use crate::formats::environment_file;
 use crate::formats::systemd;
-use crate::observe::member::{Account, apply_process, etcd_version};
-use crate::observe::prelude::*;
+use crate::observe::member::Account;
+use crate::observe::member::apply_process;
+use crate::observe::member::etcd_version;
+use crate::facts::inventory::HostFacts;
+use crate::facts::settings::SettingsFile;
+use crate::facts::settings::SettingsKind;
+use crate::formats::options::Sources;
+use crate::observe::member::Setup;
+use crate::observe::probe_output::ProbeOutput;
+use crate::observe::probe_output::Process;
+use crate::observe::runtimes::ProbeTarget;
+use crate::units::MemberName;
 use crate::observe::specifiers;
-use crate::spec::model::{Ownership, Systemd};
+use crate::spec::model::Ownership;
+use crate::spec::model::Systemd;
 
 impl RuntimeObserver for Systemd {
     fn probe_target(&self, _member: &MemberName) -> ProbeTarget {

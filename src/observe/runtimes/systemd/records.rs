@@ -1,7 +1,8 @@
 //! The records of this runtime's `probe.sh`.
 
 use crate::formats::systemd;
-use crate::observe::prelude::*;
+use crate::observe::records::Record;
+use crate::units::Sha256;
 
 #[derive(Debug, Clone, Default)]
 pub struct Unit {

@@ -1,9 +1,22 @@
 //! Plans for members that Docker or podman runs.
 
 use super::RuntimePlanner;
-use crate::facts::inventory::{LaunchProblem, StartScript};
+use crate::facts::inventory::LaunchProblem;
+use crate::facts::inventory::StartScript;
 use crate::health::traces;
-use crate::plan::prelude::*;
+use crate::facts::inventory::HostFacts;
+use crate::facts::inventory::Inventory;
+use crate::facts::survey::Survey;
+use crate::facts::survey::SurveyedMember;
+use crate::knowledge::Knowledge;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::model::Action;
+use crate::plan::model::Plan;
+use crate::plan::model::Refusal;
+use crate::plan::rules::PlanRule;
+use crate::spec::model::Cluster;
+use crate::units::Minor;
 use crate::spec::model::Container;
 use crate::units::Hinted as _;
 

@@ -1,7 +1,14 @@
 //! Plans for members that Quorate runs as plain processes.
 
 use super::RuntimePlanner;
-use crate::plan::prelude::*;
+use crate::facts::inventory::HostFacts;
+use crate::facts::survey::MemberState;
+use crate::facts::survey::SurveyedMember;
+use crate::knowledge::Knowledge;
+use crate::plan::findings::Finding;
+use crate::plan::findings::Findings;
+use crate::plan::rules::PlanRule;
+use crate::spec::model::Cluster;
 use crate::spec::model::Process;
 
 impl RuntimePlanner for Process {

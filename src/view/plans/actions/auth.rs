@@ -1,7 +1,11 @@
 //! The texts for changes to users and roles.
 
-use super::{Description, Marker};
-use crate::plan::model::{Action, AuthAction, AuthChange, Step};
+use super::Description;
+use super::Marker;
+use crate::plan::model::Action;
+use crate::plan::model::AuthAction;
+use crate::plan::model::AuthChange;
+use crate::plan::model::Step;
 use crate::view::terminal::words::count;
 
 /// Returns the marker and the text of each change.

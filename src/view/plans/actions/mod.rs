@@ -14,7 +14,10 @@ mod version;
 use std::collections::BTreeMap;
 
 use crate::plan::model::Role;
-use crate::view::prelude::*;
+use crate::plan::model::Action;
+use crate::plan::model::Plan;
+use crate::plan::model::StepId;
+use crate::units::MemberName;
 use crate::view::terminal::words::names;
 
 /// The texts of one action.

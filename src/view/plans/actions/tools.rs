@@ -1,10 +1,14 @@
 //! Describes the replacement of `etcdctl` and `etcdutl`.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
-use super::{Description, Marker};
-use crate::plan::model::{ToolChange, ToolSource};
-use crate::view::prelude::*;
+use super::Description;
+use super::Marker;
+use crate::plan::model::ToolChange;
+use crate::plan::model::ToolSource;
+use crate::plan::model::Action;
+use crate::units::Version;
 use crate::view::terminal::words::listed;
 
 const UNDO: &str = "the tools follow the version: `quorate rollback` restores the previous ones with it";

@@ -1,10 +1,18 @@
 //! Describes the actions that prepare or complete a change of version.
 
-use super::{Description, Marker, member_list, names_or_count};
-use crate::plan::model::{BinaryRepair, DowngradeOrder, ReleasePin};
+use super::Description;
+use super::Marker;
+use super::member_list;
+use super::names_or_count;
+use crate::plan::model::BinaryRepair;
+use crate::plan::model::DowngradeOrder;
+use crate::plan::model::ReleasePin;
 use crate::units::Minor;
-use crate::view::prelude::*;
-use crate::view::terminal::words::{listed, span};
+use crate::plan::model::Plan;
+use crate::units::MemberName;
+use crate::units::Version;
+use crate::view::terminal::words::listed;
+use crate::view::terminal::words::span;
 
 pub(super) fn stage(
     plan: &Plan,
