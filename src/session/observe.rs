@@ -68,7 +68,7 @@ pub struct Live {
     pub(super) releases: Vec<Release>,
     /// The backup to restore, if any.
     pub(super) restore: Option<RestoreWorld>,
-    pub(super) key_writes: Option<std::sync::Arc<crate::execute::restore_keys::KeyWrites>>,
+    pub(super) key_writes: Option<std::sync::Arc<crate::execute::interfaces::environment::KeyWrites>>,
     pub(super) keys_from_history: Option<super::restore_keys::FromHistory>,
     pub(super) locks: HostLocks,
     pub(super) scope: Scope,

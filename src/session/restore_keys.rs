@@ -20,7 +20,7 @@ use crate::etcd::Record;
 use crate::etcd::SnapshotDb;
 use crate::execute::ExecuteError;
 use crate::execute::StopSignal;
-use crate::execute::restore_keys::KeyWrites;
+use crate::execute::interfaces::environment::KeyWrites;
 use crate::formats::kubernetes;
 use crate::plan::identity::Intent;
 use crate::plan::model::KeyFilter;

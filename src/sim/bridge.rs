@@ -19,13 +19,13 @@ use futures_util::future::BoxFuture;
 use tokio::sync::watch;
 
 use crate::execute::availability::Quiet;
-use crate::execute::clock::Clock;
-use crate::execute::clock::Task;
-use crate::execute::clock::TaskHandle;
+use crate::execute::interfaces::clock::Clock;
+use crate::execute::interfaces::clock::Task;
+use crate::execute::interfaces::clock::TaskHandle;
 use crate::execute::driver::RunRecords;
 use crate::execute::driver::drive;
-use crate::execute::environment::Environment;
-use crate::execute::environment::MemberHandle;
+use crate::execute::interfaces::environment::Environment;
+use crate::execute::interfaces::environment::MemberHandle;
 use crate::execute::wait::millis;
 use crate::execute::world::facts_of;
 use crate::execute::world::site;

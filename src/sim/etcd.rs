@@ -23,7 +23,7 @@ use crate::etcd::V2Node;
 use crate::etcd::V2Tree;
 use crate::etcd::VersionAnswer;
 use crate::execute::ExecuteError;
-use crate::execute::environment::Observer;
+use crate::execute::interfaces::environment::Observer;
 use crate::execute::gates::GateObservation;
 use crate::facts::inventory::EtcdFacts;
 use crate::facts::inventory::Observed;

@@ -24,7 +24,6 @@ use crate::view::terminal::page::Page;
 use crate::view::terminal::page::Style;
 use crate::view::terminal::page::Tone;
 use crate::view::terminal::page::cell;
-use crate::watch;
 
 const LABEL: usize = 10;
 
@@ -41,7 +40,7 @@ pub enum Explained<'a> {
 
 /// Returns the rules of plans, drift checks, specs and commands.
 pub fn all_rules() -> impl Iterator<Item = &'static Rule> {
-    rules::RULES.iter().chain(drift::RULES).chain(spec::RULES).chain(session::RULES).chain(watch::RULES)
+    rules::RULES.iter().chain(drift::RULES).chain(spec::RULES).chain(session::RULES).chain(drift::trouble::RULES)
 }
 
 pub fn explain_text(explained: Explained<'_>, style: Style) -> String {

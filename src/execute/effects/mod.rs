@@ -1,5 +1,30 @@
 //! Performs the effects that the engine asks for, by dispatching each to the module that implements it.
 
+mod auth;
+mod compare;
+mod compare_keys;
+pub(crate) mod data_swap;
+mod defrag;
+mod downgrade;
+mod first_write;
+pub(super) mod log_watch;
+mod logs;
+pub mod member;
+mod membership;
+mod nudge;
+mod peer_ports;
+mod pending;
+mod raft_snapshots;
+mod repair;
+mod restore;
+pub(crate) mod restore_keys;
+mod rollback;
+pub(super) mod rollback_point;
+mod settings;
+pub(super) mod stale_voters;
+mod take_backup;
+mod tools;
+mod v2_keys;
 mod creation;
 mod staging;
 
@@ -10,23 +35,18 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use tokio::sync::Mutex;
 
-use crate::execute::clock::TaskHandle;
-use crate::execute::compare;
-use crate::execute::data_swap;
-use crate::execute::defrag;
-use crate::execute::downgrade;
+use crate::execute::interfaces::error::Performed;
+use crate::execute::interfaces::clock::TaskHandle;
 use crate::execute::engine::can_roll_back;
-use crate::execute::environment::Turn;
-use crate::execute::first_write;
-use crate::execute::log_watch::LogWatch;
-use crate::execute::logs::Logs;
-use crate::execute::member;
-use crate::execute::membership::peer_urls;
-use crate::execute::membership::readd::Readd;
-use crate::execute::ExecuteError;
-use crate::execute::environment::Environment;
-use crate::execute::event::Event;
-use crate::execute::observer::Observer;
+use crate::execute::interfaces::environment::Turn;
+use crate::execute::effects::log_watch::LogWatch;
+use crate::execute::effects::logs::Logs;
+use crate::execute::effects::membership::peer_urls;
+use crate::execute::effects::membership::readd::Readd;
+use crate::execute::interfaces::error::ExecuteError;
+use crate::execute::interfaces::environment::Environment;
+use crate::execute::interfaces::event::Event;
+use crate::execute::gates::observer::Observer;
 use crate::journal::Detail;
 use crate::journal::EffectResult;
 use crate::plan::model::Action;
@@ -38,14 +58,8 @@ use crate::units::Bytes;
 use crate::units::Hinted;
 use crate::units::MemberName;
 use crate::units::Version;
-use crate::execute::raft_snapshots;
-use crate::execute::restore;
-use crate::execute::rollback::roll_back;
-use crate::execute::rollback_point;
-use crate::execute::settings;
-use crate::execute::take_backup;
-use crate::execute::v2_keys;
-use crate::execute::wait::millis;
+use crate::execute::effects::rollback::roll_back;
+use crate::execute::interfaces::clock::millis;
 use crate::journal::Effect;
 use crate::plan::model::HandOver;
 use crate::plan::model::Operation;
@@ -219,12 +233,12 @@ impl<'a> Performer<'a> {
                 let progress = (self.events, step.id);
                 compare::compare(self.world, progress, self.plan).await
             }
-            Effect::ReplaceTools => super::tools::replace(self, step).await,
-            Effect::RepairBinary => super::repair::repair_binary(self, step, observer).await,
+            Effect::ReplaceTools => tools::replace(self, step).await,
+            Effect::RepairBinary => repair::repair_binary(self, step, observer).await,
             Effect::FirstWrite => first_write::write(self, step).await,
             Effect::DeleteV2Keys => v2_keys::delete(self, step).await,
-            Effect::Auth => super::auth::change(self, step).await,
-            Effect::RestoreKeys => super::restore_keys::write(self, step).await,
+            Effect::Auth => auth::change(self, step).await,
+            Effect::RestoreKeys => restore_keys::write(self, step).await,
             Effect::TakeRaftSnapshots => raft_snapshots::take(self, step).await,
             Effect::EnableDowngrade => downgrade::enable(self, step).await,
             Effect::CancelDowngrade => downgrade::cancel(self, step).await,
@@ -246,7 +260,7 @@ impl<'a> Performer<'a> {
                 _ => Err(step.mismatch()),
             },
             Effect::StartTogether => self.start_together(step, observer).await,
-            Effect::Membership { operation, .. } => super::membership::perform(self, step, *operation, observer).await,
+            Effect::Membership { operation, .. } => membership::perform(self, step, *operation, observer).await,
             Effect::PutBack { .. } => match &step.action {
                 // A hook or a reboot has failed, in a step that changes nothing of the member.
                 Action::Member(action) if !can_roll_back(action) => {
@@ -347,8 +361,6 @@ impl<'a> Performer<'a> {
     }
 }
 
-/// The result of an effect. An error becomes a failed result in the journal.
-pub(crate) type Performed = Result<EffectResult, ExecuteError>;
 
 pub(super) fn done(detail: Detail) -> EffectResult {
     EffectResult::Done { detail }

@@ -5,12 +5,12 @@ use std::collections::BTreeSet;
 
 use futures_util::future::join_all;
 
-use crate::execute::pending::PendingResponses;
-use crate::execute::ExecuteError;
-use crate::execute::effects::Performed;
+use crate::execute::effects::pending::PendingResponses;
+use crate::execute::interfaces::error::ExecuteError;
+use crate::execute::interfaces::error::Performed;
 use crate::execute::effects::Performer;
 use crate::execute::effects::done;
-use crate::execute::event::Event;
+use crate::execute::interfaces::event::Event;
 use crate::journal::Detail;
 use crate::journal::EffectResult;
 use crate::plan::model::Action;
@@ -18,8 +18,8 @@ use crate::plan::model::Step;
 use crate::units::Bytes;
 use crate::units::MemberName;
 use crate::units::Version;
-use crate::execute::settings;
-use crate::execute::world::pin;
+use crate::execute::effects::settings;
+use crate::execute::interfaces::environment::pin;
 use crate::facts::inventory::OptionFact;
 use crate::facts::inventory::OptionSource;
 use crate::host::Sent;

@@ -3,7 +3,7 @@
 use super::Engine;
 use super::Failure;
 use super::can_roll_back;
-use crate::execute::manual_recovery;
+use crate::execute::engine::manual_recovery;
 use crate::plan::model::Action;
 use crate::plan::model::Gate;
 use crate::plan::model::Kind;

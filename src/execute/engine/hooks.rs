@@ -4,7 +4,7 @@ use super::Engine;
 use super::Failure;
 use super::Phase;
 use super::effects;
-use crate::execute::environment::TurnMoment;
+use crate::execute::interfaces::environment::TurnMoment;
 use crate::journal::Effect;
 use crate::journal::EffectResult;
 use crate::journal::Ending;

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use crate::execute::environment::Turn;
-use crate::execute::ExecuteError;
-use crate::execute::effects::Performed;
+use crate::execute::interfaces::environment::Turn;
+use crate::execute::interfaces::error::ExecuteError;
+use crate::execute::interfaces::error::Performed;
 use crate::execute::effects::done;
 use crate::journal::Detail;
 use crate::journal::EffectResult;
 use crate::units::MemberName;
-use crate::execute::world::World;
+use crate::execute::live::world::World;
 use crate::facts::holds::OutOfService;
 use crate::facts::inventory::HostFacts;
 use crate::facts::inventory::MemberFacts;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use crate::units::MemberName;
-use crate::execute::world::World;
+use crate::execute::live::world::World;
 use crate::facts::inventory::Dial;
 use crate::facts::inventory::EtcdFacts;
 use crate::health::links::are_disconnected;

@@ -1,13 +1,13 @@
 //! Finds out whether a person, a host or another tool has said "not now" since the plan was made.
 
 use super::hooks::is_edited;
-use crate::execute::environment::TurnMoment;
-use crate::execute::ExecuteError;
+use crate::execute::interfaces::environment::TurnMoment;
+use crate::execute::interfaces::error::ExecuteError;
 use crate::plan::model::Action;
 use crate::plan::model::Plan;
 use crate::plan::model::Step;
 use crate::units::MemberName;
-use crate::execute::world::World;
+use crate::execute::live::world::World;
 use crate::facts::inventory::HostFacts;
 use crate::runtime::activity;
 

@@ -5,16 +5,16 @@ use std::time::Instant;
 
 use super::environment;
 use crate::execute::gates::judge;
-use crate::execute::member::transfer_leadership;
-use crate::execute::ExecuteError;
-use crate::execute::observer::Observer;
+use crate::execute::effects::member::transfer_leadership;
+use crate::execute::interfaces::error::ExecuteError;
+use crate::execute::gates::observer::Observer;
 use crate::plan::model::Gate;
 use crate::plan::model::StepId;
 use crate::units::MemberName;
-use crate::execute::stale_voters::Cleared;
-use crate::execute::stale_voters::NotCleared;
-use crate::execute::stale_voters::{self};
-use crate::execute::world::World;
+use crate::execute::effects::stale_voters::Cleared;
+use crate::execute::effects::stale_voters::NotCleared;
+use crate::execute::effects::stale_voters::{self};
+use crate::execute::live::world::World;
 use crate::plan::model::HandOver;
 use crate::plan::model::StopConditions;
 

@@ -5,14 +5,14 @@ use std::time::Instant;
 
 use super::prepare_stop::await_gates;
 use super::prepare_stop::prepare_stop;
-use crate::execute::environment::Turn;
-use crate::execute::ExecuteError;
-use crate::execute::effects::Performed;
+use crate::execute::interfaces::environment::Turn;
+use crate::execute::interfaces::error::ExecuteError;
+use crate::execute::interfaces::error::Performed;
 use crate::execute::effects::done;
 use crate::journal::Detail;
 use crate::journal::EffectResult;
 use crate::units::MemberName;
-use crate::execute::world::World;
+use crate::execute::live::world::World;
 use crate::facts::boot::BootObstacle;
 use crate::host::Host;
 use crate::journal::FailureCause;

@@ -2,11 +2,11 @@
 
 use super::hooks::describe_failure;
 use super::hooks::launch;
-use crate::execute::environment::Events;
-use crate::execute::environment::Turn;
-use crate::execute::ExecuteError;
+use crate::execute::interfaces::environment::Events;
+use crate::execute::interfaces::environment::Turn;
+use crate::execute::interfaces::error::ExecuteError;
 use crate::plan::model::Plan;
-use crate::execute::world::World;
+use crate::execute::live::world::World;
 use crate::plan::hooks::Veto;
 use crate::plan::hooks::{self};
 use crate::runtime::hook::HookOutcome;

@@ -6,7 +6,7 @@ use crate::execute::gates::GateObservation;
 use crate::execute::gates::Judgement;
 use crate::execute::gates::judge;
 use crate::execute::gates::rollback_blocker;
-use crate::execute::membership::readd::is_cluster_version_pinned;
+use crate::execute::effects::membership::readd::is_cluster_version_pinned;
 use crate::facts::inventory::Alarm;
 use crate::facts::inventory::EtcdFacts;
 use crate::facts::inventory::ListedMember;
@@ -487,7 +487,7 @@ fn a_stop_needs_voters_that_replicate_and_reach_each_other() {
 
 #[test]
 fn a_transfer_that_ends_without_a_leader_is_reported_as_that() {
-    let message = |leads| crate::execute::member::transfer_failure(&"m1".parse().unwrap(), true, leads).to_string();
+    let message = |leads| crate::execute::effects::member::transfer_failure(&"m1".parse().unwrap(), true, leads).to_string();
     assert!(message(true).contains("still the leader"));
     assert!(message(false).contains("agree on no leader"));
 }

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use crate::execute::gates::Judgement;
-use crate::execute::wait::Verdict;
-use crate::execute::wait::Wait;
+use crate::execute::gates::wait::Verdict;
+use crate::execute::gates::wait::Wait;
 use crate::plan::model::Gate;
 use crate::units::MemberName;
 use crate::units::RaftTerm;

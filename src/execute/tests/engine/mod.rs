@@ -11,7 +11,7 @@ use proptest::prelude::*;
 
 use crate::execute::engine::Directive;
 use crate::execute::engine::Engine;
-use crate::execute::event::Event;
+use crate::execute::interfaces::event::Event;
 use crate::journal::Detail;
 use crate::journal::Effect;
 use crate::journal::EffectResult;

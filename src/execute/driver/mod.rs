@@ -1,0 +1,640 @@
+//! The driver performs the engine's directives. It only journals the intent, acts, and journals the outcome.
+
+mod heartbeat;
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use tokio::sync::watch;
+
+use crate::execute::interfaces::environment::FinalStats;
+use crate::execute::interfaces::clock::Clock;
+use crate::execute::interfaces::clock::Stopwatch;
+use crate::execute::engine::Directive;
+use crate::execute::engine::Engine;
+use crate::execute::interfaces::environment::AvailabilityProbe;
+use crate::execute::interfaces::environment::Events;
+use crate::execute::interfaces::environment::JournalWriter;
+use crate::execute::interfaces::environment::TurnMoment;
+use crate::execute::gates::Judgement;
+use crate::execute::gates::judge;
+use crate::execute::driver::heartbeat::Activity;
+use crate::execute::driver::heartbeat::AwaitedMember;
+use crate::execute::driver::heartbeat::Heartbeat;
+use crate::execute::effects::log_watch::LogWatch;
+use crate::execute::effects::log_watch::READ_INTERVAL;
+use crate::execute::effects::logs::Logs;
+use crate::execute::interfaces::error::ExecuteError;
+use crate::execute::effects::Performer;
+use crate::execute::interfaces::environment::Environment;
+use crate::execute::interfaces::event::Event;
+use crate::execute::gates::GateObservation;
+use crate::execute::gates::observer::Observer;
+use crate::journal::EffectResult;
+use crate::plan::model::Gate;
+use crate::plan::model::Plan;
+use crate::plan::model::Step;
+use crate::plan::model::StepId;
+use crate::units::MemberName;
+use crate::execute::effects::rollback_point;
+use crate::execute::effects::stale_voters::Cleared;
+use crate::execute::effects::stale_voters::NotCleared;
+use crate::execute::effects::stale_voters::{self};
+use crate::execute::gates::wait::Verdict;
+use crate::execute::gates::wait::Wait;
+use crate::execute::gates::wait::gates_failed_entry;
+use crate::execute::gates::wait::gates_passed_entry;
+use crate::execute::gates::wait::is_stale;
+use crate::execute::interfaces::clock::millis;
+use crate::journal::Effect;
+use crate::journal::Ending;
+use crate::journal::Entry;
+use crate::journal::GateStage;
+use crate::spec::hooks::HookPoint;
+use crate::units::Span;
+
+/// If an observation takes longer than this, the driver reports what it is waiting for.
+const SLOW_OBSERVATION: Duration = Duration::from_secs(1);
+
+const LOG_READ_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The interval between checks for a client stall while an effect runs.
+const STALL_POLL_INTERVAL: Duration = Duration::from_millis(200);
+
+/// How long a wait for a member continues after SIGTERM. Most members are up by then, and whatever sent the signal usually kills
+/// the process after 30 seconds. Ctrl-C does not end a wait, because its user can press it again.
+const TERMINATION_GRACE: Duration = Duration::from_secs(15);
+const TERMINATE: &str = "SIGTERM";
+
+/// Holds the name of the signal once a stop has been requested.
+pub type StopSignal = watch::Receiver<Option<String>>;
+
+/// The records of one run.
+pub(crate) struct RunRecords<'a> {
+    pub id: &'a str,
+    /// The journal's first entry.
+    pub started: Entry,
+    pub journal: &'a mut dyn JournalWriter,
+    pub watcher: &'a mut dyn AvailabilityProbe,
+    pub events: Events<'a>,
+}
+
+/// Executes a plan in any environment, and returns its outcome.
+pub(crate) async fn drive(
+    plan: &Plan,
+    world: &Environment<'_>,
+    run: RunRecords<'_>,
+    mut stop: StopSignal,
+) -> Result<Ending, ExecuteError> {
+    let RunRecords { id, started, journal, watcher, events } = run;
+    let activity = Activity::default();
+    let counted = |event: Event| {
+        activity.record(&event);
+        events(event);
+    };
+    let mut driver = Driver {
+        engine: Engine::new(plan),
+        world,
+        journal,
+        observer: Observer::new(world),
+        performer: Performer::new(plan, world, id, &counted),
+        clock: world.clock.stopwatch(),
+        ready_at: None,
+        must_observe_again: false,
+        log_cleared_for: None,
+        unopposed: None,
+        watcher,
+        stall_written: false,
+        suspended_wait: None,
+        terminated_at: None,
+        activity: &activity,
+        events,
+    };
+    driver.write(started)?;
+    let reporting = driver.watcher.report(events);
+    // Keep probing availability until the very end, because the disks are busiest right after the last step.
+    let performed = tokio::select! {
+        biased;
+        performed = driver.perform_and_clean_up(&mut stop) => performed,
+        never = reporting => match never {},
+    };
+    let availability = driver.watcher.end(events).await;
+    let ending = match performed {
+        Ok(ending) => ending,
+        Err(error) => {
+            driver.warn_member_down();
+            return Err(error);
+        }
+    };
+    driver.write_availability(availability)?;
+    driver.write(Entry::RunEnded { ending: ending.clone() })?;
+    Ok(ending)
+}
+
+struct Driver<'a> {
+    engine: Engine<'a>,
+    world: &'a Environment<'a>,
+    journal: &'a mut dyn JournalWriter,
+    observer: Observer<'a>,
+    performer: Performer<'a>,
+    /// All times are measured from this instant.
+    clock: Stopwatch<'a>,
+    /// When a step's preceding gates last passed, by the monotonic and the wall clock.
+    ready_at: Option<Stopwatch<'a>>,
+    /// A hook has run since then, which may have done anything to the cluster, or a log was cleared.
+    must_observe_again: bool,
+    /// The last step whose member was shown to have a log that is safe to restart on.
+    log_cleared_for: Option<StepId>,
+    /// The last moment at which no person and no host had an objection.
+    unopposed: Option<(StepId, TurnMoment)>,
+    watcher: &'a mut dyn AvailabilityProbe,
+    stall_written: bool,
+    /// A wait that was interrupted to journal a stop request or a stall.
+    suspended_wait: Option<(StepId, GateStage, Wait)>,
+    /// When SIGTERM was journaled.
+    terminated_at: Option<Duration>,
+    activity: &'a Activity,
+    events: &'a (dyn Fn(Event) + Send + Sync),
+}
+
+impl<'a> Driver<'a> {
+    /// Performs all steps, then the cleanup that belongs to no step.
+    async fn perform_and_clean_up(&mut self, stop: &mut StopSignal) -> Result<Ending, ExecuteError> {
+        let ending = self.perform_all(stop).await?;
+        if matches!(ending, Ending::Succeeded | Ending::Held { .. }) && stop.borrow().is_none() {
+            tokio::select! {
+                biased;
+                () = stale_voters::clear_after_run(&self.performer, &mut self.observer) => {}
+                _ = stop_requested(stop) => {}
+            }
+        }
+        self.performer.begin_flush();
+        self.performer.finish_flush().await;
+        self.performer.clean_up().await;
+        self.performer.report_unexpected_log_lines().await;
+        if ending == Ending::Succeeded && !self.performer.plan.kind.ends_cluster() {
+            self.report_late_problems().await?;
+        }
+        Ok(ending)
+    }
+
+    /// Makes sure that the step's member does not restart on a log that can give it stale voters.
+    async fn clear_log(&mut self, step: &Step) -> Result<(), ExecuteError> {
+        let started = self.clock.elapsed();
+        let cleared = stale_voters::clear_before(&self.performer, step, &mut self.observer).await;
+        self.log_cleared_for = Some(step.id);
+        match cleared {
+            Ok(cleared) => {
+                self.must_observe_again |= cleared == Cleared::ByNoOps;
+                Ok(())
+            }
+            Err(NotCleared(reason)) => {
+                let judgement = Judgement { waiting: vec![reason], ..Judgement::default() };
+                let waited = self.clock.elapsed().saturating_sub(started);
+                self.write(gates_failed_entry(GateStage::Before, step.id, judgement, waited))
+            }
+        }
+    }
+
+    /// Reports stalls and unresponsive members that appeared after the last step. They need no rollback, but the user
+    /// must hear about them.
+    async fn report_late_problems(&mut self) -> Result<(), ExecuteError> {
+        if let Some((_, longest, limit)) = self.watcher.stalled().filter(|_| !self.stall_written) {
+            self.performer.notice(format!(
+                "no member responded for {} ms after the last step, while the disks were busy; the spec allows {} \
+                 (rollout.slo.max_stall)",
+                millis(longest),
+                Span::from_millis(millis(limit))
+            ));
+        }
+        let observations = self.observer.observation(&[], false).await.members;
+        let plan = self.performer.plan;
+        let was_responding =
+            |name: &MemberName| plan.basis.members.get(name).is_some_and(|was| was.server_version.is_some());
+        // A backup is not expected to start members that were already down.
+        let observations =
+            observations.into_iter().filter(|(member, _)| !plan.kind.only_reads() || was_responding(member));
+        let observations =
+            observations.filter(|(member, _)| plan.declared.absent.iter().all(|absent| absent.name != *member));
+        let unresponsive = observations.filter_map(|(member, observed)| Some((member, observed.why()?.to_owned())));
+        let members: BTreeMap<_, _> = unresponsive.collect();
+        if members.is_empty() { Ok(()) } else { self.write(Entry::FellSilent { members }) }
+    }
+
+    async fn perform_all(&mut self, stop: &mut StopSignal) -> Result<Ending, ExecuteError> {
+        let mut stop_written = false;
+        let mut lock_lost = false;
+        loop {
+            self.write_stall()?;
+            let requested = stop.borrow().clone();
+            if let Some(signal) = requested
+                && !stop_written
+            {
+                self.terminated_at = (signal == TERMINATE).then(|| self.clock.elapsed());
+                self.write(Entry::StopRequested { signal })?;
+                stop_written = true;
+            }
+            match self.engine.directive() {
+                Directive::End(ending) => return Ok(ending),
+                Directive::Await { stage: GateStage::After, .. }
+                    if self.suspended_wait.is_some() && self.is_grace_over() =>
+                {
+                    return Ok(Ending::Interrupted { signal: TERMINATE.to_owned() });
+                }
+                Directive::Await { step, stage, gates } => {
+                    if stage == GateStage::Before && step.action.disrupts().is_none() {
+                        self.performer.begin_flush();
+                    }
+                    self.watcher.turn_to(step.id);
+                    if stage == GateStage::Before && !stop_written {
+                        tokio::select! {
+                            biased;
+                            () = rollback_point::preload(&self.performer, step) => {}
+                            _ = stop_requested(stop) => continue,
+                        }
+                    }
+                    let entry = self.await_gates(step, stage, &gates, stop, stop_written).await;
+                    if let Some(entry) = entry {
+                        let is_over = matches!(entry, Entry::StepDone { .. } | Entry::StepUndone { .. });
+                        self.write(entry)?;
+                        if is_over {
+                            self.write_step_availability(step.id)?;
+                        }
+                    }
+                }
+                Directive::Perform { step, effect } => {
+                    self.watcher.turn_to(step.id);
+                    if !lock_lost && let Err(reason) = self.world.observer.check_locks().await {
+                        lock_lost = true;
+                        self.write(Entry::LockLost { reason })?;
+                        continue;
+                    }
+                    if self.engine.is_before_a_stop() && self.log_cleared_for != Some(step.id) {
+                        tokio::select! {
+                            biased;
+                            cleared = self.clear_log(step) => cleared?,
+                            _ = stop_requested(stop), if !stop_written => {}
+                        }
+                        continue;
+                    }
+                    if let Some(moment) = self.engine.turn_moment(&effect)
+                        && self.unopposed != Some((step.id, moment))
+                    {
+                        match self.find_objection(step, moment).await {
+                            Some(reason) => return Ok(self.engine.yielding(step.id, reason)),
+                            None => self.unopposed = Some((step.id, moment)),
+                        }
+                        continue;
+                    }
+                    if self.observation_is_stale() {
+                        let entry = self.await_gates(step, GateStage::Before, &step.before, stop, stop_written).await;
+                        if let Some(entry) = entry {
+                            self.write(entry)?;
+                        }
+                        continue;
+                    }
+                    if self.engine.begins_a_turn() && self.is_window_closed() {
+                        return Ok(Ending::WindowClosed { before: step.id });
+                    }
+                    // Such a hook may send clients back to the member.
+                    if effect.hook_point() == Some(HookPoint::AfterStart) {
+                        let gates: Vec<Gate> =
+                            step.after.iter().filter(|gate| !gate.is_fixed_wait()).cloned().collect();
+                        match self.await_gates(step, GateStage::After, &gates, stop, stop_written).await {
+                            Some(Entry::StepDone { .. }) => {}
+                            Some(failure) => {
+                                self.write(failure)?;
+                                continue;
+                            }
+                            None if self.is_grace_over() => {
+                                return Ok(Ending::Interrupted { signal: TERMINATE.to_owned() });
+                            }
+                            None => continue,
+                        }
+                    }
+                    self.must_observe_again |= effect.hook_point().is_some();
+                    match self.write(Entry::Intent { step: step.id, effect: effect.clone() }) {
+                        // A shared state renews its lock with each intent.
+                        Err(ExecuteError::State(error)) if !lock_lost && error.is_lost_lock() => {
+                            lock_lost = true;
+                            self.write(Entry::LockLost { reason: error.to_string() })?;
+                            continue;
+                        }
+                        written => written?,
+                    }
+                    let started = self.world.clock.stopwatch();
+                    let result = self.perform(step, &effect, stop, &mut stop_written).await;
+                    self.write(Entry::Outcome { step: step.id, effect, result, took_ms: millis(started.elapsed()) })?;
+                }
+            }
+        }
+    }
+
+    /// Performs one effect to completion. An effect may take minutes, so stop requests and client stalls are journaled
+    /// as soon as they occur.
+    async fn perform(
+        &mut self,
+        step: &Step,
+        effect: &Effect,
+        stop: &mut StopSignal,
+        stop_written: &mut bool,
+    ) -> EffectResult {
+        let logs = self.performer.watch_logs().await;
+        let heartbeat = Heartbeat { world: self.world, events: self.events, activity: self.activity, step: step.id };
+        let is_wait = AwaitedMember::of(effect, self.world).is_some() && self.engine.may_end_a_wait();
+        let Self {
+            world,
+            performer,
+            observer,
+            journal,
+            engine,
+            events,
+            watcher,
+            stall_written,
+            terminated_at,
+            clock,
+            ..
+        } = self;
+        let mut performing = std::pin::pin!(performer.perform(step, effect, observer));
+        let mut hopeless = std::pin::pin!(heartbeat.run(effect, logs));
+        // The member is launched first, however long ago the signal came.
+        let started = clock.elapsed();
+        loop {
+            let grace_end = terminated_at.filter(|_| is_wait).map(|at| at.max(started) + TERMINATION_GRACE);
+            let grace_left = grace_end.map(|end| end.saturating_sub(clock.elapsed()));
+            let entry = tokio::select! {
+                biased;
+                result = &mut performing => return result,
+                signal = stop_requested(stop), if !*stop_written => Entry::StopRequested { signal },
+                entry = until_stalled(&**watcher, world.clock), if !*stall_written => entry,
+                failure = &mut hopeless => return failure,
+                () = sleep_if_some(world.clock, grace_left) => return EffectResult::LeftOff,
+            };
+            // If the journal cannot be written now, finish the effect first and report the error afterwards.
+            let Ok(line) = journal.append(entry) else { return performing.await };
+            match &line.entry {
+                Entry::StopRequested { signal } => {
+                    *stop_written = true;
+                    *terminated_at = (signal == TERMINATE).then(|| clock.elapsed());
+                }
+                _ => *stall_written = true,
+            }
+            engine.record(&line.entry);
+            events(Event::Journal(line));
+            if effect.can_be_abandoned() {
+                return EffectResult::LeftOff;
+            }
+        }
+    }
+
+    /// What cannot be checked counts as an objection.
+    async fn find_objection(&self, step: &Step, moment: TurnMoment) -> Option<String> {
+        let found = self.world.host_work?.find_objection(self.performer.plan, step, moment).await;
+        found.unwrap_or_else(|error| Some(format!("it cannot be checked whether the step may go on now: {error}")))
+    }
+
+    fn is_window_closed(&self) -> bool {
+        self.performer.plan.window().is_some_and(|window| !window.is_open(self.world.clock.wall().into()))
+    }
+
+    /// Returns whether a wait must end because of SIGTERM.
+    fn is_grace_over(&self) -> bool {
+        let is_over = |at: Duration| self.clock.elapsed() >= at + TERMINATION_GRACE;
+        self.terminated_at.is_some_and(is_over) && self.engine.may_end_a_wait()
+    }
+
+    /// Journals a client stall that exceeded the spec's limit.
+    fn write_stall(&mut self) -> Result<(), ExecuteError> {
+        match stall(self.watcher).filter(|_| !self.stall_written) {
+            Some(entry) => {
+                self.stall_written = true;
+                self.write(entry)
+            }
+            None => Ok(()),
+        }
+    }
+
+    /// Journals the availability during a finished step. For the step that ends the run, it is journaled at the end.
+    fn write_step_availability(&mut self, step: StepId) -> Result<(), ExecuteError> {
+        match self.watcher.end_step(step) {
+            Some(answers) => self.write(Entry::Availability { step: Some(step), answers }),
+            None => Ok(()),
+        }
+    }
+
+    /// Journals the remaining availability data at the end of the run.
+    fn write_availability(&mut self, availability: FinalStats) -> Result<(), ExecuteError> {
+        for (step, answers) in availability.steps {
+            self.write(Entry::Availability { step: Some(step), answers })?;
+        }
+        match availability.whole {
+            Some(answers) => self.write(Entry::Availability { step: None, answers }),
+            None => Ok(()),
+        }
+    }
+
+    /// Warns about a member that is left stopped when the run aborts because the journal cannot be written.
+    fn warn_member_down(&self) {
+        if let Some(member) = self.engine.stopped_member() {
+            (self.events)(Event::Notice {
+                text: format!(
+                    "{member} was stopped and has not been restarted; once the journal is writable, run `quorate \
+                     apply` to start it"
+                ),
+            });
+        }
+    }
+
+    /// Returns whether the current member is about to be stopped on an outdated observation, which happens if the
+    /// controller was suspended, and after a hook.
+    fn observation_is_stale(&self) -> bool {
+        let is_old = |at: Stopwatch<'_>| is_stale(at.elapsed(), at.wall_elapsed().unwrap_or_default());
+        self.engine.is_before_a_stop() && (self.must_observe_again || self.ready_at.is_some_and(is_old))
+    }
+
+    fn write(&mut self, entry: Entry) -> Result<(), ExecuteError> {
+        let line = self.journal.append(entry)?;
+        self.engine.record(&line.entry);
+        (self.events)(Event::Journal(line));
+        Ok(())
+    }
+
+    /// Polls until the gates pass or a failing gate times out. Returns `None` if a stop was requested or clients
+    /// stalled, in which case the engine must be asked for a new directive.
+    async fn await_gates(
+        &mut self,
+        step: &Step,
+        stage: GateStage,
+        gates: &[Gate],
+        stop: &mut StopSignal,
+        stop_known: bool,
+    ) -> Option<Entry> {
+        if gates.is_empty() {
+            self.must_observe_again = false;
+            return Some(gates_passed_entry(stage, step, &GateObservation::default(), None, Duration::ZERO));
+        }
+        let mut wait = match self.suspended_wait.take().filter(|(id, at, _)| *id == step.id && *at == stage) {
+            Some((_, _, wait)) => wait.resume(gates, self.clock.elapsed()),
+            None => Wait::new(gates, self.clock.elapsed()),
+        };
+        let awaits_cluster_version = gates.iter().any(|gate| matches!(gate, Gate::ClusterVersion { .. }));
+        let mut logs: Option<Logs> = None;
+        let mut member_logs: Option<LogWatch> = None;
+        let mut next_read = self.clock.elapsed() + READ_INTERVAL;
+        loop {
+            let ask_health = wait.should_check_health(self.clock.elapsed());
+            let observed_at = self.world.clock.stopwatch();
+            // A step's preceding gates are often the same as the previous step's final gates.
+            let first = ask_health && stage == GateStage::Before;
+            let unresponsive = self.observer.pending_host();
+            let poll_started = self.clock.elapsed();
+            let timeout = wait.timeout();
+            let observer = &mut self.observer;
+            let observing = async {
+                if first { observer.fresh_for(gates).await } else { observer.observation(gates, ask_health).await }
+            };
+            let observation = self
+                .world
+                .clock
+                .report_while(SLOW_OBSERVATION, observing, || {
+                    let (for_what, timeout) = match unresponsive.now() {
+                        Some((member, within)) => {
+                            (format!("the host of {member} to respond"), wait.elapsed(poll_started) + within)
+                        }
+                        None if wait.has_reported() => return,
+                        None => ("the members to respond".to_owned(), timeout),
+                    };
+                    (self.events)(Event::Waiting {
+                        step: step.id,
+                        for_what: vec![for_what],
+                        waited_ms: millis(wait.elapsed(self.clock.elapsed())),
+                        bound_ms: millis(timeout),
+                        soaking: false,
+                    });
+                })
+                .await;
+            let now = self.clock.elapsed();
+            let mut judgement = judge(gates, &observation, wait.steady(now));
+            let soaking = judgement.soaking;
+            if let Some(member_logs) = &member_logs {
+                explain(&mut judgement, member_logs, stage);
+            }
+            let has_culprit = !judgement.culprits.is_empty();
+            if stage == GateStage::Undo && has_culprit && self.is_grace_over() {
+                judgement.waiting.push(format!("{TERMINATE} has ended the wait"));
+                return Some(gates_failed_entry(stage, step.id, judgement, wait.elapsed(now)));
+            }
+            match wait.update(judgement, ask_health, now) {
+                Verdict::Holds => {
+                    if stage == GateStage::Before {
+                        self.ready_at = Some(observed_at);
+                        self.must_observe_again = false;
+                    }
+                    return Some(gates_passed_entry(
+                        stage,
+                        step,
+                        &observation,
+                        observation.leader().cloned(),
+                        wait.elapsed(now),
+                    ));
+                }
+                Verdict::Failed(mut judgement) => {
+                    if let Some(logs) = &logs {
+                        judgement.waiting.extend(logs.unreachable_peers(self.world, &observation).await);
+                    }
+                    return Some(gates_failed_entry(stage, step.id, judgement, wait.elapsed(now)));
+                }
+                Verdict::Wait { tell: report } => {
+                    if let Some(for_what) = report {
+                        // If the cluster version does not change, the leader's log from this point on will say why.
+                        if awaits_cluster_version && logs.is_none() {
+                            let mut from_here = Logs::default();
+                            from_here.mark(self.world).await;
+                            logs = Some(from_here);
+                        }
+                        (self.events)(Event::Waiting {
+                            step: step.id,
+                            for_what,
+                            waited_ms: millis(wait.elapsed(now)),
+                            bound_ms: millis(wait.timeout()),
+                            soaking,
+                        });
+                    }
+                }
+            }
+            let is_terminated = stage == GateStage::After && self.is_grace_over();
+            if is_terminated || (!self.stall_written && self.watcher.stalled().is_some()) {
+                self.suspended_wait = Some((step.id, stage, wait));
+                return None;
+            }
+            if has_culprit && now >= next_read {
+                let mut watch = match member_logs.take() {
+                    Some(watch) => watch,
+                    None => self.performer.watch_logs().await,
+                };
+                // A host that does not respond must not hold up the gates.
+                tokio::select! {
+                    biased;
+                    () = watch.read(self.world) => {}
+                    () = self.world.clock.sleep(LOG_READ_TIMEOUT) => {}
+                }
+                member_logs = Some(watch);
+                next_read = self.clock.elapsed() + READ_INTERVAL;
+            }
+            let pause = wait.pause();
+            if stop_known {
+                self.world.clock.sleep(pause).await;
+            } else {
+                tokio::select! {
+                    biased;
+                    _ = stop.changed() => {
+                        self.suspended_wait = Some((step.id, stage, wait));
+                        return None;
+                    }
+                    () = self.world.clock.sleep(pause) => {}
+                }
+            }
+        }
+    }
+}
+
+/// Adds what the members at fault have logged, and gives up on a step whose members cannot become healthy.
+fn explain(judgement: &mut Judgement, logs: &LogWatch, stage: GateStage) {
+    match logs.why_hopeless().filter(|_| stage == GateStage::After && !judgement.unwell.is_empty()) {
+        Some(why) => {
+            judgement.waiting.push(why);
+            judgement.hopeless = true;
+        }
+        None => judgement.waiting.extend(judgement.culprits.iter().find_map(|member| logs.quote(member))),
+    }
+}
+
+async fn sleep_if_some(clock: &dyn Clock, duration: Option<Duration>) {
+    match duration {
+        Some(duration) => clock.sleep(duration).await,
+        None => std::future::pending().await,
+    }
+}
+
+/// Waits for a stop request and returns the name of its signal.
+async fn stop_requested(stop: &mut StopSignal) -> String {
+    match stop.wait_for(Option::is_some).await {
+        Ok(signal) => signal.clone().unwrap_or_default(),
+        Err(_) => std::future::pending().await,
+    }
+}
+
+/// Returns the journal entry for a stall that exceeded the spec's limit, if there is one.
+fn stall(watcher: &dyn AvailabilityProbe) -> Option<Entry> {
+    let (stalled, longest, limit) = watcher.stalled()?;
+    Some(Entry::StallTooLong { step: stalled.step, stalled_ms: millis(longest), bound_ms: millis(limit) })
+}
+
+async fn until_stalled(watcher: &dyn AvailabilityProbe, clock: &dyn Clock) -> Entry {
+    loop {
+        if let Some(entry) = stall(watcher) {
+            return entry;
+        }
+        clock.sleep(STALL_POLL_INTERVAL).await;
+    }
+}

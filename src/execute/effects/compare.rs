@@ -1,0 +1,168 @@
+//! Checks that all members have the same data by comparing `HashKV` at one revision, which also works across minor
+//! versions. If a member's version lacks `HashKV`, all keys are read instead.
+
+use std::time::Duration;
+
+use futures_util::future::join_all;
+
+use crate::etcd::Consistency;
+use crate::execute::effects::compare_keys;
+use crate::execute::effects::pending::PendingResponses;
+use crate::etcd::EtcdError;
+use crate::execute::interfaces::error::ExecuteError;
+use crate::execute::interfaces::error::Performed;
+use crate::execute::effects::done;
+use crate::execute::effects::skipped;
+use crate::execute::interfaces::environment::Environment;
+use crate::execute::interfaces::event::Event;
+use crate::journal::Detail;
+use crate::journal::EffectResult;
+use crate::plan::model::Plan;
+use crate::plan::model::StepId;
+use crate::units::MemberName;
+use crate::facts::inventory::HashKv;
+use crate::knowledge::Feature;
+use crate::plan::model::Kind;
+use crate::units::Revision;
+
+/// The sink for progress events, and the step that they belong to.
+pub type ProgressSink<'a> = (&'a (dyn Fn(Event) + Send + Sync), StepId);
+
+/// How often to try. A compaction between two members' responses makes their hashes incomparable.
+const MAX_ATTEMPTS: u32 = 5;
+/// The delay before retrying after a compaction.
+const RETRY_DELAY: Duration = Duration::from_millis(200);
+
+/// Compares all members at the lowest current revision among them.
+pub async fn compare(world: &Environment<'_>, progress: ProgressSink<'_>, plan: &Plan) -> Performed {
+    // Replaced data is from an earlier time, and so are its users and passwords.
+    let is_data_replaced = plan.replacement().is_some();
+    match compare_data(world, progress, plan.kind).await {
+        Err(ExecuteError::Etcd(EtcdError::Denied { .. })) if is_data_replaced => Ok(skipped(
+            "the members were not compared, because authentication is enabled and these credentials cannot read all \
+             keys",
+        )),
+        result => result,
+    }
+}
+
+async fn compare_data(world: &Environment<'_>, progress: ProgressSink<'_>, kind: Kind) -> Performed {
+    let versions = join_all(world.present().map(|(_, member)| member.client.version())).await;
+    let versions = versions.into_iter().map(|version| Ok(version?.server)).collect::<Result<Vec<_>, ExecuteError>>()?;
+    let Some(oldest) = versions.iter().min() else {
+        return Ok(skipped("there are no members"));
+    };
+    let features = world.knowledge.features(oldest);
+    // The hash covers only v3 keys, but a rollback must end by verifying all data.
+    let includes_v2 = kind.rolls_back() && features.has(Feature::V2Api);
+    if !features.has(Feature::HashKv) || (includes_v2 && has_v2_keys(world).await?) {
+        return compare_keys::compare(world, progress, oldest).await;
+    }
+    match by_hash(world, progress).await {
+        // Up to 3.4, HashKV fails at exactly the compacted revision, although the keys can be read there.
+        Ok(None) | Err(ExecuteError::Etcd(EtcdError::Compacted { .. })) => {
+            compare_keys::compare(world, progress, oldest).await
+        }
+        Ok(Some(verdict)) => Ok(verdict),
+        Err(error) => Err(error),
+    }
+}
+
+/// Returns whether the v2 keys of all members are readable, and at least one member has some.
+async fn has_v2_keys(world: &Environment<'_>) -> Result<bool, ExecuteError> {
+    let mut keys = 0;
+    for member in world.members.values() {
+        match member.client.v2_tree(Consistency::Serializable).await {
+            Err(EtcdError::V2NotServed { .. } | EtcdError::Denied { .. }) => return Ok(false),
+            tree => keys += tree?.digest().keys,
+        }
+    }
+    Ok(keys > 0)
+}
+
+/// Returns `None` if a compaction came between the members' responses in every attempt.
+async fn by_hash(world: &Environment<'_>, progress: ProgressSink<'_>) -> Result<Option<EffectResult>, ExecuteError> {
+    for _ in 0..MAX_ATTEMPTS {
+        let statuses = join_all(world.present().map(|(_, member)| member.client.status())).await;
+        let mut lowest: Option<Revision> = None;
+        for status in statuses {
+            let status = status?;
+            lowest = Some(lowest.map_or(status.revision, |lowest| lowest.min(status.revision)));
+        }
+        let Some(revision) = lowest else {
+            return Ok(Some(skipped("there are no members")));
+        };
+        let longest = world.present().map(|(_, member)| member.client.hash_deadline()).max().unwrap_or_default();
+        let pending =
+            PendingResponses::new(progress, ("the hash of all data", longest), world.present().map(|(name, _)| name));
+        let each = world.present().map(|(name, member)| pending.track(name, member.client.hash_kv(revision)));
+        let responses = join_all(each).await;
+        let mut hashes = Vec::new();
+        for (name, response) in world.present().map(|(name, _)| name).zip(responses) {
+            hashes.push((name, response?));
+        }
+        if let Some(verdict) = verdict(revision, &hashes) {
+            return Ok(Some(verdict));
+        }
+        world.clock.sleep(RETRY_DELAY).await;
+    }
+    Ok(None)
+}
+
+/// Returns `None` if the responses are not comparable.
+fn verdict(revision: Revision, responses: &[(&MemberName, HashKv)]) -> Option<EffectResult> {
+    let (_, first) = responses.first()?;
+    if responses.iter().any(|(_, response)| response.compact_revision != first.compact_revision) {
+        return None;
+    }
+    if responses.iter().all(|(_, response)| response.hash == first.hash) {
+        let members = u32::try_from(responses.len()).unwrap_or(u32::MAX);
+        return Some(done(Detail::DataEqual { revision, hash: first.hash, members }));
+    }
+    Some(EffectResult::Failed {
+        todo: vec![
+            "find out which member has the correct data before doing anything else (see etcd's guide on data \
+             corruption)"
+                .to_owned(),
+        ],
+        reason: format!("members have different data at revision {revision}: {}", list(responses)),
+        log: Vec::new(),
+        cause: None,
+    })
+}
+
+fn list(responses: &[(&MemberName, HashKv)]) -> String {
+    let one = |(name, response): &(&MemberName, HashKv)| {
+        format!("{name} {:08x} (compacted at {})", response.hash, response.compact_revision)
+    };
+    responses.iter().map(one).collect::<Vec<_>>().join(", ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn data_is_equal_only_if_all_hashes_match() {
+        let names: [MemberName; 3] = ["m1", "m2", "m3"].map(|name| name.parse().unwrap());
+        let revision = Revision(7);
+        let verdict_for = |hashes: [u32; 3], compacted: [u64; 3]| {
+            let responses = hashes.into_iter().zip(compacted);
+            let responses = responses
+                .map(|(hash, compacted)| HashKv { revision, hash, compact_revision: Revision(compacted) })
+                .collect::<Vec<_>>();
+            verdict(revision, &names.iter().zip(responses).collect::<Vec<_>>())
+        };
+        let equal = done(Detail::DataEqual { revision, hash: 5, members: 3 });
+        assert_eq!(verdict_for([5, 5, 5], [1, 1, 1]), Some(equal));
+        let Some(EffectResult::Failed { reason, .. }) = verdict_for([5, 5, 6], [1, 1, 1]) else {
+            panic!("they differ")
+        };
+        assert!(reason.contains("different data at revision 7") && reason.contains("m3 00000006"), "{reason}");
+        assert_eq!(
+            verdict_for([5, 5, 6], [1, 1, 2]),
+            None,
+            "hashes with different compact revisions are not comparable"
+        );
+    }
+}

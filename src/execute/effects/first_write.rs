@@ -1,0 +1,56 @@
+//! The first write through the v3 API. It puts and deletes one key, and waits until every member has applied that.
+
+use std::time::Duration;
+
+use futures_util::future::try_join_all;
+
+use crate::execute::interfaces::error::ExecuteError;
+use crate::execute::interfaces::error::Performed;
+use crate::execute::effects::Performer;
+use crate::execute::effects::done;
+use crate::journal::Detail;
+use crate::plan::model::Action;
+use crate::plan::model::Step;
+use crate::units::MemberName;
+use crate::plan::model::FIRST_KEY;
+use crate::units::Revision;
+
+/// The delay between attempts, each of which goes through the next member.
+const RETRY_DELAY: Duration = Duration::from_millis(500);
+
+pub async fn write(performer: &Performer<'_>, step: &Step) -> Performed {
+    let Action::FirstWrite(wanted) = &step.action else {
+        return Err(step.mismatch());
+    };
+    let started = performer.world.clock.stopwatch();
+    // Rotate through the members, so that one failing member does not block the write.
+    let mut error = None;
+    for through in wanted.members.iter().cycle() {
+        match write_through(performer, through, &wanted.members).await {
+            Ok(revision) => return Ok(done(Detail::FirstWrite { revision })),
+            Err(failed) => error = Some(failed),
+        }
+        if started.elapsed() > wanted.within.duration() {
+            break;
+        }
+        performer.world.clock.sleep(RETRY_DELAY).await;
+    }
+    Err(error.unwrap_or(step.mismatch()))
+}
+
+async fn write_through(
+    performer: &Performer<'_>,
+    through: &MemberName,
+    members: &[MemberName],
+) -> Result<Revision, ExecuteError> {
+    let client = performer.world.member(through)?.client;
+    client.put(FIRST_KEY.as_bytes(), b"").await?;
+    let revision = client.delete(FIRST_KEY.as_bytes()).await?;
+    // A linearizable read returns once the member has applied all earlier writes.
+    try_join_all(members.iter().map(async |name| {
+        performer.world.member(name)?.client.linearizable_read().await?;
+        Ok::<_, ExecuteError>(())
+    }))
+    .await?;
+    Ok(revision)
+}

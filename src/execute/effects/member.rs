@@ -1,0 +1,452 @@
+//! The operations on one member: save its binary, transfer leadership, stop it, copy its data, swap the binary and
+//! start it.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+
+use crate::execute::interfaces::environment::MemberHandle;
+use crate::execute::gates::QUORUM_LAG;
+use crate::execute::gates::is_healthy;
+use crate::execute::gates::runs_older;
+use crate::execute::effects::pending::PendingResponses;
+use crate::execute::interfaces::error::ExecuteError;
+use crate::execute::effects::Performer;
+use crate::execute::effects::done;
+use crate::execute::effects::skipped;
+use crate::execute::interfaces::environment::Environment;
+use crate::execute::gates::GateObservation;
+use crate::execute::gates::observer::Observer;
+use crate::journal::Detail;
+use crate::journal::EffectResult;
+use crate::plan::model::Action;
+use crate::plan::model::MemberAction;
+use crate::plan::model::Step;
+use crate::units::Bytes;
+use crate::units::MemberId;
+use crate::units::MemberName;
+use crate::units::Version;
+use crate::execute::effects::settings;
+use crate::execute::effects::stale_voters;
+use crate::facts::settings::SettingsChange;
+use crate::knowledge::fatal_message;
+use crate::plan::model::BinaryChange;
+use crate::plan::model::HandOver;
+use crate::plan::model::Operation;
+use crate::runtime::COPY_DEADLINE;
+use crate::runtime::Death;
+use crate::runtime::Digest;
+use crate::runtime::Exit;
+use crate::runtime::Keep;
+use crate::runtime::MemberNow;
+use crate::runtime::PreparedSwap;
+use crate::runtime::Room;
+use crate::runtime::StartOutcome;
+use crate::runtime::StopOutcome;
+use crate::runtime::Swap;
+use crate::runtime::SwapState;
+use crate::units::Span;
+
+/// The timeout for a leadership transfer.
+pub const LEADER_TRANSFER_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The slowest copy rate that is waited for, in bytes per second, and the minimum copy timeout.
+const MIN_COPY_RATE: u64 = 5 * 1024 * 1024;
+const MIN_COPY_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// Returns the timeout for copying this many bytes on one disk.
+pub fn copy_timeout(size: Bytes) -> Duration {
+    MIN_COPY_TIMEOUT.saturating_add(Duration::from_secs(size.0 / MIN_COPY_RATE))
+}
+
+/// Saves the old binaries and stages the new ones next to them, on all members in parallel.
+pub(in crate::execute) async fn prepare(performer: &mut Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
+    let Action::Prepare { members } = &step.action else {
+        return Err(step.mismatch());
+    };
+    let changes: Vec<BinarySwap<'_>> = performer
+        .plan
+        .steps()
+        .filter_map(BinarySwap::from_step)
+        .filter(|change| members.contains(change.member))
+        .collect();
+    let shared: &Performer<'_> = performer;
+    let pending = ("binaries to be saved and staged", COPY_DEADLINE);
+    let pending = PendingResponses::new((shared.events, step.id), pending, changes.iter().map(|change| change.member));
+    let each = changes
+        .into_iter()
+        .map(async |change| (change, pending.track(change.member, prepare_one(shared, change)).await));
+    let each = join_all(each).await;
+    let mut kept = Vec::new();
+    for (change, prepared) in each {
+        let (path, swap) = prepared?;
+        if let Some(package) = swap.as_ref().and_then(|swap| swap.package.as_ref()) {
+            performer.notice(format!(
+                "{} on {} belongs to the package {package}, whose next update will overwrite it",
+                change.binary.path, change.member
+            ));
+        }
+        if let Some(swap) = swap {
+            performer.prepared.insert(change.member.clone(), swap);
+        }
+        kept.push((change.member.clone(), path));
+        performer.world.member(change.member)?.host.be_ready();
+    }
+    crate::execute::effects::rollback_point::copy_ahead(performer, step.id, members).await?;
+    Ok(done(Detail::Prepared { kept }))
+}
+
+/// A binary that a plan step changes.
+#[derive(Clone, Copy)]
+struct BinarySwap<'p> {
+    member: &'p MemberName,
+    from: &'p Version,
+    to: &'p Version,
+    binary: &'p BinaryChange,
+    settings: Option<&'p SettingsChange>,
+}
+
+impl<'p> BinarySwap<'p> {
+    fn from_step(step: &'p Step) -> Option<Self> {
+        match &step.action {
+            Action::Member(action) if action.from != action.to => Some(Self {
+                member: &action.member,
+                from: &action.from,
+                to: &action.to,
+                binary: &action.binary,
+                settings: action.settings.as_ref(),
+            }),
+            Action::ReplaceData(action) => {
+                let binary = action.replacement.binary.as_ref()?;
+                let settings = action.replacement.settings.as_ref();
+                Some(Self { member: &action.member, from: &action.from, to: &action.to, binary, settings })
+            }
+            _ => None,
+        }
+    }
+}
+
+async fn prepare_one(
+    performer: &Performer<'_>,
+    change: BinarySwap<'_>,
+) -> Result<(String, Option<PreparedSwap>), ExecuteError> {
+    let member = performer.world.member(change.member)?;
+    if let Some(settings_change) = change.settings {
+        settings::stage(performer, change.member, (change.from, change.to), settings_change).await?;
+    }
+    let old = change.binary.old_sha256.ok_or_else(|| ExecuteError::OldBinaryGone { member: change.member.clone() })?;
+    let store = performer.world.cluster.runtime.store();
+    let file = member.facts.map(|facts| &facts.binary);
+    if file.is_some_and(|file| file.sha256 == Some(old)) {
+        let fingerprint = file.and_then(|file| file.print.as_deref());
+        let staged = performer.staged.get(&(change.member.clone(), change.to.clone()));
+        let swap = Swap::to_staged(&change.binary.path, &change.binary.staged, old, change.binary.new_sha256)
+            .with_fingerprints(fingerprint, staged.map(String::as_str));
+        let keep = Keep { store: &store, version: change.from };
+        let prepared = member.runtime.installer().prepare_swap(&swap, Some(&keep)).await?;
+        if let Some(kept) = prepared.kept.clone() {
+            return Ok((kept, Some(prepared)));
+        }
+    }
+    // The file was replaced while the member was running, so only the process still has the old binary.
+    let source = running_file(performer, change.member).await?;
+    let kept = member.runtime.installer().keep_binary(&source, old, &store, change.from).await?;
+    Ok((kept.path, None))
+}
+
+async fn running_file(performer: &Performer<'_>, name: &MemberName) -> Result<String, ExecuteError> {
+    let member = performer.world.member(name)?;
+    match member.runtime.is_running(Digest::Skip).await? {
+        MemberNow::Running(now) => Ok(format!("/proc/{}/exe", now.pid)),
+        MemberNow::Stopped { .. } => Err(ExecuteError::OldBinaryGone { member: name.clone() }),
+    }
+}
+
+/// Transfers leadership away from the member, if it is the leader and its version supports that.
+pub(in crate::execute) async fn transfer_leadership(
+    world: &Environment<'_>,
+    member: &MemberName,
+    how: HandOver,
+    tolerates_no_space: bool,
+    observer: &mut Observer<'_>,
+) -> Result<EffectResult, ExecuteError> {
+    if how != HandOver::MoveLeader {
+        let leads = observer.fresh(false).await.leader() == Some(member);
+        return Ok(skipped(match how {
+            _ if !leads => "it is not the leader",
+            HandOver::AtStop => "it transfers leadership by itself when it is stopped",
+            HandOver::None | HandOver::MoveLeader => {
+                "this version cannot transfer leadership, so an election will follow"
+            }
+        }));
+    }
+    let started = world.clock.stopwatch();
+    let mut pause = Duration::from_millis(5);
+    let mut requested: Option<MemberName> = None;
+    let mut leads = false;
+    while started.elapsed() < LEADER_TRANSFER_TIMEOUT {
+        let observation = observer.observation(&[], false).await;
+        leads = observation.leader() == Some(member);
+        match (observation.leader(), &requested) {
+            (Some(leader), None) if leader == member => {
+                let (successor, id) = transferee(member, &observation, observer, tolerates_no_space)?;
+                world.member(member)?.client.move_leader(id).await?;
+                requested = Some(successor);
+                continue;
+            }
+            (Some(leader), Some(successor)) if leader != member => {
+                return Ok(done(Detail::HandedOver { to: successor.clone() }));
+            }
+            (Some(leader), None) if leader != member => return Ok(skipped("it is not the leader")),
+            // Either the transfer is still pending, or no leader is visible and it may be this member.
+            _ => {}
+        }
+        world.clock.sleep(pause).await;
+        pause = (pause * 2).min(Duration::from_millis(200));
+    }
+    Err(transfer_failure(member, requested.is_some(), leads))
+}
+
+/// `leads` says whether all members agreed on this member as their leader in the end.
+pub(in crate::execute) fn transfer_failure(member: &MemberName, was_requested: bool, leads: bool) -> ExecuteError {
+    let member = member.clone();
+    let waited = LEADER_TRANSFER_TIMEOUT;
+    match (was_requested, leads) {
+        (_, true) => ExecuteError::StillLeads { member, waited },
+        (true, false) => ExecuteError::NoAgreedLeader { member, waited },
+        (false, false) => ExecuteError::LeaderNotSeen { member, waited },
+    }
+}
+
+/// Picks the transferee: a healthy voter that is close enough to the leader.
+fn transferee(
+    member: &MemberName,
+    observation: &GateObservation,
+    observer: &Observer<'_>,
+    tolerates_no_space: bool,
+) -> Result<(MemberName, MemberId), ExecuteError> {
+    let leader_index = observer.raft_index(member).unwrap_or_default();
+    let candidate = observation.members.iter().find_map(|(name, observed)| {
+        let facts = observed.known()?;
+        let index = facts.raft_applied_index.or(facts.raft_index)?;
+        let near = leader_index.0.saturating_sub(index.0) <= QUORUM_LAG.0;
+        (name != member && near && !facts.is_learner && is_healthy(facts, tolerates_no_space))
+            .then_some((name.clone(), facts.member_id))
+    });
+    candidate.ok_or_else(|| ExecuteError::NoHeir { member: member.clone() })
+}
+
+/// Stops a member with SIGTERM, after closing quorate's own connections to it.
+pub(in crate::execute) async fn stop_member(
+    performer: &mut Performer<'_>,
+    action: &MemberAction,
+    timeout: Span,
+    observer: &mut Observer<'_>,
+) -> Result<EffectResult, ExecuteError> {
+    let member = performer.world.member(&action.member)?;
+    observer.fresh(false).await;
+    if let Some(runs) = observer.version(&action.member) {
+        if *runs == action.to && !action.keeps_its_binary() && runs_target_binary(member, action).await? {
+            let why = format!("{} already runs {} from the declared binary", action.member, action.to);
+            return Ok(EffectResult::AlreadyDone { why });
+        }
+        if let Some(refused) = refuse_if_unexpected_version(action, runs) {
+            return Ok(refused);
+        }
+    }
+    if let Some(refused) = refuse_if_reverted(&performer.swapped, &action.member, |member| observer.version(member)) {
+        return Ok(refused);
+    }
+    let away = member.disconnect().await;
+    observer.forget(&action.member);
+    performer.stopped_at.insert(action.member.clone(), performer.timestamp());
+    let copies = action.operations.iter().any(|operation| matches!(operation, Operation::CopyDataDir { .. }));
+    let room = if copies && performer.copied_ahead.get(&action.member) != Some(&true) {
+        Room::ForCopy
+    } else {
+        Room::ForStart
+    };
+    let stopped = member.runtime.stop(timeout.duration(), room).await;
+    drop(away);
+    match stopped? {
+        StopOutcome::Stopped { took, exit } => {
+            if let Some(exit) = exit.filter(|exit| !exit.is_clean()) {
+                performer.notice(format!("{} did not exit cleanly when it was asked to stop: {exit}", action.member));
+            }
+            Ok(done(Detail::Stopped { took_ms: u64::try_from(took.as_millis()).unwrap_or(u64::MAX) }))
+        }
+        StopOutcome::AlreadyStopped { .. } => Ok(skipped("it was not running")),
+        StopOutcome::StillAlive { pid, waited, suspended } => {
+            Err(ExecuteError::WouldNotStop { member: action.member.clone(), pid, waited, suspended })
+        }
+    }
+}
+
+/// Refuses to stop the next member if one that this run has already changed now runs another version, for example
+/// because a configuration management tool reverted it. Continuing might make a rollback impossible.
+fn refuse_if_reverted<'v>(
+    changed: &BTreeMap<MemberName, Version>,
+    next: &MemberName,
+    version: impl Fn(&MemberName) -> Option<&'v Version>,
+) -> Option<EffectResult> {
+    let mut others = changed.iter().filter(|(member, _)| *member != next);
+    let (member, to, runs) = others.find_map(|(member, to)| {
+        let runs = version(member)?;
+        (runs != to).then_some((member, to, runs))
+    })?;
+    Some(EffectResult::Refused {
+        reason: format!("{}, so {next} was not stopped", runs_older(member, runs)),
+        todo: vec![format!(
+            "find out what changed it (Puppet, Chef, a package or a colleague), make that install {to} instead, and \
+             then continue"
+        )],
+    })
+}
+
+/// Refuses to stop a member whose binary was replaced since the plan was made. Its old binary may not have been saved,
+/// and the planned version may no longer be the next rung for it.
+pub fn refuse_if_unexpected_version(action: &MemberAction, runs: &Version) -> Option<EffectResult> {
+    let MemberAction { member, from, to, .. } = action;
+    (runs != from && runs != to).then(|| EffectResult::Refused {
+        reason: format!(
+            "{member} was not stopped because its binary was replaced outside this run: it now runs {runs}, but the \
+             plan changes it from {from} to {to}"
+        ),
+        todo: vec![format!(
+            "find out who replaced it and why, then run `quorate plan` to see the options for the version that \
+             {member} now runs"
+        )],
+    })
+}
+
+/// Returns whether both the process and its file on disk are already the new binary, because another party or a reboot
+/// has completed the change since the plan was made.
+async fn runs_target_binary(member: &MemberHandle<'_>, action: &MemberAction) -> Result<bool, ExecuteError> {
+    let MemberNow::Running(now) = member.runtime.is_running(Digest::Compute).await? else {
+        return Ok(false);
+    };
+    let is_its_file = now.exe == action.binary.path && !now.exe_replaced;
+    Ok(is_its_file && now.exe_sha256 == Some(action.binary.new_sha256))
+}
+
+/// Replaces the old binary with the new one in a single rename.
+pub(in crate::execute) async fn swap(
+    performer: &mut Performer<'_>,
+    action: &MemberAction,
+    observer: &mut Observer<'_>,
+) -> Result<EffectResult, ExecuteError> {
+    let member = performer.world.member(&action.member)?;
+    let state = match performer.prepared.remove(&action.member) {
+        Some(prepared) => member.runtime.installer().commit_swap(&prepared).await?,
+        None => {
+            let old = action.binary.old_sha256.unwrap_or(action.binary.new_sha256);
+            let swap = Swap::to_staged(&action.binary.path, &action.binary.staged, old, action.binary.new_sha256);
+            member.runtime.installer().swap_binary(&swap).await?
+        }
+    };
+    observer.record_binary(&action.member, action.binary.new_sha256);
+    performer.swapped.insert(action.member.clone(), action.to.clone());
+    match state {
+        SwapState::Swapped => {
+            Ok(done(Detail::Swapped { path: action.binary.path.clone(), version: action.to.clone() }))
+        }
+        SwapState::Already => Ok(skipped("the new binary is already in place")),
+    }
+}
+
+/// Starts a member, and detects an immediate crash.
+pub(in crate::execute) async fn start_member(
+    performer: &Performer<'_>,
+    action: &MemberAction,
+    timeout: Span,
+    observer: &mut Observer<'_>,
+) -> Result<EffectResult, ExecuteError> {
+    let member = performer.world.member(&action.member)?;
+    observer.forget(&action.member);
+    if performer.plan.corrects_voters || performer.plan.corrected_at_start.contains(&action.member) {
+        stale_voters::correct_snapshot(performer, &action.member).await?;
+    }
+    let watch = member.runtime.start_watch(timeout.duration());
+    let start = member.runtime.start(watch);
+    // Only a member that has been down for a while is far enough behind to get a snapshot.
+    let outcome = match action.only_starts() {
+        true => crate::execute::effects::nudge::while_starting(performer.world, (&action.member, &action.to), start).await,
+        false => start.await,
+    };
+    match outcome? {
+        StartOutcome::Running(started) => {
+            // Waiting will not make this process run the binary that is now at its path.
+            if started.exe_replaced {
+                let reason = format!(
+                    "{} is already running (pid {}) from a binary that has since been replaced: its host was \
+                     rebooted, or it was started outside this run, before the new binary was in place",
+                    action.member, started.pid
+                );
+                return Ok(EffectResult::Failed { reason, log: Vec::new(), todo: Vec::new(), cause: None });
+            }
+            observer.record_started(&action.member, &started);
+            Ok(done(Detail::Started { pid: started.pid }))
+        }
+        StartOutcome::Died(death) => Ok(EffectResult::failed(&describe_death(&action.member, &death), death.log)),
+    }
+}
+
+/// Describes in one sentence how a member died.
+pub fn describe_death(member: &MemberName, death: &Death) -> String {
+    // What a killed process has logged is not the cause.
+    let was_killed = matches!(death.exit, Some(Exit::Signal(9) | Exit::OutOfMemory));
+    if let Some(fatal) = fatal_message(&death.log).filter(|_| !was_killed) {
+        return format!("{member} exits at startup: {fatal}");
+    }
+    let exit = death.exit.map_or_else(
+        // It may have been waiting for something that never happened.
+        || "did not start".to_owned(),
+        |exit| format!("exited right after it started: {exit}"),
+    );
+    let unit = death.unit.as_ref().map_or_else(String::new, |unit| match unit.result.as_str() {
+        "success" => format!(" (systemd: {}, {})", unit.active, unit.sub),
+        result => format!(" (systemd: {result})"),
+    });
+    let details = if death.said.is_empty() { String::new() } else { format!("; {}", death.said.join("; ")) };
+    format!("{member} {exit}{unit}{details}")
+}
+
+/// Appends the message with which etcd exited, if the log has one.
+pub(in crate::execute) fn with_fatal_message(text: String, log: &[String]) -> String {
+    fatal_message(log).map_or_else(|| text.clone(), |fatal| format!("{text}: {fatal}"))
+}
+
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::LEADER_TRANSFER_TIMEOUT as HAND_OVER_BOUND;
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::copy_timeout as copy_bound;
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::describe_death as obituary;
+#[doc(hidden)]
+#[deprecated = "renamed"]
+pub use self::refuse_if_unexpected_version as runs_another;
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Simulates a configuration management tool that restored the old binary and restarted the member.
+    #[test]
+    fn a_reverted_member_blocks_the_next_one() {
+        let name = |text: &str| text.parse::<MemberName>().unwrap();
+        let old = Version::new(3, 1, 20);
+        let new = Version::new(3, 2, 32);
+        let taken = BTreeMap::from([(name("m2"), new.clone())]);
+        let refusal = |version: Option<&Version>| refuse_if_reverted(&taken, &name("m1"), |_| version);
+        assert!(refusal(Some(&new)).is_none());
+        assert!(refusal(None).is_none(), "an unresponsive member is handled elsewhere");
+        let Some(EffectResult::Refused { reason, .. }) = refusal(Some(&old)) else { panic!() };
+        assert_eq!(reason, format!("{}, so m1 was not stopped", runs_older(&name("m2"), &old)));
+        // The current member may still run its old version.
+        assert!(refuse_if_reverted(&taken, &name("m2"), |_| Some(&old)).is_none());
+    }
+}

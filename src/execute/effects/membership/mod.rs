@@ -1,0 +1,289 @@
+//! Adds and removes members. Every request to change the member list is preceded by a fresh check of the step's gates,
+//! and its result is read from the member list, because etcd may apply a request that it reports as failed.
+
+mod join;
+pub(super) mod peer_urls;
+pub(super) mod readd;
+mod recover;
+
+use std::time::Duration;
+
+use crate::etcd::MemberRequest;
+use crate::execute::interfaces::environment::MemberHandle;
+use crate::execute::gates::judge;
+use crate::execute::effects::member::LEADER_TRANSFER_TIMEOUT;
+use crate::execute::effects::member::transfer_failure;
+use crate::etcd::EtcdError;
+use crate::execute::interfaces::error::ExecuteError;
+use crate::execute::interfaces::error::Performed;
+use crate::execute::effects::Performer;
+use crate::execute::effects::done;
+use crate::execute::effects::skipped;
+use crate::execute::gates::GateObservation;
+use crate::execute::gates::observer::Observer;
+use crate::journal::Detail;
+use crate::journal::EffectResult;
+use crate::plan::model::Action;
+use crate::plan::model::Gate;
+use crate::plan::model::Step;
+use crate::units::Hinted;
+use crate::units::MemberId;
+use crate::units::MemberName;
+use crate::execute::effects::stale_voters::NotCleared;
+use crate::execute::effects::stale_voters::{self};
+use crate::facts::inventory::ListedMember;
+use crate::plan::model::MembershipChange;
+use crate::plan::model::MembershipOperation;
+use crate::plan::model::Retirement;
+use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
+use crate::runtime::DataPaths;
+use crate::runtime::RetiredService;
+use crate::runtime::Room;
+use crate::runtime::StopOutcome;
+
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// One effect on one member.
+struct Task<'t, 'w> {
+    performer: &'t Performer<'w>,
+    step: &'t Step,
+    name: &'t MemberName,
+    /// The other voters, which carry out the change.
+    peers: Vec<MemberName>,
+    /// etcd 2.3 has no gRPC API, and a re-add goes through such members.
+    uses_v2_api: bool,
+}
+
+pub(super) async fn perform(
+    performer: &Performer<'_>,
+    step: &Step,
+    operation: MembershipOperation,
+    observer: &mut Observer<'_>,
+) -> Performed {
+    use MembershipOperation as Op;
+    let Action::Membership(action) = &step.action else { return Err(step.mismatch()) };
+    let voters = step.before.iter().find_map(|gate| match gate {
+        Gate::Voters { members, .. } | Gate::Serving { members, .. } => Some(members.clone()),
+        _ => None,
+    });
+    let task = Task { performer, step, name: &action.member, peers: voters.unwrap_or_default(), uses_v2_api: false };
+    match (operation, &action.change) {
+        (Op::CheckPeers, MembershipChange::CheckPeers { peer_urls, peers }) => {
+            crate::execute::effects::peer_ports::check(performer, &action.member, peer_urls, peers).await
+        }
+        (Op::TransferLeadership, MembershipChange::Remove { transferee: Some(to), .. }) => {
+            task.transfer_leadership(to, observer).await
+        }
+        (Op::Remove, MembershipChange::Remove { id, .. }) => {
+            task.remove(*id, &step.before, observer).await?;
+            Ok(done(Detail::LeftCluster { id: *id }))
+        }
+        (Op::Retire, MembershipChange::Retire(retirement)) => Ok(done(Detail::Retired {
+            aside: task.retire(retirement, performer.plan.adds(task.name), observer).await?,
+        })),
+        (Op::Add, MembershipChange::Join(joining)) => {
+            task.add((&joining.peer_urls, joining.as_learner), &step.before, observer).await
+        }
+        (Op::Start, MembershipChange::Join(joining)) => {
+            let result = task.start(joining, observer).await;
+            Ok(task.undo_if_failed(result, joining, observer).await)
+        }
+        (Op::Promote, MembershipChange::Join(joining)) => {
+            let result = task.promote(joining, observer).await;
+            Ok(task.undo_if_failed(result, joining, observer).await)
+        }
+        (Op::SetInitialCluster, MembershipChange::SetInitialCluster(change))
+        | (Op::SetUrls, MembershipChange::SetUrls(change)) => {
+            let version = &performer.plan.summary.to;
+            crate::execute::effects::settings::install(performer, task.name, (version, version), change).await
+        }
+        (Op::Certify, MembershipChange::Certify(files)) => {
+            let certificates = performer.world.certificates.ok_or(ExecuteError::CaChanged)?;
+            certificates.certify(performer.run, task.name, files).await.map(|()| done(Detail::Nothing))
+        }
+        (Op::UpdatePeerUrls, MembershipChange::UpdatePeerUrls { change, is_listening }) => {
+            task.correct_urls(change, *is_listening, observer).await
+        }
+        (Op::DisarmCorrupt, MembershipChange::DisarmCorrupt { members }) => task.disarm_corrupt(members).await,
+        (Op::Trial, MembershipChange::Trial(trial)) => task.trial(trial, observer).await,
+        (Op::Suspend, MembershipChange::Suspend(_)) => {
+            let result = task.suspend(observer).await;
+            Ok(task.resume_if_failed(result, observer).await)
+        }
+        (Op::Stop, MembershipChange::CopyAside { .. }) => {
+            // A reboot may have started it again.
+            let result = task.stop(observer).await.map(|()| done(Detail::Nothing));
+            Ok(task.resume_if_failed(result, observer).await)
+        }
+        (Op::CopyData, MembershipChange::CopyAside { size }) => {
+            let result = task.copy_data(*size).await;
+            Ok(task.resume_if_failed(result, observer).await)
+        }
+        (Op::Force, MembershipChange::ForceNewCluster { arguments, .. }) => task.force(arguments, observer).await,
+        (Op::MoveBack, MembershipChange::MoveBack { run }) => task.move_back(run, observer).await,
+        (Op::Restart, MembershipChange::ForceNewCluster { .. }) => task.restart(observer).await,
+        _ => Err(step.mismatch()),
+    }
+}
+
+impl<'w> Task<'_, 'w> {
+    fn member(&self) -> Result<&'w MemberHandle<'w>, ExecuteError> {
+        self.performer.world.member(self.name)
+    }
+
+    async fn transfer_leadership(&self, to: &MemberName, observer: &mut Observer<'_>) -> Performed {
+        let clock = self.performer.world.clock;
+        let started = clock.stopwatch();
+        let mut result = skipped("it is not the leader");
+        let mut leads = false;
+        while started.elapsed() < LEADER_TRANSFER_TIMEOUT {
+            let observation = observer.observation(&[], false).await;
+            leads = observation.leader() == Some(self.name);
+            match (observation.leader(), observation.members.get(to).and_then(|observed| observed.known())) {
+                (Some(leader), _) if leader != self.name => return Ok(result),
+                (Some(_), Some(transferee)) => {
+                    self.member()?.client.move_leader(transferee.member_id).await?;
+                    result = done(Detail::HandedOver { to: to.clone() });
+                }
+                _ => {}
+            }
+            clock.sleep(POLL_INTERVAL).await;
+        }
+        Err(transfer_failure(self.name, matches!(result, EffectResult::Done { .. }), leads))
+    }
+
+    /// Repeats `request` while `gates` pass, until the member list of every peer satisfies `is_done`. etcd refuses
+    /// changes for a few seconds after a member has connected.
+    async fn change_list(
+        &self,
+        request: MemberRequest<'_>,
+        gates: &[Gate],
+        is_done: impl Fn(&[ListedMember]) -> bool,
+        observer: &mut Observer<'_>,
+    ) -> Result<GateObservation, ExecuteError> {
+        let world = self.performer.world;
+        let started = world.clock.stopwatch();
+        let timeout = world.cluster.rollout.gate_timeout.duration();
+        let mut obstacle = String::new();
+        let mut is_accepted = false;
+        loop {
+            // A voter that is added to a cluster of one suspends its quorum, so a health check would time out.
+            let observation = observer.observation(if is_accepted { &[] } else { gates }, !is_accepted).await;
+            let lists = self.peers.iter().filter_map(|peer| observation.members.get(peer)?.known());
+            let applied = lists.filter(|facts| is_done(&facts.members)).count();
+            if applied == self.peers.len() {
+                return Ok(observation);
+            }
+            if started.elapsed() > timeout {
+                return Err(ExecuteError::ListUnchanged { member: self.name.clone(), waited: timeout, obstacle });
+            }
+            let judgement = judge(gates, &observation, Duration::ZERO);
+            let through = observation.leader_of_others(self.name).or(self.peers.first());
+            if !judgement.passes() {
+                obstacle = judgement.waiting.join("; ");
+            } else if matches!(request, MemberRequest::Promote(_)) && !self.has_caught_up(&observation).await? {
+                // etcd still promotes a learner that has died since it caught up, and the cluster may then lack quorum.
+                obstacle = format!("{} no longer responds, or has fallen behind", self.name);
+            } else if let Some(through) = through.filter(|_| applied == 0 && !is_accepted) {
+                let client = world.member(through)?.client;
+                let sent =
+                    if self.uses_v2_api { client.v2_change_members(request) } else { client.change_members(request) };
+                match sent.await {
+                    Ok(()) => {
+                        is_accepted = true;
+                        "etcd accepted it, but a member has not applied it".clone_into(&mut obstacle);
+                        continue;
+                    }
+                    Err(error @ EtcdError::Denied { .. }) => return Err(error.into()),
+                    Err(error) => obstacle = error.advised().seen,
+                }
+            }
+            world.clock.sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Observes until `obstacle` finds none. Fails with the last one if the gate timeout passes first.
+    async fn wait_for(
+        &self,
+        obstacle: impl Fn(&GateObservation) -> Option<String>,
+        observer: &mut Observer<'_>,
+    ) -> Result<GateObservation, ExecuteError> {
+        let world = self.performer.world;
+        let started = world.clock.stopwatch();
+        let timeout = world.cluster.rollout.gate_timeout.duration();
+        loop {
+            let observation = observer.observation(&[], true).await;
+            let Some(reasons) = obstacle(&observation) else { return Ok(observation) };
+            if started.elapsed() > timeout {
+                return Err(ExecuteError::OthersUnwell { member: self.name.clone(), reasons, waited: timeout });
+            }
+            world.clock.sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Returns the gate that all other voters are healthy and have a leader.
+    fn peers_serve(&self) -> [Gate; 1] {
+        [Gate::Serving { members: self.peers.clone(), within: self.performer.world.cluster.rollout.gate_timeout }]
+    }
+
+    async fn has_caught_up(&self, observation: &GateObservation) -> Result<bool, ExecuteError> {
+        let within = self.performer.world.cluster.rollout.catch_up_timeout;
+        let caught_up = [Gate::CaughtUp { member: self.name.clone(), entries: CAUGHT_UP_ENTRIES, within }];
+        // A learner cannot authenticate clients, so it may not report its index. etcd then decides alone.
+        Ok(match observation.members.get(self.name).and_then(|observed| observed.known()) {
+            Some(_) => judge(&caught_up, observation, Duration::ZERO).passes(),
+            None => self.member()?.client.version().await.is_ok(),
+        })
+    }
+
+    async fn remove(&self, id: MemberId, gates: &[Gate], observer: &mut Observer<'_>) -> Result<(), ExecuteError> {
+        let is_gone = |list: &[ListedMember]| list.iter().all(|listed| listed.id != id);
+        self.change_list(MemberRequest::Remove(id), gates, is_gone, observer).await.map(drop)
+    }
+
+    async fn stop(&self, observer: &mut Observer<'_>) -> Result<(), ExecuteError> {
+        let member = self.member()?;
+        let timeout = self.performer.world.cluster.rollout.stop_timeout.duration();
+        let _away = member.disconnect().await;
+        observer.forget(self.name);
+        match member.runtime.stop(timeout, Room::Whatever).await? {
+            StopOutcome::Stopped { .. } | StopOutcome::AlreadyStopped { .. } => Ok(()),
+            StopOutcome::StillAlive { pid, waited, suspended } => {
+                Err(ExecuteError::WouldNotStop { member: self.name.clone(), pid, waited, suspended })
+            }
+        }
+    }
+
+    /// Stops a member that is started again at once. Returns a failure instead if its log is not safe for that.
+    async fn stop_for_restart(&self, observer: &mut Observer<'_>) -> Result<Option<EffectResult>, ExecuteError> {
+        let observation = observer.observation(&[], false).await;
+        let progress = (self.performer.events, self.step.id);
+        match stale_voters::clear_logs(self.performer.world, progress, &observation, |name| name == self.name).await {
+            Ok(_) => self.stop(observer).await.map(|()| None),
+            Err(NotCleared(reason)) => Ok(Some(EffectResult::failed(&reason, Vec::new()))),
+        }
+    }
+
+    /// Returns the paths that things were moved to.
+    async fn retire(
+        &self,
+        retirement: &Retirement,
+        rejoins: bool,
+        observer: &mut Observer<'_>,
+    ) -> Result<Vec<String>, ExecuteError> {
+        self.stop(observer).await?;
+        let paths = DataPaths { data: &retirement.data_dir, wal: retirement.wal_dir.as_deref() };
+        let service = match (retirement.keeps_service, rejoins) {
+            (false, _) => RetiredService::MovedAside,
+            (true, false) => RetiredService::Kept,
+            (true, true) => RetiredService::Reused,
+        };
+        Ok(self.member()?.runtime.retire(paths, service, self.performer.run).await?)
+    }
+}
+
+/// Returns what keeps the gates from passing, once they have been watched for `elapsed`.
+fn blocked_by(gates: &[Gate], observation: &GateObservation, elapsed: Duration) -> Option<String> {
+    let judgement = judge(gates, observation, elapsed);
+    (!judgement.passes()).then(|| judgement.waiting.join("; "))
+}

@@ -1,0 +1,133 @@
+//! Changes a member's peer URLs in the member list, and checks that the others reach it there.
+
+use super::POLL_INTERVAL;
+use super::Task;
+use crate::diff::url_list::are_same;
+use crate::etcd::MemberRequest;
+use crate::execute::interfaces::error::ExecuteError;
+use crate::execute::interfaces::error::Performed;
+use crate::execute::effects::Performer;
+use crate::execute::effects::done;
+use crate::execute::gates::observer::Observer;
+use crate::journal::Detail;
+use crate::plan::model::Action;
+use crate::plan::model::Gate;
+use crate::plan::model::MemberAction;
+use crate::plan::model::Step;
+use crate::plan::model::StepId;
+use crate::units::MemberId;
+use crate::units::MemberName;
+use crate::facts::inventory::ListedMember;
+use crate::plan::model::Operation;
+use crate::plan::model::PeerUrlChange;
+use crate::runtime::Digest;
+use crate::runtime::MemberNow;
+
+fn task<'t, 'w>(
+    performer: &'t Performer<'w>,
+    step: &'t Step,
+    name: &'t MemberName,
+    peers: Vec<MemberName>,
+) -> Task<'t, 'w> {
+    Task { performer, step, name, peers, uses_v2_api: false }
+}
+
+fn others(performer: &Performer<'_>, name: &MemberName) -> Vec<MemberName> {
+    performer.world.present().map(|(other, _)| other.clone()).filter(|other| other != name).collect()
+}
+
+impl Task<'_, '_> {
+    async fn set_urls(
+        &self,
+        (id, peer_urls): (MemberId, &[String]),
+        gates: &[Gate],
+        observer: &mut Observer<'_>,
+    ) -> Performed {
+        let is_done =
+            |list: &[ListedMember]| list.iter().any(|listed| listed.id == id && are_same(&listed.peer_urls, peer_urls));
+        self.change_list(MemberRequest::Update { id, peer_urls }, gates, is_done, observer).await?;
+        Ok(done(Detail::Nothing))
+    }
+
+    /// Changes the entry of a member that is not restarted.
+    pub(super) async fn correct_urls(
+        &self,
+        change: &PeerUrlChange,
+        is_listening: bool,
+        observer: &mut Observer<'_>,
+    ) -> Performed {
+        if is_listening {
+            check(self.performer, (self.name, &change.to), &self.peers).await?;
+        }
+        self.set_urls((change.id, &change.to), &self.step.before, observer).await
+    }
+}
+
+/// Changes the entry of a member that is about to be restarted.
+pub(in crate::execute) async fn update(
+    performer: &Performer<'_>,
+    (step, name): (StepId, &MemberName),
+    change: &PeerUrlChange,
+    observer: &mut Observer<'_>,
+) -> Performed {
+    let step = performer.plan.step(step).ok_or(ExecuteError::WrongStep { step })?;
+    let all = performer.world.present().map(|(name, _)| name.clone()).collect();
+    task(performer, step, name, all).set_urls((change.id, &change.to), &step.before, observer).await
+}
+
+/// Gives a member that was rolled back its old entry.
+pub(in crate::execute) async fn revert(
+    performer: &Performer<'_>,
+    action: &MemberAction,
+    observer: &mut Observer<'_>,
+) -> Result<(), ExecuteError> {
+    let step = performer.plan.steps().find(|step| matches!(&step.action, Action::Member(own) if own == action));
+    for operation in &action.operations {
+        let (Operation::UpdatePeerUrls(change), Some(step)) = (operation, step) else { continue };
+        let mut peers = others(performer, &action.member);
+        if peers.len() < 2 {
+            peers.push(action.member.clone());
+        }
+        task(performer, step, &action.member, peers).set_urls((change.id, &change.from), &[], observer).await?;
+    }
+    Ok(())
+}
+
+pub(in crate::execute) async fn check_after_restart(
+    performer: &Performer<'_>,
+    name: &MemberName,
+    urls: &[String],
+) -> Performed {
+    check(performer, (name, urls), &others(performer, name)).await?;
+    Ok(done(Detail::Nothing))
+}
+
+/// Tries until the member's start times out, or its process has exited.
+async fn check(
+    performer: &Performer<'_>,
+    (name, urls): (&MemberName, &[String]),
+    peers: &[MemberName],
+) -> Result<(), ExecuteError> {
+    let world = performer.world;
+    let member = performer.world.member(name)?;
+    let started = world.clock.stopwatch();
+    let timeout = world.cluster.rollout.ready_timeout.duration();
+    let is_hidden = |url: &str| member.facts.and_then(|facts| facts.container.as_ref()).is_some_and(|it| it.hides(url));
+    for from in peers.iter().filter(|peer| *peer != name) {
+        for url in urls.iter().filter(|url| !is_hidden(url)) {
+            while let Err(problem) = world.observer.connect_as_peer(from, url).await {
+                let has_exited = matches!(member.runtime.is_running(Digest::Skip).await, Ok(MemberNow::Stopped { .. }));
+                if has_exited || started.elapsed() > timeout {
+                    return Err(ExecuteError::PeerUnreachable {
+                        member: name.clone(),
+                        from: from.clone(),
+                        url: url.clone(),
+                        problem,
+                    });
+                }
+                world.clock.sleep(POLL_INTERVAL * 5).await;
+            }
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,52 @@
+//! Replaces the older binary that a package has installed.
+
+use crate::execute::interfaces::error::ExecuteError;
+use crate::execute::interfaces::error::Performed;
+use crate::execute::effects::Performer;
+use crate::execute::effects::done;
+use crate::execute::effects::skipped;
+use crate::execute::gates::observer::Observer;
+use crate::journal::Detail;
+use crate::plan::model::Action;
+use crate::plan::model::Step;
+use crate::plan::model::BinaryRepair;
+use crate::runtime::Digest;
+use crate::runtime::MemberNow;
+use crate::runtime::Room;
+use crate::runtime::StopOutcome;
+use crate::runtime::Swap;
+use crate::runtime::SwapState;
+
+pub async fn repair_binary(performer: &Performer<'_>, step: &Step, observer: &mut Observer<'_>) -> Performed {
+    let Action::RepairBinary(repair) = &step.action else {
+        return Err(step.mismatch());
+    };
+    if repair.is_down {
+        end_crash_loop(performer, repair).await?;
+    }
+    let swap = Swap::to_staged(&repair.path, &repair.staged, repair.old_sha256, repair.new_sha256);
+    let state = performer.world.member(&repair.member)?.runtime.installer().swap_binary(&swap).await?;
+    observer.record_binary(&repair.member, repair.new_sha256);
+    Ok(match state {
+        SwapState::Swapped => done(Detail::Swapped { path: repair.path.clone(), version: repair.to.clone() }),
+        SwapState::Already => skipped("the binary has already been repaired"),
+    })
+}
+
+/// Stops systemd from restarting the old binary, and resets the unit's failures. No gate is needed, because that binary cannot
+/// serve. A process of any other binary may be serving, and is left alone.
+async fn end_crash_loop(performer: &Performer<'_>, repair: &BinaryRepair) -> Result<(), ExecuteError> {
+    let member = performer.world.member(&repair.member)?;
+    if let MemberNow::Running(now) = member.runtime.is_running(Digest::Compute).await?
+        && now.exe_sha256.is_some_and(|digest| digest != repair.old_sha256)
+    {
+        return Ok(());
+    }
+    let timeout = performer.world.cluster.rollout.stop_timeout.duration();
+    match member.runtime.stop(timeout, Room::Whatever).await? {
+        StopOutcome::StillAlive { pid, waited, suspended } => {
+            Err(ExecuteError::WouldNotStop { member: repair.member.clone(), pid, waited, suspended })
+        }
+        StopOutcome::Stopped { .. } | StopOutcome::AlreadyStopped { .. } => Ok(()),
+    }
+}

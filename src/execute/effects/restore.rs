@@ -1,0 +1,354 @@
+//! Restores a cluster from a backup. It stages restored data directories next to the existing ones while the members
+//! run. Once the members run on the restored data, it verifies that each one matches the backup.
+
+use std::collections::BTreeMap;
+
+use futures_util::future::join_all;
+
+use crate::backup::Assembled;
+use crate::backup::BackupError;
+use crate::backup::BackupFile;
+use crate::backup::ExaminedV3;
+use crate::backup::v2_compare;
+use crate::etcd::Consistency;
+use crate::etcd::EtcdAdmin;
+use crate::etcd::KeyDigest;
+use crate::etcd::SnapshotDb;
+use crate::execute::interfaces::environment::OpenBackup;
+use crate::etcd::EtcdError;
+use crate::execute::interfaces::error::ExecuteError;
+use crate::execute::interfaces::error::Performed;
+use crate::execute::effects::Performer;
+use crate::execute::effects::done;
+use crate::execute::effects::skipped;
+use crate::execute::interfaces::event::Event;
+use crate::journal::Detail;
+use crate::journal::EffectResult;
+use crate::plan::model::Action;
+use crate::plan::model::Step;
+use crate::units::Bytes;
+use crate::units::MemberName;
+use crate::host::TRANSFER_STALL;
+use crate::journal::KeysCompared;
+use crate::knowledge::RestoreMeans;
+use crate::plan::layout;
+use crate::plan::model::RestoreAction;
+use crate::plan::model::RestoreMember;
+use crate::runtime::Identity;
+use crate::runtime::RestoreFrom;
+use crate::runtime::RestoreRequest;
+use crate::runtime::Site;
+use crate::runtime::StagedRestore;
+use crate::units::Revision;
+
+/// How often to compare the members with each other when the backup has no reference digest. Clients may write in
+/// between.
+const MAX_ATTEMPTS: u32 = 5;
+
+/// Assembles a whole cluster from a v2 backup on this machine. A set that an earlier run has packed is reused.
+pub async fn assemble_all(performer: &Performer<'_>, step: &Step) -> Performed {
+    let action = action_of(step)?;
+    let id = restore_id(performer, action);
+    if let Some(set) = performer.world.backups.assembled(id, action)? {
+        return Ok(skipped(&format!("{} data directories are already packed on this machine", set.len())));
+    }
+    let set = performer.world.backups.assemble(id, action).await?;
+    Ok(done(Detail::Assembled {
+        members: u32::try_from(set.len()).unwrap_or(u32::MAX),
+        size: Bytes(set.iter().map(|one| one.packed.size.0).sum()),
+    }))
+}
+
+/// Stages the restored data on all hosts in parallel.
+pub async fn stage_all(performer: &Performer<'_>, step: &Step) -> Performed {
+    let action = action_of(step)?;
+    let restore = performer.world.backups.opened(&action.backup)?;
+    let set = match action.means {
+        RestoreMeans::ForceNewCluster => performer.world.backups.assembled(restore_id(performer, action), action)?,
+        RestoreMeans::EtcdctlSnapshotRestore | RestoreMeans::EtcdutlSnapshotRestore => None,
+    };
+    let peers: Vec<(MemberName, Vec<String>)> =
+        action.members.iter().map(|(name, member)| (name.clone(), member.peer_urls.clone())).collect();
+    let bump_revision = bump(performer, restore).await?.map(|bump| bump.argument);
+    let stager = Stager { performer, step, action, restore, set: set.as_deref(), peers: &peers, bump_revision };
+    let each = action
+        .members
+        .iter()
+        .map(async |(name, member)| Ok::<_, ExecuteError>((name, stager.stage(name, member).await?)));
+    let mut size = 0;
+    let mut already = 0;
+    for staged in join_all(each).await {
+        let (name, staged) = staged?;
+        if !staged.left.is_empty() {
+            performer.notice(format!(
+                "{name}: {} in its data directory is large, so it stays with the data that is moved aside",
+                staged.left.join(", ")
+            ));
+        }
+        size += staged.size.0;
+        already += u32::from(staged.already);
+    }
+    Ok(done(Detail::DataReady { size: Bytes(size), already }))
+}
+
+/// A revision bump, computed for one snapshot.
+struct Bump {
+    /// The revision that members start at: the snapshot's, plus what the user asked for.
+    target: Revision,
+    /// The value of `--bump-revision`. etcd adds it to the revision of the last record, which may be below the snapshot's.
+    argument: u64,
+}
+
+async fn bump(performer: &Performer<'_>, restore: OpenBackup<'_>) -> Result<Option<Bump>, ExecuteError> {
+    let amount = performer.plan.restored_from().and_then(|backup| backup.bump_revision);
+    let (Some(amount), Some(snapshot)) = (amount, restore.snapshot) else { return Ok(None) };
+    let revisions = SnapshotDb::read(&snapshot.path, SnapshotDb::revisions).await;
+    let revisions = revisions.map_err(|error| BackupError::not_a_snapshot(&snapshot.path, &error))?;
+    let target = Revision(revisions.current.0.saturating_add(amount));
+    Ok(Some(Bump { target, argument: target.0 - revisions.last_record.0 }))
+}
+
+/// The inputs for staging each member's data.
+struct Stager<'a> {
+    performer: &'a Performer<'a>,
+    step: &'a Step,
+    action: &'a RestoreAction,
+    restore: OpenBackup<'a>,
+    set: Option<&'a [Assembled]>,
+    peers: &'a [(MemberName, Vec<String>)],
+    bump_revision: Option<u64>,
+}
+
+impl Stager<'_> {
+    async fn stage(&self, name: &MemberName, member: &RestoreMember) -> Result<StagedRestore, ExecuteError> {
+        let performer = self.performer;
+        let action = self.action;
+        let target = performer.world.member(name)?;
+        let id = restore_id(performer, action);
+        let token = format!("quorate-restore-{id}");
+        let tool = layout::staged(&performer.world.cluster.runtime, &action.version, action.means.tool());
+        let features = performer.world.knowledge.features(&action.version);
+        let (from, file, disk_needed) = match self.set {
+            Some(set) => {
+                let packed = set.iter().find(|stage| stage.member == *name).map(|stage| &stage.packed);
+                let packed = packed.ok_or_else(|| ExecuteError::UnknownMember { member: name.clone() })?;
+                let file = BackupFile { path: packed.path.clone(), size: packed.size, sha256: packed.sha256 };
+                (RestoreFrom::DataDir, file, packed.unpacked)
+            }
+            None => {
+                let file = self.restore.snapshot.cloned().ok_or_else(|| ExecuteError::NoBackup {
+                    wanted: format!("a v3 snapshot of {}", action.backup),
+                    opened: None,
+                })?;
+                let size = file.size;
+                let identity = Identity { name, initial_cluster: self.peers, token: &token };
+                let unsupported_arch = features.unsupported_arch(target.arch);
+                (
+                    RestoreFrom::Snapshot {
+                        tool: &tool,
+                        identity,
+                        unsupported_arch,
+                        bump_revision: self.bump_revision,
+                    },
+                    file,
+                    size,
+                )
+            }
+        };
+        let site = Site { data_dir: member.data_dir.clone(), wal_dir: member.wal_dir.clone(), ..target.site.clone() };
+        let user = member.user.as_deref().filter(|_| target.runtime.has_service_account());
+        let request = RestoreRequest { id, user, from, file: &file.path, size: disk_needed, sha256: file.sha256 };
+        let progress = |sent: Bytes| {
+            (performer.events)(Event::transfer(
+                (self.step.id, Some(name)),
+                format!("the backup to {name}"),
+                (sent, Some(file.size)),
+                Some(TRANSFER_STALL),
+            ));
+        };
+        Ok(target.host.restore_beside(&site, &request, &progress).await?)
+    }
+}
+
+/// Compares every member with the verified contents of the backup, key by key or by `HashKV`.
+pub async fn compare(performer: &Performer<'_>, step: &Step) -> Performed {
+    let Action::CompareRestored { backup } = &step.action else {
+        return Err(step.mismatch());
+    };
+    let restore = performer.world.backups.opened(&backup.id)?;
+    let examined = restore.examined;
+    let bumped = bump(performer, restore).await?.map(|bump| bump.target);
+    let clients = performer.world.clients();
+    let comparison = async {
+        let v3 = match &examined.v3 {
+            Some(expected) => Some(match bumped {
+                Some(bumped) => compare_bumped(&clients, expected, bumped).await?,
+                None => compare_v3(&clients, expected).await?,
+            }),
+            None => None,
+        };
+        let v2 = match (&backup.v2, &examined.v2) {
+            (None, _) => None,
+            (Some(_), Some(expected)) => Some(compare_v2(&clients, expected).await?),
+            (Some(_), None) => Some(same_v2(&clients).await?),
+        };
+        Ok::<_, CompareError>((v3, v2))
+    };
+    match comparison.await {
+        Ok((v3, v2)) => Ok(done(Detail::AsInBackup {
+            members: u32::try_from(clients.len()).unwrap_or(u32::MAX),
+            revision: bumped.or(examined.v3.as_ref().map(|v3| v3.revision)),
+            v3: v3.flatten(),
+            v2,
+        })),
+        Err(CompareError::Differs(reason)) => Ok(backup_mismatch(reason)),
+        Err(CompareError::Etcd(EtcdError::Denied { .. })) => {
+            Ok(skipped("authentication is enabled in the restored cluster, and these credentials cannot read all keys"))
+        }
+        Err(CompareError::Etcd(EtcdError::Compacted { .. })) => {
+            Ok(skipped("a client has compacted the restored revision since the members were started"))
+        }
+        Err(CompareError::Etcd(error)) => Err(error.into()),
+    }
+}
+
+fn backup_mismatch(reason: String) -> EffectResult {
+    let todo = vec![
+        "keep clients from writing until the cause is known: all members are serving, but their data differs from \
+         the backup"
+            .to_owned(),
+        "nothing was deleted: the previous data is on each host, in the directory that ends in .quorate-replaced-…"
+            .to_owned(),
+    ];
+    EffectResult::Failed { reason, log: Vec::new(), todo, cause: None }
+}
+
+enum CompareError {
+    Differs(String),
+    Etcd(EtcdError),
+}
+
+impl From<EtcdError> for CompareError {
+    fn from(error: EtcdError) -> Self {
+        Self::Etcd(error)
+    }
+}
+
+/// A bump leaves the keys as they are and discards their history, so `HashKV` differs from the backup's.
+async fn compare_bumped(
+    clients: &BTreeMap<MemberName, &dyn EtcdAdmin>,
+    expected: &ExaminedV3,
+    bumped: Revision,
+) -> Result<Option<KeysCompared>, CompareError> {
+    let before = Revision(bumped.0 - 1);
+    let keys = compare_v3(clients, &ExaminedV3 { revision: bumped, hash_kv: None, ..expected.clone() }).await?;
+    for (name, client) in clients {
+        match client.count_keys_at(before).await {
+            Err(EtcdError::Compacted { .. }) => {}
+            Err(error) => return Err(error.into()),
+            Ok(_) => return Err(CompareError::Differs(format!("{name} has not marked revision {before} compacted"))),
+        }
+    }
+    Ok(keys)
+}
+
+async fn compare_v3(
+    clients: &BTreeMap<MemberName, &dyn EtcdAdmin>,
+    expected: &ExaminedV3,
+) -> Result<Option<KeysCompared>, CompareError> {
+    let at = expected.revision;
+    for (name, client) in clients {
+        let revision = client.status().await?.revision;
+        if revision < at {
+            return Err(CompareError::Differs(format!("{name} is at revision {revision}, but the backup is at {at}")));
+        }
+    }
+    if let Some(hash) = expected.hash_kv {
+        let responses = join_all(clients.iter().map(async |(name, client)| (name, client.hash_kv(at).await))).await;
+        let mut comparable = true;
+        for (name, response) in responses {
+            let response = response?;
+            comparable &= response.compact_revision == hash.compact_revision;
+            if comparable && response.hash != hash.hash {
+                let text = format!(
+                    "{name} has HashKV {:08x} at revision {at}, but the backup has {:08x}",
+                    response.hash, hash.hash
+                );
+                return Err(CompareError::Differs(text));
+            }
+        }
+        if comparable {
+            return Ok(expected.keys.as_ref().map(compared));
+        }
+    }
+    let digests = join_all(clients.iter().map(async |(name, client)| (name, client.digest_at(Some(at)).await))).await;
+    let mut first: Option<(&MemberName, KeyDigest)> = None;
+    for (name, digest) in digests {
+        let digest = digest?;
+        if let Some(keys) = &expected.keys
+            && digest.digest != keys.digest
+        {
+            return Err(CompareError::Differs(describe_mismatch(name, &digest, "the backup", keys, at)));
+        }
+        match &first {
+            Some((other, expected)) if expected.digest != digest.digest => {
+                return Err(CompareError::Differs(describe_mismatch(name, &digest, other.as_str(), expected, at)));
+            }
+            Some(_) => {}
+            None => first = Some((name, digest)),
+        }
+    }
+    Ok(first.map(|(_, digest)| compared(&digest)))
+}
+
+fn describe_mismatch(name: &MemberName, digest: &KeyDigest, other: &str, expected: &KeyDigest, at: Revision) -> String {
+    let describe = |digest: &KeyDigest| format!("{} keys, digest {}", digest.keys, digest.digest.short());
+    format!("{name} has {} at revision {at}, but {other} has {}", describe(digest), describe(expected))
+}
+
+fn compared(digest: &KeyDigest) -> KeysCompared {
+    KeysCompared { keys: digest.keys, digest: digest.digest }
+}
+
+async fn compare_v2(
+    clients: &BTreeMap<MemberName, &dyn EtcdAdmin>,
+    expected: &crate::etcd::V2Tree,
+) -> Result<KeysCompared, CompareError> {
+    for (name, client) in clients {
+        let tree = client.v2_tree(Consistency::Linearizable).await?;
+        v2_compare::verify_restored(expected, &tree)
+            .map_err(|problem| CompareError::Differs(format!("{name}: v2 key {problem}")))?;
+    }
+    Ok(compared(&expected.digest()))
+}
+
+/// Checks that the members at least match each other. Without a test restore, the backup's keys are unknown.
+async fn same_v2(clients: &BTreeMap<MemberName, &dyn EtcdAdmin>) -> Result<KeysCompared, CompareError> {
+    let mut details = String::new();
+    for _ in 0..MAX_ATTEMPTS {
+        let mut digests = Vec::new();
+        for (name, client) in clients {
+            digests.push((name, client.v2_digest().await?));
+        }
+        let Some((_, first)) = digests.first() else { break };
+        if digests.iter().all(|(_, digest)| digest.digest == first.digest) {
+            return Ok(compared(first));
+        }
+        let each =
+            digests.iter().map(|(name, digest)| format!("{name} {} keys, {}", digest.keys, digest.digest.short()));
+        details = each.collect::<Vec<_>>().join(", ");
+    }
+    Err(CompareError::Differs(format!("members have different v2 keys: {details}")))
+}
+
+/// Returns the ID of the run that started the restore, which is this run unless the plan names another.
+fn restore_id<'a>(performer: &Performer<'a>, action: &'a RestoreAction) -> &'a str {
+    action.id.as_deref().unwrap_or(performer.run)
+}
+
+fn action_of(step: &Step) -> Result<&RestoreAction, ExecuteError> {
+    match &step.action {
+        Action::LayRestored(action) => Ok(action),
+        _ => Err(step.mismatch()),
+    }
+}

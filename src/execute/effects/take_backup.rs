@@ -1,0 +1,178 @@
+//! Takes the backup that a step specifies, from the planned member into the spec's backup directory.
+
+use std::path::Path;
+use std::sync::Mutex;
+
+use crate::backup::Progress;
+use crate::execute::interfaces::environment::Events;
+use crate::execute::interfaces::error::ExecuteError;
+use crate::execute::interfaces::error::Performed;
+use crate::execute::effects::Performer;
+use crate::execute::effects::done;
+use crate::execute::interfaces::environment::Environment;
+use crate::execute::interfaces::event::Event;
+use crate::journal::EffectResult;
+use crate::plan::model::Action;
+use crate::plan::model::Step;
+use crate::units::Bytes;
+use crate::units::MemberId;
+use crate::units::Version;
+use crate::execute::interfaces::clock::millis;
+use crate::knowledge::Feature;
+use crate::plan::model::BackupAction;
+
+/// The number of bytes between progress reports.
+const PROGRESS_INTERVAL: u64 = 1 << 20;
+
+/// Takes the backup, and stores it under the ID of this run.
+pub async fn take(performer: &Performer<'_>, step: &Step) -> Performed {
+    let Action::Backup(action) = &step.action else {
+        return Err(step.mismatch());
+    };
+    let world = performer.world;
+    let events = performer.events;
+    if let Some(refused) = database_missing(world, action).await? {
+        return Ok(refused);
+    }
+    let last_reported = Mutex::new(u64::MAX);
+    let progress = |progress: Progress| report_progress(world, events, step, action, progress, &last_reported);
+    let taken = world.backups.take(performer.plan, performer.run, action, &progress).await?;
+    if let Some(problem) = &taken.prune_problem {
+        performer.notice(format!("cannot remove older backups: {problem}"));
+    }
+    if let Some(refused) = check_new_v2_keys(performer, action).await? {
+        return Ok(refused);
+    }
+    if let Some(refused) = check_removed_members(performer, action, &taken.dir).await? {
+        return Ok(refused);
+    }
+    Ok(done(taken.detail))
+}
+
+/// A Snapshot request can crash a member whose database file is no longer at its path. etcd opens the file again in a
+/// goroutine, which closes the transaction when that fails, while the handler still reads the size from that transaction: a
+/// nil pointer panic (`Snapshot` in `etcdserver/api/v3rpc/maintenance.go`; seen on 3.1.20, and 3.7.1 has the same order).
+async fn database_missing(
+    world: &Environment<'_>,
+    action: &BackupAction,
+) -> Result<Option<EffectResult>, ExecuteError> {
+    let member = world.member(&action.member)?;
+    let is_visible = action.v3.is_some() && !world.cluster.runtime.is_external();
+    if !is_visible || !member.host.database_is_missing(member.site).await? {
+        return Ok(None);
+    }
+    let name = &action.member;
+    let data_dir = &member.site.data_dir;
+    Ok(Some(EffectResult::Refused {
+        reason: format!(
+            "{name} is running, but its database file {data_dir}/member/snap/db is missing. No snapshot was requested, because \
+             that could crash the member"
+        ),
+        todo: vec![format!(
+            "keep {name} running. Unmount whatever is mounted over {data_dir}, or move the data back, then run the command again"
+        )],
+    }))
+}
+
+/// Refuses to continue if v2 keys have appeared since the plan decided to leave them out of the backup. The check runs
+/// after the backup, so it finds every key that was acknowledged before it.
+async fn check_new_v2_keys(
+    performer: &Performer<'_>,
+    action: &BackupAction,
+) -> Result<Option<EffectResult>, ExecuteError> {
+    if action.v2.is_some() || performer.plan.summary.v2_keys != Some(0) {
+        return Ok(None);
+    }
+    let Ok(keys @ 1..) = performer.world.member(&action.member)?.client.v2_count().await else { return Ok(None) };
+    Ok(Some(EffectResult::Refused {
+        reason: format!(
+            "{} now has {keys} v2 key{}, but had none when the plan was made, so the planned backup has no v2 data",
+            action.member,
+            if keys == 1 { "" } else { "s" }
+        ),
+        todo: vec!["plan again, so that the backup includes these keys. No member was stopped".to_owned()],
+    }))
+}
+
+/// Refuses to continue if the backed-up database marks current members as removed. The new version trusts the database,
+/// so its first member would reject them and quorum would be lost.
+async fn check_removed_members(
+    performer: &Performer<'_>,
+    action: &BackupAction,
+    dir: &Path,
+) -> Result<Option<EffectResult>, ExecuteError> {
+    let summary = &performer.plan.summary;
+    let by_database = |version: &Version| performer.world.knowledge.features(version).has(Feature::MembersByDatabase);
+    let changes = by_database(&summary.to) && summary.from.as_ref().is_some_and(|from| !by_database(from));
+    if action.v3.is_none() || !changes {
+        return Ok(None);
+    }
+    let listed = performer.world.member(&action.member)?.client.member_list().await?.members;
+    let ids: Vec<MemberId> = listed.iter().map(|member| member.id).collect();
+    let removed = performer.world.backups.removed_members(dir, &ids).await?;
+    let names = listed.iter().filter(|member| removed.contains(&member.id)).map(|member| member.name.as_str());
+    let names: Vec<&str> = names.collect();
+    if names.is_empty() {
+        return Ok(None);
+    }
+    let removed_names = names.join(", ");
+    let to = &summary.to;
+    Ok(Some(EffectResult::Refused {
+        reason: format!(
+            "the database of {} marks current members as removed ({removed_names}); {to} trusts the database and \
+             would reject them, so quorum would be lost",
+            action.member
+        ),
+        todo: vec![
+            "no member was stopped; the cluster is serving as before, and can stay at its current version".to_owned(),
+            format!(
+                "a restore rewrites the member list, but stops the cluster and loses later writes: stop the clients, \
+                 declare the running version, take a new backup (the one of run {} may be outdated) and restore it, then \
+                 declare {to} again. See `quorate explain members-taken-for-removed`",
+                performer.run
+            ),
+        ],
+    }))
+}
+
+fn report_progress(
+    world: &Environment<'_>,
+    events: Events<'_>,
+    step: &Step,
+    action: &BackupAction,
+    progress: Progress,
+    last_reported: &Mutex<u64>,
+) {
+    let (what, done, total, timeout) = match progress {
+        Progress::Snapshot { done, of: removed_names } => ("snapshot", done, Some(removed_names), None),
+        Progress::V2 { done, within } => ("v2 backup", done, None, Some(within)),
+        Progress::Storing { done, of } => ("storing the backup", done, Some(of), None),
+        Progress::Unpacking => ("unpacking the v2 backup for the test restore", Bytes(0), None, None),
+        Progress::Restoring { within } => ("test restore", Bytes(0), None, Some(within)),
+        Progress::Starting { within } => ("starting the restored copy", Bytes(0), None, Some(within)),
+        Progress::Comparing { within } => {
+            ("comparing the restored copy, key by key or by hash", Bytes(0), None, Some(within))
+        }
+    };
+    // The member's client times out a stream that sends nothing.
+    let client = || world.member(&action.member).ok().map(|member| millis(member.client.deadline()));
+    let stall_ms = if matches!(progress, Progress::Snapshot { .. }) { client() } else { None };
+    let Ok(mut last_reported) = last_reported.lock() else { return };
+    let mark = done.0 / PROGRESS_INTERVAL;
+    let is_transfer = matches!(progress, Progress::Snapshot { .. } | Progress::V2 { .. } | Progress::Storing { .. });
+    if is_transfer && *last_reported == mark && Some(done) != total {
+        return;
+    }
+    *last_reported = mark;
+    let step = step.id;
+    let member = Some(action.member.clone());
+    events(Event::Progress {
+        step,
+        member,
+        what: what.to_owned(),
+        done,
+        total,
+        bound_ms: timeout.map(millis),
+        stall_ms,
+    });
+}

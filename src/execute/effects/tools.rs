@@ -1,0 +1,24 @@
+//! Replaces the `etcdctl` and `etcdutl` beside the members' binaries.
+
+use crate::execute::interfaces::error::Performed;
+use crate::execute::effects::Performer;
+use crate::execute::effects::done;
+use crate::journal::Detail;
+use crate::plan::model::Action;
+use crate::plan::model::Step;
+use crate::plan::model::ToolSource;
+
+/// Takes one file at a time, because members may share a directory.
+pub(super) async fn replace(performer: &Performer<'_>, step: &Step) -> Performed {
+    let Action::ReplaceTools { tools } = &step.action else {
+        return Err(step.mismatch());
+    };
+    for tool in tools {
+        let host = performer.world.member(&tool.member)?.host;
+        match &tool.source {
+            ToolSource::Staged { path, sha256, .. } => host.install_tool(&tool.path, path, *sha256).await?,
+            ToolSource::Previous => host.restore_tool(&tool.path).await?,
+        }
+    }
+    Ok(done(Detail::Nothing))
+}

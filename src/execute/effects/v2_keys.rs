@@ -1,0 +1,34 @@
+//! Deletes the v2 store's content, after it has been backed up and before the members stop serving it.
+
+use crate::execute::interfaces::error::Performed;
+use crate::execute::effects::Performer;
+use crate::execute::effects::done;
+use crate::journal::Detail;
+use crate::journal::EffectResult;
+use crate::plan::model::Action;
+use crate::plan::model::Step;
+
+/// How many times to repeat the deletion if clients write new keys in the meantime.
+const MAX_ROUNDS: u32 = 3;
+
+pub async fn delete(performer: &Performer<'_>, step: &Step) -> Performed {
+    let Action::DeleteV2Keys { through, hidden, .. } = &step.action else {
+        return Err(step.mismatch());
+    };
+    let client = performer.world.member(through)?.client;
+    let mut keys = 0;
+    for _ in 0..MAX_ROUNDS {
+        keys += client.v2_delete_all().await? + client.v2_delete_hidden(hidden).await?;
+        client.v2_delete_accounts().await?;
+        let left = client.v2_content().await?;
+        if left.others.is_empty() && left.keys + client.v2_count_hidden(hidden).await? == 0 {
+            return Ok(done(Detail::V2KeysDeleted { keys }));
+        }
+    }
+    Ok(EffectResult::Failed {
+        reason: format!("{keys} v2 keys were deleted, but new ones have appeared: a client is still writing them"),
+        log: Vec::new(),
+        todo: vec!["stop the clients that write through the v2 API, which the next version removes".to_owned()],
+        cause: None,
+    })
+}

@@ -1,0 +1,280 @@
+//! Takes the observations on which gates are evaluated. They consist of etcd's own responses, plus the process state of
+//! the members being changed.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::Mutex;
+use std::sync::PoisonError;
+use std::time::Duration;
+
+use crate::execute::interfaces::clock::Stopwatch;
+use crate::execute::interfaces::environment::MemberHandle;
+use crate::execute::gates::judge;
+use crate::execute::interfaces::environment::Environment;
+use crate::execute::gates::GateObservation;
+use crate::plan::model::Gate;
+use crate::units::Hinted;
+use crate::units::MemberName;
+use crate::units::Version;
+use crate::execute::gates::votes;
+use crate::facts::inventory::Alarm;
+use crate::facts::inventory::Observed;
+use crate::observe::QuickOptions;
+use crate::runtime::Digest;
+use crate::runtime::MemberNow;
+use crate::runtime::Started;
+use crate::spec::model::Toggle;
+use crate::units::RaftIndex;
+use crate::units::Sha256;
+
+/// The timeout for one member's responses in one observation.
+const OBSERVATION_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// How often a host is asked whether an unresponsive process is still running.
+const PROCESS_POLL_INTERVAL: Duration = Duration::from_millis(300);
+
+/// An observation can be reused for this long after its last response. A network response could be that old anyway.
+const MAX_REUSE_AGE: Duration = Duration::from_millis(150);
+
+/// When the last observation was taken, by both clocks, because the monotonic clock stops while the controller is
+/// suspended.
+struct ObservationTime<'a> {
+    started: Stopwatch<'a>,
+    ended: Stopwatch<'a>,
+    includes_health: bool,
+}
+
+impl ObservationTime<'_> {
+    /// Returns whether the observation can be reused. If it took longer than its timeout, the controller was suspended
+    /// during it.
+    fn is_fresh(&self) -> bool {
+        let younger = |at: Stopwatch<'_>, max_age: Duration| {
+            at.elapsed() < max_age && at.wall_elapsed().is_some_and(|age| age < max_age)
+        };
+        younger(self.ended, MAX_REUSE_AGE) && younger(self.started, OBSERVATION_TIMEOUT + MAX_REUSE_AGE)
+    }
+}
+
+/// The member whose host is currently being asked about a process, and the timeout of that request.
+#[derive(Clone, Default)]
+pub struct PendingHost(Arc<Mutex<Option<(MemberName, Duration)>>>);
+
+impl PendingHost {
+    pub fn now(&self) -> Option<(MemberName, Duration)> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    fn set(&self, pending: Option<(MemberName, Duration)>) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = pending;
+    }
+}
+
+/// Takes observations, and caches what does not need to be queried again.
+pub struct Observer<'a> {
+    world: &'a Environment<'a>,
+    versions: BTreeMap<MemberName, Version>,
+    /// Why a member was unhealthy at its last health check, and the alarms that may explain that.
+    health: BTreeMap<MemberName, (Option<String>, Vec<Alarm>)>,
+    running: BTreeMap<MemberName, Sha256>,
+    /// The digests of the binaries that this run has installed.
+    files: BTreeMap<MemberName, Sha256>,
+    process_checked_at: BTreeMap<MemberName, Stopwatch<'a>>,
+    pending_host: PendingHost,
+    last: GateObservation,
+    /// `None` if an effect has happened since the last observation.
+    observed_at: Option<ObservationTime<'a>>,
+}
+
+impl<'a> Observer<'a> {
+    pub fn new(world: &'a Environment<'a>) -> Self {
+        Self {
+            world,
+            versions: BTreeMap::new(),
+            health: BTreeMap::new(),
+            running: BTreeMap::new(),
+            files: BTreeMap::new(),
+            process_checked_at: BTreeMap::new(),
+            pending_host: PendingHost::default(),
+            last: GateObservation::default(),
+            observed_at: None,
+        }
+    }
+
+    /// Returns the last observation if it is fresh and nothing has happened since, or takes a new one. Only for gates
+    /// that do not check processes.
+    pub async fn fresh(&mut self, ask_health: bool) -> GateObservation {
+        match &self.observed_at {
+            Some(observed_at) if observed_at.is_fresh() && (observed_at.includes_health || !ask_health) => {
+                self.last.clone()
+            }
+            _ => self.observation(&[], ask_health).await,
+        }
+    }
+
+    /// Like [`Self::fresh`] with a health check, and with what `gates` need to count votes.
+    pub async fn fresh_for(&mut self, gates: &[Gate]) -> GateObservation {
+        let mut observation = self.fresh(true).await;
+        self.count_votes(gates, &mut observation).await;
+        observation
+    }
+
+    /// That takes further requests, so it waits until nothing else keeps the gates from passing.
+    async fn count_votes(&self, gates: &[Gate], observation: &mut GateObservation) {
+        if !gates.is_empty() && judge(gates, observation, Duration::MAX).passes() {
+            Box::pin(votes::gather(self.world, gates, observation)).await;
+        }
+    }
+
+    /// Returns a handle that shows which host an observation in progress is waiting for.
+    pub fn pending_host(&self) -> PendingHost {
+        self.pending_host.clone()
+    }
+
+    /// Returns a member's last observed raft index.
+    pub fn raft_index(&self, member: &MemberName) -> Option<RaftIndex> {
+        let facts = self.last.members.get(member)?.known()?;
+        facts.raft_applied_index.or(facts.raft_index)
+    }
+
+    /// Returns a member's last observed version.
+    pub fn version(&self, member: &MemberName) -> Option<&Version> {
+        self.last.members.get(member)?.known().map(|facts| &facts.server_version)
+    }
+
+    /// Discards the cached process state of a member that was stopped or started.
+    pub fn forget(&mut self, member: &MemberName) {
+        self.running.remove(member);
+        self.process_checked_at.remove(member);
+        self.versions.remove(member);
+        self.observed_at = None;
+    }
+
+    /// Records the verified digest of the binary that a member is started from.
+    pub fn record_binary(&mut self, member: &MemberName, digest: Sha256) {
+        self.files.insert(member.clone(), digest);
+    }
+
+    /// Records the process of a member that was just started. If it runs the verified binary, its digest need not be
+    /// queried again.
+    pub fn record_started(&mut self, member: &MemberName, started: &Started) {
+        let Some(digest) = self.files.get(member).copied() else { return };
+        let Ok(world) = self.world.member(member) else { return };
+        if !started.exe_replaced && started.exe == world.site.binary {
+            self.running.insert(member.clone(), digest);
+        }
+    }
+
+    /// Takes a new observation of all members.
+    pub async fn observation(&mut self, gates: &[Gate], ask_health: bool) -> GateObservation {
+        let started = self.world.clock.stopwatch();
+        let options = QuickOptions {
+            knowledge: self.world.knowledge,
+            health: if ask_health { Toggle::On } else { Toggle::Off },
+            deadline: OBSERVATION_TIMEOUT,
+            last_versions: &self.versions,
+        };
+        let responses = self.world.observer.observe(&options).await;
+        let mut observation = GateObservation::default();
+        for (name, mut observed) in responses {
+            self.update_cache(&name, &mut observed, ask_health);
+            observation.members.insert(name, observed);
+        }
+        self.check_processes(gates, &mut observation).await;
+        observation.running = self.running.clone();
+        self.last = observation.clone();
+        let ended = self.world.clock.stopwatch();
+        self.observed_at = Some(ObservationTime { started, ended, includes_health: ask_health });
+        self.count_votes(gates, &mut observation).await;
+        observation
+    }
+
+    /// Updates the cache. An observation without a health check inherits the last reported health.
+    fn update_cache(
+        &mut self,
+        name: &MemberName,
+        observed: &mut Observed<crate::facts::inventory::EtcdFacts>,
+        includes_health: bool,
+    ) {
+        match observed {
+            Observed::Known(facts) => {
+                self.versions.insert(name.clone(), facts.server_version.clone());
+                if includes_health {
+                    self.health.insert(name.clone(), (facts.unhealthy.clone(), facts.alarms.clone()));
+                } else if let Some((Some(reason), alarms)) = self.health.get(name) {
+                    facts.unhealthy = Some(reason.clone());
+                    // Before 3.4, the status of a member does not list alarms.
+                    if facts.alarms.is_empty() {
+                        facts.alarms.clone_from(alarms);
+                    }
+                }
+            }
+            Observed::Unknown { .. } => {
+                self.health.remove(name);
+                self.versions.remove(name);
+            }
+        }
+    }
+
+    /// Checks the process of each member that a gate is about, if its binary is not known yet or it does not respond.
+    async fn check_processes(&mut self, gates: &[Gate], observation: &mut GateObservation) {
+        for gate in gates {
+            let Gate::RunsVersion { member, .. } = gate else { continue };
+            let responds = observation.members.get(member).is_some_and(|observed| observed.known().is_some());
+            if responds && self.running.contains_key(member) {
+                continue;
+            }
+            if self.process_checked_at.get(member).is_some_and(|at| at.elapsed() < PROCESS_POLL_INTERVAL) {
+                continue;
+            }
+            self.process_checked_at.insert(member.clone(), self.world.clock.stopwatch());
+            let Ok(world) = self.world.member(member) else { continue };
+            self.pending_host.set(Some((member.clone(), world.host.answers_within())));
+            let process = self.running_digest(member, world).await;
+            self.pending_host.set(None);
+            match process {
+                Process::Runs(digest) => {
+                    self.running.insert(member.clone(), digest);
+                }
+                Process::Gone => {
+                    self.running.remove(member);
+                    observation.dead.insert(member.clone());
+                }
+                Process::Unknown => {}
+            }
+        }
+    }
+
+    /// Returns the digest of a member's running binary. Hashing it takes about 100 ms, so that is skipped if the
+    /// process runs the verified file and the file has not been replaced since it started.
+    async fn running_digest(&self, member: &MemberName, world: &MemberHandle<'_>) -> Process {
+        let known = self.files.get(member).copied();
+        let wanted = if known.is_some() { Digest::Skip } else { Digest::Compute };
+        let now = match world.runtime.is_running(wanted).await {
+            Ok(MemberNow::Running(now)) => now,
+            Ok(MemberNow::Stopped { .. }) => return Process::Gone,
+            // The host does not respond, so the process state is unknown.
+            Err(_) => return Process::Unknown,
+        };
+        if let Some(digest) = known
+            && !now.exe_replaced
+            && now.exe == world.site.binary
+        {
+            return Process::Runs(digest);
+        }
+        if let Some(digest) = now.exe_sha256 {
+            return Process::Runs(digest);
+        }
+        match world.runtime.is_running(Digest::Compute).await {
+            Ok(MemberNow::Running(now)) => now.exe_sha256.map_or(Process::Unknown, Process::Runs),
+            Ok(MemberNow::Stopped { .. }) => Process::Gone,
+            Err(_) => Process::Unknown,
+        }
+    }
+}
+
+/// The known state of a process.
+enum Process {
+    Runs(Sha256),
+    Gone,
+    Unknown,
+}

@@ -1,0 +1,264 @@
+//! Records which member responded when and how fast, for each step and for the whole run. It has no clock: every `now`
+//! is the monotonic time since the run started.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::execute::interfaces::availability::Answers;
+use crate::execute::interfaces::availability::Causes;
+use crate::execute::interfaces::availability::Measured;
+use crate::execute::interfaces::availability::Strip;
+use crate::execute::interfaces::availability::histogram::Histogram;
+use crate::execute::interfaces::availability::strip::LIVE_CELL;
+use crate::execute::interfaces::availability::strip::Mark;
+use crate::execute::interfaces::availability::strip::RecentStrip;
+use crate::execute::interfaces::availability::strip::RunStrip;
+use crate::execute::interfaces::event::MemberStrip;
+use crate::plan::model::StepId;
+use crate::units::MemberName;
+use crate::execute::interfaces::clock::millis;
+use crate::spec::model::Probe;
+
+/// Time is recorded many times a second, so a longer gap than this means that the controller was suspended and sent no
+/// requests.
+const SUSPEND_THRESHOLD: Duration = Duration::from_secs(1);
+
+/// Why a request failed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Cause {
+    Unreachable,
+    Late,
+    Refused,
+}
+
+/// The outcome of one request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Outcome {
+    Answered,
+    Failed(Cause),
+}
+
+/// A cluster stall that exceeded the limit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Stalled {
+    /// The current step when the stall was detected.
+    pub step: Option<StepId>,
+    pub began: Duration,
+}
+
+#[derive(Debug, Default, Clone)]
+struct Tally {
+    tries: u64,
+    causes: Causes,
+    times: Histogram,
+    stall: Duration,
+    stalled_at: Option<Duration>,
+}
+
+impl Tally {
+    fn count(&mut self, outcome: Outcome, took: Duration) {
+        self.tries += 1;
+        match outcome {
+            Outcome::Answered => self.times.add(took),
+            Outcome::Failed(Cause::Unreachable) => self.causes.unreachable += 1,
+            Outcome::Failed(Cause::Late) => self.causes.late += 1,
+            Outcome::Failed(Cause::Refused) => self.causes.refused += 1,
+        }
+    }
+
+    fn update_stall(&mut self, last: Option<Duration>, now: Duration) {
+        let Some(last) = last else { return };
+        let gap = now.saturating_sub(last);
+        if gap > self.stall {
+            self.stall = gap;
+            self.stalled_at = Some(last);
+        }
+    }
+
+    fn measured(&self) -> Measured {
+        let Causes { unreachable, late, refused } = self.causes;
+        let quantile = |percent| self.times.quantile(percent).map(|took| millis(took + ROUND_UP));
+        Measured {
+            tries: self.tries,
+            errors: unreachable + late + refused,
+            causes: self.causes,
+            p50_ms: quantile(50),
+            p99_ms: quantile(99),
+            stall_ms: millis(self.stall),
+            stalled_at_ms: self.stalled_at.map(millis),
+        }
+    }
+}
+
+/// Rounds up to whole milliseconds, so that no latency is reported as 0.
+const ROUND_UP: Duration = Duration::from_micros(999);
+
+#[derive(Debug, Default, Clone)]
+struct Tallies {
+    cluster: Tally,
+    members: BTreeMap<MemberName, Tally>,
+}
+
+#[derive(Debug, Default)]
+struct Member {
+    /// It has not joined yet, or has left.
+    is_left_out: bool,
+    last: Option<Duration>,
+    took: Option<Duration>,
+    whole: RunStrip,
+    recent: RecentStrip,
+}
+
+/// The statistics of a run, for each member and each unfinished step.
+#[derive(Debug)]
+pub struct Record {
+    probe: Probe,
+    max_stall: Option<Duration>,
+    members: BTreeMap<MemberName, Member>,
+    /// The time of the last response from any member.
+    last: Option<Duration>,
+    last_tick: Duration,
+    step: Option<StepId>,
+    steps: BTreeMap<StepId, Tallies>,
+    all: Tallies,
+    stalled: Option<Stalled>,
+}
+
+impl Record {
+    /// `bound` is the longest cluster stall that is allowed.
+    pub fn new(probe: Probe, members: impl IntoIterator<Item = MemberName>, max_stall: Option<Duration>) -> Self {
+        Self {
+            probe,
+            max_stall,
+            members: members.into_iter().map(|name| (name, Member::default())).collect(),
+            last: None,
+            last_tick: Duration::ZERO,
+            step: None,
+            steps: BTreeMap::new(),
+            all: Tallies::default(),
+            stalled: None,
+        }
+    }
+
+    /// Attributes the following requests to this step.
+    pub fn enter_step(&mut self, step: StepId) {
+        self.step = Some(step);
+    }
+
+    /// Measures only these members from now on.
+    pub(in crate::execute) fn restrict_to(&mut self, voters: &[MemberName]) {
+        for (name, member) in &mut self.members {
+            member.is_left_out = !voters.contains(name);
+            if member.is_left_out {
+                member.last = None;
+                member.took = None;
+            }
+        }
+    }
+
+    pub(in crate::execute) fn is_measured(&self, name: &MemberName) -> bool {
+        self.members.get(name).is_some_and(|member| !member.is_left_out)
+    }
+
+    /// Records a request that ended at `now`.
+    pub fn record_attempt(&mut self, name: &MemberName, outcome: Outcome, took: Duration, now: Duration) {
+        self.tick(now);
+        let Some(member) = self.members.get_mut(name).filter(|member| !member.is_left_out) else { return };
+        let mark = match outcome {
+            Outcome::Answered => Mark::of_answer(took),
+            Outcome::Failed(_) => Mark::Failed,
+        };
+        member.whole.note(mark, now.saturating_sub(took), now);
+        member.recent.note(mark, now.saturating_sub(took), now);
+        for tallies in active_tallies(&mut self.all, &mut self.steps, self.step) {
+            tallies.cluster.count(outcome, took);
+            tallies.members.entry(name.clone()).or_default().count(outcome, took);
+        }
+        if outcome == Outcome::Answered {
+            self.last = self.last.max(Some(now));
+            member.last = member.last.max(Some(now));
+            member.took = Some(took);
+        }
+    }
+
+    /// Advances the time, which extends ongoing stalls. Call it many times a second.
+    pub fn tick(&mut self, now: Duration) {
+        let gap = now.saturating_sub(self.last_tick);
+        self.last_tick = self.last_tick.max(now);
+        if gap > SUSPEND_THRESHOLD {
+            let later = |last: &mut Option<Duration>| *last = last.map(|last| last + gap);
+            later(&mut self.last);
+            self.members.values_mut().for_each(|member| later(&mut member.last));
+        }
+        for tallies in active_tallies(&mut self.all, &mut self.steps, self.step) {
+            tallies.cluster.update_stall(self.last, now);
+            for (name, member) in &self.members {
+                if member.last.is_some() {
+                    tallies.members.entry(name.clone()).or_default().update_stall(member.last, now);
+                }
+            }
+        }
+        if let (Some(max_stall), Some(last), None) = (self.max_stall, self.last, self.stalled)
+            && now.saturating_sub(last) > max_stall
+        {
+            self.stalled = Some(Stalled { step: self.step, began: last });
+        }
+    }
+
+    /// Returns the first stall that exceeded the limit.
+    pub fn stalled(&self) -> Option<Stalled> {
+        self.stalled
+    }
+
+    /// Returns the longest cluster stall so far.
+    pub fn longest_stall(&self) -> Duration {
+        self.all.cluster.stall
+    }
+
+    /// Returns the statistics of a finished step, or `None` if no request was sent during it.
+    pub fn end_step(&mut self, step: StepId) -> Option<Answers> {
+        // Requests belong to no step until the next one starts.
+        self.step.take_if(|now| *now == step);
+        let tallies = self.steps.remove(&step)?;
+        (tallies.cluster.tries > 0).then(|| self.answers(&tallies, None))
+    }
+
+    /// Returns the steps that have started but not finished.
+    pub fn open_steps(&self) -> Vec<StepId> {
+        self.steps.keys().copied().collect()
+    }
+
+    /// Returns the statistics of the whole run, or `None` if no request was sent.
+    pub fn whole(&self) -> Option<Answers> {
+        let cell = self.members.values().map(|member| member.whole.cell()).max()?;
+        let letters = self.members.iter().map(|(name, member)| (name.clone(), member.whole.letters(cell)));
+        let strip = Strip { cell_ms: millis(cell), members: letters.collect() };
+        (self.all.cluster.tries > 0).then(|| self.answers(&self.all, Some(strip)))
+    }
+
+    fn answers(&self, tallies: &Tallies, strip: Option<Strip>) -> Answers {
+        let members = tallies.members.iter().map(|(name, tally)| (name.clone(), tally.measured())).collect();
+        Answers { probe: self.probe, cluster: tallies.cluster.measured(), members, strip }
+    }
+
+    /// Returns each member's availability over the last few seconds.
+    pub fn recent(&mut self, now: Duration) -> Vec<MemberStrip> {
+        let each = self.members.iter_mut().map(|(name, member)| MemberStrip {
+            member: name.clone(),
+            letters: member.recent.letters(now),
+            cell_ms: millis(LIVE_CELL),
+            took_ms: member.took.map(|took| millis(took + ROUND_UP)),
+            silent_ms: member.last.map(|last| millis(now.saturating_sub(last))),
+        });
+        each.collect()
+    }
+}
+
+/// Returns the tallies to update: the run's and the current step's.
+fn active_tallies<'r>(
+    all: &'r mut Tallies,
+    steps: &'r mut BTreeMap<StepId, Tallies>,
+    step: Option<StepId>,
+) -> impl Iterator<Item = &'r mut Tallies> {
+    std::iter::once(all).chain(step.map(|step| steps.entry(step).or_default()))
+}

@@ -1,0 +1,261 @@
+//! Everything outside the executor, as interfaces. [`crate::execute::live`] connects them to real hosts, and the simulator to its model.
+
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::path::Path;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use futures_util::future::LocalBoxFuture;
+use tonic::async_trait;
+
+use crate::etcd::Client;
+use crate::etcd::ConditionalPut;
+use crate::backup::Assembled;
+use crate::backup::BackupFile;
+use crate::backup::Examined;
+use crate::backup::Progress;
+use crate::etcd::Comparison;
+use crate::etcd::EtcdAdmin;
+use crate::etcd::KeyDigest;
+use crate::etcd::PageMismatch;
+use crate::execute::interfaces::availability::Answers;
+use crate::execute::interfaces::availability::Away;
+use crate::execute::interfaces::availability::Quiet;
+use crate::execute::interfaces::availability::Stalled;
+use crate::execute::interfaces::clock::Clock;
+use crate::execute::interfaces::error::ExecuteError;
+use crate::execute::interfaces::error::Performed;
+use crate::execute::interfaces::event::Event;
+use crate::journal::Detail;
+use crate::plan::model::Plan;
+use crate::plan::model::Step;
+use crate::plan::model::StepId;
+use crate::units::MemberId;
+use crate::units::MemberName;
+use crate::units::Version;
+use crate::facts::inventory::EtcdFacts;
+use crate::facts::inventory::MemberFacts;
+use crate::facts::inventory::Observed;
+use crate::journal::Entry;
+use crate::journal::Line;
+use crate::knowledge::Knowledge;
+use crate::observe::QuickOptions;
+use crate::plan::model::BackupAction;
+use crate::plan::model::CertificateAction;
+use crate::plan::model::Certification;
+use crate::plan::model::CreateAction;
+use crate::plan::model::HookCall;
+use crate::plan::model::Neighbor;
+use crate::plan::model::Reboot;
+use crate::plan::model::ReleasePin;
+use crate::plan::model::RestoreAction;
+use crate::runtime::MemberHost;
+use crate::runtime::MemberRuntime;
+use crate::runtime::Site;
+use crate::spec::model::Cluster;
+use crate::state::StateError;
+
+/// What the effects act on.
+pub(crate) struct Environment<'a> {
+    pub cluster: &'a Cluster,
+    pub knowledge: &'a Knowledge,
+    pub members: BTreeMap<MemberName, MemberHandle<'a>>,
+    /// The unpacked releases on the controller, by version and architecture.
+    pub release_dirs: &'a BTreeMap<(Version, String), PathBuf>,
+    pub clock: &'a dyn Clock,
+    pub observer: &'a dyn Observer,
+    pub backups: &'a dyn Backups,
+    /// `None` unless the run has a CA.
+    pub certificates: Option<&'a dyn Certificates>,
+    /// `None` in the simulation, which has no hooks and no reboots.
+    pub host_work: Option<&'a dyn HostWork>,
+    /// `None` unless the run restores keys.
+    pub key_writes: Option<&'a KeyWrites>,
+}
+
+/// One member's interfaces, and what was known about it when the plan was made.
+pub(crate) struct MemberHandle<'a> {
+    pub runtime: Box<dyn MemberRuntime + 'a>,
+    pub host: &'a dyn MemberHost,
+    pub client: &'a dyn EtcdAdmin,
+    pub arch: &'a str,
+    pub site: &'a Site,
+    /// `None` for a member that is to be created.
+    pub facts: Option<&'a MemberFacts>,
+    pub user: Option<&'a str>,
+    pub quiet: Quiet,
+}
+
+impl MemberHandle<'_> {
+    /// Closes all of quorate's connections to a member that is about to be stopped, because an open connection delays
+    /// newer versions by a second. The availability probe does not reconnect until the returned guard is dropped.
+    pub async fn disconnect(&self) -> Away {
+        self.client.close().await;
+        self.quiet.suspend().await
+    }
+}
+
+impl<'a> Environment<'a> {
+    pub fn member(&self, name: &MemberName) -> Result<&MemberHandle<'a>, ExecuteError> {
+        self.members.get(name).ok_or_else(|| ExecuteError::UnknownMember { member: name.clone() })
+    }
+
+    /// Returns the members that are not declared absent.
+    pub fn present(&self) -> impl Iterator<Item = (&MemberName, &MemberHandle<'a>)> {
+        self.members.iter().filter(|(name, _)| self.cluster.absent.iter().all(|absent| absent.name != **name))
+    }
+
+    pub fn clients(&self) -> BTreeMap<MemberName, &'a dyn EtcdAdmin> {
+        self.members.iter().map(|(name, member)| (name.clone(), member.client)).collect()
+    }
+
+    pub fn release_dir(&self, pin: &ReleasePin) -> Result<&PathBuf, ExecuteError> {
+        self.release_dirs
+            .get(&(pin.version.clone(), pin.arch.clone()))
+            .ok_or_else(|| ExecuteError::NoRelease { version: pin.version.clone(), arch: pin.arch.clone() })
+    }
+}
+
+/// Checks that involve all members at once.
+#[async_trait]
+pub(crate) trait Observer: Send + Sync {
+    /// What each member reports about itself.
+    async fn observe(&self, options: &QuickOptions<'_>) -> Vec<(MemberName, Observed<EtcdFacts>)>;
+    /// Compares the v3 keys of `others` with those of `reference`, each page at its own revision.
+    async fn compare_pages(
+        &self,
+        reference: &MemberName,
+        others: &[&MemberName],
+    ) -> Result<Comparison<KeyDigest, PageMismatch>, ExecuteError>;
+    /// Requests a peer URL from the host of `from`, with that member's peer certificate. Fails with the reason.
+    async fn connect_as_peer(&self, from: &MemberName, url: &str) -> Result<(), String>;
+    /// Returns the pairs among `members` that cannot reach each other.
+    async fn broken_links(&self, members: &[(&MemberName, &EtcdFacts)]) -> Vec<[MemberName; 2]>;
+    /// Fails with the reason if the run has lost a host lock.
+    async fn check_locks(&self) -> Result<(), String>;
+}
+
+/// The members' certificate files. Replaced files are kept under the ID of `run`.
+#[async_trait]
+pub(crate) trait Certificates: Send + Sync {
+    async fn apply(&self, run: &str, action: &CertificateAction) -> Result<(), ExecuteError>;
+    async fn certify(&self, run: &str, member: &MemberName, wanted: &Certification) -> Result<(), ExecuteError>;
+    /// Installs the CAs, keys and certificates that a new member's options name.
+    async fn provision(&self, run: &str, action: &CreateAction) -> Result<(), ExecuteError>;
+}
+
+/// What happens to a member's host during its turn, besides the change of the member itself.
+#[async_trait]
+pub(crate) trait HostWork: Send + Sync {
+    async fn run_hook(&self, turn: &Turn<'_>, call: &HookCall) -> Performed;
+    async fn reboot(&self, turn: &Turn<'_>, reboot: &Reboot) -> Performed;
+    async fn await_neighbors(&self, turn: &Turn<'_>, neighbors: &[Neighbor]) -> Performed;
+    /// Returns why the step must not go on now.
+    async fn find_objection(
+        &self,
+        plan: &Plan,
+        step: &Step,
+        moment: TurnMoment,
+    ) -> Result<Option<String>, ExecuteError>;
+}
+
+/// A moment at which a member still runs, so that its turn can be postponed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum TurnMoment {
+    Start,
+    /// The `before_stop` hooks have run, which may have taken long.
+    AfterHooks,
+}
+
+/// One member's step of a run.
+pub(crate) struct Turn<'a> {
+    pub plan: &'a Plan,
+    pub run: &'a str,
+    pub step: StepId,
+    pub member: &'a MemberName,
+    pub events: Events<'a>,
+}
+
+/// A backup that was taken and verified.
+pub(crate) struct StoredBackup {
+    /// Where its plain files are.
+    pub dir: PathBuf,
+    /// Keeps those files, if the backup is in a bucket or encrypted.
+    pub _plain: Option<crate::backup::PlainCopy>,
+    /// For the journal.
+    pub detail: Detail,
+    /// Why older backups could not be removed.
+    pub prune_problem: Option<String>,
+}
+
+/// The backup that a run restores.
+#[derive(Clone, Copy)]
+pub(crate) struct OpenBackup<'a> {
+    pub snapshot: Option<&'a BackupFile>,
+    pub examined: &'a Examined,
+}
+
+/// The backups on the controller.
+#[async_trait]
+pub(crate) trait Backups: Send + Sync {
+    /// Takes and verifies a backup, and stores it under the ID of `run`.
+    async fn take(
+        &self,
+        plan: &Plan,
+        run: &str,
+        action: &BackupAction,
+        progress: &(dyn Fn(Progress) + Send + Sync),
+    ) -> Result<StoredBackup, ExecuteError>;
+    /// Those of `members` that the backup in `dir` records as removed.
+    async fn removed_members(&self, dir: &Path, members: &[MemberId]) -> Result<Vec<MemberId>, ExecuteError>;
+    /// Fails unless `id` is the backup that was opened for this run.
+    fn opened(&self, id: &str) -> Result<OpenBackup<'_>, ExecuteError>;
+    /// Builds a data directory for each member from a v2 backup, and stores them under the ID of `run`.
+    async fn assemble(&self, run: &str, action: &RestoreAction) -> Result<Vec<Assembled>, ExecuteError>;
+    /// What [`Self::assemble`] has stored for `run`.
+    fn assembled(&self, run: &str, action: &RestoreAction) -> Result<Option<Vec<Assembled>>, ExecuteError>;
+}
+
+/// The journal of the current run.
+pub(crate) trait JournalWriter: Send {
+    fn append(&mut self, entry: Entry) -> Result<Line, StateError>;
+}
+
+/// Measures what clients experience during a run. `live::probe::Watcher` documents the methods.
+#[async_trait]
+pub(crate) trait AvailabilityProbe: Send + Sync {
+    fn turn_to(&self, step: StepId);
+    fn end_step(&self, step: StepId) -> Option<Answers>;
+    fn stalled(&self) -> Option<(Stalled, Duration, Duration)>;
+    /// Sends live figures to the view until the future is dropped.
+    fn report<'e>(&self, events: Events<'e>) -> LocalBoxFuture<'e, Infallible>;
+    async fn end(&mut self, events: Events<'_>) -> FinalStats;
+}
+
+pub(crate) type Events<'a> = &'a (dyn Fn(Event) + Send + Sync);
+
+/// Returns the pin of a release for one architecture.
+pub fn pin<'p>(plan: &'p Plan, version: &Version, arch: &str) -> Result<&'p ReleasePin, ExecuteError> {
+    plan.releases
+        .iter()
+        .find(|pin| pin.version == *version && pin.arch == arch)
+        .ok_or_else(|| ExecuteError::NoRelease { version: version.clone(), arch: arch.to_owned() })
+}
+
+
+/// The values of a restore of keys, which are kept out of its plan.
+pub(crate) struct KeyWrites {
+    pub client: Client,
+    pub puts: Vec<ConditionalPut>,
+    /// The stored backup that they come from, which the run's own backup must not displace.
+    pub source: Option<String>,
+}
+
+
+/// The statistics that were not yet journaled when a run ended.
+#[derive(Debug, Default)]
+pub struct FinalStats {
+    pub steps: Vec<(StepId, Answers)>,
+    pub whole: Option<Answers>,
+}

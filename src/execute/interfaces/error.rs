@@ -1,0 +1,135 @@
+//! Errors that occur while a plan is executed.
+
+use std::time::Duration;
+
+use crate::backup::BackupError;
+use crate::etcd::EtcdError;
+use crate::plan::model::StepId;
+use crate::units::Hinted;
+use crate::units::MemberName;
+use crate::units::Version;
+use crate::runtime::RuntimeError;
+use crate::state::StateError;
+use crate::units::Minor;
+
+#[derive(Debug, thiserror::Error)]
+pub enum ExecuteError {
+    #[error("cannot observe the host of {member}: {why}")]
+    HostUnobserved { member: MemberName, why: String },
+    #[error("{member} of cluster {cluster} cannot stop now: {why}")]
+    CannotStop { cluster: crate::units::ClusterName, member: MemberName, why: String },
+    #[error(transparent)]
+    Runtime(#[from] RuntimeError),
+    #[error(transparent)]
+    Etcd(#[from] EtcdError),
+    #[error(transparent)]
+    State(#[from] StateError),
+    #[error(transparent)]
+    Backup(#[from] BackupError),
+    #[error("the plan has no cluster ID, so a backup could be of another cluster")]
+    NoCluster,
+    #[error("the plan refers to {member}, which the spec does not declare")]
+    UnknownMember { member: MemberName },
+    #[error("release {version} for {arch} was not fetched for this plan")]
+    NoRelease { version: Version, arch: String },
+    #[error("{member}: its host was unreachable when the plan was made")]
+    NotSeen { member: MemberName },
+    #[error("the plan restores {wanted}, but {} was opened", .opened.as_deref().unwrap_or("no backup"))]
+    NoBackup { wanted: String, opened: Option<String> },
+    #[error("the action of step {} does not match its effect", step.0)]
+    WrongStep { step: StepId },
+    #[error("{member}: its old binary is neither at its path nor still running, so it could not be rolled back")]
+    OldBinaryGone { member: MemberName },
+    #[error(
+        "{member}: cannot roll back to {from} because the cluster version is now {minor} and the old binary would \
+         exit, so the new binary was restarted"
+    )]
+    NoWayBack { member: MemberName, minor: Minor, from: Version },
+    #[error(
+        "{member}: cannot confirm that the cluster version still matches {from}, because no leader responds and all \
+         other members may run the new minor version; the old binary might exit, so the new binary was restarted"
+    )]
+    WayBackNotKnown { member: MemberName, from: Version },
+    #[error("{member}: not stopped, because no leader was observed for {waited:?} and it may be the leader itself")]
+    LeaderNotSeen { member: MemberName, waited: Duration },
+    #[error("{member} is the leader, and no other member is healthy and caught up enough to take over")]
+    NoHeir { member: MemberName },
+    #[error("{member} is still the leader {waited:?} after the leadership transfer was requested")]
+    StillLeads { member: MemberName, waited: Duration },
+    #[error("{member} has given up its leadership, but the members agree on no leader {waited:?} later")]
+    NoAgreedLeader { member: MemberName, waited: Duration },
+    #[error("the CAs in the `certificates` block have changed since the plan was made")]
+    CaChanged,
+    #[error("{member}: {path}: {problem}")]
+    Certificate { member: MemberName, path: String, problem: String },
+    #[error(
+        "user {user:?} was created without a password, and cannot be created again while quorate or etcd depends on it; \
+         remove its password from the spec"
+    )]
+    NoPassword { user: String },
+    #[error("the host of {from} cannot connect to {member} at {url} as a peer: {problem}")]
+    PeerUnreachable { member: MemberName, from: MemberName, url: String, problem: String },
+    #[error("this kind of plan is not allowed to stop all members at once")]
+    MayNotStopAll,
+    #[error("cannot write the marker file next to the data directories: {reason}")]
+    Note { reason: String },
+    #[error("{member}: the plan does not specify how to re-add it")]
+    NoReadding { member: MemberName },
+    #[error("{member} was not removed from the member list: {reasons}, after {waited:.0?}")]
+    OthersUnwell { member: MemberName, reasons: String, waited: Duration },
+    #[error(
+        "{member}: cannot roll back because no other member runs {minor}; removing {member} would raise the cluster \
+         version and {minor} could no longer join, so the new binary was restarted"
+    )]
+    NotHeldBack { member: MemberName, minor: Minor },
+    #[error("{member} is still in the member list {waited:?} after its removal was requested{}", detail_suffix(.said))]
+    StillListed { member: MemberName, waited: Duration, said: Option<String> },
+    #[error("{member} is not in every other member's member list {waited:?} after its addition was requested{}", detail_suffix(.said))]
+    NotListed { member: MemberName, waited: Duration, said: Option<String> },
+    #[error("{member} was added and started, but is not serving as a new member after {waited:.0?}")]
+    NotJoined { member: MemberName, waited: Duration },
+    #[error("{member} has left the cluster and is being re-added, so its old data can no longer be used")]
+    HasLeft { member: MemberName },
+    #[error(
+        "{member}: process {pid} is still running {waited:?} after SIGTERM; quorate does not kill it because that \
+         could lose data{}",
+        if *suspended { format!(". The process is suspended and handles no signals until you run `kill -CONT {pid}` on its host") } else { String::new() }
+    )]
+    WouldNotStop { member: MemberName, pid: u32, waited: Duration, suspended: bool },
+    #[error("the change of {member} is not in every member list after {waited:?}: {obstacle}")]
+    ListUnchanged { member: MemberName, waited: Duration, obstacle: String },
+}
+
+impl Hinted for ExecuteError {
+    fn hints(&self) -> Vec<String> {
+        match self {
+            Self::Runtime(error) => error.hints(),
+            Self::Etcd(error) => error.hints(),
+            Self::State(error) => error.hints(),
+            Self::Backup(error) => error.hints(),
+            _ => Vec::new(),
+        }
+    }
+}
+
+fn detail_suffix(detail: &Option<String>) -> String {
+    detail.as_ref().map_or_else(String::new, |detail| format!(": {detail}"))
+}
+
+impl ExecuteError {
+    /// Returns the log lines that relate to this error.
+    pub fn log(&self) -> Vec<String> {
+        Vec::new()
+    }
+}
+
+impl crate::plan::model::Step {
+    /// Returns the error for an effect that this step's action does not have.
+    pub(in crate::execute) fn mismatch(&self) -> ExecuteError {
+        ExecuteError::WrongStep { step: self.id }
+    }
+}
+
+/// The result of an effect. An error becomes a failed result in the journal.
+pub(crate) type Performed = Result<EffectResult, ExecuteError>;
+
