@@ -21,7 +21,6 @@ mod atomic_file;
 pub mod backup;
 pub mod cli;
 pub mod crypto;
-mod diagnosis;
 mod diff;
 mod doctor;
 pub mod drift;

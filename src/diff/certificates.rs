@@ -14,7 +14,7 @@ use crate::health::Judged;
 use crate::health::NotMade;
 use crate::health::Problem;
 use crate::units::MemberName;
-use crate::diff::url_list;
+use crate::facts::url_list;
 use crate::facts::kubeadm::KubeadmPaths;
 use crate::facts::tls_files::Purpose;
 use crate::facts::tls_files::Side;

@@ -1,11 +1,11 @@
 //! Finds what a member's `client_url` and `peer_url` declare and no stage changes, such as a port.
 
-use super::Locator;
-use super::address::peer_host;
-use super::url_list::ADVERTISE_CLIENT;
-use super::url_list::ADVERTISE_PEER;
-use super::url_list::LISTEN_CLIENT;
-use super::url_list::{self};
+use crate::health::address::Locator;
+use crate::health::address::peer_host;
+use crate::facts::url_list::ADVERTISE_CLIENT;
+use crate::facts::url_list::ADVERTISE_PEER;
+use crate::facts::url_list::LISTEN_CLIENT;
+use crate::facts::url_list::{self};
 use crate::facts::survey::SurveyedMember;
 use crate::health::Judged;
 use crate::health::Problem;

@@ -3,7 +3,6 @@
 //! `drift` reports the differences, and the planner turns them into stages. A comparison that cannot be made is unknown,
 //! like a check of [`crate::health`].
 
-pub(crate) mod address;
 pub(crate) mod auth;
 pub(crate) mod certificates;
 mod declared_urls;
@@ -12,13 +11,13 @@ pub(crate) mod obsolete;
 pub(crate) mod options;
 pub(crate) mod tls;
 pub(crate) mod tools;
-pub(crate) mod url_list;
 mod urls;
 mod versions;
 
 use std::collections::BTreeMap;
 
-pub(crate) use address::Locator;
+use crate::health::address::Locator;
+pub(crate) use crate::health::address::may_edit;
 pub(crate) use urls::UrlChange;
 
 use crate::facts::inventory::Inventory;
@@ -157,7 +156,3 @@ impl Diff {
     }
 }
 
-/// Whether the spec lets quorate edit the members' options.
-pub(crate) fn may_edit(cluster: &Cluster) -> bool {
-    cluster.runtime.is_managed() || cluster.rollout.settings == SettingsPolicy::Rewrite
-}

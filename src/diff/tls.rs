@@ -3,10 +3,10 @@
 use std::borrow::Cow;
 use std::fmt;
 
-use super::url_list::ADVERTISE_CLIENT;
-use super::url_list::ADVERTISE_PEER;
-use super::url_list::LISTEN_CLIENT;
-use super::url_list::{self};
+use crate::facts::url_list::ADVERTISE_CLIENT;
+use crate::facts::url_list::ADVERTISE_PEER;
+use crate::facts::url_list::LISTEN_CLIENT;
+use crate::facts::url_list::{self};
 use crate::facts::inventory::MemberFacts;
 use crate::facts::survey::Survey;
 use crate::facts::survey::SurveyedMember;

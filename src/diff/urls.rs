@@ -1,16 +1,16 @@
 //! The changes of URLs in their order, and the options that each gives a member. A change is due while any member lacks
 //! them, so an interrupted run needs no record.
 
-use super::Locator;
-use super::may_edit;
-use super::tls;
-use super::url_list::ADVERTISE_CLIENT;
-use super::url_list::ADVERTISE_PEER;
-use super::url_list::LISTEN_CLIENT;
-use super::url_list::LISTEN_HTTP;
-use super::url_list::LISTEN_PEER;
-use super::url_list::Options;
-use super::url_list::{self};
+use crate::health::address::Locator;
+use crate::diff::may_edit;
+use crate::diff::tls;
+use crate::facts::url_list::ADVERTISE_CLIENT;
+use crate::facts::url_list::ADVERTISE_PEER;
+use crate::facts::url_list::LISTEN_CLIENT;
+use crate::facts::url_list::LISTEN_HTTP;
+use crate::facts::url_list::LISTEN_PEER;
+use crate::facts::url_list::Options;
+use crate::facts::url_list::{self};
 use crate::facts::inventory::MemberFacts;
 use crate::facts::survey::SurveyedMember;
 use crate::health::Judged;

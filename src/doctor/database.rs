@@ -1,14 +1,14 @@
 //! Findings about size: growth, history and free pages.
 
-use super::Check;
+use crate::health::catalogue::DoctorCheck;
 use super::Finding;
 use super::Input;
 use super::Measured;
-use super::Severity;
+use crate::health::catalogue::DoctorSeverity;
 use super::upkeep::auto_compaction;
-use crate::diagnosis::Cure;
-use crate::diagnosis::HostAction;
-use crate::diagnosis::Step;
+use crate::health::causes::Cure;
+use crate::health::causes::HostAction;
+use crate::health::causes::Step;
 use crate::facts::inventory::KeyUsage;
 use crate::health::capacity;
 use crate::units::Bytes;
@@ -22,14 +22,14 @@ const MIN_HISTORY: Bytes = Bytes::mebi(100);
 
 pub(super) fn findings(input: &Input<'_>, members: &[Measured], keys: Option<&KeyUsage>) -> Vec<Finding> {
     let history = keys.and_then(|keys| busy_key(input, keys).or_else(|| history(input, keys)));
-    let fragmentation = fragmentation(members).filter(|_| !input.policy.ignore.contains("fragmentation"));
+    let fragmentation = fragmentation(members).filter(|_| !input.policy.ignore.contains(DoctorCheck::Fragmentation.name()));
     [growth(input, members), history, fragmentation].into_iter().flatten().collect()
 }
 
-fn warning(check: Check, summary: String, measured: String, threshold: &str, cures: Vec<Cure>) -> Finding {
+fn warning(check: DoctorCheck, summary: String, measured: String, threshold: &str, cures: Vec<Cure>) -> Finding {
     Finding {
         check,
-        severity: Severity::Warning,
+        severity: check.severity(),
         members: Vec::new(),
         summary,
         measured,
@@ -50,7 +50,7 @@ fn growth(input: &Input<'_>, members: &[Measured]) -> Option<Finding> {
     let raised = quota.0.saturating_mul(2).to_string();
     let raise = [Step::settings(input.cluster, &[("quota-backend-bytes", &raised)]), Step::apply([])];
     Some(warning(
-        Check::Growth,
+        DoctorCheck::Growth,
         format!(
             "the database will reach its quota in about {}, unless it is compacted",
             Span::from_secs(seconds.next_multiple_of(60))
@@ -68,7 +68,7 @@ fn busy_key(input: &Input<'_>, keys: &KeyUsage) -> Option<Finding> {
     let client =
         Step::on_hosts(HostAction::ReduceWrites, [], "have its client write it less often, or with a smaller value");
     Some(warning(
-        Check::BusyKey,
+        DoctorCheck::BusyKey,
         format!("the history of one key fills the database: {}", key.name),
         format!("{} revisions take {} of {total}", key.revisions, key.history),
         "a quarter of the database (Quorate's limit)",
@@ -80,7 +80,7 @@ fn history(input: &Input<'_>, keys: &KeyUsage) -> Option<Finding> {
     let total = &keys.total;
     (total.history >= MIN_HISTORY && total.history > total.live).then(|| {
         warning(
-            Check::History,
+            DoctorCheck::History,
             "most of the database is history".to_owned(),
             format!("{} of history, {} live", total.history, total.live),
             "no more history than live data (Quorate's limit)",
@@ -97,7 +97,7 @@ fn fragmentation(members: &[Measured]) -> Option<Finding> {
     let each: Vec<_> = each.collect();
     let (free, size, name) = each.iter().max()?;
     let finding = warning(
-        Check::Fragmentation,
+        DoctorCheck::Fragmentation,
         "most of the database file is free pages".to_owned(),
         format!("{free} of {size} are free on {name}"),
         "at least half in use",

@@ -4,18 +4,18 @@
 
 use std::time::Duration;
 
-use super::Check;
+use crate::health::catalogue::DoctorCheck;
 use super::Finding;
 use super::Input;
 use super::Latency;
 use super::Link;
 use super::Measured;
-use super::Severity;
+use crate::health::catalogue::DoctorSeverity;
 use super::format_latency;
 use super::names;
-use crate::diagnosis::Cure;
-use crate::diagnosis::HostAction;
-use crate::diagnosis::Step;
+use crate::health::causes::Cure;
+use crate::health::causes::HostAction;
+use crate::health::causes::Step;
 use crate::facts::survey::Survey;
 use crate::health::elections::ELECTIONS_IN_WINDOW;
 use crate::health::elections::SlowMember;
@@ -47,8 +47,8 @@ const MAX_ELECTION_TIMEOUT_MS: u128 = 50_000;
 const MAX_CLOCK_DIFFERENCE_MS: i64 = 1000;
 
 impl Limits {
-    fn judge(self, latency: &Latency) -> Option<Severity> {
-        let severity = if latency.p99() > self.critical { Severity::Critical } else { Severity::Warning };
+    fn judge(self, check: DoctorCheck, latency: &Latency) -> Option<DoctorSeverity> {
+        let severity = if latency.p99() > self.critical { DoctorSeverity::Critical } else { check.severity() };
         (latency.p99() > self.warning).then_some(severity)
     }
 
@@ -71,14 +71,14 @@ pub(super) fn findings(input: &Input<'_>, survey: &Survey<'_>, members: &[Measur
 /// Both latencies have the same cause, so they make one finding.
 fn disk(member: &Measured) -> Option<Finding> {
     let kinds = [
-        (Check::WalFsync, "WAL fsync", &member.wal_fsync, FSYNC),
-        (Check::BackendCommit, "commit", &member.backend_commit, COMMIT),
+        (DoctorCheck::WalFsync, "WAL fsync", &member.wal_fsync, FSYNC),
+        (DoctorCheck::BackendCommit, "commit", &member.backend_commit, COMMIT),
     ];
     let slow = kinds.into_iter().filter_map(|(check, what, latency, limits)| {
         let latency =
             latency.as_ref().filter(|it| it.histogram.count_above(limits.warning.mul_f32(0.6)) >= MIN_SLOW_SYNCS)?;
         Some((
-            limits.judge(latency)?,
+            limits.judge(check, latency)?,
             check,
             format!("{what} {}", latency.describe()),
             format!("{what} {}", limits.describe()),
@@ -110,13 +110,13 @@ fn round_trips(links: &[Link]) -> Vec<Finding> {
     for (link, latency) in slowest {
         let mut members = vec![link.from.clone(), link.to.clone()];
         members.sort();
-        let Some(severity) = ROUND_TRIP.judge(latency).filter(|_| findings.iter().all(|it| it.members != members))
+        let Some(severity) = ROUND_TRIP.judge(DoctorCheck::RoundTrip, latency).filter(|_| findings.iter().all(|it| it.members != members))
         else {
             continue;
         };
         let text = "check the route between their hosts for distance, congestion and packet loss";
         findings.push(Finding {
-            check: Check::RoundTrip,
+            check: DoctorCheck::RoundTrip,
             severity,
             summary: format!("the link between {} is slow", names(&members)),
             measured: format!("round trip {}", latency.describe()),
@@ -146,8 +146,8 @@ fn timeouts(input: &Input<'_>, survey: &Survey<'_>, links: &[Link]) -> Option<Fi
     let election = election.to_string();
     let edit = Step::settings(input.cluster, &[("heartbeat-interval", &heartbeat), (OPTION, &election)]);
     Some(Finding {
-        check: Check::Timeouts,
-        severity: Severity::Warning,
+        check: DoctorCheck::Timeouts,
+        severity: DoctorCheck::Timeouts.severity(),
         members: Vec::new(),
         summary: "the election timeout is too short for the network".to_owned(),
         measured: format!(
@@ -171,8 +171,8 @@ fn elections(survey: &Survey<'_>, members: &[Measured]) -> Option<Finding> {
         None => Step::command(&["doctor", "-for=5m"]),
     };
     Some(Finding {
-        check: Check::Elections,
-        severity: if changes >= ELECTIONS_IN_WINDOW { Severity::Critical } else { Severity::Warning },
+        check: DoctorCheck::Elections,
+        severity: if changes >= ELECTIONS_IN_WINDOW { DoctorSeverity::Critical } else { DoctorCheck::Elections.severity() },
         members: culprit.iter().map(|slow| slow.name.clone()).collect(),
         summary: format!(
             "the leader changed{}",
@@ -194,8 +194,8 @@ fn slow_applies(members: &[Measured], slow: &[MemberName]) -> Option<Finding> {
     let members: Vec<MemberName> = affected().map(|member| member.name.clone()).collect();
     let text = "find the requests under \"took too long\" in the log. Page large reads, or add CPU";
     Some(Finding {
-        check: Check::SlowApplies,
-        severity: Severity::Warning,
+        check: DoctorCheck::SlowApplies,
+        severity: DoctorCheck::SlowApplies.severity(),
         summary: format!("requests are slow to apply on {}", names(&members)),
         measured: format!("{most} slow requests during the sample"),
         threshold: "100 ms for each, by default".to_owned(),
@@ -218,8 +218,8 @@ fn clocks(members: &[Measured]) -> Option<Finding> {
     clocks.retain(|(_, clock)| clock.ahead_ms.abs_diff(median.ahead_ms) >= spread.unsigned_abs() / 2);
     let members: Vec<MemberName> = clocks.into_iter().map(|(name, _)| name.clone()).collect();
     Some(Finding {
-        check: Check::Clocks,
-        severity: Severity::Warning,
+        check: DoctorCheck::Clocks,
+        severity: DoctorCheck::Clocks.severity(),
         summary: format!("the clock of {} differs from the others", names(&members)),
         measured: format!("{} apart", format_latency(Duration::from_millis(spread.unsigned_abs()))),
         threshold: "within 1 s".to_owned(),

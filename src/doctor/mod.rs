@@ -22,7 +22,9 @@ pub(crate) use measure::format_latency;
 use serde::Serialize;
 use time::OffsetDateTime;
 
-use crate::diagnosis::Cure;
+use crate::health::catalogue::DoctorCheck;
+use crate::health::catalogue::DoctorSeverity;
+use crate::health::causes::Cure;
 use crate::drift::NewestBackup;
 use crate::drift::Outcome;
 use crate::drift::status::Status;
@@ -81,8 +83,8 @@ pub(crate) struct Keys {
 #[derive(Debug, Clone, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "DoctorFinding"))]
 pub(crate) struct Finding {
-    pub check: Check,
-    pub severity: Severity,
+    pub check: DoctorCheck,
+    pub severity: DoctorSeverity,
     /// The members at fault. Empty for the whole cluster.
     pub members: Vec<MemberName>,
     pub summary: String,
@@ -91,40 +93,11 @@ pub(crate) struct Finding {
     pub cures: Vec<Cure>,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "DoctorCheck"))]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum Check {
-    WalFsync,
-    BackendCommit,
-    RoundTrip,
-    Timeouts,
-    Elections,
-    SlowApplies,
-    Clocks,
-    Growth,
-    BusyKey,
-    History,
-    Fragmentation,
-    AutoCompaction,
-    KnownDefect,
-    ReleaseExposure,
-    BackupRecent,
-}
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "DoctorSeverity"))]
-#[serde(rename_all = "kebab-case")]
-pub(crate) enum Severity {
-    Critical,
-    Warning,
-    /// The cluster is not affected yet. It does not change the exit code.
-    Advice,
-}
 
 impl Report {
     pub fn is_healthy(&self) -> bool {
-        self.status.is_healthy() && self.findings.iter().all(|finding| finding.severity == Severity::Advice)
+        self.status.is_healthy() && self.findings.iter().all(|finding| finding.severity == DoctorSeverity::Advice)
     }
 }
 
@@ -166,7 +139,7 @@ pub(crate) fn examine(input: &Input<'_>, status: Status, keys: Result<Keys, Stri
         let hidden = survey.members.iter().filter(|member| member.is_behind_endpoint());
         unchecked
             .extend(hidden.map(|member| format!("{}: the one endpoint leads to another member", member.view.name)));
-        findings.iter_mut().for_each(|finding| crate::diagnosis::external::leave_to_own_tool(&mut finding.cures));
+        findings.iter_mut().for_each(|finding| crate::health::causes::external::leave_to_own_tool(&mut finding.cures));
     }
     let sampled_ms = u64::try_from(input.window.as_millis()).unwrap_or(u64::MAX);
     Report { status, sampled_ms, findings, members, links, keys, exposure, unchecked }

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use super::Check;
+use crate::health::catalogue::DoctorCheck;
 use super::ClockOffset;
 use super::Input;
 use super::Keys;
 use super::Report;
-use super::Severity;
+use crate::health::catalogue::DoctorSeverity;
 use super::examine;
-use crate::diagnosis::tests::NOW;
+use crate::health::causes::tests::NOW;
 use crate::drift::NewestBackup;
 use crate::drift::status::from_inventory;
 use crate::facts::inventory::HashKv;
@@ -71,7 +71,7 @@ impl Case {
     }
 
     #[track_caller]
-    fn finds(&self, expected: &[(Check, Severity, &str)]) -> Report {
+    fn finds(&self, expected: &[(DoctorCheck, DoctorSeverity, &str)]) -> Report {
         let report = self.report();
         let found: Vec<_> =
             report.findings.iter().map(|it| (it.check, it.severity, super::names(&it.members))).collect();
@@ -92,8 +92,8 @@ fn a_healthy_cluster_gets_five_lines() {
 #[test]
 fn a_disk_is_judged_by_the_sample_and_not_by_its_past() {
     let synced = |ms, count| case(|it| it.metrics("m3", |it| it.wal_fsync = Histogram::of(&[(1, 920), (ms, count)])));
-    assert!(!synced(40, 5).finds(&[(Check::WalFsync, Severity::Warning, "m3")]).is_healthy());
-    synced(900, 5).finds(&[(Check::WalFsync, Severity::Critical, "m3")]);
+    assert!(!synced(40, 5).finds(&[(DoctorCheck::WalFsync, DoctorSeverity::Warning, "m3")]).is_healthy());
+    synced(900, 5).finds(&[(DoctorCheck::WalFsync, DoctorSeverity::Critical, "m3")]);
     synced(40, 2).finds(&[]);
     let mut healed = synced(40, 50);
     healed.before = healed.before.metrics("m3", |it| it.wal_fsync = Histogram::of(&[(1, 900), (40, 50)]));
@@ -106,7 +106,7 @@ fn a_slow_link_is_named_once_and_needs_longer_timeouts() {
         let to = it.id(to);
         it.metrics(from, |metrics| _ = metrics.round_trips.insert(to, Histogram::of(&[(200, 4)])))
     };
-    let expected = [(Check::RoundTrip, Severity::Warning, "m1 and m3"), (Check::Timeouts, Severity::Warning, "")];
+    let expected = [(DoctorCheck::RoundTrip, DoctorSeverity::Warning, "m1 and m3"), (DoctorCheck::Timeouts, DoctorSeverity::Warning, "")];
     let report = case(|it| slow(slow(it, "m1", "m3"), "m3", "m1")).finds(&expected);
     assert!(report.findings[1].cures[0].hint().contains("election-timeout = \"2000\""), "{:?}", report.findings[1]);
 }
@@ -114,9 +114,9 @@ fn a_slow_link_is_named_once_and_needs_longer_timeouts() {
 #[test]
 fn elections_applies_and_clocks() {
     let elected = case(|it| it.metrics("m1", |it| it.leader_changes = 2).metrics("m2", |it| it.late_heartbeats = 9));
-    elected.finds(&[(Check::Elections, Severity::Warning, "m2")]);
-    case(|it| it.metrics("m1", |it| it.slow_applies = 9)).finds(&[(Check::SlowApplies, Severity::Warning, "m1")]);
-    Case { clocks_ms: [-4000, 60, 0], ..case(|it| it) }.finds(&[(Check::Clocks, Severity::Warning, "m1")]);
+    elected.finds(&[(DoctorCheck::Elections, DoctorSeverity::Warning, "m2")]);
+    case(|it| it.metrics("m1", |it| it.slow_applies = 9)).finds(&[(DoctorCheck::SlowApplies, DoctorSeverity::Warning, "m1")]);
+    Case { clocks_ms: [-4000, 60, 0], ..case(|it| it) }.finds(&[(DoctorCheck::Clocks, DoctorSeverity::Warning, "m1")]);
     // Only the controller's clock is wrong.
     Case { clocks_ms: [9000, 9060, 9000], ..case(|it| it) }.finds(&[]);
 }
@@ -127,9 +127,9 @@ fn growth_and_free_pages() {
         it.every_etcd(|etcd| (etcd.db_size, etcd.db_size_in_use) = (Some(Bytes::mebi(size)), Some(Bytes::mebi(used))))
     };
     let growing = Case { before: sized(quiet("3.5.37"), 1038, 1038), ..case(|it| sized(it, 1048, 1048)) };
-    assert_eq!(growing.finds(&[(Check::Growth, Severity::Warning, "")]).members[0].seconds_to_quota, Some(1000));
+    assert_eq!(growing.finds(&[(DoctorCheck::Growth, DoctorSeverity::Warning, "")]).members[0].seconds_to_quota, Some(1000));
     let compacted = Case { before: growing.before, ..case(|it| sized(it, 1048, 100)) };
-    compacted.finds(&[(Check::Fragmentation, Severity::Warning, "m1, m2 and m3")]);
+    compacted.finds(&[(DoctorCheck::Fragmentation, DoctorSeverity::Warning, "m1, m2 and m3")]);
 }
 
 #[test]
@@ -138,7 +138,7 @@ fn a_busy_key_is_named_and_stays_text() {
     let key = Usage { name, keys: 1, revisions: 900, live: Bytes(9), history: Bytes::mebi(90) };
     let keys =
         KeyUsage { total: key.clone(), busiest: vec![key.clone()], most_history: Some(key), ..KeyUsage::default() };
-    let report = Case { keys, ..case(|it| it) }.finds(&[(Check::BusyKey, Severity::Warning, "")]);
+    let report = Case { keys, ..case(|it| it) }.finds(&[(DoctorCheck::BusyKey, DoctorSeverity::Warning, "")]);
     let text = doctor_text(&report, false, Style::plain(100));
     let html = doctor_html(&report).unwrap();
     assert!(text.contains("/jobs/<script>") && !text.contains('\u{1b}'), "{text}");
@@ -149,9 +149,9 @@ fn a_busy_key_is_named_and_stays_text() {
 fn upkeep_is_advice_unless_the_release_is_known_to_be_bad() {
     let uncompacted =
         || case(|it| it.every_facts(|facts| facts.options.retain(|it| !it.name.starts_with("auto-comp"))));
-    let expected = [(Check::AutoCompaction, Severity::Advice, ""), (Check::BackupRecent, Severity::Advice, "")];
+    let expected = [(DoctorCheck::AutoCompaction, DoctorSeverity::Advice, ""), (DoctorCheck::BackupRecent, DoctorSeverity::Advice, "")];
     assert!(Case { backup_at: "2025-12-01T00:00:00Z", ..uncompacted() }.finds(&expected).is_healthy());
     Case { keys: KeyUsage { is_kubernetes: true, ..KeyUsage::default() }, ..uncompacted() }.finds(&[]);
     let first = case(|_| quiet("3.5.1")).report().findings.remove(0);
-    assert_eq!((first.check, first.severity), (Check::KnownDefect, Severity::Warning));
+    assert_eq!((first.check, first.severity), (DoctorCheck::KnownDefect, DoctorSeverity::Warning));
 }

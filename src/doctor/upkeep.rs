@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use super::Check;
+use crate::health::catalogue::DoctorCheck;
 use super::Finding;
 use super::Input;
-use super::Severity;
-use crate::diagnosis::Cure;
-use crate::diagnosis::SpecEdit;
-use crate::diagnosis::Step;
+use crate::health::catalogue::DoctorSeverity;
+use crate::health::causes::Cure;
+use crate::health::causes::SpecEdit;
+use crate::health::causes::Step;
 use crate::drift::memory::age;
 use crate::drift::memory::format_duration;
 use crate::facts::inventory::KeyUsage;
@@ -34,8 +34,8 @@ pub(super) fn findings(input: &Input<'_>, survey: &Survey<'_>, keys: Option<&Key
         input.knowledge.defects(version).filter(has_own_finding).map(move |found| defect(input, version, found))
     });
     let compaction = auto_compaction(input, keys).map(|cure| Finding {
-        check: Check::AutoCompaction,
-        severity: Severity::Advice,
+        check: DoctorCheck::AutoCompaction,
+        severity: DoctorCheck::AutoCompaction.severity(),
         members: Vec::new(),
         summary: "the history is never compacted, unless a client does it".to_owned(),
         measured: format!("{RETENTION} is not set"),
@@ -65,13 +65,13 @@ fn upgrade_to(version: &Version) -> Cure {
 }
 
 pub(super) fn exposure(input: &Input<'_>, exposure: &Exposure) -> Option<Finding> {
-    let is_ignored = input.policy.ignore.contains(crate::drift::Check::ReleaseExposure.name());
+    let is_ignored = input.policy.ignore.contains(DoctorCheck::ReleaseExposure.name());
     let problem = exposure.problem().filter(|_| !is_ignored)?;
     Some(Finding {
-        check: Check::ReleaseExposure,
+        check: DoctorCheck::ReleaseExposure,
         severity: match input.policy.releases {
-            ExposurePolicy::Advise => Severity::Advice,
-            ExposurePolicy::Warn => Severity::Warning,
+            ExposurePolicy::Advise => DoctorCheck::ReleaseExposure.severity(),
+            ExposurePolicy::Warn => DoctorSeverity::Warning,
         },
         members: Vec::new(),
         summary: "the release exposes the cluster to known flaws".to_owned(),
@@ -84,8 +84,8 @@ pub(super) fn exposure(input: &Input<'_>, exposure: &Exposure) -> Option<Finding
 fn defect(input: &Input<'_>, version: &Version, defect: &Defect) -> Finding {
     let fixed = input.knowledge.latest(version.minor()).unwrap_or(&defect.use_instead);
     Finding {
-        check: Check::KnownDefect,
-        severity: if defect.weight == Weight::Refuse { Severity::Warning } else { Severity::Advice },
+        check: DoctorCheck::KnownDefect,
+        severity: if defect.weight == Weight::Refuse { DoctorSeverity::Warning } else { DoctorCheck::KnownDefect.severity() },
         members: Vec::new(),
         summary: format!("etcd {version} has a known defect ({})", defect.fact.name),
         measured: defect.fact.what.clone(),
@@ -97,7 +97,7 @@ fn defect(input: &Input<'_>, version: &Version, defect: &Defect) -> Finding {
 /// It is only advice, unless the spec requires backups: another tool may take them.
 fn backup(input: &Input<'_>) -> Option<Finding> {
     let max_age = input.policy.backup.unwrap_or(DEFAULT_BACKUP_AGE);
-    let measured = match input.newest_backup.as_ref().ok().filter(|_| !input.policy.ignore.contains("backup-recent"))? {
+    let measured = match input.newest_backup.as_ref().ok().filter(|_| !input.policy.ignore.contains(DoctorCheck::BackupRecent.name()))? {
         None => "Quorate has none of this cluster".to_owned(),
         Some(backup) => {
             let age = age(&backup.taken_at, input.now).filter(|age| *age > max_age.duration())?;
@@ -105,8 +105,8 @@ fn backup(input: &Input<'_>) -> Option<Finding> {
         }
     };
     Some(Finding {
-        check: Check::BackupRecent,
-        severity: if input.policy.backup.is_some() { Severity::Warning } else { Severity::Advice },
+        check: DoctorCheck::BackupRecent,
+        severity: if input.policy.backup.is_some() { DoctorSeverity::Warning } else { DoctorCheck::BackupRecent.severity() },
         members: Vec::new(),
         summary: "there is no recent backup".to_owned(),
         measured,

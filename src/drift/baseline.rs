@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use serde::Deserialize;
 use serde::Serialize;
 
-use crate::diff::url_list;
+use crate::facts::url_list;
 use crate::drift::Check;
 use crate::drift::Input;
 use crate::facts::survey::Survey;

@@ -32,17 +32,13 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
         record(Check::DataKept, identity::checks::data_kept(found));
     }
     record(Check::ClusterCreated, cluster::created(input.inventory, survey));
-    record(Check::OneCluster, cluster::one_cluster(survey));
-    record(Check::OneLeader, cluster::one_leader(survey));
-    record(Check::LeaderStable, elections::leader_stable(survey, input.now));
-    record(Check::PeerLinks, links::connected(survey));
-    record(Check::MemberListAgreed, member_list::agreed(survey));
-    record(Check::MemberDeclared, member_list::declared(survey));
-    record(Check::MemberStarted, member_list::started(survey));
-    record(Check::MemberNamesUnique, member_list::names_unique(survey));
-    record(Check::NoLearner, member_list::no_learner(survey));
-    record(Check::NoAlarm, cluster::no_alarm(survey));
-    record(Check::OneVersion, cluster::one_version(survey));
+for check in Check::ALL {
+let judged = match check {
+Check::LeaderStable => Some(elections::leader_stable(survey, input.now)),
+_ => check.definition().judge_cluster(survey),
+};
+if let Some(judged) = judged { record(check, judged); }
+}
     record(Check::ClusterVersionFollows, cluster_version(survey));
     if input.policy.compare_hashes == Toggle::On || input.policy.compare_small == Toggle::On {
         record(Check::DataEqual, data_equal(input, survey));

@@ -2,7 +2,7 @@
 
 use crate::drift::Drift;
 use crate::drift::baseline::Baseline;
-use crate::drift::checks::Check;
+use crate::health::catalogue::Check;
 use crate::drift::status::Status;
 use crate::units::renamed_methods;
 

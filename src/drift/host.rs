@@ -40,27 +40,18 @@ pub(super) const STARTED_BY_WRAPPER: &str =
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>, diff: &Diff, judge: &mut Judge) {
     let compared = |aspect| diff.judged(aspect, Some(&member.view.name));
     let mut record = |check, judged| judge.record(check, Some(member.view), judged);
-    record(Check::HostReachable, member::host_reachable(member));
     let unless_empty_cluster =
         |judged| if is_without_data(survey) { Err(NotMade::not_applicable("no member has any data")) } else { judged };
-    record(Check::MemberFound, unless_empty_cluster(member::found(input.cluster, member)));
-    record(Check::MemberHasData, unless_empty_cluster(member::has_data(member)));
-    record(Check::MemberRunning, unless_empty_cluster(member::running(member)));
-    record(Check::MemberAnswers, member::responds(survey, member));
-    record(Check::MemberAsked, member::queried(member));
-    record(Check::LetIn, member::authorized(member));
-    record(Check::MembersHealthy, member::healthy(member));
-    record(Check::MemberReplicates, replication::replicates(survey, member));
-    record(Check::RaftVoters, raft_voters::as_listed(survey, member, input.knowledge));
-    record(Check::MemberNamed, member_list::named(survey, member));
-    record(Check::MemberListed, member_list::listed(survey, member));
-    record(
-        Check::PeerUrlsUnchanged,
-        require_usable_baseline(input).and_then(|()| baseline::check_peer_urls(input, member)),
-    );
-    record(Check::QuotaRoom, capacity::quota_room(member, input.knowledge));
-    record(Check::Fragmentation, capacity::fragmentation(member));
-    record(Check::DiskData, capacity::disk_room(member));
+for check in Check::ALL {
+let judged = match check {
+Check::MemberFound => Some(unless_empty_cluster(member::found(input.cluster, member))),
+Check::MemberHasData => Some(unless_empty_cluster(member::has_data(member))),
+Check::MemberRunning => Some(unless_empty_cluster(member::running(member))),
+Check::PeerUrlsUnchanged => Some(require_usable_baseline(input).and_then(|()| baseline::check_peer_urls(input, member))),
+_ => check.definition().judge_member(survey, member, input.knowledge),
+};
+if let Some(judged) = judged { record(check, judged); }
+}
     record(Check::VersionAsDeclared, compared(Aspect::Version));
     record(Check::BinaryOnDisk, binary_too_old(input, survey, member).unwrap_or_else(|| binary_on_disk(member)));
     record(Check::BinaryOfRelease, binary_of_release(input, survey, member));

@@ -9,7 +9,6 @@
 mod auth;
 mod baseline;
 pub mod change;
-mod checks;
 mod cluster;
 mod compat;
 mod host;
@@ -29,9 +28,9 @@ mod urls;
 use std::collections::BTreeSet;
 
 pub use baseline::Baseline;
-pub use checks::Check;
-pub use checks::RULES;
-pub use checks::Severity;
+pub use crate::health::catalogue::Check;
+pub use crate::health::catalogue::DRIFT_RULES as RULES;
+pub use crate::health::catalogue::Severity;
 pub(crate) use cluster::compares_hashes;
 pub use compat::*;
 use judge::Judge;
@@ -40,9 +39,9 @@ use serde::Deserialize;
 use serde::Serialize;
 use time::OffsetDateTime;
 
-use crate::diagnosis::Cause;
-use crate::diagnosis::CauseKind;
-use crate::diagnosis::{self};
+use crate::health::causes::Cause;
+use crate::health::causes::CauseKind;
+use crate::health::causes::{self};
 use crate::diff::Aspect;
 use crate::diff::Diff;
 use crate::diff::certificates::Observed;
@@ -231,7 +230,7 @@ impl Finding {
     pub(crate) fn cause<'c>(&self, causes: &'c [Cause]) -> Option<&'c Cause> {
         // Whatever else was found is then about another cluster.
         let wrong_cluster = causes.iter().find(|cause| cause.kind == CauseKind::WrongCluster);
-        wrong_cluster.or_else(|| diagnosis::cause_of(causes, self.check.symptom()?, self.member.as_ref()))
+        wrong_cluster.or_else(|| causes::cause_of(causes, self.check.symptom()?, self.member.as_ref()))
     }
 }
 
@@ -335,7 +334,7 @@ pub(crate) fn find_with(input: &Input<'_>, extras: &Extras<'_>) -> Drift {
     let last_seen = input.memory.as_left.as_ref().map(Baseline::last_seen).unwrap_or_default();
     let Input { cluster, inventory, knowledge, now, .. } = *input;
     let last_cluster_id = input.memory.as_left.as_ref().and_then(|baseline| baseline.cluster_id);
-    let causes = diagnosis::diagnose(&diagnosis::Input {
+    let causes = causes::diagnose(&causes::Input {
         cluster,
         inventory,
         knowledge,

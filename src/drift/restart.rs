@@ -52,7 +52,7 @@ impl RestartBlockers {
             if !refusal.member.as_ref().map_or_else(gets_unnamed, |name| *name == member.view.name) {
                 continue;
             }
-            match CRITICAL.iter().position(|check| check.name() == refusal.rule) {
+            match CRITICAL.iter().position(|check| Some(*check) == drift_check_of(refusal)) {
                 Some(index) => by_check[index].1.push(refusal),
                 None if is_covered(refusal, is_stopped, judge) => {}
                 None => by_check[CRITICAL.len()].1.push(refusal),
@@ -64,11 +64,13 @@ impl RestartBlockers {
     }
 }
 
+fn drift_check_of(refusal: &Refusal) -> Option<Check> { refusal.plan_rule()?.in_drift() }
+
 /// Returns whether a drift check for the same rule has reported the cause, is ignored, or has reported why it could not
 /// be run.
 fn is_covered(refusal: &Refusal, is_stopped: bool, judge: &Judge) -> bool {
     let alias = ALIASES.iter().find(|(rule, _)| refusal.is(*rule)).map(|(_, check)| *check);
-    let Some(check) = alias.or_else(|| Check::ALL.into_iter().find(|check| check.name() == refusal.rule)) else {
+    let Some(check) = alias.or_else(|| drift_check_of(refusal)) else {
         return false;
     };
     match judge.outcome(check, refusal.member.as_ref()) {

@@ -3,14 +3,14 @@
 use serde::Serialize;
 use time::OffsetDateTime;
 
-use crate::diagnosis::Cause;
+use crate::health::causes::Cause;
 use crate::drift::Baseline;
 use crate::drift::Check;
 use crate::drift::CheckResult;
 use crate::drift::Drift;
 use crate::drift::Finding;
 use crate::drift::Memory;
-use crate::drift::checks::Nature;
+use crate::health::catalogue::Nature;
 use crate::drift::{self};
 use crate::facts::holds::Hold;
 use crate::facts::inventory::EtcdFacts;
@@ -203,7 +203,7 @@ pub(crate) fn with_baseline(
     let input = drift::Input { cluster, policy: &policy, inventory, knowledge, releases: &[], memory: &memory, now };
     let Drift { findings: mut wrong, causes, checks, .. } = drift::find(&input);
     // The health of an undeclared member is unknown, so a cluster with one cannot be called healthy.
-    let affects_health = |check: Check| check.nature() == Nature::Unwell || check == Check::MemberDeclared;
+    let affects_health = |check: Check| check.nature() == Nature::Unhealthy || check == Check::MemberDeclared;
     wrong.retain(|finding| affects_health(finding.check));
     Status {
         cluster: cluster.name.clone(),

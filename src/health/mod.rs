@@ -1,10 +1,13 @@
 //! Judges the health of a cluster from one observation. No I/O and no clock.
 //!
 //! Each check is a function that passes, fails with [`Problem`]s, or is [`NotMade`]. `status`, `drift`, `doctor` and
-//! `import` report the results, the planner refuses on those that its steps need, and `diagnosis` finds their causes.
-//! Every threshold of health is defined here.
+//! `import` report the results, the planner refuses on those that its steps need, and [`causes`] explains them.
+//! [`catalogue`] declares each check. Every threshold of health is defined here.
 
+pub(crate) mod address;
 pub(crate) mod capacity;
+pub(crate) mod catalogue;
+pub(crate) mod causes;
 pub(crate) mod certificates;
 pub(crate) mod cluster;
 pub(crate) mod elections;

@@ -17,7 +17,7 @@ use super::listed::facts;
 use super::settings::ImportedSettings;
 use super::settings::select_settings;
 use super::version;
-use crate::diff::url_list;
+use crate::facts::url_list;
 use crate::facts::inventory::Inventory;
 use crate::facts::inventory::MemberView;
 use crate::facts::urls::host_of;

@@ -10,8 +10,8 @@ use std::time::Duration;
 use futures_util::future::join;
 use futures_util::future::join_all;
 
-use crate::diff::Locator;
-use crate::diff::url_list;
+use crate::health::address::Locator;
+use crate::facts::url_list;
 use crate::facts::inventory::Dial;
 use crate::facts::inventory::DialOutcome;
 use crate::facts::inventory::Inventory;

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use crate::diff::tls::Usage;
-use crate::diff::url_list::ADVERTISE_CLIENT;
-use crate::diff::url_list::ADVERTISE_PEER;
-use crate::diff::url_list::{self};
+use crate::facts::url_list::ADVERTISE_CLIENT;
+use crate::facts::url_list::ADVERTISE_PEER;
+use crate::facts::url_list::{self};
 use crate::facts::inventory::MemberFacts;
 use crate::facts::survey::Survey;
 use crate::facts::survey::SurveyedMember;

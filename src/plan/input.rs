@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::diff::Locator;
+use crate::health::address::Locator;
 use crate::diff::certificates::Observed;
 use crate::diff::{self};
 use crate::facts::inventory::Inventory;

@@ -14,6 +14,7 @@ pub(crate) mod checks;
 mod compat;
 pub(crate) mod correct_voters;
 pub(crate) mod create;
+pub(crate) mod cures;
 pub(crate) mod data_swap;
 pub(crate) mod destroy;
 mod draft;

@@ -2,10 +2,11 @@
 
 use time::OffsetDateTime;
 
-use crate::diagnosis::Cause;
-use crate::diagnosis::Cure;
-use crate::diagnosis::Step;
-use crate::diagnosis::{self};
+use crate::plan::cures::advise_refusals;
+use crate::health::causes::Cause;
+use crate::health::causes::Cure;
+use crate::health::causes::Step;
+use crate::health::causes::{self};
 use crate::drift::Finding;
 use crate::observe::Purpose;
 use crate::session::drift::run_on_hosts;
@@ -20,7 +21,7 @@ use crate::session::run_under_way;
 impl Session {
     pub(super) fn diagnose(&self, inventory: &Inventory) -> Vec<Cause> {
         let baseline = self.baseline().unwrap_or_default();
-        diagnosis::diagnose(&diagnosis::Input {
+        causes::diagnose(&causes::Input {
             cluster: &self.cluster,
             inventory: &inventory.only(|name| !self.is_absent(name)),
             knowledge: &self.modules.knowledge,
@@ -53,7 +54,7 @@ impl Session {
         if let SessionError::Refused(refusals) = &mut error {
             let mut causes = self.diagnose(&live.observation.inventory);
             self.advise_waiting(&live.observation.inventory, &mut causes, &mut []);
-            diagnosis::advise_refusals(&causes, refusals);
+            advise_refusals(&causes, refusals);
         }
         error
     }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::diagnosis::Cause;
+use crate::health::causes::Cause;
 use crate::drift::Baseline;
 use crate::facts::inventory::MemberView;
 use crate::import::ImportError;

@@ -2,9 +2,9 @@
 
 use time::OffsetDateTime;
 
-use crate::diagnosis::Cause;
-use crate::diagnosis::CauseKind;
-use crate::diagnosis::crash_loop;
+use crate::health::causes::Cause;
+use crate::health::causes::CauseKind;
+use crate::health::causes::crash_loop;
 use crate::diff::certificates::Observed;
 use crate::drift::compares_hashes;
 use crate::observe::Purpose;

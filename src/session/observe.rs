@@ -8,7 +8,7 @@ use time::OffsetDateTime;
 
 use crate::artifact::Platform;
 use crate::artifact::Release;
-use crate::diff::Locator;
+use crate::health::address::Locator;
 use crate::drift::Baseline;
 use crate::execute::world::RestoreWorld;
 use crate::facts::inventory::Device;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 
-use crate::diagnosis::crash_loop;
+use crate::health::causes::crash_loop;
 use crate::execute::ExecuteError;
 use crate::execute::world::facts_of;
 use crate::execute::world::site;

@@ -6,7 +6,7 @@ use std::os::unix::fs::MetadataExt as _;
 use tokio::sync::Notify;
 
 use crate::artifact::Release;
-use crate::diff::Locator;
+use crate::health::address::Locator;
 use crate::etcd::Client;
 use crate::execute::Controller;
 use crate::execute::ExecuteError;

@@ -30,6 +30,8 @@ pub enum RuleKind {
     Spec,
     /// An error from a command that failed.
     Command,
+    /// A check used only by `doctor`.
+    Doctor,
 }
 
 /// Converts a rule's fix to the style of an error hint: lowercase first letter and no final period.

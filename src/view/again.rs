@@ -1,8 +1,8 @@
 //! Adds the user's options to suggested commands. Without them, the spec might not be found, or might declare a
 //! different version.
 
-use crate::diagnosis::Action;
-use crate::diagnosis::Step;
+use crate::health::causes::Action;
+use crate::health::causes::Step;
 use crate::units::shell_words;
 use crate::units::Version;
 use crate::units::escape::escape;

@@ -3,6 +3,7 @@
 use serde::Serialize;
 use serde_json::Value;
 
+use crate::health::catalogue;
 use crate::drift;
 use crate::knowledge::Explanation;
 use crate::knowledge::Fact;
@@ -38,9 +39,9 @@ pub enum Explained<'a> {
     Rung(&'a Rung),
 }
 
-/// Returns the rules of plans, drift checks, specs and commands.
+/// Returns the rules of plans, drift, doctor, specs and commands.
 pub fn all_rules() -> impl Iterator<Item = &'static Rule> {
-    rules::RULES.iter().chain(drift::RULES).chain(spec::RULES).chain(session::RULES).chain(drift::trouble::RULES)
+    catalogue::rules().into_iter().chain(spec::RULES).chain(session::RULES).chain(drift::trouble::RULES)
 }
 
 pub fn explain_text(explained: Explained<'_>, style: Style) -> String {
@@ -51,7 +52,8 @@ pub fn explain_text(explained: Explained<'_>, style: Style) -> String {
                 RuleKind::Check => "a rule checked when planning",
                 RuleKind::Gate => "a gate that a run waits for, with a timeout",
                 RuleKind::Drift => "a rule checked by drift and status",
-                RuleKind::Spec => "a rule for specs and their variable values",
+                RuleKind::Doctor => "a rule checked by doctor",
+RuleKind::Spec => "a rule for specs and their variable values",
                 RuleKind::Command => "a rule for commands",
             };
             head(&mut page, rule.name, kind);

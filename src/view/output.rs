@@ -3,7 +3,7 @@
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::diagnosis::Cause;
+use crate::health::causes::Cause;
 use crate::doctor::Report;
 use crate::drift::Drift;
 use crate::drift::Finding;

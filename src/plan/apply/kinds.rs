@@ -6,7 +6,7 @@ use super::ApplyRequest;
 use super::Stage;
 use crate::diff::Aspect;
 use crate::diff::Diff;
-use crate::diff::address::can_change_urls;
+use crate::health::address::can_change_urls;
 use crate::diff::certificates::Observed;
 use crate::diff::tls;
 use crate::facts::auth::AuthFacts;

@@ -45,7 +45,7 @@ fn noun(aspect: Aspect) -> &'static str {
 }
 
 fn hint(difference: &Difference<'_>) -> String {
-    let of_rule = || rules::find(rule(difference.aspect).name()).map_or("", |rule| rule.fix).to_owned();
+    let of_rule = || rule(difference.aspect).definition().rule.fix.to_owned();
     difference.problem.hint.clone().unwrap_or_else(of_rule)
 }
 

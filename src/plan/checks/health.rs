@@ -48,11 +48,20 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, find
     }
     check_raft_voters(survey, knowledge, findings);
     suggest_recovery(survey, findings);
-    let expected = format!("the database must be below {} % of its quota", capacity::QUOTA_SHARE_PERCENT);
-    for member in &survey.members {
-        findings.require(PlanRule::QuotaRoom, Some(member.view), capacity::quota_room(member, knowledge), &expected);
-    }
-    equal_data(survey, findings);
+check_required(survey, knowledge, findings);
+equal_data(survey, findings);
+}
+
+/// Makes the checks that the catalogue requires of every change, whatever the others have found.
+fn check_required(survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
+for &rule in PlanRule::ALL {
+let definition = rule.definition();
+let Some(expected) = definition.requirement() else { continue };
+if let Some(judged) = definition.judge_cluster(survey) { findings.require(rule, None, judged, &expected); }
+for member in &survey.members {
+if let Some(judged) = definition.judge_member(survey, member, knowledge) { findings.require(rule, Some(member.view), judged, &expected); }
+}
+}
 }
 
 fn check_raft_voters(survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {

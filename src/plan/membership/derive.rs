@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use crate::diff::tls;
-use crate::diff::url_list::with_host;
+use crate::facts::url_list::with_host;
 use crate::facts::inventory::ListedMember;
 use crate::facts::settings::SettingsKind;
 use crate::facts::urls::host_of;

@@ -3,6 +3,7 @@
 use serde::Deserialize;
 use serde::Serialize;
 
+use crate::facts::data_swap::BinaryChange;
 use crate::facts::settings::SettingsChange;
 use crate::plan::model::Replacement;
 use crate::spec::model::OnFailure;
@@ -72,18 +73,6 @@ pub enum Role {
     Down,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub struct BinaryChange {
-    /// The path that the member is started from.
-    pub path: String,
-    pub old_sha256: Option<Sha256>,
-    pub new_sha256: Sha256,
-    /// The path of the staged new binary.
-    pub staged: String,
-    /// The path where the old binary is kept.
-    pub kept: String,
-}
 
 /// One effect on a member's host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

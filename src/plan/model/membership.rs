@@ -3,7 +3,7 @@
 use serde::Deserialize;
 use serde::Serialize;
 
-use crate::diff::address::PeerUrlChange;
+use crate::health::address::PeerUrlChange;
 use crate::facts::settings::SettingsChange;
 use crate::site::Trial;
 use crate::units::Bytes;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::diff::Locator;
-use crate::diff::url_list::ADVERTISE_PEER;
-use crate::diff::url_list::{self};
+use crate::health::address::Locator;
+use crate::facts::url_list::ADVERTISE_PEER;
+use crate::facts::url_list::{self};
 use crate::facts::inventory::ListedMember;
 use crate::health::traces;
 use crate::plan::checks::peer_tls;

@@ -2,15 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use crate::diff::Locator;
-use crate::diff::address::can_change_urls;
+use crate::health::address::Locator;
+use crate::health::address::can_change_urls;
 use crate::diff::certificates::hosts_with_tls;
 use crate::diff::may_edit;
-use crate::diff::url_list::ADVERTISE_CLIENT;
-use crate::diff::url_list::ADVERTISE_PEER;
-use crate::diff::url_list::LISTEN_CLIENT;
-use crate::diff::url_list::Options;
-use crate::diff::url_list::{self};
+use crate::facts::url_list::ADVERTISE_CLIENT;
+use crate::facts::url_list::ADVERTISE_PEER;
+use crate::facts::url_list::LISTEN_CLIENT;
+use crate::facts::url_list::Options;
+use crate::facts::url_list::{self};
 use crate::facts::inventory::CertificateFacts;
 use crate::facts::inventory::Observed;
 use crate::facts::settings::SettingsKind;

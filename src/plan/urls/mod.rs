@@ -10,7 +10,7 @@ mod warnings;
 use edit::Edit;
 pub(crate) use warnings::notes;
 
-use crate::diff::Locator;
+use crate::health::address::Locator;
 use crate::diff::UrlChange;
 use crate::diff::may_edit;
 use crate::facts::inventory::HostAddresses;

@@ -4,8 +4,8 @@
 
 use super::edit::Edit;
 use crate::diff::UrlChange;
-use crate::diff::url_list::LISTEN_CLIENT;
-use crate::diff::url_list::{self};
+use crate::facts::url_list::LISTEN_CLIENT;
+use crate::facts::url_list::{self};
 use crate::knowledge::plain_listener_fix;
 use crate::facts::inventory::MemberFacts;
 use crate::facts::survey::Survey;

@@ -2,10 +2,10 @@
 
 use super::edit::Edit;
 use super::shared_port;
-use crate::diff::Locator;
+use crate::health::address::Locator;
 use crate::diff::UrlChange;
 use crate::diff::tls;
-use crate::diff::url_list;
+use crate::facts::url_list;
 use crate::facts::inventory::HostAddresses;
 use crate::plan::checks::gateway;
 use crate::plan::model::Note;

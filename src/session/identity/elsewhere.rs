@@ -1,6 +1,6 @@
 //! Asks the addresses on record whether the cluster serves there.
 
-use crate::diff::url_list::is_loopback;
+use crate::facts::url_list::is_loopback;
 use crate::facts::identity::IdentityRecord;
 use crate::facts::identity::KnownMember;
 use crate::facts::urls::host_of;

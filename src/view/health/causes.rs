@@ -1,8 +1,8 @@
 //! Root causes with their evidence and cures.
 
-use crate::diagnosis::Action;
-use crate::diagnosis::Cause;
-use crate::diagnosis::Cure;
+use crate::health::causes::Action;
+use crate::health::causes::Cause;
+use crate::health::causes::Cure;
 use crate::view::terminal::page::Page;
 use crate::view::terminal::page::Style;
 use crate::view::terminal::page::Tone;

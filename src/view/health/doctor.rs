@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::doctor::COMMIT;
-use crate::doctor::Check;
+use crate::health::catalogue::DoctorCheck;
 use crate::doctor::FSYNC;
 use crate::doctor::Finding;
 use crate::doctor::Latency;
@@ -13,7 +13,7 @@ use crate::doctor::Limits;
 use crate::doctor::Measured;
 use crate::doctor::ROUND_TRIP;
 use crate::doctor::Report;
-use crate::doctor::Severity;
+use crate::health::catalogue::DoctorSeverity;
 use crate::doctor::format_latency;
 use crate::facts::inventory::Usage;
 use crate::units::Span;
@@ -55,8 +55,8 @@ pub(crate) fn doctor_text(report: &Report, verbose: bool, style: Style) -> Strin
     if verbose {
         write_members(&mut page, report);
     }
-    let is_about_size = |it: &Finding| matches!(it.check, Check::Growth | Check::BusyKey | Check::History);
-    let is_full = status.causes.iter().any(|cause| cause.kind == crate::diagnosis::CauseKind::QuotaReached);
+    let is_about_size = |it: &Finding| matches!(it.check, DoctorCheck::Growth | DoctorCheck::BusyKey | DoctorCheck::History);
+    let is_full = status.causes.iter().any(|cause| cause.kind == crate::health::causes::CauseKind::QuotaReached);
     if let Some(keys) = report.keys.as_ref().filter(|_| verbose || is_full || report.findings.iter().any(is_about_size))
     {
         let usage = &keys.usage;
@@ -117,11 +117,11 @@ fn database(member: &Measured) -> Option<String> {
     Some(parts.join(" · "))
 }
 
-pub(super) fn label(severity: Severity) -> (Tone, &'static str) {
+pub(super) fn label(severity: DoctorSeverity) -> (Tone, &'static str) {
     match severity {
-        Severity::Critical => (Tone::Bad, "Critical:"),
-        Severity::Warning => (Tone::Warn, "Warning:"),
-        Severity::Advice => (Tone::Faint, "Advice:"),
+        DoctorSeverity::Critical => (Tone::Bad, "Critical:"),
+        DoctorSeverity::Warning => (Tone::Warn, "Warning:"),
+        DoctorSeverity::Advice => (Tone::Faint, "Advice:"),
     }
 }
 

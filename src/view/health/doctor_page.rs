@@ -9,7 +9,7 @@ use super::doctor::headline;
 use super::doctor::label;
 use super::doctor::summary;
 use super::doctor::usage_name;
-use crate::diagnosis::Cure;
+use crate::health::causes::Cure;
 use crate::doctor::COMMIT;
 use crate::doctor::FSYNC;
 use crate::doctor::Latency;

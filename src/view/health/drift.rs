@@ -7,8 +7,8 @@ use serde_json::Value;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use crate::diagnosis::Cause;
-use crate::diagnosis::CauseKind;
+use crate::health::causes::Cause;
+use crate::health::causes::CauseKind;
 use crate::drift::CheckResult;
 use crate::drift::Drift;
 use crate::drift::Finding;

@@ -3,8 +3,8 @@
 use console::measure_text_width;
 use serde_json::Value;
 
-use crate::diagnosis::Cause;
-use crate::diagnosis::CauseKind;
+use crate::health::causes::Cause;
+use crate::health::causes::CauseKind;
 use crate::drift::Check;
 use crate::drift::status::MemberStatus;
 use crate::drift::status::Role;

@@ -2,7 +2,7 @@
 
 use super::POLL_INTERVAL;
 use super::Task;
-use crate::diff::url_list::are_same;
+use crate::facts::url_list::are_same;
 use crate::etcd::MemberRequest;
 use crate::execute::interfaces::error::ExecuteError;
 use crate::execute::interfaces::error::Performed;

@@ -3,14 +3,15 @@
 use serde::Deserialize;
 use serde::Serialize;
 
-use super::url_list::ADVERTISE_CLIENT;
-use super::url_list::ADVERTISE_PEER;
-use super::url_list::ANY_ADDRESS;
-use super::url_list::LISTEN_CLIENT;
-use super::url_list::LISTEN_HTTP;
-use super::url_list::LISTEN_PEER;
-use super::url_list::Options;
-use super::url_list::{self};
+use crate::spec::model::SettingsPolicy;
+use crate::facts::url_list::ADVERTISE_CLIENT;
+use crate::facts::url_list::ADVERTISE_PEER;
+use crate::facts::url_list::ANY_ADDRESS;
+use crate::facts::url_list::LISTEN_CLIENT;
+use crate::facts::url_list::LISTEN_HTTP;
+use crate::facts::url_list::LISTEN_PEER;
+use crate::facts::url_list::Options;
+use crate::facts::url_list::{self};
 use crate::facts::inventory::Inventory;
 use crate::facts::inventory::MemberFacts;
 use crate::facts::survey::SurveyedMember;
@@ -31,6 +32,11 @@ use crate::knowledge::Crash;
 use crate::spec::model::Member;
 use crate::units::MemberId;
 use crate::units::Minor;
+
+/// Whether the spec lets quorate edit the members' options.
+pub(crate) fn may_edit(cluster: &Cluster) -> bool {
+    cluster.runtime.is_managed() || cluster.rollout.settings == SettingsPolicy::Rewrite
+}
 
 /// Older versions are left alone, because no test covers their listeners.
 pub(crate) fn can_change_urls(version: &Version) -> bool {
@@ -74,12 +80,12 @@ pub(crate) struct Locator<'a> {
     pub inventory: &'a Inventory,
 }
 
-pub(super) fn peer_host(member: &Member) -> &str {
+pub(crate) fn peer_host(member: &Member) -> &str {
     member.peer_url.as_deref().and_then(host_of).unwrap_or(member.address.trim_matches(['[', ']']))
 }
 
 impl<'a> Locator<'a> {
-    pub(super) fn declared(&self, member: &SurveyedMember<'_>) -> Option<&'a Member> {
+    pub(crate) fn declared(&self, member: &SurveyedMember<'_>) -> Option<&'a Member> {
         self.cluster.members.iter().find(|declared| declared.name == member.view.name)
     }
 
@@ -166,10 +172,10 @@ impl<'a> Locator<'a> {
 
     /// Whether an unused address counts as a difference. One on another interface is taken for that of a management network.
     pub fn may_mean_move(&self, member: &SurveyedMember<'_>) -> bool {
-        super::may_edit(self.cluster) && self.on_host(member) == HostAddresses::BothOnOneInterface
+        may_edit(self.cluster) && self.on_host(member) == HostAddresses::BothOnOneInterface
     }
 
-    pub(super) fn compare_unused(&self, member: &SurveyedMember<'_>) -> Judged {
+    pub(crate) fn compare_unused(&self, member: &SurveyedMember<'_>) -> Judged {
         one(self.unused_address(member).filter(|_| self.may_mean_move(member)))
     }
 
@@ -191,7 +197,7 @@ impl<'a> Locator<'a> {
     }
 
     /// Compares the member's entry in the member list with its options.
-    pub(super) fn compare_listed(&self, member: &SurveyedMember<'_>) -> Judged {
+    pub(crate) fn compare_listed(&self, member: &SurveyedMember<'_>) -> Judged {
         let entry = self.entry(member).ok_or_else(|| NotMade::unknown("its entry in the member list is unknown"))?;
         let found = format!("the member list has {}", entry.peer_urls.join(", "));
         if !entry.peer_urls.is_empty() && entry.peer_urls.iter().all(|url| self.is_unreachable(url)) {

@@ -7,7 +7,7 @@ use super::HostAction;
 use super::Input;
 use super::Step;
 use super::names;
-use crate::diff::Locator;
+use crate::health::address::Locator;
 use crate::facts::survey::Survey;
 use crate::facts::survey::SurveyedMember;
 use crate::units::MemberName;

@@ -14,9 +14,9 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde::Serialize;
 
+use crate::units::Sha256;
 use crate::facts::inventory::ListedMember;
 use crate::facts::settings::SettingsChange;
-use crate::plan::model::BinaryChange;
 use crate::units::Bytes;
 use crate::units::MemberName;
 use crate::units::Version;
@@ -155,4 +155,17 @@ pub struct ReplaceAction {
     pub from: Version,
     pub to: Version,
     pub replacement: MemberReplacement,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct BinaryChange {
+    /// The path that the member is started from.
+    pub path: String,
+    pub old_sha256: Option<Sha256>,
+    pub new_sha256: Sha256,
+    /// The path of the staged new binary.
+    pub staged: String,
+    /// The path where the old binary is kept.
+    pub kept: String,
 }

@@ -1,890 +1,1049 @@
-//! The planner's checks in the order of their names, and then the gates. Each has its name, what it requires, why, and the
-//! fix.
+//! Every check of a cluster. After its name, an entry has those of these keys that apply, and then what it requires, why, and
+//! the fix:
+//!
+//! | key | meaning |
+//! |---|---|
+//! | `plan` | the planner makes it as a `Check`, or a run waits for it as a `Gate` |
+//! | `drift` | `drift` reports it with this severity. `status` does too if its nature is `Unhealthy` |
+//! | `doctor` | `doctor` reports it with this severity, unless the measurement or the spec raises that |
+//! | `symptom` | what its failure shows, for which a cause is looked up |
+//! | `test` | the function that judges it, if one observation is all that it needs |
+//! | `required` | every rolling pass is refused if that test fails, with this explanation |
 
-use crate::units::Rule;
-use crate::units::RuleKind;
+use serde::Serialize;
 
-/// Defines [`PlanRule`] and [`RULES`] from one table, so that every variant has an explanation.
-macro_rules! plan_rules {
-    ($([$kind:ident] $($variant:ident: $name:literal, $what:literal, $why:literal, $fix:literal;)+)+) => {
-        /// A check of the planner, or a gate of a run.
-        #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-        #[non_exhaustive]
-        pub enum PlanRule {
-            $($($variant,)+)+
-        }
+use super::define::catalogue;
+use super::{Definition, DoctorSeverity, Nature, Severity, Test};
+use crate::health::causes::Symptom;
+use crate::health::{capacity, cluster, links, member, member_list, raft_voters, replication};
+use crate::units::{Rule, RuleKind};
 
-        impl PlanRule {
-            pub(super) const ALL: &[Self] = &[$($(Self::$variant,)+)+];
-
-            /// The stable name in plans, in JSON and for `quorate explain`.
-            pub const fn name(self) -> &'static str {
-                RULES[self as usize].name
-            }
-        }
-
-        /// All rules, in the order of [`PlanRule`].
-        pub const RULES: &[Rule] = &[$($(Rule { name: $name, kind: RuleKind::$kind, what: $what, why: $why, fix: $fix },)+)+];
-    };
-}
-
-plan_rules! {
-    [Check]
-    BackupNotTried: "backup-not-tried",
-        "The backup is being restored without a test restore first.",
-        "The spec sets verify = \"hash\", so only the backup's hash is verified.",
-        "Set verify = \"restore\" in the `backup` block.";
-    BackupHoldsAlarm: "backup-holds-alarm",
-        "The backup contains an alarm that was active when it was taken.",
-        "The restored cluster rejects writes until the alarm is disarmed. NOSPACE is left out, unless the backup has v2 keys.",
-        "After the restore, run `quorate status`, which names the cure.";
-    BackupOfAnotherCluster: "backup-of-another-cluster",
-        "Another cluster's backup is restored only if it is named by its path.",
-        "This may be intended, such as for a test copy, or it may be a mistake.",
-        "Check that it is the right backup.";
-    BinaryFolder: "binary-folder",
-        "The directory of a member's binary should not be named after a version that it will no longer hold.",
-        "The new binary replaces the old one in place, so the directory name would be misleading.",
-        "Have the unit start etcd from a directory with no version in its name, or one named after the new version.";
-    BinaryOfPackage: "binary-of-package",
-        "A binary that quorate replaces should not belong to a dpkg or rpm package.",
-        "Updating or reinstalling the package restores its binary, and an older etcd cannot start in an upgraded \
-         cluster.",
-        "Divert the file with dpkg-divert, or exclude the package in yum and dnf. If the package has already \
-         overwritten the binary, `quorate apply` repairs the member.";
-    BinaryLink: "binary-link",
-        "If a member's binary is a symlink, the upgrade points it at the staged release.",
-        "The old target is left in place. Deleting the directory of staged releases would then delete the binary in \
-         use.",
-        "No action is needed if that is acceptable. Otherwise have the unit start a regular file.";
-    BinaryOfOthers: "binary-of-others",
-        "No other etcd on the host may use a member's binary.",
-        "The other etcd would run the new version at its next start, without a backup and without its peers.",
-        "Give the other etcd its own binary first, or declare its cluster and upgrade it too.";
-    BinaryOfTheData: "binary-of-the-data",
-        "When all members are down, their binaries must be of the cluster's minor version, or have been installed by \
-         quorate.",
-        "A package may have installed a newer binary. Starting the members on it would upgrade the cluster at once, \
-         with no backup and no rollback.",
-        "Restore the binary of the cluster's version and start the members, then upgrade.";
-    BinaryOnDisk: "binary-on-disk",
-        "A member's binary on disk must be the running one or the declared release.",
-        "If the file was replaced, a restart would run an unchecked binary, and a swap would discard it.",
-        "If a package installed an older binary, `quorate apply` repairs the member. Otherwise find out where the file \
-         came from, and restore the correct binary at that path.";
-    CaRotation: "ca-rotation",
-        "Members and clients must trust a CA before it is used, and for as long as it is used.",
-        "etcd loads its CAs only when it starts, and rejects certificates from any other.",
-        "Keep the old CA in `trust` until members and clients have certificates from the new one.";
-    CaSeparation: "ca-separation",
-        "Separate peer and client CAs stay separate, each in its own file, unless the spec sets allow_ca_merge.",
-        "If the peer port accepts the clients' CA, any client can pose as a member and bypass authentication.",
-        "Declare the peers' CA in a `peer` block inside `certificates`.";
-    CaUsable: "ca-usable",
-        "ca_cert must be a currently valid CA certificate, and ca_key must be its key.",
-        "Members would reject the certificates that it issues. No certificate outlives its CA.",
-        "Correct the `certificates` block. `quorate cert init` creates a CA.";
-    CertificateReadable: "certificate-readable",
-        "A member's account must be able to read its certificates and keys, and each key must match its certificate.",
-        "etcd reads them at startup, so a running member would fail to restart.",
-        "Fix the files, their owner or their mode.";
-    CertificateValid: "certificate-valid",
-        "A member's certificates must be currently valid.",
-        "Its peers would reject the member after a restart.",
-        "Renew the certificates first.";
-    CertificatesExpired: "certificates-expired",
-        "Expired certificates are replaced before any other change.",
-        "Members with expired certificates cannot be queried, so the usual checks and the backup are not possible.",
-        "If the members also need a restart, set allow_downtime = true in the `rollout` block.";
-    CertificatesManaged: "certificates-managed",
-        "The `certificates` block issues certificates for new members, and renews the files that existing members use.",
-        "A cluster without TLS would need new URLs for all members and clients.",
-        "Enable TLS on the members first, or remove the block.";
-    ClusterAnswers: "cluster-answers",
-        "At least one member of an existing cluster must respond.",
-        "Only a member can report the cluster's versions and membership.",
-        "Start the members. They have their data.";
-    ClusterVersionAboutToMove: "cluster-version-about-to-move",
-        "Old binaries can be swapped back only if the cluster version has not advanced and cannot advance during the \
-         rollback.",
-        "The leader advances the cluster version within seconds of all members running the new minor version. After \
-         that an older binary refuses to start.",
-        "Roll back with rollback points, restore a backup, or continue the upgrade.";
-    ClusterVersionDecided: "cluster-version-decided",
-        "The cluster version must be decided, and all members must report the same one.",
-        "Every plan starts from the cluster version.",
-        "Wait a few seconds. If the problem persists, find the member that does not respond to /version on its peer \
-         URL.";
-    ConfigValueType: "config-value-type",
-        "A config file key that the new version is the first to read must have the type that it expects.",
-        "The running version ignores the key whatever its value, but the new version would exit at startup.",
-        "Write the value as shown in the refusal, or remove the key.";
-    DataAtNextStart: "data-at-next-start",
-        "A member must use its current data after a restart.",
-        "If data-dir or wal-dir was changed since the member started, it would restart without its data or fail to \
-         start.",
-        "Revert the option. To move the data, do so first as a separate change.";
-    DataDirAsDeclared: "data-dir-as-declared",
-        "If the spec sets a member's data directory, the member must be using it.",
-        "Otherwise quorate would copy and check the wrong directory.",
-        "Correct the spec.";
-    DataEqual: "data-equal",
-        "All members must hold the same data, compared by HashKV at one revision.",
-        "This finds an inconsistent member before the upgrade, which would otherwise get the blame.",
-        "Find out which member has the correct data, then replace the other: `quorate apply -replace=NAME`.";
-    DataOfOneCluster: "data-of-one-cluster",
-        "The data of a stopped member must belong to the declared cluster, according to the cluster ID in its WAL.",
-        "With another cluster's data, the member would serve wrong or stale keys to clients, or fail to start.",
-        "Restore the member's own data directory, or correct its data-dir. If its data is lost, run `quorate apply \
-         -replace=NAME`.";
-    DefragSafe: "defrag-safe",
-        "The running release must be able to defragment safely.",
-        "Some releases may corrupt the database when they defragment it.",
-        "Upgrade first. If the cluster is full, raise quota-backend-bytes in `settings` and apply that before the \
-         upgrade.";
-    DiskBackup: "disk-backup",
-        "The host must have disk space to hold the v2 backup until it is fetched.",
-        "etcdctl writes the backup to /var/tmp on the host.",
-        "Free up disk space.";
-    DiskBinary: "disk-binary",
-        "There must be disk space for the new binary next to the old one.",
-        "The new binary is copied there before the member stops, so that the swap is a single rename.",
-        "Free up disk space.";
-    DiskData: "disk-data",
-        "There must be enough disk space for a member to start.",
-        "A member on a full disk may keep serving, but exits at its next start.",
-        "Free up disk space.";
-    DiskRollbackPoint: "disk-rollback-point",
-        "There must be disk space for a copy next to each data directory.",
-        "The copy is needed to roll back a completed upgrade, and a partial copy is useless.",
-        "Free up disk space, or disable the copies with rollback_points { enabled = false }.";
-    DiskHere: "disk-here",
-        "The machine that runs quorate must have disk space for the backup and its test restore.",
-        "A backup that does not fit would fail the run after all the preparation, though before any member is stopped.",
-        "Free up disk space, set `to` in the `backup` block to a directory with more space, or remove old backups with \
-         `quorate backup prune`.";
-    DiskRoom: "disk-room",
-        "Each file system must have space for the total that the plan writes to it.",
-        "Files that fit individually may not fit together.",
-        "Free up space on the file system named in the refusal.";
-    DiskStore: "disk-store",
-        "There must be disk space for the releases that are staged and kept.",
-        "Both the new and the old binaries are stored on the hosts before any member is stopped.",
-        "Free up disk space.";
-    DowngradeUnderWay: "downgrade-under-way",
-        "A downgrade in progress must be finished or canceled before any other version change.",
-        "After `downgrade enable`, etcd holds the cluster at the target version, whichever version the members run.",
-        "Declare the downgrade's target version to finish it, or the original version to cancel it, then apply.";
-    EtcdctlStays: "etcdctl-stays",
-        "The etcdctl next to a member's binary should match the version that the member will run.",
-        "quorate replaces only the server binary. An old etcdctl lacks the new version's commands, and some commands \
-         moved to etcdutl in 3.6.",
-        "Set tools = \"update\" in a `release` block, or install etcdctl and etcdutl from the release archive.";
-    HostReachable: "host-reachable",
-        "quorate must be able to reach and inspect every host.",
-        "A gate cannot pass for a host that cannot be observed.",
-        "Use the ssh error in the refusal to find out why the host does not respond.";
-    CreatedByQuorate: "created-by-quorate",
-        "Only a cluster that quorate created can be destroyed. Its members are recognized by their cluster token.",
-        "The units and binaries of any other cluster belong to whatever installed them.",
-        "Check the cluster's name and addresses. Remove an adopted cluster the way it was installed.";
-    FinalBackup: "final-backup",
-        "A cluster is backed up before it is destroyed, which needs quorum.",
-        "The backup is what `quorate restore` brings back.",
-        "Start the members with `quorate apply`. If they cannot form a quorum, run `quorate destroy -skip-backup`.";
-    CreatedOnce: "created-once",
-        "A cluster that has served clients, or may have, is never created again.",
-        "If no member has data, a disk may be unmounted or the hosts may be new. A new, empty cluster would be \
-         mistaken for the old one.",
-        "Find the data, or restore a backup with `quorate restore`. To create a new, empty cluster, choose another \
-         name, and forget the old one with `quorate state rm`.";
-    CreatedAgain: "created-again",
-        "A cluster that was destroyed, and is still declared, is created again without its data.",
-        "Clients would find an empty cluster under the old name and addresses.",
-        "Remove it from the spec, or restore its final backup with `quorate restore`, unless it should be empty.";
-    ClusterIdentity: "cluster-identity",
+catalogue! {
+    // What `drift` checks of the whole cluster, in the order of its report.
+    ClusterIdentity: "cluster-identity", plan Check, drift Critical Unhealthy, symptom WrongCluster,
         "The declared addresses must lead to the cluster that the spec's `identity`, the state, the hosts and the backups know.",
         "An address may be mistyped or reused, and a command would then change another cluster.",
         "Correct the addresses. If the cluster was really rebuilt, run `quorate state accept` with its cluster ID.";
-    ClusterIsNew: "cluster-is-new",
-        "An empty cluster is created only if neither the spec's `identity`, a host nor the store of the backups knows the cluster.",
-        "After the loss of the hosts and the state, clients would find an empty cluster where their data was.",
-        "Run `quorate restore BACKUP`. For a new, empty cluster, run `quorate apply -new-cluster`.";
-    DataKept: "data-kept",
+    DataKept: "data-kept", plan Check, drift Critical Unhealthy, symptom DataLost,
         "The cluster must have every revision that the state, the hosts or the backups have recorded, unless it was restored.",
         "Members that start on empty or reverted disks form a healthy cluster, which has lost its data.",
         "Run `quorate restore BACKUP`. If the loss was intended, run `quorate state accept` with its cluster ID.";
-    MinMembers: "min-members",
-        "A plan must end with at least `min_members` voters.",
-        "A generated member list may come back incomplete, and healthy members would then be removed.",
-        "Correct the list of members, or lower `min_members` in the `rollout` block.";
-    SpecCurrent: "spec-current",
-        "A plan should not undo what another checkout has applied.",
-        "A spec that has missed a change looks like a request to revert it.",
-        "Update the spec, unless the change is meant to be reverted.";
-    ClusterRenamed: "cluster-renamed",
-        "The state should have a cluster under the name that the spec gives it.",
-        "Runs, backups and the drift baseline are found by name, so a rollback or a restore would miss them.",
-        "Run `quorate state mv OLD NEW`.";
-    HostsEmpty: "hosts-empty",
-        "With adopt = true, each host must have a member. With adopt = false, the host of a new member must be empty.",
-        "This prevents mistaking an existing cluster for empty hosts, or the reverse.",
-        "Set adopt in the runtime block to the value that you intend.";
-    DataDiskMounted: "data-disk-mounted",
-        "If /etc/fstab lists a disk for a new member's data, the disk must be mounted.",
-        "Data written under the mount point is hidden once the disk is mounted, such as after a reboot. The disk may \
-         also hold an older member.",
-        "Mount the disk, then plan again.";
-    PortsFree: "ports-free",
-        "The ports of a new member must be free on its host.",
-        "The listener may be the intended cluster, in a different directory or unit than the spec sets. quorate never \
-         creates an empty cluster next to it or in its place.",
-        "Set the correct directory or unit in the runtime block, or give the member different URLs.";
-    CertificatesFitUrls: "certificates-fit-urls",
-        "A new member's URLs must use https:// if certificates are declared for them, and http:// otherwise.",
-        "With http://, etcd silently ignores certificates and sends everything in cleartext. With https://, it does \
-         not start without them.",
-        "Use https:// in client_url and peer_url and declare the certificates in `settings`, or use http:// without \
-         certificates.";
-    HostsReady: "hosts-ready",
-        "The units or processes were found, and the certificates are valid.",
-        "This summarizes the host checks when they all pass.",
-        "Nothing.";
-    LetIn: "let-in",
-        "If authentication is enabled, quorate's user must have the root role, so that every request of a run is \
-         authorized.",
-        "A request that is denied in the middle of a run stops the run with members on two versions.",
-        "Set `user` and `password` in the `client` block, and grant that user the root role.";
-    LogThere: "log-there",
-        "A member that has data must also have its write-ahead log (WAL).",
-        "Without it, such as when the WAL disk is not mounted, the member starts a new log and with it a new cluster.",
-        "Mount the WAL disk. If the WAL is lost, replace the member, or run `quorate recover` if quorum is lost too.";
-    MemberAnswers: "member-answers",
-        "A running member must respond on its client URL.",
-        "No member is stopped while another is unresponsive, because that one may be needed for quorum.",
-        "Check the member's log, and client_url and the certificates in the spec.";
-    MemberAsked: "member-asked",
-        "quorate must be able to query every running member.",
-        "Gates depend on the members' responses.",
-        "Give quorate read access to the file named in the refusal, or set other files in a `client` block.";
-    MemberBinary: "member-binary",
-        "The binary of a stopped member must report its version.",
-        "quorate must know which version wrote the data before any binary opens it.",
-        "Restore the binary that the member last ran.";
-    MemberCanBeMade: "member-can-be-made",
-        "quorate must be able to generate a new member's arguments and unit.",
-        "This finds a value that a unit cannot contain before anything is created.",
-        "Correct the value named in the refusal.";
-    MemberDeclared: "member-declared",
-        "The spec must declare every member of the cluster.",
-        "Every member has to be upgraded, and every gate checks all of them.",
-        "Declare the member. To remove it from the cluster, set state = \"absent\" in its block.";
-    MemberFound: "member-found",
-        "Each declared member of an existing cluster must be present on its host.",
-        "quorate never creates an empty member in place of an existing one.",
-        "Check the member's address, unit and data directory in the spec.";
-    MemberHasData: "member-has-data",
-        "A member must have its data to be upgraded.",
-        "Without its data, the member could not rejoin its cluster.",
-        "Check whether the data is in a directory other than data_dir, or on an unmounted disk. Only if it is \
-         permanently lost, run `quorate apply -replace=NAME`.";
-    MemberInFolder: "member-in-folder",
-        "With the process runtime, a member must be run from its own directory.",
-        "quorate stops the member by stopping the process of that directory.",
-        "Stop the other process, and start the member with quorate.";
-    MemberInUnit: "member-in-unit",
-        "A member must be run by the declared unit.",
-        "quorate stops the member by stopping the unit.",
-        "Correct `unit` in the runtime block, or in the member's own runtime block if it has one.";
-    MemberListed: "member-listed",
-        "Every declared member must be in the cluster's member list.",
-        "A process that belongs to no cluster, or to another cluster, must not be upgraded with this one.",
-        "Set state = \"absent\" in its block. To bring it back, run `quorate apply -replace=NAME`.";
-    MemberListAgreed: "member-list-agreed",
-        "All members must report the same member list.",
-        "Different lists mean that a membership change is in progress, or that a member's list is stale.",
-        "Wait for the change to finish, then plan again.";
-    MemberName: "member-name",
-        "A restored member must have its declared name.",
-        "The name goes into the new member list.",
-        "Correct the label of the `member` block.";
-    MemberNamed: "member-named",
-        "The label of a `member` block must be the member's name in etcd.",
-        "quorate never guesses which host runs which member.",
-        "Correct the label.";
-    MemberNamesUnique: "member-names-unique",
-        "Each member of the cluster must have a unique name.",
-        "With duplicate names, quorate would have to guess which member a host runs.",
-        "Give one of the members a different --name, restart it, and plan again.";
-    MemberNotDeclared: "member-not-declared",
-        "A member of the existing cluster is not declared, so it is neither stopped nor restored.",
-        "If it keeps running, it keeps the old cluster alive next to the restored one. If the undeclared members have \
-         a quorum, the restore is refused.",
-        "Declare the member, remove it from the cluster, or make sure that it is stopped.";
-    MemberReplicates: "member-replicates",
-        "Every voter must follow the current leader, and acknowledge the leader's newest entries within three seconds.",
-        "A member that responds but does not replicate is no spare: without one of the others, writes stop.",
-        "Check the links between its host and the others, with large packets too, and then its disk.";
-    MemberStarted: "member-started",
-        "Every member in the member list must have started.",
-        "A member that never responds blocks the cluster version from advancing, and counts against quorum.",
-        "Start the member, or remove it from the member list.";
-    MembersAbove: "members-above",
-        "All members are down on the minor version above the declared one, and etcd supports that downgrade.",
-        "Only running members can report how far a downgrade has progressed, so they are started unchanged.",
-        "Apply again to downgrade.";
-    MembersDown: "members-down",
-        "Some members do not respond.",
-        "The rollback covers all members, including those.",
-        "No action is needed. Each member is started after it is rolled back.";
-    MembersHealthy: "members-healthy",
-        "All members must report healthy before one is stopped.",
-        "If one member is unhealthy, stopping another may lose quorum.",
-        "Run `quorate status`, which names the cause and the fix. If the member is only stopped, `quorate apply` \
-         starts it.";
-    MembersMade: "members-made",
-        "Every member exists as declared, and none has served clients yet.",
-        "An interrupted creation continues from this point.",
-        "No action is needed. `quorate apply` starts the members.";
-    MembersOfTwoMinors: "members-of-two-minors",
-        "All members are down, on two releases of the same or adjacent minor versions.",
-        "A run between the two releases was interrupted, and then the hosts went down. The members are started \
-         unchanged, because the cluster version is unknown until they are serving.",
-        "Apply again to continue, or roll back.";
-    MembersNearClusterVersion: "members-near-cluster-version",
-        "Every member must run the cluster's minor version or the declared one.",
-        "Any other version does not fit a single upgrade or downgrade.",
-        "Declare a release of the minor version that members already run.";
-    NextStart: "next-start",
-        "A member's configuration for its next start should match its running configuration.",
-        "If its unit, environment, arguments or config file changed after it started, the upgrade's restart would \
-         apply that change too.",
-        "Restart the member first, revert the change, or confirm that it is intended.";
-    NoAlarm: "no-alarm",
-        "No alarm may be active when a change starts.",
-        "NOSPACE blocks writes, and CORRUPT means that the members' data is inconsistent.",
-        "For NOSPACE, run `quorate defrag -compact`, or raise quota-backend-bytes in `settings` and apply. For \
-         CORRUPT, find the member whose data differs (HashKV), replace it, and run `etcdctl alarm disarm`.";
-    NoForcedCluster: "no-forced-cluster",
-        "No member may be configured with force-new-cluster.",
-        "The option is meant for a single start during recovery. The member forms a new cluster by itself, and the \
-         other members' data is lost.",
-        "Remove the option from the member's configuration.";
-    NoLearner: "no-learner",
-        "The member list must not contain a learner.",
-        "Membership changes must finish before the version changes.",
-        "Promote or remove the learner.";
-    NoStepDown: "no-step-down",
-        "No member is moved to an older release, except by one minor version where etcd supports that downgrade.",
-        "An older binary refuses to start on newer data, or starts and misbehaves.",
-        "Declare the newest running release. To return to an older one, use `quorate rollback`, or restore a backup \
-         with `quorate restore`.";
-    NotReserved: "not-reserved",
-        "No other member has a reservation from `prepare-stop -reserve`.",
-        "The reserved member may go down at any moment, although it still looks healthy.",
-        "Wait until the reservation ends, or end it with `quorate prepare-stop -release NAME`.";
-    NotVetoed: "not-vetoed",
-        "No `before_job` hook exits with 1.",
-        "That is how a hook says that the job must not be done now.",
-        "Try again later. `maintain` asks again in its next round.";
-    NothingOwed: "nothing-owed",
-        "No run has left a member's turn or its `after_start` hooks unfinished, and no job of `maintain` has failed.",
-        "A member may still be out of service, and the same failure may hit the next one. So `maintain` disrupts no further \
-         member.",
-        "Fix the cause, and run `quorate maintain`. If you have dealt with it by hand, run `quorate maintain dismiss`.";
-    NothingToHoldBefore: "nothing-to-hold-before",
-        "hold_before pauses a run only before it completes a minor version upgrade.",
-        "A patch upgrade can be rolled back at any time, so it has no point of no return to pause before.",
-        "To stop after a member, press Ctrl-C, which ends the run at a safe point. Continue with `quorate apply`.";
-    NothingToAdopt: "nothing-to-adopt",
-        "With adopt = true, there must be an existing cluster to adopt.",
-        "No member was found on any host.",
-        "Correct the addresses, or set adopt = false to create a cluster.";
-    OldBinaryKept: "old-binary-kept",
-        "A member's previous binary must still be on its host.",
-        "A rollback reinstalls that binary.",
-        "Copy the binary to the path named in the refusal.";
-    OneCluster: "one-cluster",
+    ClusterCreated: "cluster-created", drift Critical Unhealthy, symptom NoCluster,
+        "At least one declared member has data.",
+        "Without data there is no cluster: it was never created, its creation was interrupted, or all of its data is \
+         lost.",
+        "Run `quorate plan` to see which case applies, and `quorate apply` to create a new cluster. If the cluster \
+         existed, check that the disks are mounted, or restore it with `quorate restore`.";
+    OneCluster: "one-cluster", plan Check, drift Critical Unhealthy, symptom OtherCluster,
+        test Test::Cluster(cluster::one_cluster),
         "All declared members must have the same cluster ID.",
         "Two clusters in one spec would be upgraded as one, and a restore would replace both.",
         "Correct the addresses. If they are right, stop the member that was started on another cluster's data, and \
          find its own data.";
-    OneLeader: "one-leader",
+    OneLeader: "one-leader", plan Check, drift Critical Unhealthy, symptom NoQuorum,
+        test Test::Cluster(cluster::one_leader),
         "All members must report the same leader, which must be a declared member that responds.",
         "If they disagree, the cluster is about to lose quorum or has only just gained it.",
         "Wait for the election to finish, and check whether a member is partitioned from the others.";
-    OneMinorAtATime: "one-minor-at-a-time",
-        "A cluster must be upgraded one minor version at a time.",
-        "etcd does not support skipping a minor version, but does not prevent it either.",
-        "Use `via` to set a release for each minor version in between.";
-    OneRelease: "one-release",
-        "A version change must be finished before members are restarted or defragmented.",
-        "While versions are mixed, only an upgrade or a rollback knows which gates and rollbacks apply.",
-        "Finish it with `quorate apply`, or revert it with `quorate rollback`.";
-    RaftVoters: "raft-voters",
-        "Raft must count the voters of the member list: on the leader by its own report, and on each member of etcd 3.6 by \
-         its newest raft snapshot.",
-        "A former member whose vote is still counted raises the quorum, so stopping one member may halt all writes.",
-        "Run `quorate restart -correct-voters`.";
-    StaleVotersFound: "stale-voters-found",
-        "`restart -correct-voters` needs a running member whose raft snapshot has stale voters.",
-        "It may stop writes, so it restarts no other member.",
-        "Run `quorate status`.";
-    RebootNeighbors: "reboot-neighbors",
-        "Every other cluster of the spec on a host can do without that host.",
-        "A reboot stops all members on the host, whichever cluster they belong to.",
-        "Repair the other cluster. If the spec does not declare it, add it.";
-    RebootRequired: "reboot-required",
-        "With -if-required, each host can report whether it needs a reboot.",
-        "A host that cannot would otherwise keep its old kernel unnoticed.",
-        "On RHEL, install dnf-plugins-core or yum-utils. Elsewhere, leave out -if-required.";
-    RebootSafe: "reboot-safe",
-        "The member starts at boot with its data, and Quorate runs on another machine.",
-        "A member that stays down after a reboot leaves the cluster one failure from an outage.",
-        "Enable the unit, and list the data disk in /etc/fstab.";
-    RebootedOnce: "rebooted-once",
-        "A host that an unfinished run has rebooted within the last day is not rebooted again.",
-        "Repeating an interrupted command must finish it, not start it over.",
-        "To reboot it again, run `quorate reboot` once more after this run.";
-    SettingsRewritten: "settings-rewritten",
-        "Options that the new version does not accept are rewritten in the file that sets them, as part of the \
-         member's step.",
-        "The spec sets settings = \"rewrite\". The plan shows the change, and rolling back the step reverts it.",
-        "Review the change in the plan. To make it yourself, set settings = \"keep\".";
-    OptionRemoved: "option-removed",
-        "The new version must recognize every option that a member is started with.",
-        "Otherwise it exits with status 2 at startup.",
-        "Remove the option, or use the replacement named in the refusal.";
-    OptionThatGuards: "option-that-guards",
-        "The new version must not silently ignore an option that protects the member.",
-        "The member would start, but with less protection than before.",
-        "Use the replacement named in the refusal.";
-    OptionWithoutEffect: "option-without-effect",
-        "The new version silently ignores one of a member's options.",
-        "The member starts, but the option no longer has any effect.",
-        "Use the replacement named in the warning.";
-    PeerLinks: "peer-links",
+    LeaderStable: "leader-stable", drift Warning Unhealthy, symptom Elections,
+        "Not every voter has seen six leader changes: in the last 15 minutes by its log, or since it started at a rate of \
+         four in 15 minutes or more.",
+        "Requests fail or wait during each election.",
+        "Run `quorate doctor` to find the slow member or link.";
+    PeerLinks: "peer-links", plan Check, drift Critical Unhealthy, symptom BrokenLink,
+        test Test::Cluster(links::connected),
         "Every voter must be connected to every other.",
         "Two followers that cannot reach each other go unnoticed while the leader reaches both. Without it, they \
          cannot form a quorum.",
         "Check the routes, firewalls and peer certificates between their hosts.";
-    PointsNeeded: "points-needed",
-        "Rollback points are used only if there is no other way to roll back.",
-        "Using them would needlessly lose the writes made since they were taken.",
-        "Run `quorate rollback` without -points.";
-    QuorumWithoutMember: "quorum-without-member",
-        "The cluster must keep quorum while one member is stopped.",
-        "Writes must continue while members are upgraded one at a time.",
-        "Add members until there are three, or accept the downtime with allow_downtime = true in the `rollout` block.";
-    QuotaRoom: "quota-room",
-        "The database must be well below its quota.",
-        "Otherwise an upgrade or a restore could trigger a NOSPACE alarm.",
-        "Run `quorate defrag -compact`, or raise the quota, first.";
-    ReleaseAvailable: "release-available",
-        "The release must be available for every host's architecture.",
-        "It is staged on all hosts before any member is stopped.",
-        "Correct the `release` blocks.";
-    ReleaseChecksum: "release-checksum",
-        "A release should be verified against a known checksum.",
-        "Otherwise its checksum is trusted on first use and pinned in the plan.",
-        "Set sha256 or sha256sums in the `release` block. `quorate plan -verbose` shows the digest.";
-    ReleaseExposure: "release-exposure",
-        "The members run a supported release without a security advisory or data-loss defect that applies to the cluster.",
-        "A patch release fixes these without changing anything else. An end-of-life version gets no more fixes.",
-        "Declare the version that `drift` names, and apply. This is only advice, unless the `drift` block sets releases = \
-         \"warn\".";
-    ReleaseKnown: "release-known",
-        "The declared version must be a known release that is not marked as bad.",
-        "Some releases lose data or do not start.",
-        "Declare the release that the message suggests.";
-    ReplacementNote: "replacement-note",
-        "The marker files next to the data directories must be readable and describe the same replacement.",
-        "The whole cluster's data is being replaced, and the run that continues must know what replaces it.",
-        "Do not delete the marker files. Run the command named in the refusal.";
-    ReplacementUnderWay: "replacement-under-way",
+    MemberListAgreed: "member-list-agreed", plan Check, drift Critical Unhealthy,
+        test Test::Cluster(member_list::agreed),
+        "All members must report the same member list.",
+        "Different lists mean that a membership change is in progress, or that a member's list is stale.",
+        "Wait for the change to finish, then plan again.";
+    MemberDeclared: "member-declared", plan Check, drift Warning Undeclared, symptom Undeclared,
+        test Test::Cluster(member_list::declared),
+        "The spec must declare every member of the cluster.",
+        "Every member has to be upgraded, and every gate checks all of them.",
+        "Declare the member. To remove it from the cluster, set state = \"absent\" in its block.";
+    MemberStarted: "member-started", plan Check, drift Critical Unhealthy, symptom Unstarted,
+        test Test::Cluster(member_list::started),
+        "Every member in the member list must have started.",
+        "A member that never responds blocks the cluster version from advancing, and counts against quorum.",
+        "Start the member, or remove it from the member list.";
+    MemberNamesUnique: "member-names-unique", plan Check, drift Warning Unhealthy,
+        test Test::Cluster(member_list::names_unique),
+        "Each member of the cluster must have a unique name.",
+        "With duplicate names, quorate would have to guess which member a host runs.",
+        "Give one of the members a different --name, restart it, and plan again.";
+    NoLearner: "no-learner", plan Check, drift Warning Undeclared, symptom Learner,
+        test Test::Cluster(member_list::no_learner),
+        "The member list must not contain a learner.",
+        "Membership changes must finish before the version changes.",
+        "Promote or remove the learner.";
+    NoAlarm: "no-alarm", plan Check, drift Critical Unhealthy, symptom Alarm,
+        test Test::Cluster(cluster::no_alarm),
+        "No alarm may be active when a change starts.",
+        "NOSPACE blocks writes, and CORRUPT means that the members' data is inconsistent.",
+        "For NOSPACE, run `quorate defrag -compact`, or raise quota-backend-bytes in `settings` and apply. For \
+         CORRUPT, find the member whose data differs (HashKV), replace it, and run `etcdctl alarm disarm`.";
+    OneVersion: "one-version", drift Warning Unhealthy, symptom Versions,
+        test Test::Cluster(cluster::one_version),
+        "All members run the same version.",
+        "A cluster with two versions is only partly upgraded. The new version's features are unavailable, and \
+         rolling back gets harder over time.",
+        "Run `quorate plan` to see the remaining steps.";
+    ClusterVersionFollows: "cluster-version-follows", drift Warning Undeclared,
+        "The cluster version is the minor version that all members run.",
+        "An upgrade is not complete, and the new version's features are unavailable, until the cluster version has \
+         changed.",
+        "Run `quorate plan` to see the remaining steps.";
+    DataEqual: "data-equal", plan Check, drift Critical Unhealthy, symptom DataDiffers,
+        "All members must hold the same data, compared by HashKV at one revision.",
+        "This finds an inconsistent member before the upgrade, which would otherwise get the blame.",
+        "Find out which member has the correct data, then replace the other: `quorate apply -replace=NAME`.";
+    ReplacementUnderWay: "replacement-under-way", plan Check, drift Critical Unhealthy, symptom DataSwap,
         "A rollback or restore that replaces all data must finish before any other operation.",
         "Some members may have their new data and others their old, so starting them together would make the cluster \
          inconsistent.",
         "Run `quorate plan` to see the command that finishes it: `quorate rollback`, or `quorate restore` with its \
          backup. Until then, do not start any member by hand.";
-    ServedMeanwhile: "served-meanwhile",
-        "An interrupted rollback or restore needs an explicit option to finish if members may since have served \
-         clients from the data that it would replace.",
-        "Hosts start their members after a reboot, and clients resume writing. Finishing would discard those writes.",
-        "To finish anyway, run `quorate rollback -points` or `quorate restore -from-scratch`. If no data has been \
-         replaced yet, `quorate rollback -cancel` cancels it.";
-    RestoreKnown: "restore-known",
-        "A backup is restored only into a version that is known to support it.",
-        "Other versions lose data or fail to start.",
-        "Declare one of the versions named in the refusal.";
-    RestoreLosesWrites: "restore-loses-writes",
-        "The restored cluster will not contain writes made after the backup.",
-        "A restore returns the cluster to the moment of the backup.",
-        "Take a new backup first, if a member is available to take it from.";
-    RevisionsGoBack: "revisions-go-back",
-        "Clients of a restored cluster see the revision decrease.",
-        "Watchers and caches that rely on increasing revisions would miss changes.",
-        "Restore with -bump-revision=N where the version supports it. Otherwise restart clients that cache keys.";
-    BumpRevisionSupported: "bump-revision-supported",
-        "-bump-revision needs a v3 snapshot and a version whose restore tool can bump revisions.",
-        "Without the bump, the revision would decrease, which is what the option is meant to prevent.",
-        "Declare a version that supports it, or restore without -bump-revision and restart clients that watch keys.";
-    RollbackPoints: "rollback-points",
-        "Each member should have a rollback point: a copy of its data directory taken just before its upgrade.",
-        "After the upgrade completes, a full set of rollback points is the rollback that loses the fewest writes.",
-        "Keep rollback_points enabled, with a large enough max_size.";
-    RollbackTarget: "rollback-target",
-        "The version to roll back to must be unambiguous.",
-        "A rollback reverts exactly one upgrade.",
-        "Pass -to VERSION.";
-    RoomForRestore: "room-for-restore",
-        "There must be disk space for the restored data next to the existing data.",
-        "Old data is moved aside, never deleted.",
+    RunFinished: "run-finished", drift Warning Undeclared,
+        "The last run that set out to change the cluster succeeded, or the cluster matches the spec anyway.",
+        "A paused, interrupted or failed run leaves the cluster in an intermediate state.",
+        "Run `quorate plan` to see the remaining steps, and `quorate runs show ID` to see what was done.";
+    NothingOwed: "nothing-owed", plan Check, drift Critical Undeclared,
+        "No run has left a member's turn or its `after_start` hooks unfinished, and no job of `maintain` has failed.",
+        "A member may still be out of service, and the same failure may hit the next one. So `maintain` disrupts no further \
+         member.",
+        "Fix the cause, and run `quorate maintain`. If you have dealt with it by hand, run `quorate maintain dismiss`.";
+    BackupRecent: "backup-recent", drift Warning Undeclared, doctor Advice,
+        "The latest backup is no older than `backup` in the `drift` block allows.",
+        "If the cluster is lost, so is everything written since that backup.",
+        "Run `quorate backup`, and find out why the scheduled backup did not run.";
+    LogCurrent: "log-current", drift Warning Undeclared,
+        "The store of the backups can be read, and a change log in it can restore all but the last 30 seconds, or three \
+         times `log_interval`.",
+        "Writes after its end cannot be restored, and etcd may compact them before the recorder is back.",
+        "Check the service that runs `quorate backup -follow`, and read its log.";
+    LogIntact: "log-intact", drift Warning Undeclared,
+        "No backup of a cluster with a change log is damaged, and nothing that the log recorded within `keep_log` is lost.",
+        "A lost period cannot be restored, and whatever damaged one file may damage more.",
+        "Find out what changed the store. Copy the file back if you have it elsewhere, or else remove a damaged backup. A \
+         lost period is reported until it is older than `keep_log`; to accept it sooner, add \"log-intact\" to `ignore` in \
+         the `drift` block.";
+    AuthAsDeclared: "auth-as-declared", plan Check, drift Warning Undeclared,
+        "The users, passwords and roles are as the `auth` block declares them.",
+        "They decide who can read and write which keys.",
+        "Run `quorate apply`, or correct the block.";
+    AuthUndeclared: "auth-undeclared", drift Warning Undeclared,
+        "Every user and role is in the `auth` block.",
+        "An undeclared one keeps its access, because quorate leaves it alone.",
+        "Declare it. To delete it, declare it with state = \"absent\".";
+    ReleaseExposure: "release-exposure", plan Check, drift Warning Undeclared, doctor Advice,
+        "The members run a supported release without a security advisory or data-loss defect that applies to the cluster.",
+        "A patch release fixes these without changing anything else. An end-of-life version gets no more fixes.",
+        "Declare the version that `drift` names, and apply. This is only advice, unless the `drift` block sets releases = \
+         \"warn\".";
+
+    // What `drift` checks of each member.
+    HostReachable: "host-reachable", plan Check, drift Critical Unhealthy, symptom HostDown,
+        test Test::Member(member::host_reachable),
+        "quorate must be able to reach and inspect every host.",
+        "A gate cannot pass for a host that cannot be observed.",
+        "Use the ssh error in the refusal to find out why the host does not respond.";
+    MemberFound: "member-found", plan Check, drift Critical Unhealthy, symptom Down,
+        "Each declared member of an existing cluster must be present on its host.",
+        "quorate never creates an empty member in place of an existing one.",
+        "Check the member's address, unit and data directory in the spec.";
+    MemberHasData: "member-has-data", plan Check, drift Critical Unhealthy, symptom Down,
+        "A member must have its data to be upgraded.",
+        "Without its data, the member could not rejoin its cluster.",
+        "Check whether the data is in a directory other than data_dir, or on an unmounted disk. Only if it is \
+         permanently lost, run `quorate apply -replace=NAME`.";
+    MemberRunning: "member-running", drift Critical Unhealthy, symptom Down,
+        "Every declared member is running.",
+        "Each member that is down reduces the number of failures that the cluster can tolerate.",
+        "Check the member's log for why it exited. If it has its data and is in the cluster's member list, `quorate \
+         apply` starts it. If its data is damaged or lost, run `quorate apply -replace=NAME`, or `quorate recover` if that is \
+         so on a majority.";
+    MemberAnswers: "member-answers", plan Check, drift Critical Unhealthy, symptom Down,
+        test Test::AmongPeers(member::responds),
+        "A running member must respond on its client URL.",
+        "No member is stopped while another is unresponsive, because that one may be needed for quorum.",
+        "Check the member's log, and client_url and the certificates in the spec.";
+    MemberAsked: "member-asked", plan Check, drift Warning Unhealthy, symptom NoAccess,
+        test Test::Member(member::queried),
+        "quorate must be able to query every running member.",
+        "Gates depend on the members' responses.",
+        "Give quorate read access to the file named in the refusal, or set other files in a `client` block.";
+    LetIn: "let-in", plan Check, drift Warning Unhealthy, symptom NoAccess,
+        test Test::Member(member::authorized),
+        "If authentication is enabled, quorate's user must have the root role, so that every request of a run is \
+         authorized.",
+        "A request that is denied in the middle of a run stops the run with members on two versions.",
+        "Set `user` and `password` in the `client` block, and grant that user the root role.";
+    MembersHealthy: "members-healthy", plan Check, drift Critical Unhealthy, symptom NoQuorum,
+        test Test::Member(member::healthy),
+        "All members must report healthy before one is stopped.",
+        "If one member is unhealthy, stopping another may lose quorum.",
+        "Run `quorate status`, which names the cause and the fix. If the member is only stopped, `quorate apply` \
+         starts it.";
+    MemberReplicates: "member-replicates", plan Check, drift Critical Unhealthy, symptom NoQuorum,
+        test Test::AmongPeers(replication::replicates),
+        "Every voter must follow the current leader, and acknowledge the leader's newest entries within three seconds.",
+        "A member that responds but does not replicate is no spare: without one of the others, writes stop.",
+        "Check the links between its host and the others, with large packets too, and then its disk.";
+    RaftVoters: "raft-voters", plan Check, drift Critical Unhealthy, symptom StaleVoters,
+        test Test::ByVersion(raft_voters::as_listed),
+        "Raft must count the voters of the member list: on the leader by its own report, and on each member of etcd 3.6 by \
+         its newest raft snapshot.",
+        "A former member whose vote is still counted raises the quorum, so stopping one member may halt all writes.",
+        "Run `quorate restart -correct-voters`.";
+    MemberNamed: "member-named", plan Check, drift Warning Undeclared,
+        test Test::AmongPeers(member_list::named),
+        "The label of a `member` block must be the member's name in etcd.",
+        "quorate never guesses which host runs which member.",
+        "Correct the label.";
+    MemberListed: "member-listed", plan Check, drift Critical Unhealthy, symptom Down,
+        test Test::AmongPeers(member_list::listed),
+        "Every declared member must be in the cluster's member list.",
+        "A process that belongs to no cluster, or to another cluster, must not be upgraded with this one.",
+        "Set state = \"absent\" in its block. To bring it back, run `quorate apply -replace=NAME`.";
+    PeerUrlsUnchanged: "peer-urls-unchanged", drift Warning Undeclared,
+        "Each member has the same peer URLs in the member list as at the end of the last `apply`, or at the first \
+         check.",
+        "At another URL, its peers may reach nothing or the wrong server. That only shows when they next connect.",
+        "Run `quorate apply`. It accepts a URL that is also in the member's options, and otherwise reverts the change.";
+    PeerUrlListed: "peer-url-listed", plan Check, drift Warning Undeclared,
+        "The member list has the peer URLs of each member's options, and other hosts can reach them.",
+        "A member at a wrong URL stays healthy over its own connections, but gets no snapshot, and two of them cannot reach each other.",
+        "Run `quorate apply`. If that changes nothing, set the right `peer_url` in the member's block.";
+    UrlsAsDeclared: "urls-as-declared", plan Check, drift Warning Undeclared,
+        "Each member's URLs have its declared address, and the scheme that `tls` asks for.",
+        "Quorate changes them by editing the member's options and restarting it.",
+        "Run `quorate apply`. An adopted cluster needs settings = \"rewrite\" in its `rollout` block.";
+    QuotaRoom: "quota-room", plan Check, drift Critical Unhealthy, symptom Quota,
+        test Test::ByVersion(|_, member, knowledge| capacity::quota_room(member, knowledge)),
+        required || format!("the database must be below {} % of its quota", capacity::QUOTA_SHARE_PERCENT),
+        "The database must be well below its quota.",
+        "Otherwise an upgrade or a restore could trigger a NOSPACE alarm.",
+        "Run `quorate defrag -compact`, or raise the quota, first.";
+    Fragmentation: "fragmentation", drift Warning Undeclared, doctor Warning,
+        test Test::Member(capacity::fragmentation),
+        "Free pages take less than half of a member's database file, or less than 128 MB.",
+        "The file never shrinks by itself. Its free pages count toward the quota, and make backups larger.",
+        "Run `quorate defrag`.";
+    DiskData: "disk-data", plan Check, drift Critical Unhealthy, symptom DiskSpace,
+        test Test::Member(capacity::disk_room),
+        "There must be enough disk space for a member to start.",
+        "A member on a full disk may keep serving, but exits at its next start.",
         "Free up disk space.";
-    RungKnown: "rung-known",
-        "The requirements of a rung must be known.",
-        "quorate does not apply a rung that has no knowledge file.",
-        "Use a knowledge directory that has the rung.";
-    SettingsAsDeclared: "settings-as-declared",
+    VersionAsDeclared: "version-as-declared", drift Warning Undeclared,
+        "Every member runs the declared version.",
+        "A member with another version was changed outside a plan, or has not been upgraded yet.",
+        "Run `quorate plan` to see the steps to the declared version, or declare the version that is running.";
+    BinaryOnDisk: "binary-on-disk", plan Check, drift Critical Unhealthy,
+        "A member's binary on disk must be the running one or the declared release.",
+        "If the file was replaced, a restart would run an unchecked binary, and a swap would discard it.",
+        "If a package installed an older binary, `quorate apply` repairs the member. Otherwise find out where the file \
+         came from, and restore the correct binary at that path.";
+    BinaryOfRelease: "binary-of-release", drift Warning Undeclared,
+        "A member's running binary, and the file that it is started from, have the digest of the declared release's \
+         `etcd`.",
+        "A binary that reports the right version but differs from the release was rebuilt or modified.",
+        "Find out where the binary came from. Replace it with the release's binary and restart the member.";
+    UnitLoaded: "unit-loaded", plan Check, drift Critical Unhealthy,
+        "A member's unit must exist, be readable, and be able to start.",
+        "A masked unit can be stopped but not started again.",
+        "Correct `unit`, or unmask the unit.";
+    UnitReloaded: "unit-reloaded", plan Check, drift Warning Undeclared,
+        "systemd must have loaded the current version of the unit file.",
+        "Otherwise the next start may use an untested configuration.",
+        "Review the changes, then run systemctl daemon-reload.";
+    UnitEnabled: "unit-enabled", plan Check, drift Warning Undeclared,
+        "A member's unit should start when its host boots.",
+        "Otherwise the member would stay down if its host rebooted during a run.",
+        "Enable the unit with systemctl enable.";
+    MemberInUnit: "member-in-unit", plan Check, drift Warning Undeclared,
+        "A member must be run by the declared unit.",
+        "quorate stops the member by stopping the unit.",
+        "Correct `unit` in the runtime block, or in the member's own runtime block if it has one.";
+    MemberInFolder: "member-in-folder", plan Check, drift Warning Undeclared,
+        "With the process runtime, a member must be run from its own directory.",
+        "quorate stops the member by stopping the process of that directory.",
+        "Stop the other process, and start the member with quorate.";
+    UnitUnchanged: "unit-unchanged", drift Warning Undeclared,
+        "A member's unit and its drop-ins are the same as at the end of the last `apply`, or at the first check.",
+        "The unit sets a member's limits, restart policy and user account, so a manual change may not show until it \
+         is too late.",
+        "Check `systemctl cat UNIT` on the member's host. Revert the change, or run `quorate apply` to accept it if \
+         it is intended.";
+    ManifestUnchanged: "manifest-unchanged", drift Warning Undeclared,
+        "A static pod's manifest is the same as at the end of the last `apply`, or at the first check.",
+        "`kubeadm upgrade` writes the manifest again, which may bring back an older image or drop options.",
+        "Make etcd.local in the ConfigMap kubeadm-config match the spec. Then run `quorate apply` to restore the declared \
+         state, or to accept the change.";
+    SettingsAsDeclared: "settings-as-declared", plan Check, drift Warning Undeclared,
         "Members should run with the options that the spec declares.",
         "The spec describes how members run, but quorate restarts a member to change its options only if the spec \
          allows that.",
         "Set settings = \"rewrite\" in the rollout block and run `quorate apply`. Or change the option by hand, or \
          correct the spec.";
-    SettingsObsolete: "settings-obsolete",
-        "`settings` should not declare an option that the declared version has removed or replaced.",
-        "With settings = \"rewrite\", the upgrade rewrites such an option on the members and ignores the declaration.",
-        "Remove it from the spec, or declare its replacement after the upgrade.";
-    StartPermitted: "start-permitted",
+    OptionsUnchanged: "options-unchanged", drift Warning Undeclared,
+        "A member has the same startup options as at the end of the last `apply`, or at the first check. Declared \
+         options are compared with the spec instead.",
+        "A manual change makes one member differ from the others, with no record of why.",
+        "Revert the change, or run `quorate apply` to accept it if it is intended.";
+    DataDirAsDeclared: "data-dir-as-declared", plan Check, drift Warning Undeclared,
+        "If the spec sets a member's data directory, the member must be using it.",
+        "Otherwise quorate would copy and check the wrong directory.",
+        "Correct the spec.";
+    NextStart: "next-start", plan Check, drift Warning Undeclared,
+        "A member's configuration for its next start should match its running configuration.",
+        "If its unit, environment, arguments or config file changed after it started, the upgrade's restart would \
+         apply that change too.",
+        "Restart the member first, revert the change, or confirm that it is intended.";
+    CertificateReadable: "certificate-readable", plan Check, drift Critical Unhealthy,
+        "A member's account must be able to read its certificates and keys, and each key must match its certificate.",
+        "etcd reads them at startup, so a running member would fail to restart.",
+        "Fix the files, their owner or their mode.";
+    CertificateValid: "certificate-valid", plan Check, drift Critical Unhealthy, symptom Certificate,
+        "A member's certificates must be currently valid.",
+        "Its peers would reject the member after a restart.",
+        "Renew the certificates first.";
+    CertificateLasts: "certificate-lasts", drift Warning Undeclared,
+        "A member's certificates remain valid for longer than `certificates` in the `drift` block requires.",
+        "Peers and clients refuse to connect to a member with an expired certificate.",
+        "Renew the certificate before it expires.";
+    NoForcedCluster: "no-forced-cluster", plan Check, drift Critical Unhealthy,
+        "No member may be configured with force-new-cluster.",
+        "The option is meant for a single start during recovery. The member forms a new cluster by itself, and the \
+         other members' data is lost.",
+        "Remove the option from the member's configuration.";
+    LogThere: "log-there", plan Check, drift Critical Unhealthy, symptom Down,
+        "A member that has data must also have its write-ahead log (WAL).",
+        "Without it, such as when the WAL disk is not mounted, the member starts a new log and with it a new cluster.",
+        "Mount the WAL disk. If the WAL is lost, replace the member, or run `quorate recover` if quorum is lost too.";
+    DataAtNextStart: "data-at-next-start", plan Check, drift Critical Unhealthy,
+        "A member must use its current data after a restart.",
+        "If data-dir or wal-dir was changed since the member started, it would restart without its data or fail to \
+         start.",
+        "Revert the option. To move the data, do so first as a separate change.";
+    StartPermitted: "start-permitted", plan Check, drift Critical Unhealthy,
         "A member's account must be able to execute its binary and read its config file.",
         "Both are needed only at startup, so a running member would fail to restart on either the old or the new \
          binary.",
         "Fix the owner or mode of the file, or of a parent directory.";
-    StopTimeout: "stop-timeout",
-        "The unit should give a member enough time to stop.",
-        "systemd kills a member that exceeds the timeout, and transferring leadership takes time.",
-        "Raise TimeoutStopSec in the unit.";
-    SystemdThere: "systemd-there",
-        "With the \"systemd\" runtime, each host must be running systemd.",
-        "That runtime stops and starts members through their units.",
-        "Declare a different runtime.";
-    ToolsAsDeclared: "tools-as-declared",
+    MemberRestartable: "member-restartable", drift Warning Undeclared,
+        "The member passes every other check that `plan` makes before it restarts a member.",
+        "Otherwise the problem shows only when an upgrade is refused, or when the member does not come back from a reboot.",
+        "Follow the advice in the finding. Its subject in JSON is the name of the planner's rule.";
+    KubeadmCaKey: "kubeadm-ca-key", plan Check, drift Warning Undeclared,
+        "Under kubeadm, etcd/ca.key is the key of the first CA in etcd/ca.crt.",
+        "`kubeadm upgrade` renews etcd's certificates with these two files, and fails if they do not match.",
+        "Set update_kubeadm = true in the `certificates` block, and run `quorate apply`.";
+    CertificatesAsDeclared: "certificates-as-declared", plan Check, drift Warning Undeclared,
+        "Each member has certificates from the declared CA that are not due for renewal, and trusts the declared CAs.",
+        "A member with other ones may reject its peers or clients, or be rejected by them.",
+        "Run `quorate apply`.";
+    ToolsAsDeclared: "tools-as-declared", plan Check, drift Warning Undeclared,
         "With tools = \"update\", the etcdctl and etcdutl beside a member's binary have the declared version.",
         "An older tool lacks commands, and may not read the member's snapshots.",
         "Run `quorate plan` to see what `apply` would change. It replaces the tools last.";
-    TrialLetIn: "trial-let-in",
+
+    // What only the planner checks, by name.
+    BackupNotTried: "backup-not-tried", plan Check,
+        "The backup is being restored without a test restore first.",
+        "The spec sets verify = \"hash\", so only the backup's hash is verified.",
+        "Set verify = \"restore\" in the `backup` block.";
+    BackupHoldsAlarm: "backup-holds-alarm", plan Check,
+        "The backup contains an alarm that was active when it was taken.",
+        "The restored cluster rejects writes until the alarm is disarmed. NOSPACE is left out, unless the backup has v2 keys.",
+        "After the restore, run `quorate status`, which names the cure.";
+    BackupOfAnotherCluster: "backup-of-another-cluster", plan Check,
+        "Another cluster's backup is restored only if it is named by its path.",
+        "This may be intended, such as for a test copy, or it may be a mistake.",
+        "Check that it is the right backup.";
+    BinaryFolder: "binary-folder", plan Check,
+        "The directory of a member's binary should not be named after a version that it will no longer hold.",
+        "The new binary replaces the old one in place, so the directory name would be misleading.",
+        "Have the unit start etcd from a directory with no version in its name, or one named after the new version.";
+    BinaryOfPackage: "binary-of-package", plan Check,
+        "A binary that quorate replaces should not belong to a dpkg or rpm package.",
+        "Updating or reinstalling the package restores its binary, and an older etcd cannot start in an upgraded \
+         cluster.",
+        "Divert the file with dpkg-divert, or exclude the package in yum and dnf. If the package has already \
+         overwritten the binary, `quorate apply` repairs the member.";
+    BinaryLink: "binary-link", plan Check,
+        "If a member's binary is a symlink, the upgrade points it at the staged release.",
+        "The old target is left in place. Deleting the directory of staged releases would then delete the binary in \
+         use.",
+        "No action is needed if that is acceptable. Otherwise have the unit start a regular file.";
+    BinaryOfOthers: "binary-of-others", plan Check,
+        "No other etcd on the host may use a member's binary.",
+        "The other etcd would run the new version at its next start, without a backup and without its peers.",
+        "Give the other etcd its own binary first, or declare its cluster and upgrade it too.";
+    BinaryOfTheData: "binary-of-the-data", plan Check,
+        "When all members are down, their binaries must be of the cluster's minor version, or have been installed by \
+         quorate.",
+        "A package may have installed a newer binary. Starting the members on it would upgrade the cluster at once, \
+         with no backup and no rollback.",
+        "Restore the binary of the cluster's version and start the members, then upgrade.";
+    CaRotation: "ca-rotation", plan Check,
+        "Members and clients must trust a CA before it is used, and for as long as it is used.",
+        "etcd loads its CAs only when it starts, and rejects certificates from any other.",
+        "Keep the old CA in `trust` until members and clients have certificates from the new one.";
+    CaSeparation: "ca-separation", plan Check,
+        "Separate peer and client CAs stay separate, each in its own file, unless the spec sets allow_ca_merge.",
+        "If the peer port accepts the clients' CA, any client can pose as a member and bypass authentication.",
+        "Declare the peers' CA in a `peer` block inside `certificates`.";
+    CaUsable: "ca-usable", plan Check,
+        "ca_cert must be a currently valid CA certificate, and ca_key must be its key.",
+        "Members would reject the certificates that it issues. No certificate outlives its CA.",
+        "Correct the `certificates` block. `quorate cert init` creates a CA.";
+    CertificatesExpired: "certificates-expired", plan Check,
+        "Expired certificates are replaced before any other change.",
+        "Members with expired certificates cannot be queried, so the usual checks and the backup are not possible.",
+        "If the members also need a restart, set allow_downtime = true in the `rollout` block.";
+    CertificatesManaged: "certificates-managed", plan Check,
+        "The `certificates` block issues certificates for new members, and renews the files that existing members use.",
+        "A cluster without TLS would need new URLs for all members and clients.",
+        "Enable TLS on the members first, or remove the block.";
+    ClusterAnswers: "cluster-answers", plan Check, symptom NoQuorum,
+        "At least one member of an existing cluster must respond.",
+        "Only a member can report the cluster's versions and membership.",
+        "Start the members. They have their data.";
+    ClusterVersionAboutToMove: "cluster-version-about-to-move", plan Check,
+        "Old binaries can be swapped back only if the cluster version has not advanced and cannot advance during the \
+         rollback.",
+        "The leader advances the cluster version within seconds of all members running the new minor version. After \
+         that an older binary refuses to start.",
+        "Roll back with rollback points, restore a backup, or continue the upgrade.";
+    ClusterVersionDecided: "cluster-version-decided", plan Check,
+        "The cluster version must be decided, and all members must report the same one.",
+        "Every plan starts from the cluster version.",
+        "Wait a few seconds. If the problem persists, find the member that does not respond to /version on its peer \
+         URL.";
+    ConfigValueType: "config-value-type", plan Check,
+        "A config file key that the new version is the first to read must have the type that it expects.",
+        "The running version ignores the key whatever its value, but the new version would exit at startup.",
+        "Write the value as shown in the refusal, or remove the key.";
+    DataOfOneCluster: "data-of-one-cluster", plan Check, symptom OtherCluster,
+        "The data of a stopped member must belong to the declared cluster, according to the cluster ID in its WAL.",
+        "With another cluster's data, the member would serve wrong or stale keys to clients, or fail to start.",
+        "Restore the member's own data directory, or correct its data-dir. If its data is lost, run `quorate apply \
+         -replace=NAME`.";
+    DefragSafe: "defrag-safe", plan Check,
+        "The running release must be able to defragment safely.",
+        "Some releases may corrupt the database when they defragment it.",
+        "Upgrade first. If the cluster is full, raise quota-backend-bytes in `settings` and apply that before the \
+         upgrade.";
+    DiskBackup: "disk-backup", plan Check,
+        "The host must have disk space to hold the v2 backup until it is fetched.",
+        "etcdctl writes the backup to /var/tmp on the host.",
+        "Free up disk space.";
+    DiskBinary: "disk-binary", plan Check,
+        "There must be disk space for the new binary next to the old one.",
+        "The new binary is copied there before the member stops, so that the swap is a single rename.",
+        "Free up disk space.";
+    DiskRollbackPoint: "disk-rollback-point", plan Check,
+        "There must be disk space for a copy next to each data directory.",
+        "The copy is needed to roll back a completed upgrade, and a partial copy is useless.",
+        "Free up disk space, or disable the copies with rollback_points { enabled = false }.";
+    DiskHere: "disk-here", plan Check,
+        "The machine that runs quorate must have disk space for the backup and its test restore.",
+        "A backup that does not fit would fail the run after all the preparation, though before any member is stopped.",
+        "Free up disk space, set `to` in the `backup` block to a directory with more space, or remove old backups with \
+         `quorate backup prune`.";
+    DiskRoom: "disk-room", plan Check,
+        "Each file system must have space for the total that the plan writes to it.",
+        "Files that fit individually may not fit together.",
+        "Free up space on the file system named in the refusal.";
+    DiskStore: "disk-store", plan Check,
+        "There must be disk space for the releases that are staged and kept.",
+        "Both the new and the old binaries are stored on the hosts before any member is stopped.",
+        "Free up disk space.";
+    DowngradeUnderWay: "downgrade-under-way", plan Check,
+        "A downgrade in progress must be finished or canceled before any other version change.",
+        "After `downgrade enable`, etcd holds the cluster at the target version, whichever version the members run.",
+        "Declare the downgrade's target version to finish it, or the original version to cancel it, then apply.";
+    EtcdctlStays: "etcdctl-stays", plan Check,
+        "The etcdctl next to a member's binary should match the version that the member will run.",
+        "quorate replaces only the server binary. An old etcdctl lacks the new version's commands, and some commands \
+         moved to etcdutl in 3.6.",
+        "Set tools = \"update\" in a `release` block, or install etcdctl and etcdutl from the release archive.";
+    CreatedByQuorate: "created-by-quorate", plan Check,
+        "Only a cluster that quorate created can be destroyed. Its members are recognized by their cluster token.",
+        "The units and binaries of any other cluster belong to whatever installed them.",
+        "Check the cluster's name and addresses. Remove an adopted cluster the way it was installed.";
+    FinalBackup: "final-backup", plan Check,
+        "A cluster is backed up before it is destroyed, which needs quorum.",
+        "The backup is what `quorate restore` brings back.",
+        "Start the members with `quorate apply`. If they cannot form a quorum, run `quorate destroy -skip-backup`.";
+    CreatedOnce: "created-once", plan Check, symptom NoCluster,
+        "A cluster that has served clients, or may have, is never created again.",
+        "If no member has data, a disk may be unmounted or the hosts may be new. A new, empty cluster would be \
+         mistaken for the old one.",
+        "Find the data, or restore a backup with `quorate restore`. To create a new, empty cluster, choose another \
+         name, and forget the old one with `quorate state rm`.";
+    CreatedAgain: "created-again", plan Check,
+        "A cluster that was destroyed, and is still declared, is created again without its data.",
+        "Clients would find an empty cluster under the old name and addresses.",
+        "Remove it from the spec, or restore its final backup with `quorate restore`, unless it should be empty.";
+    ClusterIsNew: "cluster-is-new", plan Check,
+        "An empty cluster is created only if neither the spec's `identity`, a host nor the store of the backups knows the cluster.",
+        "After the loss of the hosts and the state, clients would find an empty cluster where their data was.",
+        "Run `quorate restore BACKUP`. For a new, empty cluster, run `quorate apply -new-cluster`.";
+    MinMembers: "min-members", plan Check,
+        "A plan must end with at least `min_members` voters.",
+        "A generated member list may come back incomplete, and healthy members would then be removed.",
+        "Correct the list of members, or lower `min_members` in the `rollout` block.";
+    SpecCurrent: "spec-current", plan Check,
+        "A plan should not undo what another checkout has applied.",
+        "A spec that has missed a change looks like a request to revert it.",
+        "Update the spec, unless the change is meant to be reverted.";
+    ClusterRenamed: "cluster-renamed", plan Check,
+        "The state should have a cluster under the name that the spec gives it.",
+        "Runs, backups and the drift baseline are found by name, so a rollback or a restore would miss them.",
+        "Run `quorate state mv OLD NEW`.";
+    HostsEmpty: "hosts-empty", plan Check,
+        "With adopt = true, each host must have a member. With adopt = false, the host of a new member must be empty.",
+        "This prevents mistaking an existing cluster for empty hosts, or the reverse.",
+        "Set adopt in the runtime block to the value that you intend.";
+    DataDiskMounted: "data-disk-mounted", plan Check,
+        "If /etc/fstab lists a disk for a new member's data, the disk must be mounted.",
+        "Data written under the mount point is hidden once the disk is mounted, such as after a reboot. The disk may \
+         also hold an older member.",
+        "Mount the disk, then plan again.";
+    PortsFree: "ports-free", plan Check,
+        "The ports of a new member must be free on its host.",
+        "The listener may be the intended cluster, in a different directory or unit than the spec sets. quorate never \
+         creates an empty cluster next to it or in its place.",
+        "Set the correct directory or unit in the runtime block, or give the member different URLs.";
+    CertificatesFitUrls: "certificates-fit-urls", plan Check,
+        "A new member's URLs must use https:// if certificates are declared for them, and http:// otherwise.",
+        "With http://, etcd silently ignores certificates and sends everything in cleartext. With https://, it does \
+         not start without them.",
+        "Use https:// in client_url and peer_url and declare the certificates in `settings`, or use http:// without \
+         certificates.";
+    HostsReady: "hosts-ready", plan Check,
+        "The units or processes were found, and the certificates are valid.",
+        "This summarizes the host checks when they all pass.",
+        "Nothing.";
+    MemberBinary: "member-binary", plan Check,
+        "The binary of a stopped member must report its version.",
+        "quorate must know which version wrote the data before any binary opens it.",
+        "Restore the binary that the member last ran.";
+    MemberCanBeMade: "member-can-be-made", plan Check,
+        "quorate must be able to generate a new member's arguments and unit.",
+        "This finds a value that a unit cannot contain before anything is created.",
+        "Correct the value named in the refusal.";
+    MemberName: "member-name", plan Check,
+        "A restored member must have its declared name.",
+        "The name goes into the new member list.",
+        "Correct the label of the `member` block.";
+    MemberNotDeclared: "member-not-declared", plan Check,
+        "A member of the existing cluster is not declared, so it is neither stopped nor restored.",
+        "If it keeps running, it keeps the old cluster alive next to the restored one. If the undeclared members have \
+         a quorum, the restore is refused.",
+        "Declare the member, remove it from the cluster, or make sure that it is stopped.";
+    MembersAbove: "members-above", plan Check,
+        "All members are down on the minor version above the declared one, and etcd supports that downgrade.",
+        "Only running members can report how far a downgrade has progressed, so they are started unchanged.",
+        "Apply again to downgrade.";
+    MembersDown: "members-down", plan Check,
+        "Some members do not respond.",
+        "The rollback covers all members, including those.",
+        "No action is needed. Each member is started after it is rolled back.";
+    MembersMade: "members-made", plan Check,
+        "Every member exists as declared, and none has served clients yet.",
+        "An interrupted creation continues from this point.",
+        "No action is needed. `quorate apply` starts the members.";
+    MembersOfTwoMinors: "members-of-two-minors", plan Check,
+        "All members are down, on two releases of the same or adjacent minor versions.",
+        "A run between the two releases was interrupted, and then the hosts went down. The members are started \
+         unchanged, because the cluster version is unknown until they are serving.",
+        "Apply again to continue, or roll back.";
+    MembersNearClusterVersion: "members-near-cluster-version", plan Check,
+        "Every member must run the cluster's minor version or the declared one.",
+        "Any other version does not fit a single upgrade or downgrade.",
+        "Declare a release of the minor version that members already run.";
+    NoStepDown: "no-step-down", plan Check,
+        "No member is moved to an older release, except by one minor version where etcd supports that downgrade.",
+        "An older binary refuses to start on newer data, or starts and misbehaves.",
+        "Declare the newest running release. To return to an older one, use `quorate rollback`, or restore a backup \
+         with `quorate restore`.";
+    NotReserved: "not-reserved", plan Check,
+        "No other member has a reservation from `prepare-stop -reserve`.",
+        "The reserved member may go down at any moment, although it still looks healthy.",
+        "Wait until the reservation ends, or end it with `quorate prepare-stop -release NAME`.";
+    NotVetoed: "not-vetoed", plan Check,
+        "No `before_job` hook exits with 1.",
+        "That is how a hook says that the job must not be done now.",
+        "Try again later. `maintain` asks again in its next round.";
+    NothingToHoldBefore: "nothing-to-hold-before", plan Check,
+        "hold_before pauses a run only before it completes a minor version upgrade.",
+        "A patch upgrade can be rolled back at any time, so it has no point of no return to pause before.",
+        "To stop after a member, press Ctrl-C, which ends the run at a safe point. Continue with `quorate apply`.";
+    NothingToAdopt: "nothing-to-adopt", plan Check,
+        "With adopt = true, there must be an existing cluster to adopt.",
+        "No member was found on any host.",
+        "Correct the addresses, or set adopt = false to create a cluster.";
+    OldBinaryKept: "old-binary-kept", plan Check,
+        "A member's previous binary must still be on its host.",
+        "A rollback reinstalls that binary.",
+        "Copy the binary to the path named in the refusal.";
+    OneMinorAtATime: "one-minor-at-a-time", plan Check,
+        "A cluster must be upgraded one minor version at a time.",
+        "etcd does not support skipping a minor version, but does not prevent it either.",
+        "Use `via` to set a release for each minor version in between.";
+    OneRelease: "one-release", plan Check,
+        "A version change must be finished before members are restarted or defragmented.",
+        "While versions are mixed, only an upgrade or a rollback knows which gates and rollbacks apply.",
+        "Finish it with `quorate apply`, or revert it with `quorate rollback`.";
+    StaleVotersFound: "stale-voters-found", plan Check,
+        "`restart -correct-voters` needs a running member whose raft snapshot has stale voters.",
+        "It may stop writes, so it restarts no other member.",
+        "Run `quorate status`.";
+    RebootNeighbors: "reboot-neighbors", plan Check,
+        "Every other cluster of the spec on a host can do without that host.",
+        "A reboot stops all members on the host, whichever cluster they belong to.",
+        "Repair the other cluster. If the spec does not declare it, add it.";
+    RebootRequired: "reboot-required", plan Check,
+        "With -if-required, each host can report whether it needs a reboot.",
+        "A host that cannot would otherwise keep its old kernel unnoticed.",
+        "On RHEL, install dnf-plugins-core or yum-utils. Elsewhere, leave out -if-required.";
+    RebootSafe: "reboot-safe", plan Check,
+        "The member starts at boot with its data, and Quorate runs on another machine.",
+        "A member that stays down after a reboot leaves the cluster one failure from an outage.",
+        "Enable the unit, and list the data disk in /etc/fstab.";
+    RebootedOnce: "rebooted-once", plan Check,
+        "A host that an unfinished run has rebooted within the last day is not rebooted again.",
+        "Repeating an interrupted command must finish it, not start it over.",
+        "To reboot it again, run `quorate reboot` once more after this run.";
+    SettingsRewritten: "settings-rewritten", plan Check,
+        "Options that the new version does not accept are rewritten in the file that sets them, as part of the \
+         member's step.",
+        "The spec sets settings = \"rewrite\". The plan shows the change, and rolling back the step reverts it.",
+        "Review the change in the plan. To make it yourself, set settings = \"keep\".";
+    OptionRemoved: "option-removed", plan Check,
+        "The new version must recognize every option that a member is started with.",
+        "Otherwise it exits with status 2 at startup.",
+        "Remove the option, or use the replacement named in the refusal.";
+    OptionThatGuards: "option-that-guards", plan Check,
+        "The new version must not silently ignore an option that protects the member.",
+        "The member would start, but with less protection than before.",
+        "Use the replacement named in the refusal.";
+    OptionWithoutEffect: "option-without-effect", plan Check,
+        "The new version silently ignores one of a member's options.",
+        "The member starts, but the option no longer has any effect.",
+        "Use the replacement named in the warning.";
+    PointsNeeded: "points-needed", plan Check,
+        "Rollback points are used only if there is no other way to roll back.",
+        "Using them would needlessly lose the writes made since they were taken.",
+        "Run `quorate rollback` without -points.";
+    QuorumWithoutMember: "quorum-without-member", plan Check,
+        "The cluster must keep quorum while one member is stopped.",
+        "Writes must continue while members are upgraded one at a time.",
+        "Add members until there are three, or accept the downtime with allow_downtime = true in the `rollout` block.";
+    ReleaseAvailable: "release-available", plan Check,
+        "The release must be available for every host's architecture.",
+        "It is staged on all hosts before any member is stopped.",
+        "Correct the `release` blocks.";
+    ReleaseChecksum: "release-checksum", plan Check,
+        "A release should be verified against a known checksum.",
+        "Otherwise its checksum is trusted on first use and pinned in the plan.",
+        "Set sha256 or sha256sums in the `release` block. `quorate plan -verbose` shows the digest.";
+    ReleaseKnown: "release-known", plan Check,
+        "The declared version must be a known release that is not marked as bad.",
+        "Some releases lose data or do not start.",
+        "Declare the release that the message suggests.";
+    ReplacementNote: "replacement-note", plan Check,
+        "The marker files next to the data directories must be readable and describe the same replacement.",
+        "The whole cluster's data is being replaced, and the run that continues must know what replaces it.",
+        "Do not delete the marker files. Run the command named in the refusal.";
+    ServedMeanwhile: "served-meanwhile", plan Check,
+        "An interrupted rollback or restore needs an explicit option to finish if members may since have served \
+         clients from the data that it would replace.",
+        "Hosts start their members after a reboot, and clients resume writing. Finishing would discard those writes.",
+        "To finish anyway, run `quorate rollback -points` or `quorate restore -from-scratch`. If no data has been \
+         replaced yet, `quorate rollback -cancel` cancels it.";
+    RestoreKnown: "restore-known", plan Check,
+        "A backup is restored only into a version that is known to support it.",
+        "Other versions lose data or fail to start.",
+        "Declare one of the versions named in the refusal.";
+    RestoreLosesWrites: "restore-loses-writes", plan Check,
+        "The restored cluster will not contain writes made after the backup.",
+        "A restore returns the cluster to the moment of the backup.",
+        "Take a new backup first, if a member is available to take it from.";
+    RevisionsGoBack: "revisions-go-back", plan Check,
+        "Clients of a restored cluster see the revision decrease.",
+        "Watchers and caches that rely on increasing revisions would miss changes.",
+        "Restore with -bump-revision=N where the version supports it. Otherwise restart clients that cache keys.";
+    BumpRevisionSupported: "bump-revision-supported", plan Check,
+        "-bump-revision needs a v3 snapshot and a version whose restore tool can bump revisions.",
+        "Without the bump, the revision would decrease, which is what the option is meant to prevent.",
+        "Declare a version that supports it, or restore without -bump-revision and restart clients that watch keys.";
+    RollbackPoints: "rollback-points", plan Check,
+        "Each member should have a rollback point: a copy of its data directory taken just before its upgrade.",
+        "After the upgrade completes, a full set of rollback points is the rollback that loses the fewest writes.",
+        "Keep rollback_points enabled, with a large enough max_size.";
+    RollbackTarget: "rollback-target", plan Check,
+        "The version to roll back to must be unambiguous.",
+        "A rollback reverts exactly one upgrade.",
+        "Pass -to VERSION.";
+    RoomForRestore: "room-for-restore", plan Check,
+        "There must be disk space for the restored data next to the existing data.",
+        "Old data is moved aside, never deleted.",
+        "Free up disk space.";
+    RungKnown: "rung-known", plan Check,
+        "The requirements of a rung must be known.",
+        "quorate does not apply a rung that has no knowledge file.",
+        "Use a knowledge directory that has the rung.";
+    SettingsObsolete: "settings-obsolete", plan Check,
+        "`settings` should not declare an option that the declared version has removed or replaced.",
+        "With settings = \"rewrite\", the upgrade rewrites such an option on the members and ignores the declaration.",
+        "Remove it from the spec, or declare its replacement after the upgrade.";
+    StopTimeout: "stop-timeout", plan Check,
+        "The unit should give a member enough time to stop.",
+        "systemd kills a member that exceeds the timeout, and transferring leadership takes time.",
+        "Raise TimeoutStopSec in the unit.";
+    SystemdThere: "systemd-there", plan Check,
+        "With the \"systemd\" runtime, each host must be running systemd.",
+        "That runtime stops and starts members through their units.",
+        "Declare a different runtime.";
+    TrialLetIn: "trial-let-in", plan Check,
         "If authentication is enabled, a test restore needs a user and a password in the spec.",
         "The restored copy has the cluster's users, but quorate connects to it without TLS and so cannot authenticate \
          by certificate.",
         "Set `user` and `password` in the `client` block, or verify = \"hash\" in the `backup` block.";
-    UnattendedRepair: "unattended-repair",
+    UnattendedRepair: "unattended-repair", plan Check,
         "`maintain` replaces a member only if the others are healthy, hold the same data, and match the spec.",
         "Without a person, nothing may be rebuilt from doubtful data, and no edit of the spec may be applied.",
         "Check `quorate status`, then run `quorate apply -replace=NAME`.";
-    UnattendedWarning: "unattended-warning",
+    UnattendedWarning: "unattended-warning", plan Check,
         "A plan of `maintain` has no warning that calls for a decision.",
         "Nobody reads the warnings of an unattended run.",
         "Remove the cause of the warning, or do the job yourself with its own command.";
-    VetoHookWorks: "veto-hook-works",
+    VetoHookWorks: "veto-hook-works", plan Check,
         "Each `before_job` hook exits in time, with 0 or 1.",
         "A hook that cannot answer may have had a reason to veto the job.",
         "Fix the hook.";
-    UnitTakesAlong: "unit-takes-along",
+    UnitTakesAlong: "unit-takes-along", plan Check,
         "No other service on the host should stop with a member's unit.",
         "When a unit stops, systemd also stops the units that require it, and does not start them again.",
         "No action is needed: quorate restarts the services that were running. If a service must stay up, make it \
          depend on etcd with Wants= only.";
-    BackupThroughQuorum: "backup-through-quorum",
+    BackupThroughQuorum: "backup-through-quorum", plan Check, symptom NoQuorum,
         "A backup should be taken while the cluster has quorum.",
         "Without quorum, there is no way to confirm that a member has all acknowledged writes.",
         "Start the stopped members with `quorate apply`.";
-    StoreWritable: "store-writable",
+    StoreWritable: "store-writable", plan Check,
         "The directory for staged releases must be writable on each host.",
         "Otherwise the run would fail at its first step. On CoreOS and Flatcar, /usr is read-only.",
         "Set `store_dir` in the runtime block to a writable directory, such as /opt/quorate.";
-    BinaryReplaceable: "binary-replaceable",
+    BinaryReplaceable: "binary-replaceable", plan Check,
         "A member's binary must be replaceable in place.",
         "A binary in a read-only system image can only be replaced with the whole image.",
         "Copy the binary to a writable directory, have the unit start it from there, and restart the members one at a \
          time.";
-    UnsupportedArch: "unsupported-arch",
+    UnsupportedArch: "unsupported-arch", plan Check,
         "A member must have ETCD_UNSUPPORTED_ARCH in its environment if its next version needs it.",
         "On arm64, etcd before 3.5 exits without it.",
         "Set it to the host's architecture, or set settings = \"rewrite\" in the `rollout` block.";
-    UnitLeavesBinary: "unit-leaves-binary",
+    UnitLeavesBinary: "unit-leaves-binary", plan Check,
         "A member's unit should not modify the binary when it starts.",
         "A command that installs or links the binary at startup would restore the old version after the swap.",
         "Make the command install the new version, or remove it. Otherwise the member is rolled back to the old binary \
          and the run fails.";
-    UnitEnabled: "unit-enabled",
-        "A member's unit should start when its host boots.",
-        "Otherwise the member would stay down if its host rebooted during a run.",
-        "Enable the unit with systemctl enable.";
-    UnitLoaded: "unit-loaded",
-        "A member's unit must exist, be readable, and be able to start.",
-        "A masked unit can be stopped but not started again.",
-        "Correct `unit`, or unmask the unit.";
-    UnitReloaded: "unit-reloaded",
-        "systemd must have loaded the current version of the unit file.",
-        "Otherwise the next start may use an untested configuration.",
-        "Review the changes, then run systemctl daemon-reload.";
-    V2BackupPossible: "v2-backup-possible",
+    V2BackupPossible: "v2-backup-possible", plan Check,
         "quorate must be able to back up all of the cluster's data before it stops a member.",
         "Only a v2 backup contains v2 keys, and only a snapshot contains v3 keys.",
         "Follow the fix in the refusal.";
-    V2KeysNotInBackup: "v2-keys-not-in-backup",
+    V2KeysNotInBackup: "v2-keys-not-in-backup", plan Check,
         "The cluster has v2 keys, but the backup being restored has none.",
         "The restore would lose the v2 keys.",
         "Restore a backup that has both v2 and v3 keys.";
-    WalDir: "wal-dir",
+    WalDir: "wal-dir", plan Check,
         "A restored member's write-ahead log must be in its default location or outside the data directory.",
         "Anywhere else inside the data directory, it would be moved aside with the data.",
         "Move the write-ahead log first.";
-    WayBackByAddingAgain: "way-back-by-adding-again",
+    WayBackByAddingAgain: "way-back-by-adding-again", plan Check,
         "If the older binary cannot read the newer one's data, a member is rolled back by removing it from the cluster \
          and adding it again.",
         "While versions are mixed, rejoining without its data is the member's only rollback. While it is out of the \
          member list, another member must hold the cluster version back, and all other members must stay up.",
         "Follow the fix in the message. The last member of such a rung cannot be rolled back by itself.";
-    WayDownKnown: "way-down-known",
+    WayDownKnown: "way-down-known", plan Check,
         "A fully upgraded cluster is downgraded by one minor version only if etcd's downgrade API supports it.",
         "The API first lowers the cluster version and each member's storage version. Without that, an older binary \
          would not start.",
         "Declare a version that supports a downgrade. To reach an older one, restore a backup.";
-    WritesLost: "writes-lost",
+    WritesLost: "writes-lost", plan Check,
         "Writes made after the newest rollback point are lost.",
         "All members return to the data that they had at that time.",
         "Nothing is deleted. The replaced data is kept next to the data directory.";
-    UrlsAsDeclared: "urls-as-declared",
-        "Each member's URLs have its declared address, and the scheme that `tls` asks for.",
-        "Quorate changes them by editing the member's options and restarting it.",
-        "Run `quorate apply`. An adopted cluster needs settings = \"rewrite\" in its `rollout` block.";
-    CertificatesAsDeclared: "certificates-as-declared",
-        "Each member has certificates from the declared CA that are not due for renewal, and trusts the declared CAs.",
-        "A member with other ones may reject its peers or clients, or be rejected by them.",
-        "Run `quorate apply`.";
-    StagesConverge: "stages-converge",
+    StagesConverge: "stages-converge", plan Check,
         "Each stage of a plan brings the cluster closer to the spec.",
         "If two parts of the spec ask for different values, the stages would undo each other forever.",
         "Remove one of the two from the spec. It is usually an option in `settings` that `tls` or an address also sets.";
-    StartFirst: "start-first",
+    StartFirst: "start-first", plan Check,
         "Members that are only stopped are started, even if the rest of the spec is refused.",
         "The cluster may need them for quorum, and every other change needs a healthy cluster.",
         "After they have started, run `quorate plan` to see what is refused.";
-    GoesBack: "goes-back",
+    GoesBack: "goes-back", plan Check,
         "A plan that takes data or options back in time says what else goes back with them.",
         "The data has the users and the member list, and a settings file also has the addresses and TLS.",
         "Run `quorate apply` right afterwards, which brings the cluster back to the spec.";
-    GatewayClients: "gateway-clients",
+    GatewayClients: "gateway-clients", plan Check,
         "With authentication and client-cert-auth, etcd's JSON gateway rejects a certificate that has a common name.",
         "Clients that use it, such as Patroni and APISIX, are locked out even with the right password.",
         "Give them a certificate from `quorate cert client NAME -no-common-name` first.";
-    OldAddress: "old-address",
+    OldAddress: "old-address", plan Check,
         "An old address is removed from a host only while its member is stopped.",
         "The kernel keeps using it as the source of peer connections. They hang when it goes away, and the cluster \
          loses its leader.",
         "On one host at a time: stop etcd, remove the address, and run `quorate apply` to restart the member.";
-    SharedClientPort: "shared-client-port",
+    SharedClientPort: "shared-client-port", plan Check,
         "A client port serves both HTTP and HTTPS only on etcd 3.4.25, 3.5.8 or later.",
         "Earlier releases often start without plain gRPC there. The move to TLS and tls = \"optional\" need such a port.",
         "Upgrade in one apply, and change TLS in the next.";
-    PeerUrlListed: "peer-url-listed",
-        "The member list has the peer URLs of each member's options, and other hosts can reach them.",
-        "A member at a wrong URL stays healthy over its own connections, but gets no snapshot, and two of them cannot reach each other.",
-        "Run `quorate apply`. If that changes nothing, set the right `peer_url` in the member's block.";
-    HostsMoved: "hosts-moved",
+    HostsMoved: "hosts-moved", plan Check,
         "A cluster has quorum while its members' addresses change.",
         "The addresses are in the member list, which only a quorum can change.",
         "Give the hosts their old addresses as well and apply, or run `quorate recover`.";
-    AuthAsDeclared: "auth-as-declared",
-        "The users, passwords and roles are as the `auth` block declares them.",
-        "They decide who can read and write which keys.",
-        "Run `quorate apply`, or correct the block.";
-    AuthLockout: "auth-lockout",
+    AuthLockout: "auth-lockout", plan Check,
         "After a change of users, quorate still has the root role.",
         "Only that role can take backups and change users, so nothing could undo the change.",
         "Set `user` and `password` in the `client` block, and keep that user and the user root.";
-    RuntimeExternal: "runtime-external",
+    RuntimeExternal: "runtime-external", plan Check,
         "A cluster with runtime \"external\" is only used through its API.",
         "Another tool runs its members, so quorate can neither stop nor start one, nor read its files.",
         "Make the change with that tool, and then update the spec.";
-    ContainerMembership: "container-membership",
+    ContainerMembership: "container-membership", plan Check,
         "A new container is made from the unit or Compose file of a member on another host, or already exists.",
         "Quorate copies those files, but does not invent services, volumes or ports.",
         "Define the new container yourself and create it without starting it. Then apply again.";
-    StartScript: "start-script",
+    StartScript: "start-script", plan Check,
         "No operation is planned in which an image's start script could delete data or change the member list.",
         "With peers, Bitnami's script starts a temporary etcd, and deletes the data directory if the peers reject it or, \
          from 3.6 on, if it logs a fatal error.",
         "Have the containers run etcd itself, or make the change by hand.";
-    ContainerReplaceable: "container-replaceable",
+    ContainerReplaceable: "container-replaceable", plan Check,
         "Quorate must be able to change the member's image alone, and a new container must get the mounts of the old one.",
         "Quorate changes the version by replacing that name, and the unit or Compose then creates a new container.",
         "Change the unit, script or Compose file as the refusal describes.";
-    KubeadmCaKey: "kubeadm-ca-key",
-        "Under kubeadm, etcd/ca.key is the key of the first CA in etcd/ca.crt.",
-        "`kubeadm upgrade` renews etcd's certificates with these two files, and fails if they do not match.",
-        "Set update_kubeadm = true in the `certificates` block, and run `quorate apply`.";
-    KubeadmConfig: "kubeadm-config",
+    KubeadmConfig: "kubeadm-config", plan Check,
         "A warning that kubeadm does not know of a change to etcd's manifest.",
         "`kubeadm upgrade` writes the manifest again from the ConfigMap kubeadm-config, which may bring back the old \
          image and options.",
         "Set etcd.local.imageTag and etcd.local.extraArgs in that ConfigMap to match.";
-    KubeletRunning: "kubelet-running",
+    KubeletRunning: "kubelet-running", plan Check,
         "The kubelet must run on the host of a static pod, and the pod must not be stopping.",
         "Only the kubelet stops and starts a static pod. etcd keeps running without it, but would not follow its \
          manifest.",
         "Start the kubelet.";
-    OneManifest: "one-manifest",
+    OneManifest: "one-manifest", plan Check,
         "Only one file in the kubelet's folder may define a member's pod.",
         "The kubelet reads every file there, including a copy such as etcd.yaml.bak. It would bring the old version \
          back seconds after the new one turns healthy.",
         "Move the copy out of the folder.";
-    ProbesValid: "probes-valid",
+    ProbesValid: "probes-valid", plan Check,
         "The probes of a static pod must work with its new version and options.",
         "The kubelet kills a member whose liveness or startup probe fails.",
         "Set settings = \"rewrite\" in the `rollout` block to have the probes adapted, or change them in the manifest.";
-    ClientUrls: "client-urls",
+    ClientUrls: "client-urls", plan Check,
         "Clients must know the endpoints that remain before a member's client URL goes away.",
         "A client that knows only removed members loses the cluster, and with it its leases and locks.",
         "Update the clients first. If their new endpoints do not exist yet, set hold_before = \"remove\" in the \
          `rollout` block.";
-    InitialCluster: "initial-cluster",
+    InitialCluster: "initial-cluster", plan Check,
         "A member's initial-cluster should list the current members once the member list has changed.",
         "etcd ignores it while the member has data. Started without data, the member could form a new, empty cluster.",
         "Set initial-cluster as the warning shows, and initial-cluster-state to existing, or set settings = \
          \"rewrite\".";
-    MemberCanJoin: "member-can-join",
+    MemberCanJoin: "member-can-join", plan Check,
         "A new or replaced member must be able to start before the member list changes.",
         "Otherwise a replacement would leave the cluster with one member fewer.",
         "Correct the member's block or its configuration, as the refusal describes.";
-    MemberFiles: "member-files",
+    MemberFiles: "member-files", plan Check,
         "A new member of an adopted cluster gets copies of an existing member's unit and configuration files.",
         "All members are then maintained the same way. If the files cannot be copied, it gets quorate's own unit.",
         "Review the files with `quorate plan -verbose`, and install whatever else the unit needs on the new host.";
-    MemberRetired: "member-retired",
+    MemberRetired: "member-retired", plan Check,
         "A removed member is stopped and disabled, and its data is moved aside, if its host can be reached.",
         "The cluster rejects a removed member, but its service would keep trying to start.",
         "If the host returns, apply again while the member is declared absent, or stop and disable etcd there.";
-    RemovalEndsUpgrade: "removal-ends-upgrade",
+    RemovalEndsUpgrade: "removal-ends-upgrade", plan Check,
         "Removing or replacing the last member on the older minor version completes an upgrade.",
         "The cluster version rises as soon as every listed member runs the newer minor version.",
         "To undo the upgrade instead, run `quorate rollback` first, which needs the data of every member. Otherwise \
          going back takes a downgrade or a restore.";
-    ReplacedOnce: "replaced-once",
+    ReplacedOnce: "replaced-once", plan Check,
         "An apply that stopped after its replacements does not repeat them when it is run again.",
         "Members are changed only while all others are healthy, and an interrupted upgrade may have left one down.",
         "To replace the member a second time, finish this apply, then run it again.";
-    MembershipFirst: "membership-first",
+    MembershipFirst: "membership-first", plan Check,
         "Members change first, at the running version. Changes of the version and the settings follow.",
         "A failed member can then be replaced even if the rest of the spec cannot be applied yet.",
         "After the members have changed, run `quorate plan` to see what is refused.";
-    MembershipQuorum: "membership-quorum",
+    MembershipQuorum: "membership-quorum", plan Check, symptom NoQuorum,
         "The cluster must have quorum to change its member list, and at least one serving member must stay.",
         "A membership change is a raft entry, and a new member copies its data from the leader.",
         "Start the members that have their data. If a majority is lost, run `quorate recover`.";
-    MembershipSupported: "membership-supported",
+    MembershipSupported: "membership-supported", plan Check,
         "Members are changed through the v3 API, outside a downgrade, and join as learners if the version has them.",
         "A member that joins as a voter raises the quorum before it has started.",
         "Finish any downgrade. If possible, upgrade to a version with learners first.";
-    OddVoters: "odd-voters",
+    OddVoters: "odd-voters", plan Check,
         "A cluster should have an odd number of voters, and at least three.",
         "An even number raises the quorum without tolerating another failure.",
         "Add or remove one more member.";
-    LostMembers: "lost-members",
+    LostMembers: "lost-members", plan Check,
         "A recovery leaves out the members whose hosts cannot be reached, and cannot stop them.",
         "The recovered cluster rejects them, but a majority of them would serve the old data as a second cluster.",
         "Keep their hosts off, or disable etcd and move its data aside there. Give each a new address or declare it \
          absent, and apply.";
-    QuorumLost: "quorum-lost",
+    QuorumLost: "quorum-lost", plan Check,
         "A cluster is recovered only if it has no quorum, and the members that cannot be observed are too few to form \
          one.",
         "A recovery next to a live quorum would split the cluster in two.",
         "Make the hosts reachable. If they are gone for good, name each member with `quorate recover -lost=NAME`.";
-    RecoveryLosesWrites: "recovery-loses-writes",
+    RecoveryLosesWrites: "recovery-loses-writes", plan Check,
         "A recovery keeps only the writes that the survivor knows to be committed.",
         "The other members may have acknowledged more, and etcd discards the survivor's unconfirmed entries.",
         "If a majority of the members can be started with their data, do that instead.";
-    LogIsNewer: "log-is-newer",
+    LogIsNewer: "log-is-newer", plan Check,
         "A recovery should not lose writes that the change log has.",
         "The recorder may have stored writes that never reached the survivor.",
         "Run `quorate restore -to-time=latest` instead, or restore those keys afterwards with -prefix.";
-    KeysRestorable: "keys-restorable",
+    KeysRestorable: "keys-restorable", plan Check,
         "A restore of keys needs etcd 3.4 or later, and a source that has at least one of the keys.",
         "Otherwise a mistyped prefix would look like a success.",
         "Check the prefix, and find the moment before the deletion with `quorate backup log`.";
-    KeysSkipped: "keys-skipped",
+    KeysSkipped: "keys-skipped", plan Check,
         "A restore of keys leaves out those that have changed since, and those whose lease is gone.",
         "A newer value may be the right one. A key without its lease would never expire.",
         "Add -overwrite to reset changed keys. A lease's owner has to create its keys again.";
-    ObjectsStay: "objects-stay",
+    ObjectsStay: "objects-stay", plan Check,
         "Restored Kubernetes objects have no deletionTimestamp, and their namespace exists and is not being deleted.",
         "Otherwise Kubernetes deletes them again within seconds of the restore, or cannot use them.",
         "Find the moment before the deletion began with `quorate backup log -namespace=shop`, and restore that namespace.";
-    SurvivorFound: "survivor-found",
+    SurvivorFound: "survivor-found", plan Check,
         "A cluster is recovered from a declared voter whose data has been shown to start, with an additional option.",
         "All other members copy their data from it.",
         "Choose another member with `quorate recover -from=NAME`. If no member has data, restore a backup.";
 
-    [Gate]
-    AllHealthy: "all-healthy",
+    // The gates of a run.
+    AllHealthy: "all-healthy", plan Gate,
         "Waits until all members respond and report healthy, and no alarm is active.",
         "If one member is unhealthy, stopping another may lose quorum.",
         "Check the log of the member named in the error, or the alarms (`etcdctl alarm list`). Once all members are \
          healthy, continue with `quorate apply`.";
-    AllServe: "all-serve",
+    AllServe: "all-serve", plan Gate,
         "Waits until all members respond and report healthy. A NOSPACE alarm is allowed.",
         "A backup of a full cluster contains that alarm, and a plan that makes room has to work while it is active.",
         "Check the log of the member named in the error, then run the same command again to continue.";
-    MemberList: "member-list",
+    MemberList: "member-list", plan Gate,
         "Waits until every member reports the member list that the plan was made for.",
         "A membership change during an upgrade changes the quorum.",
         "Find out who is adding or removing members, and have them wait. `quorate apply` plans again from the current \
          state.";
-    QuorumWithout: "quorum-without",
+    QuorumWithout: "quorum-without", plan Gate,
         "Waits until enough healthy, caught-up members remain for a quorum without the member that is stopped next.",
         "A voter that is far behind cannot help commit writes when it is needed.",
         "Fix the member named in the error, or wait for it to catch up, then run `quorate apply`.";
-    RunsVersion: "runs-version",
+    RunsVersion: "runs-version", plan Gate,
         "Waits until the member runs the new binary, identified by its digest, and reports the new version.",
         "This immediately detects a leftover old process, or a unit that starts a different binary.",
         "Check which binary the unit starts, and the last lines of the member's log.";
-    CaughtUp: "caught-up",
+    CaughtUp: "caught-up", plan Gate,
         "Waits until the member's raft index is close to the leader's.",
         "A lagging member cannot cover for the next one that stops. If it is serving but never catches up, the run \
          fails without stopping it again.",
         "Check the disk and network of the member named in the error, then run `quorate apply`. To allow more time, \
          raise gate_timeout in the `rollout` block.";
-    ClusterVersion: "cluster-version",
+    ClusterVersion: "cluster-version", plan Gate,
         "Waits until every member reports the new cluster version.",
         "The upgrade is complete once the cluster version has advanced on all members. After that an older binary \
          refuses to start.",
         "Check that every listed member is running and responding, because a stopped member blocks the cluster \
          version. Then run `quorate apply`.";
-    StorageReadable: "storage-readable",
+    StorageReadable: "storage-readable", plan Gate,
         "Waits until every member has migrated its storage to the downgrade's target version.",
         "Each member migrates its storage once the cluster version has changed. An older binary refuses to read newer \
          storage.",
         "Wait, then run `quorate apply` again. If a member does not migrate, check its log.";
-    Serving: "serving",
+    Serving: "serving", plan Gate,
         "Waits until the members started so far are serving and one of them is the leader.",
         "When members are started in sequence, the later ones are still down.",
         "Check the logs of those members, then run the same command again to continue.";
-    DeclaredMembers: "declared-members",
+    DeclaredMembers: "declared-members", plan Gate,
         "Waits until every member lists exactly the declared member names.",
         "This confirms that the created or restored cluster is the declared one.",
         "Check which name is extra or missing, and that the spec describes this cluster.";
-    Soak: "soak",
+    Soak: "soak", plan Gate,
         "Waits until all gates have passed continuously for the soak time.",
         "Some members crash a few seconds after they start.",
         "No action is needed. Set the duration with soak in the `rollout` block. If a member crashes during the soak, \
          check its log.";
-    V2Settle: "v2-settle",
+    V2Settle: "v2-settle", plan Gate,
         "Waits as the upgrade guides recommend for clusters with a lot of v2 data.",
         "More than 50 MB of v2 data is slow to send and apply, so the guides recommend two minutes per member.",
         "No action is needed. Set the duration with v2_settle in the `rollout` block.";
-    Voters: "voters",
+    Voters: "voters", plan Gate,
         "The members that stay are healthy and caught up, agree on the leader, and list exactly the expected voters.",
         "The member list changes one member at a time, and only while the other members hold quorum.",
         "Check the members that the message names, and whether the member list was changed outside this run.";
+
+    // What only `doctor` checks.
+    WalFsync: "wal-fsync", doctor Warning,
+        "The p99 of each member's WAL syncs is under 10 ms. Above 500 ms, it is critical.",
+        "Every write waits for this sync on a majority, and a leader that waits for it misses heartbeats.",
+        "Give the member a faster disk of its own, or move other writers off its disk.";
+    BackendCommit: "backend-commit", doctor Warning,
+        "The p99 of each member's database commits is under 25 ms. Above 250 ms, it is critical.",
+        "A member applies no write while it commits, so it falls behind.",
+        "Give the member a faster disk of its own, or move other writers off its disk.";
+    RoundTrip: "round-trip", doctor Warning,
+        "The p99 of the round trips between two members is under 150 ms. Above 1 s, it is critical.",
+        "Every write takes a round trip, and one that outlasts the election timeout starts an election.",
+        "Check the route between the hosts for distance, congestion and packet loss.";
+    Timeouts: "timeouts", doctor Warning,
+        "The election timeout lasts at least ten round trips of the slowest link.",
+        "With less, an ordinary delay looks like the loss of the leader.",
+        "Raise election-timeout and heartbeat-interval in `settings`, unless the network can be made faster.";
+    Elections: "elections", doctor Warning,
+        "The leader does not change while `doctor` takes its sample.",
+        "Requests fail or wait during each election.",
+        "Unless a member was restarted, give the slow member a faster disk or more CPU. A longer sample may name it.";
+    SlowApplies: "slow-applies", doctor Warning,
+        "Each member applies fewer than five requests slowly during the sample.",
+        "A member applies one write at a time, so a slow one delays all that follow.",
+        "Find the requests under \"took too long\" in the log. Page large reads, or add CPU.";
+    Clocks: "clocks", doctor Warning,
+        "The hosts' clocks are within 1 s of each other.",
+        "etcd warns of a larger difference, and the members' logs can no longer be compared.",
+        "Synchronize the hosts' clocks, as with NTP.";
+    Growth: "growth", doctor Warning,
+        "At its current rate, the database does not reach its quota within four hours.",
+        "At its quota, the cluster rejects writes.",
+        "Compact the history. If the live keys grow, raise quota-backend-bytes in `settings`.";
+    BusyKey: "busy-key", doctor Warning,
+        "The history of one key takes less than a quarter of the database, or less than 8 MB.",
+        "etcd keeps every revision of a value in full until it is compacted.",
+        "Have its client write it less often, or with a smaller value, and compact the history.";
+    History: "history", doctor Warning,
+        "The history is no larger than the live data, or smaller than 100 MB.",
+        "It counts toward the quota, and makes backups larger.",
+        "Set auto-compaction-retention in `settings`, or compact the history once.";
+    AutoCompaction: "auto-compaction", doctor Advice,
+        "The members compact their history, unless Kubernetes does it.",
+        "Otherwise the database grows until it reaches its quota.",
+        "Set auto-compaction-retention in `settings`, unless a client compacts.";
+    KnownDefect: "known-defect", doctor Advice,
+        "No member runs a release with a known defect. One that rules the release out is a warning.",
+        "The defect may strike at any time, and a later patch release has the fix.",
+        "Upgrade to the release that the finding names.";
 }

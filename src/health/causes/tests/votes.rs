@@ -6,7 +6,7 @@ use time::OffsetDateTime;
 
 use super::assert_causes;
 use super::cluster;
-use crate::diagnosis::CauseKind as Kind;
+use crate::health::causes::CauseKind as Kind;
 use crate::facts::inventory::Metrics;
 use crate::facts::inventory::Observed;
 use crate::facts::raft::RaftMembers;

@@ -1,10 +1,8 @@
-//! Descriptions of quorate's built-in checks and gates, each under a stable rule name. Facts about etcd itself are in
-//! `modules/etcd`.
+//! The names under which the planner reports: the checks of `health::catalogue`, and the facts in `modules/etcd`.
 
-mod table;
 
-pub use table::PlanRule;
-pub use table::RULES;
+pub use crate::health::catalogue::PlanRule;
+pub use crate::health::catalogue::PLAN_RULES as RULES;
 
 use crate::knowledge::Fact;
 use crate::plan::model::Check;

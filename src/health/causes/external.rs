@@ -24,9 +24,9 @@ pub(super) fn causes(input: &Input<'_>, survey: &Survey<'_>) -> Vec<Cause> {
     causes.extend(network::broken_links(survey));
     causes.extend(replication::stale_voters(input, survey));
     causes.extend(replication::not_replicating(survey, &causes));
-    causes.extend(data::inconsistency(survey));
+    causes.extend(data::inconsistency(input, survey));
     causes.extend(data::quota(input, survey));
-    causes.extend(data::stale_alarms(survey));
+    causes.extend(data::stale_alarms(input, survey));
     causes.extend(member_list::learners(survey));
     if causes.is_empty() {
         causes.extend(network::repeated_elections(survey, input.now));

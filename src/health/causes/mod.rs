@@ -30,8 +30,7 @@ pub(crate) use cure::Cure;
 pub(crate) use cure::HostAction;
 pub(crate) use cure::SpecEdit;
 pub(crate) use cure::Step;
-pub(crate) use symptom::Symptom;
-pub(crate) use symptom::advise_refusals;
+pub(crate) use cause::Symptom;
 pub(crate) use symptom::cause_of;
 use time::OffsetDateTime;
 
@@ -115,9 +114,7 @@ fn faults(input: &Input<'_>, survey: &Survey<'_>) -> Vec<Cause> {
         false => causes.extend(outages.into_iter().chain(stale)),
     }
     causes.extend(replication::not_replicating(survey, &causes));
-    causes.extend(data::inconsistency(survey));
-    causes.extend(data::quota(input, survey));
-    causes.extend(data::stale_alarms(survey));
+    causes.extend(cause::independent_causes(input, survey));
     // Any of the causes above brings elections with it.
     if causes.is_empty() {
         causes.extend(network::repeated_elections(survey, input.now));

@@ -134,7 +134,7 @@ fn current_alarms<'a>(survey: &Survey<'a>, kind: &str) -> Vec<&'a Alarm> {
 }
 
 /// Whatever raised such an alarm has left with its member, so no data has to be touched.
-pub(super) fn stale_alarms(survey: &Survey<'_>) -> Option<Cause> {
+pub(super) fn stale_alarms(_: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let stale: Vec<&Alarm> = alarms(survey).into_iter().filter(|alarm| is_stale(survey, alarm)).collect();
     let cause = match stale.as_slice() {
         [] => return None,
@@ -150,7 +150,7 @@ pub(super) fn stale_alarms(survey: &Survey<'_>) -> Option<Cause> {
 }
 
 /// The members' hashes differ, or etcd has raised a CORRUPT alarm.
-pub(super) fn inconsistency(survey: &Survey<'_>) -> Option<Cause> {
+pub(super) fn inconsistency(_: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let alarms = current_alarms(survey, Alarm::CORRUPT).into_iter();
     let mut accused: Vec<Option<&MemberName>> = alarms.map(|alarm| survey.name_of(alarm.member)).collect();
     accused.sort();

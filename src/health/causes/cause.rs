@@ -4,7 +4,9 @@ use serde::Deserialize;
 use serde::Serialize;
 
 use super::Cure;
-use super::Symptom;
+use super::Input;
+use super::data;
+use crate::facts::survey::Survey;
 use super::names;
 use crate::units::MemberName;
 use crate::units::one_line;
@@ -26,14 +28,50 @@ pub struct Cause {
     pub(crate) affects_others: bool,
 }
 
-/// Defines the kinds, each with the symptoms that it explains, and its summary for one member and for several.
+/// What a failed check shows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Symptom {
+    HostDown,
+    /// A running member cannot be queried, or denies a request.
+    NoAccess,
+    /// A member does not serve.
+    Down,
+    DiskSpace,
+    /// There is no leader, or a member reports that it is unhealthy.
+    NoQuorum,
+    OtherCluster,
+    NoCluster,
+    Unstarted,
+    Learner,
+    Undeclared,
+    Certificate,
+    BrokenLink,
+    Elections,
+    Alarm,
+    Quota,
+    DataDiffers,
+    DataSwap,
+    Versions,
+    WrongCluster,
+    DataLost,
+    StaleVoters,
+}
+
+/// Defines the kinds, each with the symptoms that it explains, and its summary for one member and for several. A cause that
+/// depends on no other also names the function that finds it.
 macro_rules! kinds {
-    ($($kind:ident: $($symptom:ident)|+, $one:literal, $many:literal;)+) => {
+    ($($kind:ident: $($symptom:ident)|+, $one:literal, $many:literal $(, found by $find:expr)?;)+) => {
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
         #[cfg_attr(test, derive(schemars::JsonSchema))]
         #[serde(rename_all = "kebab-case")]
         pub(crate) enum CauseKind {
             $($kind,)+
+        }
+
+        pub(super) fn independent_causes(input: &Input<'_>, survey: &Survey<'_>) -> Vec<Cause> {
+            let mut causes = Vec::new();
+            $($(causes.extend($find(input, survey));)?)+
+            causes
         }
 
         impl CauseKind {
@@ -120,10 +158,12 @@ kinds! {
     StaleVoters: StaleVoters, "raft on NAMES counts other voters than the member list has",
         "raft on NAMES counts other voters than the member list has";
     RepeatedElections: Elections, "the leader keeps changing, because NAMES is slow", "the leader keeps changing";
-    DataDiffers: Down | DataDiffers | Alarm, "NAMES has different data from the others", "NAMES have different data";
-    QuotaReached: Quota | Alarm, "the database of NAMES is at its quota", "the databases of NAMES are at their quota";
+    DataDiffers: Down | DataDiffers | Alarm, "NAMES has different data from the others", "NAMES have different data",
+        found by data::inconsistency;
+    QuotaReached: Quota | Alarm, "the database of NAMES is at its quota", "the databases of NAMES are at their quota",
+        found by data::quota;
     StaleAlarm: Alarm, "NAMES has left the cluster, but its alarm is still active",
-        "members have left the cluster, but their alarms are still active";
+        "members have left the cluster, but their alarms are still active", found by data::stale_alarms;
     OnlyAbsentRun: NoCluster, "the cluster runs only on NAMES, which is declared absent",
         "the cluster runs only on NAMES, which are declared absent";
     NotCreated: NoCluster, "no member has data, and none has been seen serving",

@@ -10,18 +10,18 @@ use super::data::UNLESS_UNMOUNTED;
 use crate::facts::survey::Survey;
 use crate::facts::survey::SurveyedMember;
 use crate::knowledge::Rung;
-use crate::plan::data_swap::Notes;
-use crate::plan::data_swap::{self};
-use crate::plan::model::Replacement;
-use crate::plan::model::ReplacementKind;
-use crate::plan::model::ReplacementPhase;
+use crate::facts::swap_markers::Notes;
+use crate::facts::swap_markers::{self};
+use crate::facts::data_swap::Replacement;
+use crate::facts::data_swap::ReplacementKind;
+use crate::facts::data_swap::ReplacementPhase;
 use crate::units::Version;
 
 const NO_START_BY_HAND: &str = "Until then, do not start any member by hand.";
 
 /// Returns `None` if no host has the marker file of a restore, a rollback or a re-add.
 pub(super) fn data_swap(input: &Input<'_>, survey: &Survey<'_>) -> Option<Vec<Cause>> {
-    let note = match data_swap::notes(input.inventory) {
+    let note = match swap_markers::notes(input.inventory) {
         Notes::None => return None,
         Notes::Wrong(_) => return Some(Vec::new()),
         Notes::One(note) => note,
@@ -32,7 +32,7 @@ pub(super) fn data_swap(input: &Input<'_>, survey: &Survey<'_>) -> Option<Vec<Ca
         ReplacementKind::Restore => finish_restore(input, survey, &note),
     };
     let cause = Cause::new(CauseKind::UnfinishedRun, Vec::new())
-        .evidence(data_swap::refusals(input.inventory).into_iter().map(|refusal| refusal.seen))
+        .evidence([swap_markers::describe_progress(input.inventory, &note)])
         .cure(cure);
     Some(vec![cause.affecting_others(true)])
 }

@@ -1,0 +1,36 @@
+//! Gives a refusal the cure of its cause.
+
+use crate::health::causes::{Cause, CauseKind, Symptom, cause_of};
+use crate::plan::model::Refusal;
+use crate::plan::rules::PlanRule;
+
+/// Replaces the hints of the refusals that a cause explains.
+pub(crate) fn advise_refusals(causes: &[Cause], refusals: &mut [Refusal]) {
+    for refusal in refusals {
+        let symptom = refusal.plan_rule().and_then(PlanRule::symptom).filter(|symptom| !depends_on_plan(*symptom));
+        let cause = symptom.and_then(|symptom| cause_of(causes, symptom, refusal.member.as_ref()));
+        // A member that waits for stopped ones to give it a quorum has nothing of its own to repair.
+        let is_awaited = |cause: &Cause| cause.kind == CauseKind::Stopped && refusal.is(PlanRule::MemberAnswers);
+        // The hint of a backup also says how to save the data of a cluster that another tool runs.
+        let cause =
+            cause.filter(|cause| !(cause.kind == CauseKind::Unreachable && refusal.is(PlanRule::BackupThroughQuorum)));
+        if let Some(cause) = cause.filter(|cause| !is_planned(cause) || is_awaited(cause)) {
+            refusal.fix = cause.hint();
+        }
+    }
+}
+
+/// Whether `apply` cures it unaided. Its refusal then says what stands in the way.
+fn is_planned(cause: &Cause) -> bool {
+    use CauseKind::NotAdded;
+    use CauseKind::NotCreated;
+    use CauseKind::NotRemoved;
+    use CauseKind::Stopped;
+    use CauseKind::UnfinishedRun;
+    matches!(cause.kind, NotAdded | NotCreated | NotRemoved | Stopped | UnfinishedRun)
+}
+
+/// Whether the right fix depends on what the plan needs, which only its own refusal knows.
+fn depends_on_plan(symptom: Symptom) -> bool {
+    matches!(symptom, Symptom::NoAccess | Symptom::DiskSpace | Symptom::Undeclared | Symptom::Certificate | Symptom::DataSwap)
+}
