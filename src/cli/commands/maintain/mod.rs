@@ -1,14 +1,13 @@
 //! `quorate maintain`: does the maintenance that the spec allows, once or as a service.
 
 mod controls;
-mod round;
+mod frontend;
 mod service;
-mod visit;
 
 use std::net::SocketAddr;
 use std::sync::Mutex;
 
-use self::round::Round;
+use self::frontend::{MaintainFrontend, report_of};
 use crate::cli::approve::ApprovalRequest;
 use crate::cli::fleet::args::FleetOptions;
 use crate::cli::fleet::driver::Driver;
@@ -95,7 +94,7 @@ fn run(args: &MaintainArgs, context: &Context) -> Result<Exit, Failure> {
     let load = || args.fleet.open(&selecting);
     let fleet = load()?;
     let driver = Driver::of_fleet(context, &args.fleet, &fleet)?;
-    let round = Round {
+    let frontend = MaintainFrontend {
         signals: driver.listen()?,
         driver,
         request: ApprovalRequest::new("maintain", [], &args.run),
@@ -108,11 +107,11 @@ fn run(args: &MaintainArgs, context: &Context) -> Result<Exit, Failure> {
         is_fleet,
     };
     if let Some(every) = args.every {
-        return service::run(&round, crate::watch::Options { every, listen: args.listen }, &load);
+        return service::run(&frontend, crate::watch::Options { every, listen: args.listen }, &load);
     }
 
     let screen = &context.screen;
-    let rows = report::show_details(screen, round.run(&fleet).into_iter().map(visit::Visit::into_report).collect());
+    let rows = report::show_details(screen, frontend.run_round(&fleet).into_iter().map(report_of).collect());
     // The table shortens its details, and an error has been shown in full.
     let has_line = |outcome| {
         if is_fleet {
@@ -126,7 +125,7 @@ fn run(args: &MaintainArgs, context: &Context) -> Result<Exit, Failure> {
         lines.chain(is_fleet.then(|| fleet_text(&rows, None, style))).collect()
     };
     screen.print(|| fleet_json(FleetCommand::Maintain, &rows, None), text);
-    Ok(round
+    Ok(frontend
         .signals
         .requested()
         .map_or_else(|| report::exit_of(&rows), |signal| Exit::of(&Ending::Interrupted { signal })))

@@ -8,8 +8,8 @@ use std::sync::PoisonError;
 use std::sync::mpsc::SyncSender;
 use std::sync::mpsc::sync_channel;
 
-use super::round::Round;
-use super::visit::Visit;
+use super::frontend::{MaintainFrontend, report_of};
+use crate::session::maintain::visit::Visit;
 use crate::cli::fleet::report::Report;
 use crate::cli::fleet::report::{self};
 use crate::cli::fleet::sweep::show_troubles;
@@ -41,33 +41,33 @@ const STACK_BYTES: usize = 8 * 1024 * 1024;
 /// Reads the spec as it is now.
 type LoadFleet<'a> = &'a (dyn Fn() -> Result<Fleet, Failure> + Sync);
 
-pub(super) fn run(round: &Round<'_>, options: watch::Options, load: LoadFleet<'_>) -> Result<Exit, Failure> {
+pub(super) fn run(frontend: &MaintainFrontend<'_>, options: watch::Options, load: LoadFleet<'_>) -> Result<Exit, Failure> {
     let board = &MaintenanceBoard::default();
     let (sweep_done, sweeps) = sync_channel(1);
     std::thread::scope(|scope| {
         let watcher = std::thread::Builder::new()
             .stack_size(STACK_BYTES)
-            .spawn_scoped(scope, move || watch_drift(round, options, load, board, &sweep_done))
+            .spawn_scoped(scope, move || watch_drift(frontend, options, load, board, &sweep_done))
             .map_err(|error| Failure::ruled(CommandRule::MachineFit, format!("cannot start a thread: {error}")))?;
         let mut logged = BTreeMap::new();
-        for () in sweeps.iter().take_while(|()| round.signals.requested().is_none()) {
+        for () in sweeps.iter().take_while(|()| frontend.signals.requested().is_none()) {
             // An invalid spec allows nothing. The sweep has reported it.
             let Ok(fleet) = load() else { continue };
-            let reports = publish(round.run(&fleet), board);
-            log_changes(reports, &mut logged, &round.driver.context.screen);
+            let reports = publish(frontend.run_round(&fleet), board);
+            log_changes(reports, &mut logged, &frontend.driver.context.screen);
         }
         watcher.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     })
 }
 
 fn watch_drift(
-    round: &Round<'_>,
+    frontend: &MaintainFrontend<'_>,
     options: watch::Options,
     load: LoadFleet<'_>,
     board: &MaintenanceBoard,
     sweep_done: &SyncSender<()>,
 ) -> Result<Exit, Failure> {
-    let Round { driver, signals, .. } = round;
+    let MaintainFrontend { driver, signals, .. } = frontend;
     let sweep = || {
         let fleet = load().map_err(|failure| failure.summarize())?;
         let checks = sweep_quietly(driver, &fleet, &signals.stop());
@@ -84,7 +84,7 @@ fn watch_drift(
 }
 
 /// Updates the metrics, and forgets the clusters that are no longer selected.
-fn publish(visits: Vec<Visit<'_>>, board: &MaintenanceBoard) -> Vec<Report> {
+fn publish(visits: Vec<Visit<'_, Report>>, board: &MaintenanceBoard) -> Vec<Report> {
     let mut board = board.lock().unwrap_or_else(PoisonError::into_inner);
     let mut earlier = std::mem::take(&mut *board);
     let mut reports = Vec::new();
@@ -100,7 +100,7 @@ fn publish(visits: Vec<Visit<'_>>, board: &MaintenanceBoard) -> Vec<Report> {
         metrics.pending = visit.pending();
         metrics.is_paused = visit.is_paused();
         metrics.checked_at = Some(Timestamp::now());
-        let report = visit.into_report();
+        let report = report_of(visit);
         metrics.needs_person = matches!(report.row.outcome, Outcome::Blocked | Outcome::Refused | Outcome::Failed);
         board.insert(name.clone(), metrics);
         reports.push(report);

@@ -131,7 +131,7 @@ touch "$SPEC/broken"
 run_expect 1 quorate restart -auto-approve
 rm "$SPEC/broken"
 run_expect 2 quorate maintain -auto-approve
-script -qec "$QUORATE -chdir=$SPEC maintain" /dev/null >"$WORK/attended" < <(wait_for 60 "the prompt" grep -q yes "$WORK/attended" >&2 && echo yes)
+run_expect 0 "$TESTS/tools/on-a-terminal" $'yes\n' "$QUORATE" -chdir="$SPEC" maintain
 assert_eq "$(taken_out)" "" "members out of the balancer"
 
 log "a damaged journal holds maintenance back only until it is dismissed"

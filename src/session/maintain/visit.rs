@@ -1,6 +1,6 @@
 //! What one round of maintenance finds and does in one cluster.
 
-use crate::cli::fleet::report::Report;
+use crate::session::fleet::waves::Skip;
 use crate::plan::unattended::Agenda;
 use crate::plan::unattended::Chore;
 use crate::plan::unattended::Delay;
@@ -8,23 +8,31 @@ use crate::plan::unattended::DueChore;
 use crate::plan::unattended::Hindrance;
 use crate::session::fleet::Selected;
 use crate::session::maintain::MaintenanceCheck;
-use crate::view::fleet::Outcome;
-use crate::view::fleet::Row;
-use crate::view::upkeep::maintenance_row;
 
-pub(super) struct Visit<'f> {
+/// `R` is the caller's report of a failure.
+pub(crate) struct Visit<'f, R> {
     pub selected: &'f Selected,
     /// `None` if the cluster could not be checked.
     pub check: Option<MaintenanceCheck>,
     pub done: Vec<DueChore>,
     pub failed: Vec<Chore>,
-    /// Set if something has gone wrong, or the cluster was skipped.
-    pub report: Option<Report>,
+    pub setback: Option<Setback<R>>,
 }
 
-impl<'f> Visit<'f> {
+/// Why a cluster's work has not been done.
+pub(crate) enum Setback<R> {
+    Skipped(Skip),
+    /// Nothing has changed, so the other chores can still be done.
+    Refused(R),
+    /// A run has ended in failure, which is on record.
+    RunFailed(R),
+    /// An error outside a run, or an interruption.
+    Aborted(R),
+}
+
+impl<'f, R> Visit<'f, R> {
     pub fn new(selected: &'f Selected) -> Self {
-        Self { selected, check: None, done: Vec::new(), failed: Vec::new(), report: None }
+        Self { selected, check: None, done: Vec::new(), failed: Vec::new(), setback: None }
     }
 
     fn agenda(&self) -> Option<&Agenda> {
@@ -35,8 +43,7 @@ impl<'f> Visit<'f> {
     }
 
     pub fn due(&self, chore: Chore) -> Option<&DueChore> {
-        // A refusal has changed nothing, so it does not keep the other chores from being done.
-        let has_failed = self.report.as_ref().is_some_and(|report| report.row.outcome == Outcome::Failed);
+        let has_failed = matches!(self.setback, Some(Setback::RunFailed(_) | Setback::Aborted(_)));
         match &self.check {
             Some(MaintenanceCheck::Agenda(agenda)) if !has_failed => agenda.due.iter().find(|due| due.chore == chore),
             _ => None,
@@ -74,20 +81,5 @@ impl<'f> Visit<'f> {
         agenda.hindrances.extend(agenda.settled.drain(..).map(Hindrance::Owed));
     }
 
-    /// Describes what is done and what is left, apart from anything that has gone wrong.
-    pub fn row(&self) -> Row {
-        let check = self.check.as_ref().unwrap_or(&MaintenanceCheck::NotDeclared);
-        maintenance_row(&self.selected.cluster.name, &self.done, check)
-    }
 
-    pub fn into_report(self) -> Report {
-        let row = self.row();
-        let mut report = match self.report {
-            // What needs a person matters more than that the rest waits for another wave.
-            Some(report) if report.row.outcome != Outcome::Skipped || row.outcome != Outcome::Blocked => report,
-            _ => Report::new(row, String::new()),
-        };
-        report.row.wave = self.selected.wave.0;
-        report
-    }
 }

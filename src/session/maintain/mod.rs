@@ -1,5 +1,8 @@
 //! Observes a cluster for `maintain`, and plans one chore.
 
+pub(crate) mod round;
+pub(crate) mod visit;
+
 use time::OffsetDateTime;
 
 use crate::health::causes::Cause;
