@@ -75,6 +75,9 @@ impl Attempt {
         distributions.chain([attempt(request.certificates.clone(), &url, None, reason.to_owned())]).collect()
     }
 
+    /// Whether it tries the files of k3s or RKE2, which most hosts do not have.
+    pub fn guesses_distribution(&self) -> bool { self.http_port.is_some() }
+
     /// The entries that observe the targets, whose members are not known yet.
     pub fn seeds(&self) -> Vec<Entry> {
         let seed = |(index, target): (usize, &Target)| Entry {
@@ -207,6 +210,21 @@ impl Attempt {
         let text = format!("{}\n}}\n", out.trim_end());
         crate::spec::format(&text).unwrap_or(text)
     }
+}
+
+/// Keeps each member's advertised URL if the member responds there. It may lead to another one, as a loopback address does.
+pub(crate) fn choose_entries(choices: Vec<[Entry; 2]>, at_advertised_urls: &Inventory) -> Vec<Entry> {
+    let mut entries = Vec::new();
+    for ([advertised, suggested], view) in choices.into_iter().zip(&at_advertised_urls.members) {
+        let is_this_member = |etcd: &EtcdFacts| etcd.members.iter().any(|listed| listed.id == etcd.member_id && listed.name == view.name.as_str());
+        entries.push(if view.etcd.known().is_some_and(is_this_member) { advertised } else { suggested });
+    }
+    entries
+}
+
+pub(crate) fn newest_version(seeds: &Inventory, members: &Inventory) -> Version {
+    let running = seeds.members.iter().chain(&members.members).filter_map(|view| view.etcd.known());
+    running.map(|etcd| etcd.server_version.clone()).max().unwrap_or(Version::new(0, 0, 0))
 }
 
 /// Whether a failed import may try [`Attempt`]s. It must not hide a missing permission, or pick one of several etcds.

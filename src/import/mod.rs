@@ -13,6 +13,7 @@ mod compat;
 mod container;
 mod draft;
 pub(crate) mod external;
+pub(crate) mod fallback;
 mod listed;
 mod pin;
 mod runner;
@@ -34,6 +35,7 @@ pub(crate) use draft::next_request;
 pub(crate) use pin::with_pin;
 pub(crate) use text::write_spec;
 
+use crate::facts::inventory::FailureKind;
 use crate::facts::inventory::CertificateFacts;
 use crate::facts::inventory::Inventory;
 use crate::facts::inventory::MemberView;
@@ -92,6 +94,18 @@ pub struct ImportRequest {
     pub certificates: Vec<(&'static str, String)>,
     /// A host has refused to forward, so the spec gets `forward = false`.
     pub(crate) dials_directly: bool,
+}
+
+impl ImportRequest {
+/// Returns the request for the next observation, or `None` if this one is enough. The user has named `given` targets.
+pub(crate) fn refined(&self, inventory: &Inventory, given: usize) -> Result<Option<Self>, Obstacles> {
+let is_forwarding_refused = inventory.members.iter().any(|view| view.failure.kind == FailureKind::Tunnel);
+if is_forwarding_refused && !self.dials_directly {
+// If the controller cannot reach the members either, the next observation says so.
+return Ok(Some(Self { dials_directly: true, ..self.clone() }));
+}
+next_request(self, inventory, given)
+}
 }
 
 /// The reasons why no spec can be generated, one sentence each.

@@ -2,6 +2,8 @@
 
 use std::path::Path;
 
+use crate::import::fallback::{Direct, Fallback, Rejection};
+use crate::import::external::{choose_entries, newest_version};
 use crate::health::causes::Cause;
 use crate::drift::Baseline;
 use crate::facts::inventory::MemberView;
@@ -55,63 +57,42 @@ pub async fn import(request: &ImportRequest, inputs: &Inputs) -> Result<Imported
     adopt(request, inputs, &mut None).await
 }
 
-/// How to reach the members without their hosts.
-pub(crate) struct Direct {
-    /// TLS files on this machine, as in [`ImportRequest::certificates`].
-    pub certificates: Vec<(&'static str, String)>,
-    /// The user does not want the members adopted.
-    pub is_wanted: bool,
-    /// The user has given SSH options.
-    pub has_ssh: bool,
-}
 
 /// Like [`import`], but writes a spec with runtime "external" if the members cannot be adopted.
-pub(crate) async fn import_any(
-    request: &ImportRequest,
-    direct: &Direct,
-    inputs: &Inputs,
-) -> Result<Imported, SessionError> {
+pub(crate) async fn import_any(request: &ImportRequest, direct: &Direct, inputs: &Inputs) -> Result<Imported, SessionError> {
+    if direct.is_wanted {
+        return try_each(Fallback::new(request, direct, None, None), inputs).await;
+    }
     let mut observed = None;
-    let mut failure = None;
-    let mut reason = "the import was given only the way to their API".to_owned();
-    if !direct.is_wanted {
-        match adopt(request, inputs, &mut observed).await {
-            Err(error) if observed.as_ref().is_some_and(|it| may_fall_back(request, it)) => {
-                let (seen, hints) = obstacles(error)?;
-                reason = seen.first().map(|it| Advised::of(it).seen).unwrap_or_default();
-                failure = Some((seen, hints));
-            }
-            result => return result,
+    let adopted = adopt(request, inputs, &mut observed).await;
+    match (adopted, observed) {
+        (Err(error), Some(inventory)) if may_fall_back(request, &inventory) => {
+            let fallback = Fallback::new(request, direct, Some(rejection_in(error)?), Some(&inventory));
+            try_each(fallback, inputs).await
         }
+        (adopted, _) => adopted,
     }
-    let host = observed.as_ref().and_then(|it: &Inventory| it.members.first()?.host.known());
-    let mut attempts = Vec::from_iter(Attempt::direct(request, &direct.certificates, &reason));
-    let is_direct = !attempts.is_empty();
-    if host.is_some() || (direct.is_wanted && (direct.has_ssh || !is_direct)) {
-        // With SSH options, a URL is meant as the host sees it.
-        let at = if direct.has_ssh { 0 } else { attempts.len() };
-        attempts.splice(at..at, Attempt::on_hosts(request, host, &reason));
-    }
-    let mut errors = Vec::new();
-    for attempt in &attempts {
+}
+
+async fn try_each(fallback: Fallback, inputs: &Inputs) -> Result<Imported, SessionError> {
+    let mut rejections = Vec::new();
+    for attempt in &fallback.attempts {
         match external(attempt, inputs).await {
-            Err(error) => errors.extend(Some(obstacles(error)?).filter(|_| attempt.http_port.is_none())),
-            imported => return imported,
+            Ok(imported) => return Ok(imported),
+            Err(error) => rejections.push(rejection_in(error)?),
         }
     }
-    let own = errors.into_iter().next().filter(|_| is_direct || failure.is_none());
-    let (seen, hints): (Vec<_>, Vec<_>) = failure.into_iter().chain(own).unzip();
-    let error = SessionError::Import(ImportError(seen.concat()));
-    let hints = hints.concat();
+    let Rejection { reasons, hints } = fallback.give_up(rejections);
+    let error = SessionError::Import(ImportError(reasons));
     Err(if hints.is_empty() { error } else { SessionError::WithHints { error: Box::new(error), hints } })
 }
 
-/// Returns what stands in the way of an import, and the hints. Any other error is passed on.
-fn obstacles(error: SessionError) -> Result<(Vec<String>, Vec<String>), SessionError> {
+/// Returns what stands in the way of an import. Any other error is passed on.
+fn rejection_in(error: SessionError) -> Result<Rejection, SessionError> {
     match error {
-        SessionError::Import(error) => Ok((error.0, Vec::new())),
+        SessionError::Import(error) => Ok(Rejection { reasons: error.0, hints: Vec::new() }),
         SessionError::WithHints { error, hints } if matches!(*error, SessionError::Import(_)) => {
-            Ok((obstacles(*error)?.0, hints))
+            Ok(Rejection { hints, ..rejection_in(*error)? })
         }
         other => Err(other),
     }
@@ -125,29 +106,17 @@ async fn external(attempt: &Attempt, inputs: &Inputs) -> Result<Imported, Sessio
     };
     let seeds = observe(&attempt.seeds()).await?;
     let choices = attempt.members(&seeds)?;
-    let mut entries: Vec<Entry> = choices.iter().map(|[advertised, _]| advertised.clone()).collect();
-    let first_choices = entries.clone();
-    let advertised = observe(&entries).await?;
-    // An advertised URL may lead to another member, as a loopback address does.
-    let is_reached = |view: &MemberView| {
-        view.etcd
-            .known()
-            .is_some_and(|etcd| etcd.members.iter().any(|it| it.id == etcd.member_id && it.name == view.name.as_str()))
-    };
-    for ((entry, [_, suggested]), view) in entries.iter_mut().zip(choices).zip(&advertised.members) {
-        if !is_reached(view) {
-            *entry = suggested;
-        }
-    }
-    let is_unchanged = entries.iter().zip(&first_choices).all(|(one, other)| one.url == other.url);
+let first_choices: Vec<Entry> = choices.iter().map(|[advertised, _]| advertised.clone()).collect();
+let advertised = observe(&first_choices).await?;
+let entries = choose_entries(choices, &advertised);
+let is_unchanged = entries.iter().zip(&first_choices).all(|(one, other)| one.url == other.url);
     let members = if is_unchanged { advertised.clone() } else { observe(&entries).await? };
     let endpoint = attempt.endpoint(&seeds, &advertised, &members);
-    let running = seeds.members.iter().chain(&members.members).filter_map(|view| view.etcd.known());
-    let version = running.map(|etcd| etcd.server_version.clone()).max().unwrap_or(Version::new(0, 0, 0));
+let version = newest_version(&seeds, &members);
     let text = attempt.spec(&version, if endpoint.is_some() { &first_choices } else { &entries }, endpoint.as_ref());
     let inventory = open(scratch.path(), &text, inputs)?.observe_once(Purpose::Check, Toggle::Off).await?;
     let state = scratch.path().join("state").display().to_string();
-    let imported = plan_generated_spec((scratch.path(), inputs), &state, text, &inventory).await?;
+    let imported = plan_generated_spec(scratch.path(), inputs, &state, text, &inventory).await?;
     Ok(Imported { note: Some(attempt.reason.clone()), ..imported })
 }
 
@@ -169,19 +138,12 @@ async fn adopt(
     for _ in 0..MAX_OBSERVATIONS {
         let session = open(scratch.path(), &draft(&request, &state), inputs)?;
         let inventory = &*observed.insert(session.observe_once(Purpose::Plan, Toggle::Off).await?);
-        // If the controller cannot reach the members either, the next observation says so.
-        if !request.dials_directly
-            && inventory.members.iter().any(|view| view.failure.kind == crate::facts::inventory::FailureKind::Tunnel)
-        {
-            request.dials_directly = true;
-            continue;
-        }
-        if let Some(next) = next_request(&request, inventory, given)? {
+        if let Some(next) = request.refined(inventory, given)? {
             request = next;
             continue;
         }
         let text = write_spec(&request, inventory, &session.modules.knowledge)?;
-        let mut imported = plan_generated_spec((scratch.path(), inputs), &state, text, inventory).await?;
+        let mut imported = plan_generated_spec(scratch.path(), inputs, &state, text, inventory).await?;
         imported.problems.extend(missing_permissions(inventory));
         return Ok(imported);
     }
@@ -190,7 +152,7 @@ async fn adopt(
 
 /// Diagnoses the cluster if it is broken. Otherwise plans the generated spec, and collects any problems.
 async fn plan_generated_spec(
-    (scratch, inputs): (&Path, &Inputs),
+    scratch: &Path, inputs: &Inputs,
     state: &str,
     text: String,
     inventory: &Inventory,
@@ -216,7 +178,7 @@ async fn plan_problems(session: &Session) -> Result<Vec<String>, SessionError> {
             Ok(Vec::from_iter(has_changes.then(|| "the plan has changes".to_owned())))
         }
         Err(SessionError::Refused(refusals)) => {
-            Ok(refusals.into_iter().map(|it| format!("{}: {}. To fix it: {}", it.rule, it.seen, it.fix)).collect())
+            Ok(refusals.into_iter().map(|refusal| format!("{}: {}. To fix it: {}", refusal.rule, refusal.seen, refusal.fix)).collect())
         }
         Err(error) => Err(error),
     }

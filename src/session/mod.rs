@@ -74,7 +74,6 @@ pub use error::SessionError;
 pub(crate) use export::Exported;
 #[cfg(any(test, feature = "sim"))]
 pub(crate) use history::outcome_after;
-pub(crate) use import::Direct;
 pub use import::Imported;
 pub use import::import;
 pub(crate) use import::import_any;

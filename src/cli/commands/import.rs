@@ -31,7 +31,7 @@ use crate::import::Reach;
 use crate::import::RunBy;
 use crate::import::Target;
 use crate::session::CommandRule;
-use crate::session::Direct;
+use crate::import::fallback::Direct;
 use crate::session::import_any;
 use crate::spec::Inputs;
 use crate::spec::Severity;

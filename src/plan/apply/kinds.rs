@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use super::StageRole;
 use super::ApplyRequest;
 use super::Stage;
 use crate::diff::Aspect;
@@ -133,17 +134,17 @@ pub(super) struct Planned<'a> {
 }
 
 impl<'a> Planned<'a> {
-    fn new(kind: ChangeKind, mut plan: Plan, goes_ahead: bool, after: Option<Facts<'a>>) -> Self {
+    fn new(kind: ChangeKind, mut plan: Plan, role: StageRole, after: Option<Facts<'a>>) -> Self {
         let is_repair = match kind {
             ChangeKind::ExpiredCertificates | ChangeKind::Start => true,
-            ChangeKind::Urls => goes_ahead,
+            ChangeKind::Urls => role == StageRole::Independent,
             _ => false,
         };
         // The planner of a rollback has added its hooks.
         if !is_repair && !plan.kind.rolls_back() {
             hooks::attach(&mut plan);
         }
-        let stage = Stage { plan, goes_ahead, is_emergency_start: kind == ChangeKind::Start };
+        let stage = Stage { plan, role };
         Self { kind, stage, after, checked: None }
     }
 
@@ -181,7 +182,7 @@ impl<'a> Planner<'_, 'a> {
         let present = self.facts.inventory.without_absent(self.input.cluster);
         let input = &Input { inventory: &present, ..*self.input };
         let mut checked = None;
-        let mut postponed = None::<Vec<Refusal>>;
+        let mut postponed: Option<Vec<Refusal>> = None;
         for kind in ORDER.into_iter().filter(|kind| self.is_due(*kind, diff, input)) {
             if postponed.is_some() && kind != ChangeKind::Versions {
                 continue;
@@ -193,7 +194,7 @@ impl<'a> Planner<'_, 'a> {
                     check_untried_starts(&planned.stage.plan, input.inventory)?;
                     // A version change that has begun is finished in any case. One that only makes way for TLS is not.
                     let is_unfinished = |refusal: &Refusal| refusal.is(PlanRule::OneRelease);
-                    planned.stage.goes_ahead &= postponed.is_none_or(|refusals| refusals.iter().any(is_unfinished));
+                    if postponed.is_some_and(|refusals| !refusals.iter().any(is_unfinished)) { planned.stage.role = StageRole::Dependent; }
                     return Ok(Next::Stage(Box::new(Planned { checked, ..planned })));
                 }
                 Err(NoPlan::Refused(refusals)) if waits_for_version(kind, &refusals, diff, input) => {
@@ -214,7 +215,7 @@ impl<'a> Planner<'_, 'a> {
         let plan = stopped::plan(&Input { inventory: &present, ..*self.input }, &self.facts.replace)?;
         let mut after = self.facts.inventory.clone().into_owned();
         projection::start(&mut after, &projection::started_by(&plan));
-        let planned = Planned::new(ChangeKind::Start, plan, true, self.facts.with(after));
+        let planned = Planned::new(ChangeKind::Start, plan, StageRole::EmergencyStart, self.facts.with(after));
         (!self.request.is_partly_destroyed).then_some(planned)
     }
 
@@ -257,7 +258,7 @@ impl<'a> Planner<'_, 'a> {
             ChangeKind::Users => self.users(input),
             ChangeKind::Tools => {
                 let Projected { plan, after } = tools::decide(input, self.gathered)?;
-                Ok(Some(Planned::new(kind, plan, true, self.facts.with(after))))
+                Ok(Some(Planned::new(kind, plan, StageRole::Independent, self.facts.with(after))))
             }
             ChangeKind::Start => Ok(None),
         }
@@ -282,7 +283,7 @@ impl<'a> Planner<'_, 'a> {
             certificates::check_new_member(present, observed)?;
         }
         let after = self.facts.with(after).map(|after| Facts { replace: Vec::new(), ..after });
-        Ok(Some(Planned::new(ChangeKind::Members, plan, goes_ahead, after)))
+        Ok(Some(Planned::new(ChangeKind::Members, plan, StageRole::independent_if(goes_ahead), after)))
     }
 
     fn certificates(&self, kind: ChangeKind, input: &Input<'_>) -> Outcome<Option<Planned<'a>>> {
@@ -301,7 +302,7 @@ impl<'a> Planner<'_, 'a> {
         // New files alone leave a stopped cluster as it was observed, so the stage that starts it can follow.
         let after = self.facts.with(after).or_else(|| started.is_empty().then(|| self.facts.clone()));
         let after = after.filter(|_| kind == ChangeKind::Certificates);
-        Ok(Some(Planned::new(kind, plan, goes_ahead, after.map(|after| Facts { certificates: None, ..after }))))
+        Ok(Some(Planned::new(kind, plan, StageRole::independent_if(goes_ahead), after.map(|after| Facts { certificates: None, ..after }))))
     }
 
     fn urls(&self, input: &Input<'_>) -> Outcome<Option<Planned<'a>>> {
@@ -309,13 +310,13 @@ impl<'a> Planner<'_, 'a> {
             return Ok(None);
         };
         projection::start(&mut after, &projection::started_by(&plan));
-        Ok(Some(Planned::new(ChangeKind::Urls, plan, is_repair, self.facts.with(after))))
+        Ok(Some(Planned::new(ChangeKind::Urls, plan, StageRole::independent_if(is_repair), self.facts.with(after))))
     }
 
     fn versions(&self, input: &Input<'_>) -> Outcome<Planned<'a>> {
-        let planned = |plan, goes_ahead, after| Planned::new(ChangeKind::Versions, plan, goes_ahead, after);
+        let planned = |plan, role, after| Planned::new(ChangeKind::Versions, plan, role, after);
         if input.cluster.runtime.is_external() {
-            return Ok(planned(external::plan(input, &self.facts.replace)?, true, None));
+            return Ok(planned(external::plan(input, &self.facts.replace)?, StageRole::Independent, None));
         }
         // The options that name certificates come with those, in the stages of the move to TLS.
         let cluster = tls::as_far_as_reached(input.cluster, &Survey::from_inventory(input.inventory));
@@ -325,7 +326,7 @@ impl<'a> Planner<'_, 'a> {
                 if !refusals.iter().any(|refusal| refusal.is(PlanRule::ReleaseAvailable)) =>
             {
                 let rollback = self.rollback_to_declared(input)?.ok_or_else(|| self.with_destroy_hint(refusals))?;
-                return Ok(planned(rollback.about(StageSubject::Version), true, None));
+                return Ok(planned(rollback.about(StageSubject::Version), StageRole::Independent, None));
             }
             Err(no_plan) => return Err(no_plan),
         };
@@ -339,10 +340,10 @@ impl<'a> Planner<'_, 'a> {
                 replace: Vec::new(),
                 is_new_cluster: true,
             };
-            return Ok(planned(plan, false, Some(after)));
+            return Ok(planned(plan, StageRole::Dependent, Some(after)));
         }
         let after = self.facts.with(after).filter(|_| !plan.kind.rolls_back());
-        Ok(planned(plan, true, after))
+        Ok(planned(plan, StageRole::Independent, after))
     }
 
     /// Plans a rollback, if the members are split between the declared version and another and no data would be lost.
@@ -374,7 +375,7 @@ impl<'a> Planner<'_, 'a> {
         let Some(Projected { plan, after: users }) = auth::decide(input, self.gathered)? else { return Ok(None) };
         let inventory = Inventory { auth: Some(inventory::Observed::Known(users)), ..input.inventory.clone() };
         let after = Facts { inventory: Cow::Owned(inventory), replace: Vec::new(), ..*self.facts };
-        Ok(Some(Planned::new(ChangeKind::Users, plan, true, Some(after))))
+        Ok(Some(Planned::new(ChangeKind::Users, plan, StageRole::Independent, Some(after))))
     }
 }
 

@@ -137,7 +137,7 @@ pub(super) fn conflict<'d>(cycle: impl Iterator<Item = &'d Diff>) -> Vec<Refusal
         let text = format!("{} (for the {})", difference.problem.expected, noun(difference.aspect));
         // Every member has much the same ones.
         let is_repeated = wanted.len() >= 4 || wanted.contains(&text);
-        wanted.extend((!is_repeated).then_some(text));
+        if !is_repeated { wanted.push(text); }
     }
     let mut findings = Findings::default();
     findings.rule(PlanRule::StagesConverge).refuse(Finding {

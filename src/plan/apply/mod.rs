@@ -78,10 +78,10 @@ pub(super) fn plan_and_project(
         replace: replace.clone(),
         is_new_cluster: false,
     };
-    let Course { plans, remaining, end } = plan_stages(input, request, gathered, observed)?;
-    let is_started_first = plans.iter().all(|stage| stage.is_emergency_start);
+    let Course { stages, remaining, end } = plan_stages(input, request, gathered, observed)?;
+    let is_started_first = only_start_members(&stages);
     let mut plan =
-        stages::join(plans.into_iter().map(|stage| stage.plan).collect()).ok_or(NoPlan::Refused(Vec::new()))?;
+        stages::join(stages.into_iter().map(|stage| stage.plan).collect()).ok_or(NoPlan::Refused(Vec::new()))?;
     plan.precedes_refusal = is_started_first && !matches!(end, End::Complete);
     if plan.subject() != StageSubject::Members
         && (plan.precedes_refusal || plan.stages.contains(&StageSubject::Members))
@@ -104,7 +104,7 @@ pub(super) fn plan_and_project(
 
 /// The stages of a plan, and why there are no more.
 struct Course {
-    plans: Vec<Stage>,
+    stages: Vec<Stage>,
     remaining: Diff,
     end: End,
 }
@@ -119,10 +119,42 @@ struct Backlog {
 
 struct Stage {
     plan: Plan,
-    /// It is a repair or cannot wait, so it runs even if a later stage is refused.
-    goes_ahead: bool,
+    role: StageRole,
+}
+
+/// What becomes of a stage if a later one is refused.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum StageRole {
+    /// It is refused with the later one.
+    Dependent,
+    /// It runs anyway, as a repair does.
+    Independent,
     /// It only starts members, in place of a stage that was refused.
-    is_emergency_start: bool,
+    EmergencyStart,
+}
+
+impl StageRole {
+    fn independent_if(condition: bool) -> Self {
+        if condition { Self::Independent } else { Self::Dependent }
+    }
+}
+
+impl Stage {
+    /// For an empty plan, which contributes only its checks and warnings.
+    fn of_checks(plan: Plan) -> Self {
+        Self { plan, role: StageRole::Independent }
+    }
+}
+
+fn only_start_members(stages: &[Stage]) -> bool {
+    stages.iter().all(|stage| stage.role == StageRole::EmergencyStart)
+}
+
+impl Course {
+    /// What `-until` leaves is no difference to warn of.
+    fn stopped(stages: Vec<Stage>) -> Self {
+        Self { stages, remaining: Diff::default(), end: End::Stopped }
+    }
 }
 
 enum End {
@@ -143,45 +175,53 @@ fn plan_stages(
     observed: Facts<'_>,
 ) -> Outcome<Course> {
     let mut facts = observed;
-    let mut plans: Vec<Stage> = Vec::new();
+    let mut stages: Vec<Stage> = Vec::new();
     let mut earlier: Vec<Backlog> = Vec::new();
     for _ in 0..MAX_STAGES {
         let diff = facts.diff(input);
         let backlog = Backlog { diff: diff.clone(), replacements: facts.replace.len() };
-        if let Some(first) = earlier.iter().position(|before| *before == backlog) {
-            return Err(leftovers::conflict(earlier[first..].iter().map(|backlog| &backlog.diff)).into());
-        }
-        earlier.push(backlog);
-        let is_unchecked = plans.iter().all(|stage| stage.is_emergency_start) || facts.has_member_down(input);
+check_progress(&earlier, &backlog)?;
+earlier.push(backlog);
+
+        let is_unchecked = only_start_members(&stages) || facts.has_member_down(input);
         let planner = Planner { input, request, gathered, facts: &facts, is_unchecked };
         let planned = match planner.next(&diff) {
             Ok(Next::Stage(planned)) => *planned,
             Ok(Next::Nothing(checked)) => {
-                plans.extend(checked.map(|plan| Stage { plan: *plan, goes_ahead: true, is_emergency_start: false }));
-                return Ok(Course { plans, remaining: diff, end: End::Complete });
+                stages.extend(checked.map(|plan| Stage::of_checks(*plan)));
+                return Ok(Course { stages, remaining: diff, end: End::Complete });
             }
-            Err(NoPlan::Refused(refusals)) => match planner.start_stopped().filter(|_| plans.is_empty()) {
-                Some(start) => start,
-                None => return cut_short(plans, &earlier, refusals, planner.are_members_as_declared(&diff)),
-            },
+            // Starting the stopped members may remove the reason for the refusal.
+Err(NoPlan::Refused(_)) if stages.is_empty() && let Some(start) = planner.start_stopped() => start,
+Err(NoPlan::Refused(refusals)) => { return cut_short(stages, &earlier, refusals, planner.are_members_as_declared(&diff)); }
             Err(needs) => return Err(needs),
         };
-        if !plans.is_empty() && leaves_minor(&planned, input.until) {
-            return Ok(Course { plans, remaining: Diff::default(), end: End::Stopped });
+        if !stages.is_empty() && leaves_minor(&planned, input.until) {
+            return Ok(Course::stopped(stages));
         }
-        let is_stopped = input.until.is_some()
-            && planned.stage.plan.subject() == StageSubject::Version
-            && *planned.stage.plan.goal() != input.cluster.version;
+        let is_last = stops_short(&planned.stage.plan, input);
         let remaining = diff.without(|aspect, member| planned.removes(aspect, member));
-        plans.extend(planned.checked.map(|plan| Stage { plan, goes_ahead: true, is_emergency_start: false }));
-        plans.push(planned.stage);
-        match planned.after {
-            _ if is_stopped => return Ok(Course { plans, remaining: Diff::default(), end: End::Stopped }),
+        stages.extend(planned.checked.map(Stage::of_checks));
+        stages.push(planned.stage);
+        if is_last { return Ok(Course::stopped(stages)); }
+match planned.after {
             Some(after) => facts = after,
-            None => return Ok(Course { plans, remaining, end: End::Unforeseeable }),
+            None => return Ok(Course { stages, remaining, end: End::Unforeseeable }),
         }
     }
     Err(leftovers::conflict(earlier.last().map(|backlog| &backlog.diff).into_iter()).into())
+}
+
+/// Refuses if the stages have come back to where they once were.
+fn check_progress(earlier: &[Backlog], current: &Backlog) -> Result<(), Vec<Refusal>> {
+let Some(first) = earlier.iter().position(|before| before == current) else { return Ok(()) };
+let cycle = earlier[first..].iter().map(|backlog| &backlog.diff);
+Err(leftovers::conflict(cycle))
+}
+
+/// Whether `-until` has ended a change of version before the declared one.
+fn stops_short(plan: &Plan, input: &Input<'_>) -> bool {
+input.until.is_some() && plan.subject() == StageSubject::Version && *plan.goal() != input.cluster.version
 }
 
 /// Whether the stage is part of a change of version away from `until`, where the cluster already is.
@@ -194,17 +234,17 @@ fn leaves_minor(planned: &Planned<'_>, until: Option<Minor>) -> bool {
 /// A refused stage refuses the whole plan, except for the stages at its start that go ahead anyway. No stage waits for the users
 /// or the tools.
 fn cut_short(
-    mut plans: Vec<Stage>,
+    mut stages: Vec<Stage>,
     backlogs: &[Backlog],
     refusals: Vec<Refusal>,
     are_members_as_declared: bool,
 ) -> Outcome<Course> {
-    let creates = plans.iter().any(|stage| stage.plan.kind.creates_cluster());
+    let creates = stages.iter().any(|stage| stage.plan.kind.creates_cluster());
     if !are_members_as_declared || creates {
-        plans.truncate(plans.iter().take_while(|stage| stage.goes_ahead).count());
+        stages.truncate(stages.iter().take_while(|stage| stage.role != StageRole::Dependent).count());
     }
-    let remaining = backlogs.get(plans.len()).map(|backlog| backlog.diff.clone()).unwrap_or_default();
-    if plans.is_empty() { Err(refusals.into()) } else { Ok(Course { plans, remaining, end: End::Refused(refusals) }) }
+    let remaining = backlogs.get(stages.len()).map(|backlog| backlog.diff.clone()).unwrap_or_default();
+    if stages.is_empty() { Err(refusals.into()) } else { Ok(Course { stages, remaining, end: End::Refused(refusals) }) }
 }
 
 /// Each stage of a small cluster warns of its own downtime.
