@@ -1,12 +1,11 @@
 //! Replaces a file atomically: a reader sees the old content or the new one, never a part.
 
-use std::fs::File;
-use std::fs::Permissions;
-use std::io::Write as _;
-use std::io::{self};
+use std::fs::{File, Permissions};
+use std::io::{
+    Write as _, {self},
+};
 use std::os::unix::fs::PermissionsExt as _;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 /// The file's mode, and whether it must survive a power loss.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,9 +1,8 @@
 //! Selects the crypto provider for TLS, which the HTTP client and the etcd client both use, and reads age keys.
 
-use rustls::CertificateError;
-use rustls::DigitallySignedStruct;
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::crypto::WebPkiSupportedAlgorithms;
+use rustls::{CertificateError, DigitallySignedStruct};
 use rustls_pki_types::SubjectPublicKeyInfoDer;
 
 /// Installs the provider for the whole process. Only the first call has an effect.

@@ -1,23 +1,19 @@
 //! The cache of verified releases. Each release has one directory, which is completed first and then renamed into
 //! place.
 
-use std::fs::File;
-use std::fs::OpenOptions;
-use std::io::Read;
-use std::io::{self};
-use std::os::unix::fs::DirBuilderExt as _;
-use std::os::unix::fs::OpenOptionsExt as _;
-use std::path::Path;
-use std::path::PathBuf;
+use std::fs::{File, OpenOptions};
+use std::io::{
+    Read, {self},
+};
+use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
-use super::Platform;
-use super::Release;
 use super::digests::DIGESTS;
+use super::{Platform, Release};
 use crate::units::Version;
 
 /// The format version of `release.json`. A release that is recorded in another format is fetched again.

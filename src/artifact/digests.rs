@@ -2,26 +2,21 @@
 //! size and timestamps. Only the kernel can set the ctime.
 
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::fs::Metadata;
-use std::io::Read as _;
-use std::io::{self};
+use std::fs::{File, Metadata};
+use std::io::{
+    Read as _, {self},
+};
 use std::os::unix::fs::MetadataExt as _;
-use std::path::Path;
-use std::path::PathBuf;
-use std::sync::Mutex;
-use std::sync::MutexGuard;
-use std::sync::PoisonError;
-use std::time::Duration;
-use std::time::SystemTime;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, SystemTime};
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use crate::atomic_file::WriteMode;
-use crate::atomic_file::{self};
-use crate::units::Hasher;
-use crate::units::Sha256;
+use crate::atomic_file::{
+    WriteMode, {self},
+};
+use crate::units::{Hasher, Sha256};
 
 /// Device, inode, size, mtime and ctime. Each time is given as seconds and nanoseconds.
 type Fingerprint = (u64, u64, u64, i64, i64, i64, i64);

@@ -4,8 +4,7 @@ use std::fmt;
 use std::path::PathBuf;
 
 use super::Platform;
-use crate::units::Hinted;
-use crate::units::Version;
+use crate::units::{Hinted, Version};
 
 #[derive(Debug, thiserror::Error)]
 pub enum ArtifactError {

@@ -4,17 +4,12 @@ use std::io;
 use std::time::Duration;
 
 use futures_util::StreamExt;
-use reqwest::Client;
-use reqwest::Response;
-use reqwest::StatusCode;
-use reqwest::Url;
+use reqwest::{Client, Response, StatusCode, Url};
 use tokio::fs::File;
 use tokio::io::AsyncWriteExt;
 
 use super::Fetched;
-use crate::units::Bytes;
-use crate::units::Hasher;
-use crate::units::Sha256;
+use crate::units::{Bytes, Hasher, Sha256};
 
 /// A download fails if no data arrives for this long.
 pub const FETCH_STALL: Duration = Duration::from_secs(30);

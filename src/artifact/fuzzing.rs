@@ -2,21 +2,15 @@
 
 use std::path::Path;
 
-use super::Platform;
-use super::cache;
-use super::platform::HEADER;
-use super::platform::check_program;
-use super::unpack::Limits;
-use super::unpack::UnpackError;
-use super::unpack::{self};
+use super::platform::{HEADER, check_program};
+use super::unpack::{
+    Limits, UnpackError, {self},
+};
 use super::wanted::find_in_sums;
-use crate::fuzzing::assert_displayable;
-use crate::fuzzing::assert_no_control_chars;
-use crate::fuzzing::scratch;
-use crate::units::Bytes;
-use crate::units::Version;
-use crate::view::Style;
-use crate::view::error_text;
+use super::{Platform, cache};
+use crate::fuzzing::{assert_displayable, assert_no_control_chars, scratch};
+use crate::units::{Bytes, Version};
+use crate::view::{Style, error_text};
 
 const VERSION: Version = Version::new(3, 5, 33);
 const TOP: &str = "etcd-v3.5.33-linux-amd64";

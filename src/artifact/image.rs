@@ -2,15 +2,11 @@
 
 use std::path::Path;
 
-use super::Checked;
-use super::Platform;
-use super::Release;
-use super::cache;
-use super::unpack::Limits;
-use super::unpack::UnpackError;
-use super::unpack::{self};
-use crate::units::Sha256;
-use crate::units::Version;
+use super::unpack::{
+    Limits, UnpackError, {self},
+};
+use super::{Checked, Platform, Release, cache};
+use crate::units::{Sha256, Version};
 
 /// An image of one release.
 #[derive(Clone)]

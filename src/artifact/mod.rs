@@ -20,26 +20,21 @@ mod unpack;
 mod wanted;
 
 use std::collections::BTreeMap;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-pub use error::ArtifactError;
-pub use error::Attempt;
+pub use error::{ArtifactError, Attempt};
 pub use fetch::FETCH_STALL;
 pub(crate) use image::Image;
 pub use platform::Platform;
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use self::digests::DIGESTS;
 use self::fetch::DownloadLimits;
 use self::search::Search;
 use self::unpack::Limits;
 use crate::spec::model::ReleaseSource;
-use crate::units::Bytes;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::units::{Bytes, Sha256, Version};
 
 /// A verified release on this machine.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,35 +2,20 @@
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::DirBuilderExt as _;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use super::ArtifactError;
-use super::Attempt;
-use super::Binary;
-use super::Checked;
-use super::Fetched;
-use super::Platform;
-use super::Release;
-use super::cache;
 use super::digests::DIGESTS;
-use super::fetch::DownloadError;
-use super::fetch::DownloadLimits;
-use super::fetch::{self};
-use super::unpack::Limits;
-use super::unpack::UnpackError;
-use super::unpack::{self};
-use super::wanted::Location;
-use super::wanted::ResolvedSource;
-use super::wanted::Sums;
-use super::wanted::find_in_sums;
-use super::wanted::redact_url;
-use super::wanted::top_dir;
+use super::fetch::{
+    DownloadError, DownloadLimits, {self},
+};
+use super::unpack::{
+    Limits, UnpackError, {self},
+};
+use super::wanted::{Location, ResolvedSource, Sums, find_in_sums, redact_url, top_dir};
+use super::{ArtifactError, Attempt, Binary, Checked, Fetched, Platform, Release, cache};
 use crate::spec::model::ReleaseSource;
-use crate::units::Bytes;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::units::{Bytes, Sha256, Version};
 
 pub(super) struct Search<'a> {
     pub version: &'a Version,
@@ -43,7 +28,7 @@ pub(super) struct Search<'a> {
 }
 
 /// The result of trying one source.
-enum Outcome {
+enum SearchOutcome {
     Found(Release),
     Missing(String),
 }
@@ -67,8 +52,8 @@ impl Search<'_> {
         for wanted in all {
             let (source, reason) = match wanted {
                 Ok(wanted) => match self.obtain(&wanted, progress).await? {
-                    Outcome::Found(release) => return Ok(release),
-                    Outcome::Missing(reason) => (wanted.name, reason),
+                    SearchOutcome::Found(release) => return Ok(release),
+                    SearchOutcome::Missing(reason) => (wanted.name, reason),
                 },
                 Err(invalid) => invalid,
             };
@@ -134,7 +119,7 @@ impl Search<'_> {
         &self,
         wanted: &ResolvedSource,
         progress: &(dyn Fn(Fetched) + Send + Sync),
-    ) -> Result<Outcome, ArtifactError> {
+    ) -> Result<SearchOutcome, ArtifactError> {
         let cache = self.cache.to_owned();
         let staging_dir = self.blocking(move || cache::create_staging_dir(&cache)).await?;
         let archive = staging_dir.path().join("archive.part");
@@ -157,10 +142,10 @@ impl Search<'_> {
         };
         let digest = match fetched {
             Ok(digest) => digest,
-            Err(reason) => return Ok(Outcome::Missing(reason)),
+            Err(reason) => return Ok(SearchOutcome::Missing(reason)),
         };
         let checked = match self.expected(wanted).await? {
-            Err(reason) => return Ok(Outcome::Missing(reason)),
+            Err(reason) => return Ok(SearchOutcome::Missing(reason)),
             Ok(None) => Checked::FirstUse,
             Ok(Some((expected, checked))) if expected == digest => {
                 tracing::debug!(source = wanted.name, %digest, "the digest matches");
@@ -178,7 +163,7 @@ impl Search<'_> {
             unpack::unpack(archive, &top, &platform, &dir, limits)
         });
         let binaries = self.check_unpacked(wanted, unpacking.await)?;
-        self.install(wanted, staging_dir, binaries, Some(digest), checked).await.map(Outcome::Found)
+        self.install(wanted, staging_dir, binaries, Some(digest), checked).await.map(SearchOutcome::Found)
     }
 
     async fn import_directory(
@@ -186,7 +171,7 @@ impl Search<'_> {
         wanted: &ResolvedSource,
         path: &Path,
         staging_dir: tempfile::TempDir,
-    ) -> Result<Outcome, ArtifactError> {
+    ) -> Result<SearchOutcome, ArtifactError> {
         if wanted.pin.is_some() || wanted.sums != Sums::None {
             return Err(ArtifactError::Refused {
                 source_name: wanted.name.clone(),
@@ -203,7 +188,7 @@ impl Search<'_> {
             unpack::copy_from_dir(&path, &platform, &dir, limits)
         });
         let binaries = self.check_unpacked(wanted, copying.await)?;
-        self.install(wanted, staging_dir, binaries, None, Checked::FirstUse).await.map(Outcome::Found)
+        self.install(wanted, staging_dir, binaries, None, Checked::FirstUse).await.map(SearchOutcome::Found)
     }
 
     async fn install(

@@ -2,23 +2,18 @@
 
 use std::collections::BTreeMap;
 use std::fs::File;
-use std::io::Read;
-use std::io::Write;
-use std::io::{self};
+use std::io::{
+    Read, Write, {self},
+};
 use std::os::unix::fs::OpenOptionsExt;
-use std::path::Component;
-use std::path::Path;
+use std::path::{Component, Path};
 
 use flate2::read::GzDecoder;
-use tar::Archive;
-use tar::EntryType;
+use tar::{Archive, EntryType};
 
-use super::Binary;
-use super::Platform;
-use super::platform::HEADER;
-use super::platform::check_program;
-use crate::units::Bytes;
-use crate::units::Hasher;
+use super::platform::{HEADER, check_program};
+use super::{Binary, Platform};
+use crate::units::{Bytes, Hasher};
 
 /// The programs of a release, and whether every release has them (`etcdutl` was added in 3.5).
 pub(super) const PROGRAMS: [(&str, Presence); 3] =

@@ -5,10 +5,8 @@ use std::path::PathBuf;
 use reqwest::Url;
 
 use super::Platform;
-use crate::spec::model::ReleaseSource;
-use crate::spec::model::UrlSource;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::spec::model::{ReleaseSource, UrlSource};
+use crate::units::{Sha256, Version};
 
 /// A source, resolved for one release.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -2,22 +2,15 @@
 //! else is accepted: no links, no other names, and nothing beyond the size limits.
 
 use std::fs::File;
-use std::io::BufReader;
-use std::io::BufWriter;
-use std::io::Read;
-use std::io::Write;
-use std::os::unix::fs::DirBuilderExt;
-use std::os::unix::fs::OpenOptionsExt;
-use std::path::Component;
-use std::path::Path;
-use std::path::PathBuf;
+use std::io::{BufReader, BufWriter, Read, Write};
+use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
+use std::path::{Component, Path, PathBuf};
 
 use flate2::read::GzDecoder;
 
 use crate::backup::BackupError;
-use crate::units::Bytes;
-use crate::units::RaftIndex;
 use crate::etcd::quote_untrusted;
+use crate::units::{Bytes, RaftIndex};
 
 /// The maximum size of a v2 backup, packed and unpacked.
 pub(super) const PACKED_LIMIT: Bytes = Bytes::mebi(4 * 1024);
@@ -215,8 +208,7 @@ mod tests {
     use flate2::Compression;
     use flate2::write::GzEncoder;
     use proptest::prelude::*;
-    use tar::EntryType;
-    use tar::Header;
+    use tar::{EntryType, Header};
 
     use super::*;
 

@@ -12,49 +12,28 @@
 //! - Peer URLs are changed while the members are still connected, the leader's last. Each member must report all new
 //!   URLs before it is stopped.
 
-use std::net::Ipv4Addr;
-use std::net::SocketAddr;
-use std::net::TcpListener;
-use std::path::Path;
-use std::path::PathBuf;
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use tokio::io::AsyncWriteExt as _;
-use tokio::process::Child;
-use tokio::process::Command;
+use tokio::process::{Child, Command};
 use tokio::time::Instant;
 
-use super::Tools;
-use super::examine::Examined;
-use super::examine::unpack;
+use super::examine::{Examined, unpack};
 use super::open::Opened;
-use super::pack::Packed;
-use super::pack::pack;
-use super::test_restore::TOOL_TIMEOUT;
-use super::test_restore::WRAPPER_HEAD;
-use super::test_restore::WRAPPER_SCRIPT;
-use super::test_restore::block_outgoing_connections;
-use super::test_restore::clean_command;
-use super::test_restore::deadline_for;
-use super::test_restore::dialer_to;
-use super::test_restore::enable_v2;
-use super::test_restore::path_text;
-use super::test_restore::run_v2;
-use super::test_restore::tail;
-use super::v2_compare;
+use super::pack::{Packed, pack};
+use super::test_restore::{
+    TOOL_TIMEOUT, WRAPPER_HEAD, WRAPPER_SCRIPT, block_outgoing_connections, clean_command, deadline_for, dialer_to,
+    enable_v2, path_text, run_v2, tail,
+};
+use super::{Tools, v2_compare};
 use crate::backup::BackupError;
 use crate::backup::test_restore::Release;
-use crate::etcd::Client;
-use crate::etcd::EtcdError;
-use crate::units::MemberId;
-use crate::units::MemberName;
-use crate::units::Revision;
-use crate::etcd::Consistency;
-use crate::etcd::Endpoint;
-use crate::etcd::ListedMember;
+use crate::etcd::{Client, Consistency, Endpoint, EtcdError, ListedMember};
+use crate::units::{MemberId, MemberName, Revision};
 
 /// How many times the assembly is attempted if another process takes one of its ports.
 const PORT_ATTEMPTS: u32 = 3;

@@ -8,22 +8,12 @@ use std::time::Duration;
 
 use time::OffsetDateTime;
 
-use super::BackupError;
-use super::damage::Stamp;
-use super::damage::{self};
-use super::directory;
-use super::manifest::Broken;
-use super::manifest::CHECKSUM_FILE;
-use super::manifest::FILE;
-use super::manifest::Listing;
-use super::manifest::MAX_MANIFEST_SIZE;
-use super::manifest::Manifest;
-use super::manifest::StoredBackup;
-use super::unfinished;
-use crate::s3::Bucket;
-use crate::s3::Listed;
-use crate::s3::Object;
-use crate::s3::S3Error;
+use super::damage::{
+    Stamp, {self},
+};
+use super::manifest::{Broken, CHECKSUM_FILE, FILE, Listing, MAX_MANIFEST_SIZE, Manifest, StoredBackup};
+use super::{BackupError, directory, unfinished};
+use crate::s3::{Bucket, Listed, Object, S3Error};
 
 const INCOMPLETE: &str = "incomplete";
 /// A younger upload may still be in progress, in a run with another state.

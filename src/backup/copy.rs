@@ -1,30 +1,22 @@
 //! Copies a backup's files between directories and buckets, verifying, encrypting and decrypting them on the way. Memory
 //! does not depend on their size. Everything here blocks, and is run by [`in_background`].
 
-use std::io::Read;
-use std::io::Write;
-use std::io::{self};
+use std::io::{
+    Read, Write, {self},
+};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
-use std::sync::atomic::AtomicU64;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use super::directory::PRIVATE_FILE;
 use super::identities::Identities;
-use super::manifest::EncryptedFile;
-use super::manifest::Encryption;
-use super::manifest::Part;
+use super::manifest::{EncryptedFile, Encryption, Part};
 use crate::backup::BackupError;
 use crate::backup::manifest::Manifest;
-use crate::units::Bytes;
-use crate::units::Sha256;
-use crate::s3::Bucket;
-use crate::s3::S3Error;
-use crate::s3::Upload;
-use crate::units::Hasher;
+use crate::s3::{Bucket, S3Error, Upload};
+use crate::units::{Bytes, Hasher, Sha256};
 
 const CHUNK: usize = 256 * 1024;
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(250);

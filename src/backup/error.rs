@@ -5,11 +5,7 @@ use std::path::PathBuf;
 use crate::etcd::EtcdError;
 use crate::etcd::snapshot::SnapshotFileError;
 use crate::host::HostError;
-use crate::units::ClusterId;
-use crate::units::Hinted;
-use crate::units::MemberName;
-use crate::units::Revision;
-use crate::units::Version;
+use crate::units::{ClusterId, Hinted, MemberName, Revision, Version};
 
 #[derive(Debug, thiserror::Error)]
 pub enum BackupError {

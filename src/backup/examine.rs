@@ -4,24 +4,12 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use super::BackupError;
-use super::Manifest;
-use super::Tools;
-use super::archive;
 use super::network::Network;
 use super::open::Opened;
-use super::test_restore::Release;
-use super::test_restore::Start;
-use super::test_restore::TestRestore;
-use super::v3;
-use crate::etcd::Consistency;
-use crate::etcd::EtcdError;
-use crate::etcd::HashKv;
-use crate::etcd::KeyDigest;
-use crate::etcd::V2Tree;
-use crate::units::Bytes;
-use crate::units::Minor;
-use crate::units::Revision;
+use super::test_restore::{Release, Start, TestRestore};
+use super::{BackupError, Manifest, Tools, archive, v3};
+use crate::etcd::{Consistency, EtcdError, HashKv, KeyDigest, V2Tree};
+use crate::units::{Bytes, Minor, Revision};
 
 /// What every restored member must contain.
 #[derive(Debug, Clone, PartialEq, Eq)]

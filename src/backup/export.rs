@@ -3,8 +3,7 @@
 use std::fs::File;
 use std::path::Path;
 
-use super::BackupError;
-use super::BackupFile;
+use super::{BackupError, BackupFile};
 use crate::etcd::snapshot;
 
 /// The file appears whole or not at all, is private, and never replaces another.

@@ -3,21 +3,17 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::BackupError;
-use super::archive::Contents;
-use super::archive::{self};
-use super::decide_pruning;
-use super::list;
-use super::manifest::Manifest;
-use super::manifest::{self};
-use super::v2_compare::Compared;
-use super::v2_compare::compare;
+use super::archive::{
+    Contents, {self},
+};
+use super::manifest::{
+    Manifest, {self},
+};
+use super::v2_compare::{Compared, compare};
+use super::{BackupError, decide_pruning, list};
 use crate::etcd::V2Tree;
-use crate::fuzzing::assert_displayable;
-use crate::fuzzing::assert_no_control_chars;
-use crate::fuzzing::scratch;
-use crate::view::Style;
-use crate::view::error_text;
+use crate::fuzzing::{assert_displayable, assert_no_control_chars, scratch};
+use crate::view::{Style, error_text};
 
 fn assert_error_displayable(error: &BackupError) {
     assert_displayable(&error_text(&error.to_string(), &[], Style::plain(80)));

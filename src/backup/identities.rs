@@ -1,9 +1,7 @@
 //! The private age keys that decrypt backups. They come from the user at each command, and are never stored.
 
-use std::io::BufReader;
-use std::io::Read;
-use std::path::Path;
-use std::path::PathBuf;
+use std::io::{BufReader, Read};
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::BackupError;

@@ -1,38 +1,25 @@
 //! A backup's manifest, and listing, pruning and verifying the backups in a directory.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read as _;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
-use tokio::io::AsyncReadExt;
-use tokio::io::AsyncWriteExt;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use super::BackupError;
-use super::damage::Stamp;
-use super::damage::{self};
-use super::directory;
-use crate::etcd::KeyDigest;
-use crate::etcd::snapshot;
+use super::damage::{
+    Stamp, {self},
+};
+use super::{BackupError, directory};
+use crate::etcd::{KeyDigest, snapshot};
 use crate::facts::identity::IdentityRecord;
 use crate::spec::model::Verify;
-use crate::units::Bytes;
-use crate::units::ClusterId;
-use crate::units::ClusterName;
-use crate::units::Hasher;
-use crate::units::MemberId;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::units::RaftIndex;
-use crate::units::Revision;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::units::{
+    Bytes, ClusterId, ClusterName, Hasher, MemberId, MemberName, Minor, RaftIndex, Revision, Sha256, Version,
+};
 
 pub(super) const FILE: &str = "manifest.json";
 /// The manifest's checksum file, in the format of `sha256sum`. Older backups have none.

@@ -59,66 +59,35 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-pub use assemble::Assembled;
-pub use assemble::Assembly;
-pub use assemble::assemble;
+pub use assemble::{Assembled, Assembly, assemble};
 pub use compat::*;
-pub use directory::orphans;
-pub use directory::remove_orphan;
+pub use directory::{orphans, remove_orphan};
 pub use error::BackupError;
-pub use examine::Examined;
-pub use examine::ExaminedV3;
-pub use examine::examine;
+pub use examine::{Examined, ExaminedV3, examine};
 pub(crate) use export::export;
 pub(crate) use identities::Identities;
-pub use manifest::Broken;
-pub use manifest::Check;
-pub use manifest::EncryptedFile;
-pub use manifest::Encryption;
-pub use manifest::Listing;
-pub use manifest::Manifest;
-pub use manifest::Pruning;
-pub use manifest::StoredBackup;
-pub use manifest::V2Content;
-pub use manifest::V3Content;
-pub use manifest::decide_pruning;
-pub use manifest::find;
-pub use manifest::has_manifest;
-pub use manifest::list;
-pub use manifest::prune;
-pub use manifest::verify_stored;
-pub use open::BackupFile;
-pub use open::Opened;
-pub use open::open;
+pub use manifest::{
+    Broken, Check, EncryptedFile, Encryption, Listing, Manifest, Pruning, StoredBackup, V2Content, V3Content,
+    decide_pruning, find, has_manifest, list, prune, verify_stored,
+};
 pub(crate) use open::open_path;
+pub use open::{BackupFile, Opened, open};
 pub use pack::Packed;
 pub use relay::relay_if_asked;
 pub use removed::removed_members;
-pub(crate) use rename::Owner;
-pub(crate) use rename::rename;
-pub(crate) use repository::PlainCopy;
-pub(crate) use repository::Repository;
+pub(crate) use rename::{Owner, rename};
+pub(crate) use repository::{PlainCopy, Repository};
 pub(crate) use scope::BackupScope;
-pub(crate) use shrink::Shrunk;
-pub(crate) use shrink::fit_quota;
-pub use take::Taken;
-pub use take::take;
+pub(crate) use shrink::{Shrunk, fit_quota};
+pub use take::{Taken, take};
 use time::OffsetDateTime;
-pub use unfinished::begin_restore;
-pub use unfinished::end_restore;
-pub use unfinished::unfinished_restore;
+pub use unfinished::{begin_restore, end_restore, unfinished_restore};
 pub(crate) use v3_compare::LiveMember;
 
-use crate::etcd::Client;
-use crate::etcd::Login;
+use crate::etcd::{Client, Login};
 use crate::host::Host;
 use crate::spec::model::Verify;
-use crate::units::Bytes;
-use crate::units::ClusterId;
-use crate::units::ClusterName;
-use crate::units::MemberName;
-use crate::units::Revision;
-use crate::units::Version;
+use crate::units::{Bytes, ClusterId, ClusterName, MemberName, Revision, Version};
 
 /// A request to take one backup.
 pub struct Request<'a> {

@@ -6,8 +6,7 @@ use std::time::Duration;
 
 use tokio::process::Command;
 
-use super::TrialListens;
-use super::relay;
+use super::{TrialListens, relay};
 use crate::etcd::quote_untrusted;
 
 /// The timeout of the command that tests whether a network namespace can be created.

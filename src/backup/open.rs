@@ -1,20 +1,12 @@
 //! Opens a backup for a restore: a stored backup, by its ID or directory, or a plain snapshot file.
 
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use super::BackupError;
-use super::PlainCopy;
-use super::manifest::Listing;
-use super::manifest::Manifest;
-use super::manifest::SNAPSHOT;
-use super::manifest::StoredBackup;
-use super::manifest::V2_ARCHIVE;
-use super::manifest::{self};
-use super::snapshot_file;
-use super::verify_stored;
-use crate::units::Bytes;
-use crate::units::Sha256;
+use super::manifest::{
+    Listing, Manifest, SNAPSHOT, StoredBackup, V2_ARCHIVE, {self},
+};
+use super::{BackupError, PlainCopy, snapshot_file, verify_stored};
+use crate::units::{Bytes, Sha256};
 
 /// A backup whose files match its manifest.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -2,19 +2,15 @@
 
 use std::io::Write as _;
 use std::os::unix::fs::OpenOptionsExt as _;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use super::BackupError;
-use super::archive;
 use super::manifest::file_digest;
-use crate::units::Bytes;
-use crate::units::Sha256;
+use super::{BackupError, archive};
+use crate::units::{Bytes, Sha256};
 
 /// A tar.gz of `member/`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,14 +2,13 @@
 //! crash must send these same ones, because members from different assemblies do not know each other.
 
 use std::os::unix::fs::DirBuilderExt as _;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use super::BackupError;
 use super::assemble::Assembled;
-use super::directory;
-use crate::atomic_file::WriteMode;
-use crate::atomic_file::{self};
+use super::{BackupError, directory};
+use crate::atomic_file::{
+    WriteMode, {self},
+};
 
 const FILE: &str = "set.json";
 /// The maximum size of the set's index file.
@@ -69,8 +68,7 @@ fn run_dir(dir: &Path, run: &str) -> Result<PathBuf, BackupError> {
 mod tests {
     use super::*;
     use crate::backup::Packed;
-    use crate::units::Bytes;
-    use crate::units::Sha256;
+    use crate::units::{Bytes, Sha256};
 
     #[tokio::test]
     async fn set_is_complete_or_absent() {

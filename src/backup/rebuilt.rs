@@ -1,23 +1,17 @@
 //! Writes a snapshot file on the controller, from a database and any revisions that were replayed on it.
 
 use std::fs::File;
-use std::io::Read as _;
-use std::io::Seek as _;
-use std::io::Write as _;
-use std::io::{self};
+use std::io::{
+    Read as _, Seek as _, Write as _, {self},
+};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
-use super::BackupError;
-use super::BackupFile;
 use super::directory::PRIVATE_FILE;
 use super::manifest::SNAPSHOT;
-use crate::etcd::BoltError;
-use crate::etcd::History;
-use crate::units::Bytes;
-use crate::units::Hasher;
-use crate::units::Revision;
-use crate::units::Sha256;
+use super::{BackupError, BackupFile};
+use crate::etcd::{BoltError, History};
+use crate::units::{Bytes, Hasher, Revision, Sha256};
 
 /// `database` is the file at `path`.
 pub(super) fn open(database: File, path: &Path, scratch: &Path) -> Result<History, BackupError> {

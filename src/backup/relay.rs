@@ -1,17 +1,12 @@
 //! The relay for releases that cannot listen on a Unix socket. It is this program, started again inside the network
 //! namespace of a restored copy, and forwards a socket in the copy's private directory to the copy's port.
 
-use std::io::Read;
-use std::io::Write;
-use std::net::Shutdown;
-use std::net::SocketAddr;
-use std::net::TcpStream;
-use std::os::unix::net::UnixListener;
-use std::os::unix::net::UnixStream;
+use std::io::{Read, Write};
+use std::net::{Shutdown, SocketAddr, TcpStream};
+use std::os::unix::net::{UnixListener, UnixStream};
 use std::process::ExitCode;
 use std::sync::Arc;
-use std::sync::atomic::AtomicUsize;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 /// The environment variable with the address to forward to. It is only set for a relay. The socket is created in the
 /// working directory.

@@ -1,19 +1,14 @@
 //! Gives the backups and the change log of a cluster its new name. Every step can be repeated after an interruption.
 
-use super::BackupError;
-use super::BackupScope;
-use super::Repository;
-use super::bucket;
-use super::copy::Folder;
-use super::copy::Job;
-use super::copy::{self};
-use super::directory;
+use super::copy::{
+    Folder, Job, {self},
+};
 use super::log::ChangeLog;
-use super::manifest::CHECKSUM_FILE;
-use super::manifest::Manifest;
-use super::manifest::StoredBackup;
-use crate::atomic_file::WriteMode;
-use crate::atomic_file::{self};
+use super::manifest::{CHECKSUM_FILE, Manifest, StoredBackup};
+use super::{BackupError, BackupScope, Repository, bucket, directory};
+use crate::atomic_file::{
+    WriteMode, {self},
+};
 use crate::s3::Bucket;
 use crate::spec::model::BackupPolicy;
 

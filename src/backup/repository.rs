@@ -4,45 +4,32 @@
 //! private scratch directory, and a restore first fetches it into one.
 
 use std::collections::BTreeMap;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::BackupError;
-use super::BackupScope;
-use super::Progress;
-use super::Request;
-use super::Taken;
-use super::bucket;
-use super::copy::Folder;
-use super::copy::Job;
-use super::copy::StoredPart;
-use super::copy::in_background;
-use super::copy::{self};
-use super::damage::Stamp;
-use super::damage::{self};
-use super::directory::PartDir;
-use super::directory::{self};
+use super::copy::{
+    Folder, Job, StoredPart, in_background, {self},
+};
+use super::damage::{
+    Stamp, {self},
+};
+use super::directory::{
+    PartDir, {self},
+};
 use super::identities::Identities;
-use super::manifest::Listing;
-use super::manifest::Manifest;
-use super::manifest::Part;
-use super::manifest::Pruning;
-use super::manifest::StoredBackup;
-use super::manifest::decide_pruning;
-use super::manifest::{self};
-use super::open::BackupFile;
-use super::open::Opened;
-use super::open::Origin;
-use super::open::{self};
-use super::take;
-use super::unfinished;
+use super::manifest::{
+    Listing, Manifest, Part, Pruning, StoredBackup, decide_pruning, {self},
+};
+use super::open::{
+    BackupFile, Opened, Origin, {self},
+};
 use super::v3_compare::LiveMember;
-use crate::atomic_file::WriteMode;
-use crate::atomic_file::{self};
+use super::{BackupError, BackupScope, Progress, Request, Taken, bucket, take, unfinished};
+use crate::atomic_file::{
+    WriteMode, {self},
+};
 use crate::s3::Bucket;
-use crate::spec::model::BackupPolicy;
-use crate::spec::model::S3Location;
+use crate::spec::model::{BackupPolicy, S3Location};
 use crate::units::Bytes;
 
 #[derive(Debug, Clone)]

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::StoredBackup;
-use crate::facts::identity::IdentityRecord;
-use crate::facts::identity::KnownBackup;
+use crate::facts::identity::{IdentityRecord, KnownBackup};
 use crate::spec::model::Retention;
 use crate::units::Timestamp;
 

@@ -4,19 +4,17 @@
 //! not encrypted, like everything in the scratch directory.
 
 use std::io::ErrorKind;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use prost::Message as _;
 
 use super::BackupError;
-use crate::atomic_file::WriteMode;
-use crate::atomic_file::{self};
+use crate::atomic_file::{
+    WriteMode, {self},
+};
 use crate::etcd::Record;
 use crate::plan::model::KeyFilter;
-use crate::units::ClusterId;
-use crate::units::Revision;
-use crate::units::Sha256;
+use crate::units::{ClusterId, Revision, Sha256};
 
 #[derive(prost::Message)]
 struct Content {

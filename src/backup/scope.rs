@@ -1,13 +1,8 @@
 //! Which backups in a store are a cluster's own. Several clusters may have its name.
 
-use super::Listing;
-use super::Manifest;
-use super::StoredBackup;
-use crate::facts::identity::IdentityRecord;
-use crate::facts::identity::KnownBackup;
-use crate::facts::identity::Ownership;
-use crate::units::ClusterName;
-use crate::units::Timestamp;
+use super::{Listing, Manifest, StoredBackup};
+use crate::facts::identity::{IdentityRecord, KnownBackup, Ownership};
+use crate::units::{ClusterName, Timestamp};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct BackupScope {

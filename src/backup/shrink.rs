@@ -4,16 +4,12 @@ use std::fs::File;
 use std::path::Path;
 use std::sync::Arc;
 
-use super::BackupError;
-use super::Opened;
-use super::PlainCopy;
 use super::copy::in_background;
 use super::directory::PartDir;
-use super::rebuilt;
+use super::{BackupError, Opened, PlainCopy, rebuilt};
 use crate::etcd::SnapshotDb;
 use crate::health::capacity::has_room;
-use crate::units::Bytes;
-use crate::units::Revision;
+use crate::units::{Bytes, Revision};
 
 /// What was left out of a snapshot. Its keys and its revision stay as they are.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

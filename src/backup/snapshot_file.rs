@@ -1,35 +1,24 @@
 //! Opens a plain snapshot file, as `etcdctl snapshot save` writes it, or a member's database, for a restore or a
 //! verification.
 
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use time::OffsetDateTime;
 
-use super::BackupError;
-use super::PlainCopy;
 use super::copy::in_background;
 use super::directory::PartDir;
-use super::manifest::Manifest;
-use super::manifest::StoredBackup;
-use super::manifest::V3Content;
-use super::manifest::{self};
-use super::open::BackupFile;
-use super::open::Opened;
-use super::open::Origin;
-use super::rebuilt;
-use super::take;
+use super::manifest::{
+    Manifest, StoredBackup, V3Content, {self},
+};
+use super::open::{BackupFile, Opened, Origin};
+use super::{BackupError, PlainCopy, rebuilt, take};
 use crate::etcd::SnapshotDb;
-use crate::etcd::snapshot::SnapshotFileError;
-use crate::etcd::snapshot::{self};
+use crate::etcd::snapshot::{
+    SnapshotFileError, {self},
+};
 use crate::spec::model::Verify;
-use crate::units::ClusterId;
-use crate::units::MemberId;
-use crate::units::RaftIndex;
-use crate::units::Revision;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::units::{ClusterId, MemberId, RaftIndex, Revision, Sha256, Version};
 
 /// The placeholder for the names of the cluster and the member, which a snapshot does not record.
 const UNKNOWN: &str = "unknown";
@@ -111,8 +100,7 @@ fn explain(path: &Path, error: SnapshotFileError) -> BackupError {
 
 #[cfg(test)]
 mod tests {
-    use crate::units::Hinted;
-    use crate::units::Sha256;
+    use crate::units::{Hinted, Sha256};
 
     #[tokio::test]
     async fn other_files_are_refused_with_the_cause() {

@@ -1,41 +1,30 @@
 //! Takes one backup from start to finish.
 
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Instant;
 
-use time::OffsetDateTime;
-use time::UtcOffset;
 use time::format_description::well_known::Rfc3339;
+use time::{OffsetDateTime, UtcOffset};
 
-use super::Request;
-use super::V2Part;
-use super::V3Part;
 use super::directory::PartDir;
-use super::manifest::Check;
-use super::manifest::SNAPSHOT;
-use super::manifest::StoredBackup;
-use super::manifest::V2_ARCHIVE;
-use super::manifest::V2Content;
-use super::manifest::V3Content;
-use super::manifest::{self};
-use super::v2;
-use super::v3;
+use super::manifest::{
+    Check, SNAPSHOT, StoredBackup, V2_ARCHIVE, V2Content, V3Content, {self},
+};
 use super::v3_compare::LiveMember;
+use super::{Request, V2Part, V3Part, v2, v3};
 use crate::backup::BackupError;
 use crate::backup::manifest::Manifest;
 use crate::backup::test_restore::Release;
-use crate::spec::model::Verify;
-use crate::units::MemberId;
-use crate::units::RaftIndex;
 use crate::etcd::VersionAnswer;
 use crate::facts::identity::IdentityRecord;
+use crate::spec::model::Verify;
+use crate::units::{MemberId, RaftIndex};
 
 /// How many times a backup is attempted if the cluster changes in a way that makes the comparison impossible.
 const ATTEMPTS: u32 = 3;
 
 /// The result of work that a busy cluster can invalidate without anything being wrong.
-pub(super) enum Outcome<T> {
+pub(super) enum TakeOutcome<T> {
     Done(T),
     /// The work must be repeated. The text says what the cluster did in the meantime.
     Again(&'static str),
@@ -158,8 +147,8 @@ async fn collect(
     let mut meanwhile = "";
     for _ in 0..ATTEMPTS {
         match attempt(request, follower, release, dir).await? {
-            Outcome::Done(parts) => return Ok(parts),
-            Outcome::Again(what) => meanwhile = what,
+            TakeOutcome::Done(parts) => return Ok(parts),
+            TakeOutcome::Again(what) => meanwhile = what,
         }
         for name in [SNAPSHOT, V2_ARCHIVE] {
             let path = dir.join(name);
@@ -181,7 +170,7 @@ async fn attempt(
     follower: Option<LiveMember<'_>>,
     release: Option<&Release>,
     dir: &Path,
-) -> Result<Outcome<Parts>, BackupError> {
+) -> Result<TakeOutcome<Parts>, BackupError> {
     let mut parts = Parts { v3: None, v2: None, checks: Vec::new() };
     let mut saved = None;
     if let Some(part) = request.v3 {
@@ -192,11 +181,11 @@ async fn attempt(
     let mut pulled = None;
     if let Some(part) = request.v2 {
         match pull(request, part, dir, saved.as_ref(), &mut parts).await? {
-            Outcome::Done(taken) => pulled = Some(taken),
-            Outcome::Again(what) => return Ok(Outcome::Again(what)),
+            TakeOutcome::Done(taken) => pulled = Some(taken),
+            TakeOutcome::Again(what) => return Ok(TakeOutcome::Again(what)),
         }
     }
-    let Some(release) = release else { return Ok(Outcome::Done(parts)) };
+    let Some(release) = release else { return Ok(TakeOutcome::Done(parts)) };
     if let Some((part, saved)) = &saved {
         let (content, checks) = v3::verify_by_restore(request, *part, follower, (release, dir), saved).await?;
         parts.v3 = Some(content);
@@ -208,7 +197,7 @@ async fn attempt(
         parts.v2 = Some(content);
         parts.checks.extend(checks);
     }
-    Ok(Outcome::Done(parts))
+    Ok(TakeOutcome::Done(parts))
 }
 
 async fn pull(
@@ -217,12 +206,12 @@ async fn pull(
     dir: &Path,
     saved: Option<&(V3Part, v3::Saved)>,
     parts: &mut Parts,
-) -> Result<Outcome<v2::Pulled>, BackupError> {
+) -> Result<TakeOutcome<v2::Pulled>, BackupError> {
     let pulled = v2::pull(request, part, dir).await?;
     if let Some((_, saved)) = saved
-        && let Outcome::Again(what) = v2::check_compatible(&pulled, saved)
+        && let TakeOutcome::Again(what) = v2::check_compatible(&pulled, saved)
     {
-        return Ok(Outcome::Again(what));
+        return Ok(TakeOutcome::Again(what));
     }
     let content = pulled.content();
     let logs = pulled.contents.wal_files;
@@ -238,5 +227,5 @@ async fn pull(
         ),
     });
     parts.v2 = Some(content);
-    Ok(Outcome::Done(pulled))
+    Ok(TakeOutcome::Done(pulled))
 }

@@ -3,34 +3,21 @@
 //! a clean environment, and cannot connect out. A restored v2 member dials its old peers at startup, so it runs in an
 //! isolated network namespace if this machine allows one.
 
-use std::net::Ipv4Addr;
-use std::net::SocketAddr;
-use std::net::TcpListener;
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::process::Child;
-use tokio::process::Command;
+use tokio::process::{Child, Command};
 use tokio::time::Instant;
 
-use super::BackupError;
-use super::Tools;
-use super::TrialListens;
 use super::network::Network;
-use super::relay;
-use crate::etcd::Client;
-use crate::etcd::Dialer;
-use crate::etcd::Endpoint;
-use crate::etcd::EtcdError;
-use crate::etcd::Login;
-use crate::etcd::quote_untrusted;
+use super::{BackupError, Tools, TrialListens, relay};
+use crate::etcd::{Client, Dialer, Endpoint, EtcdError, Login, quote_untrusted};
 use crate::host::ByteStream;
-use crate::units::Bytes;
-use crate::units::Version;
+use crate::units::{Bytes, Version};
 
 /// The timeout for a tool that only prints something.
 pub(super) const TOOL_TIMEOUT: Duration = Duration::from_secs(20);
@@ -403,9 +390,7 @@ fn dialer_to_socket(path: PathBuf) -> Dialer {
 
 /// Returns the end of a log, escaped for display.
 pub(super) fn tail(log: &Path) -> String {
-    use std::io::Read;
-    use std::io::Seek;
-    use std::io::SeekFrom;
+    use std::io::{Read, Seek, SeekFrom};
     let mut bytes = Vec::new();
     let read = std::fs::File::open(log).and_then(|mut file| {
         let length = file.metadata()?.len();

@@ -5,11 +5,9 @@ mod refused;
 mod test_restore;
 
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use tokio::task::JoinHandle;
 
@@ -17,10 +15,8 @@ use super::take::take_unpruned;
 use super::*;
 use crate::etcd::SnapshotDb;
 use crate::etcd::snapshot::SnapshotFileError;
-use crate::etcd::testing::RealMember;
-use crate::etcd::testing::release;
-use crate::spec::model::Become;
-use crate::spec::model::Connection;
+use crate::etcd::testing::{RealMember, release};
+use crate::spec::model::{Become, Connection};
 
 /// An empty set of backups that runs still need.
 static NONE: std::collections::BTreeMap<String, String> = std::collections::BTreeMap::new();

@@ -2,15 +2,12 @@
 //! prunes backups may use a different state directory from the one that restores.
 
 use std::fs::File;
-use std::io::ErrorKind;
-use std::io::Read as _;
-use std::io::Write as _;
+use std::io::{ErrorKind, Read as _, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
 use super::BackupError;
-use super::directory::PRIVATE_FILE;
-use super::directory::sync_dir;
+use super::directory::{PRIVATE_FILE, sync_dir};
 
 pub(super) const NAME: &str = "being-restored.json";
 /// The maximum number of bytes that are read from the marker file.

@@ -3,44 +3,25 @@
 
 use std::path::Path;
 use std::pin::Pin;
-use std::task::Context;
-use std::task::Poll;
-use std::task::ready;
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use tokio::io::AsyncWrite;
-use tokio::io::AsyncWriteExt;
+use tokio::io::{AsyncWrite, AsyncWriteExt};
 
-use super::Progress;
-use super::Request;
-use super::V2Part;
-use super::archive::Contents;
-use super::archive::Destination;
-use super::archive::PACKED_LIMIT;
-use super::archive::{self};
-use super::directory;
-use super::manifest::Check;
-use super::manifest::V2_ARCHIVE;
-use super::manifest::V2Content;
+use super::archive::{
+    Contents, Destination, PACKED_LIMIT, {self},
+};
+use super::manifest::{Check, V2_ARCHIVE, V2Content};
 use super::network::Network;
-use super::take::Outcome;
-use super::test_restore::Start;
-use super::test_restore::TestRestore;
-use super::test_restore::deadline_for;
-use super::v2_compare;
-use super::v3;
+use super::take::TakeOutcome;
+use super::test_restore::{Start, TestRestore, deadline_for};
+use super::{Progress, Request, V2Part, directory, v2_compare, v3};
 use crate::backup::BackupError;
 use crate::backup::test_restore::Release;
-use crate::etcd::EtcdError;
+use crate::etcd::{Consistency, EtcdError, V2Tree};
+use crate::host::{Command, Output, Privilege};
 use crate::spec::model::Verify;
-use crate::units::Bytes;
-use crate::units::Sha256;
-use crate::etcd::Consistency;
-use crate::etcd::V2Tree;
-use crate::host::Command;
-use crate::host::Output;
-use crate::host::Privilege;
-use crate::units::Hasher;
+use crate::units::{Bytes, Hasher, Sha256};
 
 /// The timeout for creating the backup on the host and downloading it.
 const PULL_TIMEOUT: Duration = Duration::from_secs(30 * 60);
@@ -190,10 +171,10 @@ pub(super) async fn verify_by_restore(
 
 /// Requests a retry if the raft snapshot in the backup is newer than the v3 snapshot, because etcd cannot start from
 /// that pair.
-pub(super) fn check_compatible(pulled: &Pulled, saved: &v3::Saved) -> Outcome<()> {
+pub(super) fn check_compatible(pulled: &Pulled, saved: &v3::Saved) -> TakeOutcome<()> {
     match pulled.contents.snap_index {
-        Some(index) if index > saved.applied => Outcome::Again("took a raft snapshot in the meantime"),
-        _ => Outcome::Done(()),
+        Some(index) if index > saved.applied => TakeOutcome::Again("took a raft snapshot in the meantime"),
+        _ => TakeOutcome::Done(()),
     }
 }
 

@@ -18,9 +18,7 @@
 
 use std::collections::HashMap;
 
-use crate::etcd::V2Key;
-use crate::etcd::V2Tree;
-use crate::etcd::quote_untrusted;
+use crate::etcd::{V2Key, V2Tree, quote_untrusted};
 
 /// The result of a successful comparison.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,37 +1,19 @@
 //! Backs up the v3 key space: takes a snapshot, and verifies that it can be restored and matches the live cluster.
 
 use std::path::Path;
-use std::sync::atomic::AtomicU64;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicU64, Ordering};
 
-use tokio::io::AsyncReadExt;
-use tokio::io::AsyncWriteExt;
-use tokio::io::BufWriter;
+use tokio::io::{AsyncReadExt, AsyncWriteExt, BufWriter};
 
-use super::BackupError;
-use super::Progress;
-use super::Request;
-use super::V3Part;
-use super::directory;
-use super::manifest::Check;
-use super::manifest::SNAPSHOT;
-use super::manifest::V3Content;
-use super::test_restore::Release;
-use super::test_restore::Start;
-use super::test_restore::TestRestore;
-use super::test_restore::deadline_for;
-use super::v3_compare::LiveMember;
-use super::v3_compare::LiveSummary;
-use super::v3_compare::ReadPlan;
-use super::v3_compare::Verified;
-use crate::etcd::Client;
-use crate::etcd::SnapshotDb;
-use crate::etcd::snapshot::SnapshotFacts;
-use crate::etcd::snapshot::{self};
-use crate::units::Bytes;
-use crate::units::Hinted;
-use crate::units::RaftIndex;
-use crate::units::Revision;
+use super::manifest::{Check, SNAPSHOT, V3Content};
+use super::test_restore::{Release, Start, TestRestore, deadline_for};
+use super::v3_compare::{LiveMember, LiveSummary, ReadPlan, Verified};
+use super::{BackupError, Progress, Request, V3Part, directory};
+use crate::etcd::snapshot::{
+    SnapshotFacts, {self},
+};
+use crate::etcd::{Client, SnapshotDb};
+use crate::units::{Bytes, Hinted, RaftIndex, Revision};
 
 /// The size of the digest at the end of a snapshot, which is not part of the database.
 const TRAILER_SIZE: u64 = 32;

@@ -3,18 +3,10 @@
 //! The live side is read as soon as the snapshot is on disk, while the copy is still being restored, because a compaction
 //! can make the snapshot's revision unreadable at any time. If that happens anyway, the keys are compared one by one.
 
-use super::BackupError;
-use super::V3Compare;
 use super::manifest::Check;
-use crate::etcd::Client;
-use crate::etcd::Comparison;
-use crate::etcd::EtcdError;
-use crate::etcd::HashKv;
-use crate::etcd::KeyDigest;
-use crate::etcd::KeyMismatch;
-use crate::etcd::compare_copy;
-use crate::units::MemberName;
-use crate::units::Revision;
+use super::{BackupError, V3Compare};
+use crate::etcd::{Client, Comparison, EtcdError, HashKv, KeyDigest, KeyMismatch, compare_copy};
+use crate::units::{MemberName, Revision};
 
 /// A live member that a copy is compared with.
 #[derive(Clone, Copy)]

@@ -3,19 +3,15 @@
 use std::path::Path;
 
 use super::args::VariableInput;
-use super::context::Context;
-use super::context::Given;
+use super::context::{Context, Given};
 use super::failure::Failure;
 use super::specs;
-use crate::health::causes::Cause;
-use crate::health::causes::Cure;
 use crate::drift::Finding;
-use crate::plan::model::Plan;
-use crate::plan::model::StageSubject;
+use crate::health::causes::{Cause, Cure};
+use crate::plan::model::{Plan, StageSubject};
 use crate::plan::rules::PlanRule;
 use crate::session::Records;
-use crate::session::fleet::alternatives;
-use crate::session::fleet::is_glob;
+use crate::session::fleet::{alternatives, is_glob};
 use crate::view::Again;
 
 /// Returns the command that finishes this plan if its run is interrupted. `sensitive` lists the variables whose values

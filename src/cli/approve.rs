@@ -1,33 +1,23 @@
 //! Asks for approval before changing a cluster. Only 'yes' is accepted, or the cluster's name to destroy it.
 
-use std::io::BufRead as _;
-use std::io::IsTerminal as _;
-use std::io::Read as _;
-use std::time::Duration;
-use std::time::Instant;
+use std::io::{BufRead as _, IsTerminal as _, Read as _};
+use std::time::{Duration, Instant};
 
-use rustix::event::PollFd;
-use rustix::event::PollFlags;
-use rustix::event::Timespec;
-use rustix::event::poll;
+use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::io::Errno;
-use tokio::signal::unix::SignalKind;
-use tokio::signal::unix::signal;
+use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinHandle;
 
-use super::again;
 use super::args::RunOptions;
 use super::context::Context;
 use super::failure::Failure;
-use super::screen::Format;
-use super::screen::Screen;
-use super::session;
+use super::screen::{Format, Screen};
 use super::signals::exit_interrupted;
+use super::{again, session};
 use crate::plan::model::Plan;
 use crate::session::CommandRule;
-use crate::view::Output;
-use crate::view::TerminalKind;
 use crate::view::rehearsal::reminder;
+use crate::view::{Output, TerminalKind};
 
 /// How long to wait for an answer. The cluster stays locked in the meantime.
 const ANSWER_TIMEOUT: Duration = Duration::from_secs(60 * 60);

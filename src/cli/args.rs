@@ -4,12 +4,10 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use clap::ArgMatches;
-use clap::Args;
 use clap::parser::ValueSource;
+use clap::{ArgMatches, Args};
 
-use crate::units::Minor;
-use crate::units::Span;
+use crate::units::{Minor, Span};
 
 #[derive(Debug, Args)]
 pub struct Global {

@@ -1,8 +1,7 @@
 //! Long options with one dash, as in Terraform: `-auto-approve` and `--auto-approve` are the same.
 
 use std::ffi::OsString;
-use std::os::unix::ffi::OsStrExt as _;
-use std::os::unix::ffi::OsStringExt as _;
+use std::os::unix::ffi::{OsStrExt as _, OsStringExt as _};
 
 /// Adds a second dash to each `-name` and `-name=value` before a `--`.
 ///

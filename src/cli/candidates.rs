@@ -5,15 +5,12 @@
 //! prefix has no candidates. The command writes no files and contacts no host. It prints no errors either, because they
 //! would appear in the middle of the user's line.
 
-use std::ffi::OsStr;
-use std::ffi::OsString;
-use std::os::unix::ffi::OsStrExt as _;
-use std::os::unix::ffi::OsStringExt as _;
+use std::ffi::{OsStr, OsString};
+use std::os::unix::ffi::{OsStrExt as _, OsStringExt as _};
 use std::path::Path;
 
 use super::argv::with_double_dashes;
-use super::command::PartialLine;
-use super::command::Subcommands as _;
+use super::command::{PartialLine, Subcommands as _};
 use super::commands::AnyCommand;
 use super::definition;
 use super::exit::Exit;

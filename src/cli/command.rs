@@ -2,17 +2,12 @@
 
 use std::path::PathBuf;
 
-use super::again;
-use super::args::Parsed;
-use super::args::SpecOptions;
-use super::args::VariableInput;
-use super::context::Context;
-use super::context::environment;
+use super::args::{Parsed, SpecOptions, VariableInput};
+use super::context::{Context, environment};
 use super::exit::Exit;
 use super::failure::Failure;
 use super::screen::Screen;
-use super::specs;
-use super::values;
+use super::{again, specs, values};
 use crate::session::StoredIds;
 use crate::spec::default_state_dir;
 use crate::state::State;

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use super::failure::Failure;
-use super::failure::session_failure;
+use super::failure::{Failure, session_failure};
 use super::signals::Signals;
 #[doc(hidden)]
 #[deprecated = "renamed"]
@@ -11,13 +10,7 @@ pub use super::wait_notice::with_wait_notice as patiently;
 use crate::plan::model::Plan;
 use crate::plan::restore::Begin;
 use crate::plan::rollback::RollbackRequest;
-use crate::session::CommandRule;
-use crate::session::Events;
-use crate::session::Live;
-use crate::session::Planned;
-use crate::session::Ran;
-use crate::session::RollbackPlanned;
-use crate::session::Session;
+use crate::session::{CommandRule, Events, Live, Planned, Ran, RollbackPlanned, Session};
 use crate::view::Again;
 use crate::watch::Trouble;
 

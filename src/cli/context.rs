@@ -3,9 +3,7 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::args::Parsed;
-use super::args::SpecOptions;
-use super::args::VariableInput;
+use super::args::{Parsed, SpecOptions, VariableInput};
 use super::failure::Failure;
 use super::screen::Screen;
 use crate::session::CommandRule;

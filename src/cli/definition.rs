@@ -3,16 +3,11 @@
 use std::ffi::OsString;
 use std::fmt::Write as _;
 
-use clap::CommandFactory as _;
-use clap::FromArgMatches as _;
-use clap::Parser;
+use clap::{CommandFactory as _, FromArgMatches as _, Parser};
 
-use super::args::Global;
-use super::args::Parsed;
+use super::args::{Global, Parsed};
 use super::argv::normalize_bool_flags;
-use super::command::Example;
-use super::command::Subcommands as _;
-use super::command::example;
+use super::command::{Example, Subcommands as _, example};
 use super::commands::AnyCommand;
 use super::exit;
 

@@ -1,13 +1,12 @@
 //! The options and variables of etcdctl that `import` accepts.
 
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
+
 use crate::cli::failure::Failure;
 use crate::cli::specs::absolute;
-use crate::import::PASSWORD;
-use crate::import::Target;
+use crate::import::{PASSWORD, Target};
 
 #[derive(Debug, Args)]
 pub(super) struct EtcdctlOptions {

@@ -3,26 +3,18 @@
 use std::path::Path;
 
 use super::exit::Exit;
-use super::screen::Format;
-use super::screen::Screen;
+use super::screen::{Format, Screen};
 use crate::plan::model::Refusal;
-use crate::session::CommandRule;
-use crate::session::Session;
-use crate::session::SessionError;
 use crate::session::frontend::ApplyError;
+use crate::session::{CommandRule, Session, SessionError};
 use crate::spec::Diagnostic;
 use crate::state::StateError;
 use crate::state::plan_file::PlanFileError;
 use crate::units::Advised;
-use crate::view::Again;
-use crate::view::diagnostics_json;
-use crate::view::diagnostics_text;
-use crate::view::error_json;
-use crate::view::refusals_json;
-use crate::view::refusals_text;
-use crate::view::ruled_error_text;
-use crate::view::stale_json;
-use crate::view::stale_text;
+use crate::view::{
+    Again, diagnostics_json, diagnostics_text, error_json, refusals_json, refusals_text, ruled_error_text, stale_json,
+    stale_text,
+};
 use crate::watch::Trouble;
 
 pub enum Failure {

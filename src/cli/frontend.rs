@@ -1,38 +1,24 @@
 //! The terminal's side of a change: it asks for approval, shows progress and receives signals.
 
-use std::cell::Cell;
-use std::cell::OnceCell;
+use std::cell::{Cell, OnceCell};
 
-use super::again;
-use super::approve::ApprovalRequest;
-use super::approve::InterruptGuard;
-use super::approve::{self};
+use super::approve::{
+    ApprovalRequest, InterruptGuard, {self},
+};
 use super::context::Context;
 use super::exit::Exit;
-use super::failure::Failure;
-use super::failure::session_failure;
-use super::records;
+use super::failure::{Failure, session_failure};
 use super::screen::Format;
-use super::session;
 use super::signals::Signals;
+use super::{again, records, session};
 use crate::execute::StopSignal;
 use crate::execute::event::Event;
 use crate::plan::model::Plan;
 use crate::plan::rules::PlanRule;
-use crate::session::Events;
-use crate::session::Planned;
-use crate::session::Ran;
-use crate::session::Session;
-use crate::session::SessionError;
-use crate::session::frontend::Approval;
-use crate::session::frontend::Approver;
-use crate::session::frontend::Completed;
-use crate::session::frontend::Frontend;
-use crate::session::frontend::Progress;
-use crate::units::MemberName;
-use crate::units::Span;
-use crate::view::CompletedRungs;
-use crate::view::stage_text;
+use crate::session::frontend::{Approval, Approver, Completed, Frontend, Progress};
+use crate::session::{Events, Planned, Ran, Session, SessionError};
+use crate::units::{MemberName, Span};
+use crate::view::{CompletedRungs, stage_text};
 
 /// Runs a command that locks the cluster, plans once, asks for approval and executes the plan. The plan is shown before
 /// a terminal is required, so that it can be previewed without one.

@@ -1,16 +1,10 @@
 //! Reports a panic as a short error with hints, instead of a stack trace.
 
-use std::panic::AssertUnwindSafe;
-use std::panic::PanicHookInfo;
-use std::panic::catch_unwind;
-use std::panic::set_hook;
+use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind, set_hook};
 
 use super::exit::Exit;
 use crate::session::CommandRule;
-use crate::view::Output;
-use crate::view::Style;
-use crate::view::Terminal;
-use crate::view::ruled_error_text;
+use crate::view::{Output, Style, Terminal, ruled_error_text};
 
 /// Runs the program and reports any panic. A panic that ends the program exits with 1.
 pub fn protect(run: impl FnOnce() -> Exit) -> Exit {

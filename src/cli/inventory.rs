@@ -1,25 +1,17 @@
 //! Reads an Ansible inventory, and the `group_vars` and `host_vars` next to it, for `import -inventory`.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
-use std::path::Path;
-use std::path::PathBuf;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 
 use super::failure::Failure;
 use super::screen::Screen;
-use super::specs::absolute;
-use super::specs::expand_home;
-use crate::import::BecomeSudo;
-use crate::import::Reach;
-use crate::import::Target;
-use crate::import::ansible::AnsibleInventory;
-use crate::import::ansible::Overrides;
-use crate::import::ansible::Owner;
-use crate::import::ansible::SshHost;
-use crate::import::ansible::Variables;
-use crate::import::ansible::{self};
+use super::specs::{absolute, expand_home};
+use crate::import::ansible::{
+    AnsibleInventory, Overrides, Owner, SshHost, Variables, {self},
+};
+use crate::import::{BecomeSudo, Reach, Target};
 use crate::session::CommandRule;
 use crate::spec::read_data;
 use crate::units::has_extension;

@@ -44,17 +44,12 @@ use args::Parsed;
 pub use args::VariableInput;
 pub use argv::with_double_dashes;
 pub use command::Example;
-use command::Invocation;
-use command::Subcommands as _;
+use command::{Invocation, Subcommands as _};
 pub use context::Context;
-pub use definition::definition;
-pub use definition::examples_of;
-pub use exit::Exit;
-pub use exit::MEANINGS;
-pub use exit::Meaning;
+pub use definition::{definition, examples_of};
+pub use exit::{Exit, MEANINGS, Meaning};
 pub use failure::Failure;
-pub use screen::Format;
-pub use screen::Screen;
+pub use screen::{Format, Screen};
 
 use crate::session::CommandRule;
 

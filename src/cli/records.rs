@@ -4,31 +4,17 @@ use std::path::PathBuf;
 
 use super::again;
 use super::context::Context;
-use super::failure::Failure;
-use super::failure::failure_of;
+use super::failure::{Failure, failure_of};
 use crate::backup::StoredBackup;
 use crate::execute::event::UnexpectedLines;
-use crate::session::CommandRule;
-use crate::session::Ran;
-use crate::session::Recorded;
-use crate::session::Records;
-use crate::session::Session;
-use crate::session::kept_backups;
-use crate::session::restored_at;
-use crate::session::rungs_before;
-use crate::session::unexpected_lines;
+use crate::session::{
+    CommandRule, Ran, Recorded, Records, Session, kept_backups, restored_at, rungs_before, unexpected_lines,
+};
 use crate::state::State;
-use crate::units::Advised;
-use crate::units::Hinted;
-use crate::view::Again;
-use crate::view::BackupSummary;
-use crate::view::ReportInput;
-use crate::view::ReportedBackup;
-use crate::view::Reporter;
-use crate::view::RunRecord;
-use crate::view::RunSummary;
-use crate::view::report_failed_text;
-use crate::view::report_html;
+use crate::units::{Advised, Hinted};
+use crate::view::{
+    Again, BackupSummary, ReportInput, ReportedBackup, Reporter, RunRecord, RunSummary, report_failed_text, report_html,
+};
 
 /// Returns the run with the given ID, or the latest run.
 pub(super) fn find_run(records: &Records, id: Option<&str>) -> Result<Recorded, Failure> {

@@ -1,28 +1,17 @@
 //! Where a command prints, and in which format.
 
 use std::ffi::OsString;
-use std::sync::Arc;
-use std::sync::Mutex;
-use std::sync::PoisonError;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use super::args::Parsed;
 use crate::plan::model::Plan;
 use crate::session::rehearse::Rehearsal;
 use crate::units::ClusterName;
-use crate::view::Clock;
-use crate::view::Color;
-use crate::view::Output;
-use crate::view::ProgressFormat;
-use crate::view::Reporter;
-use crate::view::Style;
-use crate::view::Terminal;
-use crate::view::TerminalKind;
-use crate::view::json_line;
-use crate::view::plan_text;
 use crate::view::rehearsal::with_verdict;
-use crate::view::rehearsed_plan_json;
-use crate::view::verbose_plan_text;
-use crate::view::with_spec_warnings;
+use crate::view::{
+    Clock, Color, Output, ProgressFormat, Reporter, Style, Terminal, TerminalKind, json_line, plan_text,
+    rehearsed_plan_json, verbose_plan_text, with_spec_warnings,
+};
 
 /// The environment variable that holds a level or `tracing` directives, such as `debug` or `quorate::host=trace`.
 pub(super) const LOG_VARIABLE: &str = "QUORATE_LOG";

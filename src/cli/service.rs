@@ -2,11 +2,8 @@
 
 use std::net::SocketAddr;
 
-use crate::units::Span;
-use crate::units::SpanError;
-use crate::view::Style;
-use crate::view::Terminal;
-use crate::view::TerminalKind;
+use crate::units::{Span, SpanError};
+use crate::view::{Style, Terminal, TerminalKind};
 
 /// Parses the interval of a service. The minimum keeps it from overloading a host.
 pub(super) fn parse_interval(text: &str) -> Result<Span, String> {

@@ -1,17 +1,11 @@
 //! Stops runs at a safe point on a signal.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::sync::Mutex;
-use std::sync::PoisonError;
-use std::sync::atomic::AtomicBool;
-use std::sync::atomic::Ordering;
-use std::time::Duration;
-use std::time::Instant;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
 
-use tokio::signal::unix::Signal;
-use tokio::signal::unix::SignalKind;
-use tokio::signal::unix::signal;
+use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::watch;
 
 use super::failure::Failure;
@@ -20,15 +14,10 @@ use crate::execute::StopSignal;
 use crate::execute::event::Event;
 use crate::journal::Entry;
 use crate::plan::model::Plan;
-use crate::session::CommandRule;
-use crate::session::Events;
-use crate::session::Session;
+use crate::session::{CommandRule, Events, Session};
 use crate::units::ClusterName;
-use crate::view::AbortReport;
-use crate::view::Again;
-use crate::view::Output;
-use crate::view::Terminal;
 use crate::view::fleet::cluster_heading;
+use crate::view::{AbortReport, Again, Output, Terminal};
 
 /// Whether signal handlers are already installed. If so, a run is active or about to start, and handles its own
 /// shutdown.

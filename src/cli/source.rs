@@ -4,9 +4,7 @@ use clap::Args;
 
 use crate::backup::log::Target;
 use crate::session::RestoreOrigin;
-use crate::units::Age;
-use crate::units::Revision;
-use crate::units::Timestamp;
+use crate::units::{Age, Revision, Timestamp};
 
 #[derive(Debug, Args)]
 #[group(id = "source", required = true, multiple = false)]

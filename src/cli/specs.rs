@@ -1,8 +1,7 @@
 //! Connects the command line to the spec module, mainly for `validate` and `fmt`.
 
 use std::collections::BTreeMap;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use super::args::VariableInput;
@@ -11,23 +10,13 @@ use super::failure::Failure;
 use super::var_flag;
 use crate::diff::obsolete::is_obsolete;
 use crate::drift::Check;
-use crate::knowledge::Knowledge;
-use crate::knowledge::option_types;
-use crate::plan::InvalidSetting;
-use crate::plan::slips_of_settings;
+use crate::knowledge::{Knowledge, option_types};
+use crate::plan::{InvalidSetting, slips_of_settings};
 use crate::session::CommandRule;
-use crate::spec::Diagnostic;
-use crate::spec::Diagnostics;
-use crate::spec::Inputs;
-use crate::spec::Names;
-use crate::spec::OptionName;
-use crate::spec::Takes;
-use crate::spec::UnfitSetting;
-use crate::spec::VarArgument;
-use crate::spec::{self};
-use crate::units::Minor;
-use crate::units::Version;
-use crate::units::has_extension;
+use crate::spec::{
+    Diagnostic, Diagnostics, Inputs, Names, OptionName, Takes, UnfitSetting, VarArgument, {self},
+};
+use crate::units::{Minor, Version, has_extension};
 
 /// Validates the spec without contacting any host, and returns its warnings.
 pub fn check(context: &Context) -> Result<Vec<Diagnostic>, Failure> {

@@ -3,20 +3,14 @@
 use std::ffi::OsString;
 use std::path::Path;
 
-use clap::Arg;
-use clap::Command;
-use clap::error::ContextKind;
-use clap::error::ContextValue;
-use clap::error::ErrorKind;
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::{Arg, Command};
 
-use super::again;
 use super::definition::definition;
 use super::failure::Failure;
-use super::var_flag;
+use super::{again, var_flag};
 use crate::session::CommandRule;
-use crate::spec::did_you_mean;
-use crate::spec::listed;
-use crate::spec::quoted;
+use crate::spec::{did_you_mean, listed, quoted};
 
 /// Options that users know from Terraform, each with a hint about quorate's equivalent.
 const FOREIGN_OPTIONS: [(&str, &str); 10] = [

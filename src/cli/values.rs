@@ -1,14 +1,12 @@
 //! Prompts for unset variables in an interactive session.
 
-use std::io::BufRead as _;
-use std::io::Read as _;
+use std::io::{BufRead as _, Read as _};
 
-use super::approve;
 use super::approve::prompt_output;
 use super::args::VariableInput;
 use super::context::Context;
 use super::failure::Failure;
-use super::specs;
+use super::{approve, specs};
 use crate::spec::unset_variables;
 
 /// The maximum length of a typed value, in bytes.

@@ -49,8 +49,7 @@ fn assignments(line: &[String]) -> impl Iterator<Item = (usize, &str)> {
 #[cfg(test)]
 mod tests {
     use super::super::argv::with_double_dashes;
-    use super::super::definition;
-    use super::super::typed;
+    use super::super::{definition, typed};
     use super::*;
 
     /// The error for a command line whose words are separated by `|`.

@@ -4,15 +4,12 @@ use std::time::Duration;
 
 use tokio::signal::unix::Signal;
 
-use super::screen::Format;
-use super::screen::Screen;
-use super::signals::exit_interrupted;
-use super::signals::interrupts_before_run;
+use super::screen::{Format, Screen};
+use super::signals::{exit_interrupted, interrupts_before_run};
 use crate::execute::event::Event;
 use crate::plan::model::StepId;
 use crate::state::timestamp;
-use crate::view::Reporter;
-use crate::view::TerminalKind;
+use crate::view::{Reporter, TerminalKind};
 
 /// Awaits an observation. If it is slow, reports what it is waiting for and the timeout.
 pub async fn with_wait_notice<T>(

@@ -1,21 +1,15 @@
 //! Compares the users and roles of a cluster with the `auth` block.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use crate::facts::inventory::Inventory;
-use crate::health::Judged;
-use crate::health::NotMade;
-use crate::health::Problem;
-use crate::spec::model::Cluster;
 use crate::facts::auth::AuthFacts;
-use crate::facts::inventory::Observed;
-use crate::spec::auth::Auth;
-use crate::spec::auth::ROOT;
+use crate::facts::inventory::{Inventory, Observed};
+use crate::health::{Judged, NotMade, Problem};
+use crate::spec::auth::{Auth, ROOT};
+use crate::spec::model::Cluster;
 use crate::units::Permission;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

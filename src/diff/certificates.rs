@@ -2,30 +2,22 @@
 
 use std::collections::BTreeMap;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 
-use super::Input;
+use super::DiffInput;
 use crate::facts::inventory::MemberFacts;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::SurveyedMember;
-use crate::health::Judged;
-use crate::health::NotMade;
-use crate::health::Problem;
-use crate::units::MemberName;
-use crate::facts::url_list;
 use crate::facts::kubeadm::KubeadmPaths;
-use crate::facts::tls_files::Purpose;
-use crate::facts::tls_files::Side;
-use crate::facts::tls_files::TlsFile;
+use crate::facts::survey::{MemberState, SurveyedMember};
+use crate::facts::tls_files::{Purpose, Side, TlsFile};
+use crate::facts::url_list;
 use crate::facts::urls::host_of;
 use crate::health::member::facts;
+use crate::health::{Judged, NotMade, Problem};
 use crate::knowledge::Feature;
-use crate::pki::Authorities;
-use crate::pki::Authority;
-use crate::pki::Certificate;
+use crate::pki::{Authorities, Authority, Certificate};
 use crate::spec::model::Certificates;
+use crate::units::MemberName;
 
 const WILDCARDS: [&str; 3] = ["", "0.0.0.0", "::"];
 
@@ -65,7 +57,7 @@ pub struct CertificateFile {
     pub listeners: Vec<(String, u16)>,
 }
 
-pub(super) fn compare(input: &Input<'_>, observed: &Observed, member: &SurveyedMember<'_>) -> Judged {
+pub(super) fn compare(input: &DiffInput<'_>, observed: &Observed, member: &SurveyedMember<'_>) -> Judged {
     facts(member)?;
     let needs =
         Needs::find(input, observed, *member).ok_or_else(|| NotMade::not_applicable("it is about to be replaced"))?;
@@ -117,7 +109,7 @@ pub struct Needs<'a> {
 }
 
 impl<'a> Needs<'a> {
-    pub fn find(input: &Input<'_>, observed: &'a Observed, member: SurveyedMember<'a>) -> Option<Self> {
+    pub fn find(input: &DiffInput<'_>, observed: &'a Observed, member: SurveyedMember<'a>) -> Option<Self> {
         let facts = member.facts()?;
         let name = &member.view.name;
         let files = observed.files.get(name)?.as_slice();
@@ -251,7 +243,7 @@ pub fn renewal_reason(
 
 /// Returns the hosts by which others reach the member on the file's port.
 fn required_names(
-    input: &Input<'_>,
+    input: &DiffInput<'_>,
     observed: &Observed,
     name: &MemberName,
     facts: &MemberFacts,

@@ -1,19 +1,14 @@
 //! Finds what a member's `client_url` and `peer_url` declare and no stage changes, such as a port.
 
-use crate::health::address::Locator;
-use crate::health::address::peer_host;
-use crate::facts::url_list::ADVERTISE_CLIENT;
-use crate::facts::url_list::ADVERTISE_PEER;
-use crate::facts::url_list::LISTEN_CLIENT;
-use crate::facts::url_list::{self};
 use crate::facts::survey::SurveyedMember;
-use crate::health::Judged;
-use crate::health::Problem;
-use crate::spec::model::Cluster;
-use crate::facts::urls::host_of;
-use crate::facts::urls::scheme_and_port;
+use crate::facts::url_list::{
+    ADVERTISE_CLIENT, ADVERTISE_PEER, LISTEN_CLIENT, {self},
+};
+use crate::facts::urls::{host_of, scheme_and_port};
+use crate::health::address::{Locator, peer_host};
 use crate::health::member::facts;
-use crate::spec::model::Member;
+use crate::health::{Judged, Problem};
+use crate::spec::model::{Cluster, Member};
 
 /// One of a member's two URLs.
 struct Comparison<'a> {

@@ -1,19 +1,13 @@
 //! Compares the declared members with the member list and the hosts.
 
-use super::Input;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::health::Judged;
-use crate::health::Problem;
-use crate::health::one;
+use super::DiffInput;
+use crate::facts::inventory::{EtcdFacts, HostFacts};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::health::{Judged, Problem, member_list, one};
 use crate::spec::model::Cluster;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::HostFacts;
-use crate::health::member_list;
 
 /// `survey` has the members that are declared present, so an absent one that is still listed counts as undeclared.
-pub(super) fn compare(input: &Input<'_>, survey: &Survey<'_>) -> Judged {
+pub(super) fn compare(input: &DiffInput<'_>, survey: &Survey<'_>) -> Judged {
     let mut problems = member_list::declared(survey)?;
     problems.extend(member_list::started(survey)?);
     problems.extend(member_list::no_learner(survey)?);

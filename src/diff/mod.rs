@@ -16,24 +16,20 @@ mod versions;
 
 use std::collections::BTreeMap;
 
-use crate::health::address::Locator;
-pub(crate) use crate::health::address::may_edit;
 pub(crate) use urls::UrlChange;
 
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
-use crate::health::Judged;
-use crate::health::NotMade;
-use crate::health::Problem;
+use crate::health::address::Locator;
+pub(crate) use crate::health::address::may_edit;
+use crate::health::{Judged, NotMade, Problem};
 use crate::knowledge::Knowledge;
-use crate::spec::model::Cluster;
-use crate::spec::model::SettingsPolicy;
+use crate::spec::model::{Cluster, ToolPolicy};
 use crate::units::MemberName;
-use crate::spec::model::ToolPolicy;
 
 /// What the spec declares, and what was observed.
 #[derive(Clone, Copy)]
-pub(crate) struct Input<'a> {
+pub(crate) struct DiffInput<'a> {
     pub cluster: &'a Cluster,
     /// May include the members that are declared absent.
     pub inventory: &'a Inventory,
@@ -84,7 +80,7 @@ pub(crate) struct Difference<'d> {
 pub(crate) struct Diff(BTreeMap<(Aspect, Option<MemberName>), Judged>);
 
 impl Diff {
-    pub fn between(input: &Input<'_>) -> Self {
+    pub fn between(input: &DiffInput<'_>) -> Self {
         let present = input.inventory.without_absent(input.cluster);
         let cluster = obsolete::without_obsolete_settings(input.cluster, &present, input.knowledge).cluster;
         let locator = Locator { cluster: &cluster, inventory: &present };
@@ -155,4 +151,3 @@ impl Diff {
         self
     }
 }
-

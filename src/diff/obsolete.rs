@@ -7,21 +7,11 @@
 
 use std::borrow::Cow;
 
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::MemberFacts;
-use crate::knowledge::Knowledge;
-use crate::spec::model::Cluster;
-use crate::spec::model::SettingsPolicy;
+use crate::facts::inventory::{Inventory, MemberFacts, OptionFact, OptionSource};
+use crate::knowledge::{Check, FlagState, Knowledge, Replacement};
+use crate::settings::{FEATURE_GATES, is_as_declared, live, substitute_value};
+use crate::spec::model::{Cluster, SettingsPolicy};
 use crate::units::Version;
-use crate::facts::inventory::OptionFact;
-use crate::facts::inventory::OptionSource;
-use crate::knowledge::Check;
-use crate::knowledge::FlagState;
-use crate::knowledge::Replacement;
-use crate::settings::FEATURE_GATES;
-use crate::settings::is_as_declared;
-use crate::settings::live;
-use crate::settings::substitute_value;
 
 /// A declared setting that is ignored.
 pub struct ObsoleteSetting {

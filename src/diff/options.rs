@@ -2,17 +2,12 @@
 
 use crate::facts::inventory::MemberFacts;
 use crate::facts::survey::SurveyedMember;
-use crate::health::Judged;
-use crate::health::NotMade;
-use crate::health::Problem;
-use crate::health::one;
-use crate::knowledge::Knowledge;
-use crate::spec::model::Cluster;
-use crate::spec::model::SettingsPolicy;
 use crate::health::member::facts;
 use crate::health::traces::other_data_dir;
-use crate::settings::is_as_declared;
-use crate::settings::live;
+use crate::health::{Judged, NotMade, Problem, one};
+use crate::knowledge::Knowledge;
+use crate::settings::{is_as_declared, live};
+use crate::spec::model::{Cluster, SettingsPolicy};
 
 const ENVIRONMENT_UNREAD: &str = "quorate's account is not allowed to read the environment of the process";
 

@@ -3,20 +3,16 @@
 use std::borrow::Cow;
 use std::fmt;
 
-use crate::facts::url_list::ADVERTISE_CLIENT;
-use crate::facts::url_list::ADVERTISE_PEER;
-use crate::facts::url_list::LISTEN_CLIENT;
-use crate::facts::url_list::{self};
 use crate::facts::inventory::MemberFacts;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::health::Judged;
-use crate::health::Problem;
-use crate::health::one;
-use crate::spec::model::Cluster;
-use crate::units::MemberName;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::facts::url_list::{
+    ADVERTISE_CLIENT, ADVERTISE_PEER, LISTEN_CLIENT, {self},
+};
 use crate::facts::urls::host_of;
+use crate::health::{Judged, Problem, one};
+use crate::spec::model::Cluster;
 use crate::spec::tls_settings;
+use crate::units::MemberName;
 
 /// Either option makes a member require a certificate from its HTTPS clients. Each is listed with the value that turns it off.
 pub(super) const CLIENT_AUTH: [(&str, &str); 2] = [("client-cert-auth", "false"), ("trusted-ca-file", "")];

@@ -1,16 +1,12 @@
 //! Compares the `etcdctl` and `etcdutl` beside a member's binary with the declared version.
 
 use crate::facts::survey::SurveyedMember;
-use crate::health::Judged;
-use crate::health::NotMade;
-use crate::health::Problem;
-use crate::knowledge::Knowledge;
+use crate::facts::tools::{ToolFile, path_beside};
+use crate::health::member::facts;
+use crate::health::{Judged, NotMade, Problem};
+use crate::knowledge::{Feature, Knowledge};
 use crate::spec::model::Cluster;
 use crate::units::Version;
-use crate::facts::tools::ToolFile;
-use crate::facts::tools::path_beside;
-use crate::health::member::facts;
-use crate::knowledge::Feature;
 
 pub(crate) struct OutdatedTool {
     pub program: &'static str,

@@ -1,21 +1,15 @@
 //! The changes of URLs in their order, and the options that each gives a member. A change is due while any member lacks
 //! them, so an interrupted run needs no record.
 
-use crate::health::address::Locator;
-use crate::diff::may_edit;
-use crate::diff::tls;
-use crate::facts::url_list::ADVERTISE_CLIENT;
-use crate::facts::url_list::ADVERTISE_PEER;
-use crate::facts::url_list::LISTEN_CLIENT;
-use crate::facts::url_list::LISTEN_HTTP;
-use crate::facts::url_list::LISTEN_PEER;
-use crate::facts::url_list::Options;
-use crate::facts::url_list::{self};
+use crate::diff::{may_edit, tls};
 use crate::facts::inventory::MemberFacts;
 use crate::facts::survey::SurveyedMember;
-use crate::health::Judged;
-use crate::health::Problem;
+use crate::facts::url_list::{
+    ADVERTISE_CLIENT, ADVERTISE_PEER, LISTEN_CLIENT, LISTEN_HTTP, LISTEN_PEER, Options, {self},
+};
+use crate::health::address::Locator;
 use crate::health::member::facts;
+use crate::health::{Judged, Problem};
 use crate::spec::model::TlsMode;
 use crate::spec::tls_settings;
 

@@ -1,13 +1,10 @@
 //! Compares the versions.
 
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::health::Judged;
-use crate::health::Problem;
-use crate::health::one;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::health::member::etcd;
+use crate::health::{Judged, Problem, one};
 use crate::spec::model::Cluster;
 use crate::units::Version;
-use crate::health::member::etcd;
 
 pub(super) fn running(cluster: &Cluster, member: &SurveyedMember<'_>) -> Judged {
     let declared = &cluster.version;

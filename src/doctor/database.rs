@@ -1,18 +1,12 @@
 //! Findings about size: growth, history and free pages.
 
-use crate::health::catalogue::DoctorCheck;
-use super::Finding;
-use super::Input;
-use super::Measured;
-use crate::health::catalogue::DoctorSeverity;
 use super::upkeep::auto_compaction;
-use crate::health::causes::Cure;
-use crate::health::causes::HostAction;
-use crate::health::causes::Step;
+use super::{DoctorFinding, DoctorInput, Measured};
 use crate::facts::inventory::KeyUsage;
 use crate::health::capacity;
-use crate::units::Bytes;
-use crate::units::Span;
+use crate::health::catalogue::DoctorCheck;
+use crate::health::causes::{Cure, CureStep, HostAction};
+use crate::units::{Bytes, Span};
 
 /// etcd's alerts warn of a database that will be full within this time.
 const GROWTH_HORIZON: Span = Span::from_secs(4 * 3600);
@@ -20,14 +14,15 @@ const GROWTH_HORIZON: Span = Span::from_secs(4 * 3600);
 const MIN_KEY_HISTORY: Bytes = Bytes::mebi(8);
 const MIN_HISTORY: Bytes = Bytes::mebi(100);
 
-pub(super) fn findings(input: &Input<'_>, members: &[Measured], keys: Option<&KeyUsage>) -> Vec<Finding> {
+pub(super) fn findings(input: &DoctorInput<'_>, members: &[Measured], keys: Option<&KeyUsage>) -> Vec<DoctorFinding> {
     let history = keys.and_then(|keys| busy_key(input, keys).or_else(|| history(input, keys)));
-    let fragmentation = fragmentation(members).filter(|_| !input.policy.ignore.contains(DoctorCheck::Fragmentation.name()));
+    let fragmentation =
+        fragmentation(members).filter(|_| !input.policy.ignore.contains(DoctorCheck::Fragmentation.name()));
     [growth(input, members), history, fragmentation].into_iter().flatten().collect()
 }
 
-fn warning(check: DoctorCheck, summary: String, measured: String, threshold: &str, cures: Vec<Cure>) -> Finding {
-    Finding {
+fn warning(check: DoctorCheck, summary: String, measured: String, threshold: &str, cures: Vec<Cure>) -> DoctorFinding {
+    DoctorFinding {
         check,
         severity: check.severity(),
         members: Vec::new(),
@@ -39,16 +34,16 @@ fn warning(check: DoctorCheck, summary: String, measured: String, threshold: &st
 }
 
 fn compact_now() -> Cure {
-    Cure::of([Step::command(&["defrag", "-compact"])])
+    Cure::of([CureStep::command(&["defrag", "-compact"])])
         .when("to free the history now")
         .risk("Old revisions can no longer be read.")
 }
 
-fn growth(input: &Input<'_>, members: &[Measured]) -> Option<Finding> {
+fn growth(input: &DoctorInput<'_>, members: &[Measured]) -> Option<DoctorFinding> {
     let each = members.iter().filter_map(|member| Some((member.seconds_to_quota?, member.growth?, member.quota?)));
     let (seconds, growth, quota) = each.min().filter(|(seconds, ..)| Span::from_secs(*seconds) < GROWTH_HORIZON)?;
     let raised = quota.0.saturating_mul(2).to_string();
-    let raise = [Step::settings(input.cluster, &[("quota-backend-bytes", &raised)]), Step::apply([])];
+    let raise = [CureStep::settings(input.cluster, &[("quota-backend-bytes", &raised)]), CureStep::apply([])];
     Some(warning(
         DoctorCheck::Growth,
         format!(
@@ -61,12 +56,15 @@ fn growth(input: &Input<'_>, members: &[Measured]) -> Option<Finding> {
     ))
 }
 
-fn busy_key(input: &Input<'_>, keys: &KeyUsage) -> Option<Finding> {
+fn busy_key(input: &DoctorInput<'_>, keys: &KeyUsage) -> Option<DoctorFinding> {
     let total = keys.total.size();
     let key =
         keys.most_history.as_ref().filter(|key| key.history >= MIN_KEY_HISTORY && key.history.0 >= total.0 / 4)?;
-    let client =
-        Step::on_hosts(HostAction::ReduceWrites, [], "have its client write it less often, or with a smaller value");
+    let client = CureStep::on_hosts(
+        HostAction::ReduceWrites,
+        [],
+        "have its client write it less often, or with a smaller value",
+    );
     Some(warning(
         DoctorCheck::BusyKey,
         format!("the history of one key fills the database: {}", key.name),
@@ -76,7 +74,7 @@ fn busy_key(input: &Input<'_>, keys: &KeyUsage) -> Option<Finding> {
     ))
 }
 
-fn history(input: &Input<'_>, keys: &KeyUsage) -> Option<Finding> {
+fn history(input: &DoctorInput<'_>, keys: &KeyUsage) -> Option<DoctorFinding> {
     let total = &keys.total;
     (total.history >= MIN_HISTORY && total.history > total.live).then(|| {
         warning(
@@ -89,7 +87,7 @@ fn history(input: &Input<'_>, keys: &KeyUsage) -> Option<Finding> {
     })
 }
 
-fn fragmentation(members: &[Measured]) -> Option<Finding> {
+fn fragmentation(members: &[Measured]) -> Option<DoctorFinding> {
     let each = members.iter().filter_map(|member| {
         let (size, in_use) = member.db_size.zip(member.db_size_in_use)?;
         Some((capacity::reclaimable(size, in_use)?, size, &member.name))
@@ -101,7 +99,7 @@ fn fragmentation(members: &[Measured]) -> Option<Finding> {
         "most of the database file is free pages".to_owned(),
         format!("{free} of {size} are free on {name}"),
         "at least half in use",
-        vec![Cure::of([Step::command(&["defrag"])])],
+        vec![Cure::of([CureStep::command(&["defrag"])])],
     );
-    Some(Finding { members: each.iter().map(|(.., name)| (*name).clone()).collect(), ..finding })
+    Some(DoctorFinding { members: each.iter().map(|(.., name)| (*name).clone()).collect(), ..finding })
 }

@@ -4,22 +4,11 @@
 
 use std::time::Duration;
 
-use crate::health::catalogue::DoctorCheck;
-use super::Finding;
-use super::Input;
-use super::Latency;
-use super::Link;
-use super::Measured;
-use crate::health::catalogue::DoctorSeverity;
-use super::format_latency;
-use super::names;
-use crate::health::causes::Cure;
-use crate::health::causes::HostAction;
-use crate::health::causes::Step;
+use super::{DoctorFinding, DoctorInput, Latency, Link, Measured, format_latency, names};
 use crate::facts::survey::Survey;
-use crate::health::elections::ELECTIONS_IN_WINDOW;
-use crate::health::elections::SlowMember;
-use crate::health::elections::slow_member;
+use crate::health::catalogue::{DoctorCheck, DoctorSeverity};
+use crate::health::causes::{Cure, CureStep, HostAction};
+use crate::health::elections::{ELECTIONS_IN_WINDOW, SlowMember, slow_member};
 use crate::units::MemberName;
 
 /// Limits for the 99th percentile.
@@ -57,8 +46,13 @@ impl Limits {
     }
 }
 
-pub(super) fn findings(input: &Input<'_>, survey: &Survey<'_>, members: &[Measured], links: &[Link]) -> Vec<Finding> {
-    let mut findings: Vec<Finding> = members.iter().filter_map(disk).collect();
+pub(super) fn findings(
+    input: &DoctorInput<'_>,
+    survey: &Survey<'_>,
+    members: &[Measured],
+    links: &[Link],
+) -> Vec<DoctorFinding> {
+    let mut findings: Vec<DoctorFinding> = members.iter().filter_map(disk).collect();
     findings.extend(round_trips(links));
     findings.extend(timeouts(input, survey, links));
     findings.extend(elections(survey, members));
@@ -69,7 +63,7 @@ pub(super) fn findings(input: &Input<'_>, survey: &Survey<'_>, members: &[Measur
 }
 
 /// Both latencies have the same cause, so they make one finding.
-fn disk(member: &Measured) -> Option<Finding> {
+fn disk(member: &Measured) -> Option<DoctorFinding> {
     let kinds = [
         (DoctorCheck::WalFsync, "WAL fsync", &member.wal_fsync, FSYNC),
         (DoctorCheck::BackendCommit, "commit", &member.backend_commit, COMMIT),
@@ -90,45 +84,47 @@ fn disk(member: &Measured) -> Option<Finding> {
         slow.into_iter().map(|(.., measured, limit)| (measured, limit)).unzip();
     let name = &member.name;
     let text = format!("give {name} a faster disk of its own, or move other writers off its disk");
-    Some(Finding {
+    Some(DoctorFinding {
         check,
         severity,
         members: vec![name.clone()],
         summary: format!("the disk of {name} is slow"),
         measured: measured.join("; "),
         threshold: threshold.join("; "),
-        cures: vec![Cure::of([Step::on_hosts(HostAction::SpeedUp, [name], text)])],
+        cures: vec![Cure::of([CureStep::on_hosts(HostAction::SpeedUp, [name], text)])],
     })
 }
 
 /// Each pair of members is reported once, by its slower direction.
-fn round_trips(links: &[Link]) -> Vec<Finding> {
+fn round_trips(links: &[Link]) -> Vec<DoctorFinding> {
     let mut slowest: Vec<(&Link, &Latency)> =
         links.iter().filter_map(|it| Some((it, it.round_trip.as_ref()?))).collect();
     slowest.sort_by_key(|(_, latency)| std::cmp::Reverse(latency.p99_us));
-    let mut findings: Vec<Finding> = Vec::new();
+    let mut findings: Vec<DoctorFinding> = Vec::new();
     for (link, latency) in slowest {
         let mut members = vec![link.from.clone(), link.to.clone()];
         members.sort();
-        let Some(severity) = ROUND_TRIP.judge(DoctorCheck::RoundTrip, latency).filter(|_| findings.iter().all(|it| it.members != members))
+        let Some(severity) = ROUND_TRIP
+            .judge(DoctorCheck::RoundTrip, latency)
+            .filter(|_| findings.iter().all(|it| it.members != members))
         else {
             continue;
         };
         let text = "check the route between their hosts for distance, congestion and packet loss";
-        findings.push(Finding {
+        findings.push(DoctorFinding {
             check: DoctorCheck::RoundTrip,
             severity,
             summary: format!("the link between {} is slow", names(&members)),
             measured: format!("round trip {}", latency.describe()),
             threshold: ROUND_TRIP.describe(),
-            cures: vec![Cure::of([Step::on_hosts(HostAction::RepairNetwork, &members, text)])],
+            cures: vec![Cure::of([CureStep::on_hosts(HostAction::RepairNetwork, &members, text)])],
             members,
         });
     }
     findings
 }
 
-fn timeouts(input: &Input<'_>, survey: &Survey<'_>, links: &[Link]) -> Option<Finding> {
+fn timeouts(input: &DoctorInput<'_>, survey: &Survey<'_>, links: &[Link]) -> Option<DoctorFinding> {
     const OPTION: &str = "election-timeout";
     // One stalled probe must not lead to timeouts that delay every failover.
     let round_trip = links.iter().filter_map(|link| Some(link.round_trip.as_ref()?.p50())).max()?;
@@ -144,8 +140,8 @@ fn timeouts(input: &Input<'_>, survey: &Survey<'_>, links: &[Link]) -> Option<Fi
     let election = needed.as_millis().next_multiple_of(500).min(MAX_ELECTION_TIMEOUT_MS);
     let heartbeat = (election / 10).to_string();
     let election = election.to_string();
-    let edit = Step::settings(input.cluster, &[("heartbeat-interval", &heartbeat), (OPTION, &election)]);
-    Some(Finding {
+    let edit = CureStep::settings(input.cluster, &[("heartbeat-interval", &heartbeat), (OPTION, &election)]);
+    Some(DoctorFinding {
         check: DoctorCheck::Timeouts,
         severity: DoctorCheck::Timeouts.severity(),
         members: Vec::new(),
@@ -156,23 +152,27 @@ fn timeouts(input: &Input<'_>, survey: &Survey<'_>, links: &[Link]) -> Option<Fi
             format_latency(round_trip)
         ),
         threshold: format!("at least {ROUND_TRIPS_PER_ELECTION_TIMEOUT} round trips"),
-        cures: vec![Cure::of([edit, Step::apply([])]).when("if the network cannot be made faster")],
+        cures: vec![Cure::of([edit, CureStep::apply([])]).when("if the network cannot be made faster")],
     })
 }
 
-fn elections(survey: &Survey<'_>, members: &[Measured]) -> Option<Finding> {
+fn elections(survey: &Survey<'_>, members: &[Measured]) -> Option<DoctorFinding> {
     let changes = members.iter().map(|member| member.leader_changes).max().filter(|changes| *changes > 0)?;
     let metrics = survey.serving_voters().filter_map(|(view, etcd)| Some((&view.name, &**etcd.metrics.as_ref()?)));
     let culprit = slow_member(&metrics.collect::<Vec<_>>());
     let cure = match &culprit {
         Some(SlowMember { name, .. }) => {
-            Step::on_hosts(HostAction::SpeedUp, [*name], format!("give {name} a faster disk or more CPU"))
+            CureStep::on_hosts(HostAction::SpeedUp, [*name], format!("give {name} a faster disk or more CPU"))
         }
-        None => Step::command(&["doctor", "-for=5m"]),
+        None => CureStep::command(&["doctor", "-for=5m"]),
     };
-    Some(Finding {
+    Some(DoctorFinding {
         check: DoctorCheck::Elections,
-        severity: if changes >= ELECTIONS_IN_WINDOW { DoctorSeverity::Critical } else { DoctorCheck::Elections.severity() },
+        severity: if changes >= ELECTIONS_IN_WINDOW {
+            DoctorSeverity::Critical
+        } else {
+            DoctorCheck::Elections.severity()
+        },
         members: culprit.iter().map(|slow| slow.name.clone()).collect(),
         summary: format!(
             "the leader changed{}",
@@ -188,24 +188,24 @@ fn elections(survey: &Survey<'_>, members: &[Measured]) -> Option<Finding> {
 }
 
 /// `slow` are the members whose slow applies another finding explains.
-fn slow_applies(members: &[Measured], slow: &[MemberName]) -> Option<Finding> {
+fn slow_applies(members: &[Measured], slow: &[MemberName]) -> Option<DoctorFinding> {
     let affected = || members.iter().filter(|it| it.slow_applies >= MIN_SLOW_APPLIES && !slow.contains(&it.name));
     let most = affected().map(|member| member.slow_applies).max()?;
     let members: Vec<MemberName> = affected().map(|member| member.name.clone()).collect();
     let text = "find the requests under \"took too long\" in the log. Page large reads, or add CPU";
-    Some(Finding {
+    Some(DoctorFinding {
         check: DoctorCheck::SlowApplies,
         severity: DoctorCheck::SlowApplies.severity(),
         summary: format!("requests are slow to apply on {}", names(&members)),
         measured: format!("{most} slow requests during the sample"),
         threshold: "100 ms for each, by default".to_owned(),
-        cures: vec![Cure::of([Step::on_hosts(HostAction::ReadLog, &members, text)])],
+        cures: vec![Cure::of([CureStep::on_hosts(HostAction::ReadLog, &members, text)])],
         members,
     })
 }
 
 /// Blames the hosts that are far from the median.
-fn clocks(members: &[Measured]) -> Option<Finding> {
+fn clocks(members: &[Measured]) -> Option<DoctorFinding> {
     let mut clocks: Vec<_> = members.iter().filter_map(|member| Some((&member.name, member.clock?))).collect();
     clocks.sort_by_key(|(_, clock)| clock.ahead_ms);
     let first = clocks.first()?.1;
@@ -217,13 +217,13 @@ fn clocks(members: &[Measured]) -> Option<Finding> {
     }
     clocks.retain(|(_, clock)| clock.ahead_ms.abs_diff(median.ahead_ms) >= spread.unsigned_abs() / 2);
     let members: Vec<MemberName> = clocks.into_iter().map(|(name, _)| name.clone()).collect();
-    Some(Finding {
+    Some(DoctorFinding {
         check: DoctorCheck::Clocks,
         severity: DoctorCheck::Clocks.severity(),
         summary: format!("the clock of {} differs from the others", names(&members)),
         measured: format!("{} apart", format_latency(Duration::from_millis(spread.unsigned_abs()))),
         threshold: "within 1 s".to_owned(),
-        cures: vec![Cure::of([Step::on_hosts(
+        cures: vec![Cure::of([CureStep::on_hosts(
             HostAction::SetClock,
             &members,
             "synchronize the hosts' clocks, as with NTP",

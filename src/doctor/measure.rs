@@ -4,15 +4,11 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use super::Input;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::Metrics;
+use super::DoctorInput;
+use crate::facts::inventory::{EtcdFacts, Metrics};
 use crate::facts::survey::Survey;
-use crate::health::capacity;
-use crate::health::links;
-use crate::units::Bytes;
-use crate::units::Histogram;
-use crate::units::MemberName;
+use crate::health::{capacity, links};
+use crate::units::{Bytes, Histogram, MemberName};
 
 /// With fewer disk syncs during the sample, those since the start of the process are used.
 const MIN_DISK_SAMPLES: u64 = 10;
@@ -117,7 +113,7 @@ pub(crate) fn format_latency(time: Duration) -> String {
     }
 }
 
-pub(super) fn all(input: &Input<'_>, survey: &Survey<'_>) -> (Vec<Measured>, Vec<Link>) {
+pub(super) fn all(input: &DoctorInput<'_>, survey: &Survey<'_>) -> (Vec<Measured>, Vec<Link>) {
     let mut members = Vec::new();
     let mut all_links = Vec::new();
     let none = Metrics::default();

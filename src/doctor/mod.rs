@@ -10,34 +10,23 @@ mod upkeep;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-pub(crate) use latency::COMMIT;
-pub(crate) use latency::FSYNC;
-pub(crate) use latency::Limits;
-pub(crate) use latency::ROUND_TRIP;
-pub(crate) use measure::ClockOffset;
-pub(crate) use measure::Latency;
-pub(crate) use measure::Link;
-pub(crate) use measure::Measured;
-pub(crate) use measure::format_latency;
+pub(crate) use latency::{COMMIT, FSYNC, Limits, ROUND_TRIP};
+pub(crate) use measure::{ClockOffset, Latency, Link, Measured, format_latency};
 use serde::Serialize;
 use time::OffsetDateTime;
 
-use crate::health::catalogue::DoctorCheck;
-use crate::health::catalogue::DoctorSeverity;
-use crate::health::causes::Cure;
-use crate::drift::NewestBackup;
-use crate::drift::Outcome;
 use crate::drift::status::Status;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::KeyUsage;
+use crate::drift::{NewestBackup, Outcome};
+use crate::facts::inventory::{Inventory, KeyUsage};
 use crate::facts::survey::Survey;
+use crate::health::catalogue::{DoctorCheck, DoctorSeverity};
+use crate::health::causes::Cure;
 use crate::health::exposure::Exposure;
 use crate::knowledge::Knowledge;
-use crate::spec::model::Cluster;
-use crate::spec::model::DriftPolicy;
+use crate::spec::model::{Cluster, DriftPolicy};
 use crate::units::MemberName;
 
-pub(crate) struct Input<'a> {
+pub(crate) struct DoctorInput<'a> {
     pub cluster: &'a Cluster,
     pub policy: &'a DriftPolicy,
     pub knowledge: &'a Knowledge,
@@ -52,13 +41,13 @@ pub(crate) struct Input<'a> {
 }
 
 #[derive(Debug, Clone, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "DoctorReport"))]
-pub(crate) struct Report {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct DoctorReport {
     /// The status at the end of the sample, for which hashes were compared.
     pub status: Status,
     pub sampled_ms: u64,
     /// The most severe first.
-    pub findings: Vec<Finding>,
+    pub findings: Vec<DoctorFinding>,
     /// The members that responded.
     pub members: Vec<Measured>,
     pub links: Vec<Link>,
@@ -81,8 +70,8 @@ pub(crate) struct Keys {
 }
 
 #[derive(Debug, Clone, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "DoctorFinding"))]
-pub(crate) struct Finding {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct DoctorFinding {
     pub check: DoctorCheck,
     pub severity: DoctorSeverity,
     /// The members at fault. Empty for the whole cluster.
@@ -93,16 +82,14 @@ pub(crate) struct Finding {
     pub cures: Vec<Cure>,
 }
 
-
-
-impl Report {
+impl DoctorReport {
     pub fn is_healthy(&self) -> bool {
         self.status.is_healthy() && self.findings.iter().all(|finding| finding.severity == DoctorSeverity::Advice)
     }
 }
 
 /// `keys` may say why no snapshot was read.
-pub(crate) fn examine(input: &Input<'_>, status: Status, keys: Result<Keys, String>) -> Report {
+pub(crate) fn examine(input: &DoctorInput<'_>, status: Status, keys: Result<Keys, String>) -> DoctorReport {
     let survey = Survey::from_inventory(input.after);
     let (members, links) = measure::all(input, &survey);
     let mut unchecked = Vec::new();
@@ -142,7 +129,7 @@ pub(crate) fn examine(input: &Input<'_>, status: Status, keys: Result<Keys, Stri
         findings.iter_mut().for_each(|finding| crate::health::causes::external::leave_to_own_tool(&mut finding.cures));
     }
     let sampled_ms = u64::try_from(input.window.as_millis()).unwrap_or(u64::MAX);
-    Report { status, sampled_ms, findings, members, links, keys, exposure, unchecked }
+    DoctorReport { status, sampled_ms, findings, members, links, keys, exposure, unchecked }
 }
 
 fn names(members: &[MemberName]) -> String {

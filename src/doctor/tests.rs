@@ -2,24 +2,15 @@
 
 use std::time::Duration;
 
-use crate::health::catalogue::DoctorCheck;
-use super::ClockOffset;
-use super::Input;
-use super::Keys;
-use super::Report;
-use crate::health::catalogue::DoctorSeverity;
-use super::examine;
-use crate::health::causes::tests::NOW;
+use super::{ClockOffset, DoctorInput, DoctorReport, Keys, examine};
 use crate::drift::NewestBackup;
 use crate::drift::status::from_inventory;
-use crate::facts::inventory::HashKv;
-use crate::facts::inventory::KeyUsage;
-use crate::facts::inventory::Usage;
+use crate::facts::inventory::{HashKv, KeyUsage, Usage};
+use crate::health::catalogue::{DoctorCheck, DoctorSeverity};
+use crate::health::causes::tests::NOW;
 use crate::plan::tests::builders::*;
 use crate::spec::model::DriftPolicy;
-use crate::units::Bytes;
-use crate::units::Histogram;
-use crate::units::Revision;
+use crate::units::{Bytes, Histogram, Revision};
 use crate::view::Style;
 use crate::view::health::doctor::doctor_text;
 use crate::view::health::doctor_page::doctor_html;
@@ -52,10 +43,10 @@ fn case(change: impl FnOnce(Situation) -> Situation) -> Case {
 }
 
 impl Case {
-    fn report(&self) -> Report {
+    fn report(&self) -> DoctorReport {
         let clock =
             |(name, ahead_ms): (&str, i64)| (name.parse().unwrap(), ClockOffset { ahead_ms, uncertainty_ms: 20 });
-        let input = Input {
+        let input = DoctorInput {
             cluster: &self.after.cluster,
             policy: &DriftPolicy::default(),
             knowledge: &KNOWLEDGE,
@@ -71,7 +62,7 @@ impl Case {
     }
 
     #[track_caller]
-    fn finds(&self, expected: &[(DoctorCheck, DoctorSeverity, &str)]) -> Report {
+    fn finds(&self, expected: &[(DoctorCheck, DoctorSeverity, &str)]) -> DoctorReport {
         let report = self.report();
         let found: Vec<_> =
             report.findings.iter().map(|it| (it.check, it.severity, super::names(&it.members))).collect();
@@ -106,7 +97,10 @@ fn a_slow_link_is_named_once_and_needs_longer_timeouts() {
         let to = it.id(to);
         it.metrics(from, |metrics| _ = metrics.round_trips.insert(to, Histogram::of(&[(200, 4)])))
     };
-    let expected = [(DoctorCheck::RoundTrip, DoctorSeverity::Warning, "m1 and m3"), (DoctorCheck::Timeouts, DoctorSeverity::Warning, "")];
+    let expected = [
+        (DoctorCheck::RoundTrip, DoctorSeverity::Warning, "m1 and m3"),
+        (DoctorCheck::Timeouts, DoctorSeverity::Warning, ""),
+    ];
     let report = case(|it| slow(slow(it, "m1", "m3"), "m3", "m1")).finds(&expected);
     assert!(report.findings[1].cures[0].hint().contains("election-timeout = \"2000\""), "{:?}", report.findings[1]);
 }
@@ -115,7 +109,11 @@ fn a_slow_link_is_named_once_and_needs_longer_timeouts() {
 fn elections_applies_and_clocks() {
     let elected = case(|it| it.metrics("m1", |it| it.leader_changes = 2).metrics("m2", |it| it.late_heartbeats = 9));
     elected.finds(&[(DoctorCheck::Elections, DoctorSeverity::Warning, "m2")]);
-    case(|it| it.metrics("m1", |it| it.slow_applies = 9)).finds(&[(DoctorCheck::SlowApplies, DoctorSeverity::Warning, "m1")]);
+    case(|it| it.metrics("m1", |it| it.slow_applies = 9)).finds(&[(
+        DoctorCheck::SlowApplies,
+        DoctorSeverity::Warning,
+        "m1",
+    )]);
     Case { clocks_ms: [-4000, 60, 0], ..case(|it| it) }.finds(&[(DoctorCheck::Clocks, DoctorSeverity::Warning, "m1")]);
     // Only the controller's clock is wrong.
     Case { clocks_ms: [9000, 9060, 9000], ..case(|it| it) }.finds(&[]);
@@ -127,7 +125,10 @@ fn growth_and_free_pages() {
         it.every_etcd(|etcd| (etcd.db_size, etcd.db_size_in_use) = (Some(Bytes::mebi(size)), Some(Bytes::mebi(used))))
     };
     let growing = Case { before: sized(quiet("3.5.37"), 1038, 1038), ..case(|it| sized(it, 1048, 1048)) };
-    assert_eq!(growing.finds(&[(DoctorCheck::Growth, DoctorSeverity::Warning, "")]).members[0].seconds_to_quota, Some(1000));
+    assert_eq!(
+        growing.finds(&[(DoctorCheck::Growth, DoctorSeverity::Warning, "")]).members[0].seconds_to_quota,
+        Some(1000)
+    );
     let compacted = Case { before: growing.before, ..case(|it| sized(it, 1048, 100)) };
     compacted.finds(&[(DoctorCheck::Fragmentation, DoctorSeverity::Warning, "m1, m2 and m3")]);
 }
@@ -149,7 +150,10 @@ fn a_busy_key_is_named_and_stays_text() {
 fn upkeep_is_advice_unless_the_release_is_known_to_be_bad() {
     let uncompacted =
         || case(|it| it.every_facts(|facts| facts.options.retain(|it| !it.name.starts_with("auto-comp"))));
-    let expected = [(DoctorCheck::AutoCompaction, DoctorSeverity::Advice, ""), (DoctorCheck::BackupRecent, DoctorSeverity::Advice, "")];
+    let expected = [
+        (DoctorCheck::AutoCompaction, DoctorSeverity::Advice, ""),
+        (DoctorCheck::BackupRecent, DoctorSeverity::Advice, ""),
+    ];
     assert!(Case { backup_at: "2025-12-01T00:00:00Z", ..uncompacted() }.finds(&expected).is_healthy());
     Case { keys: KeyUsage { is_kubernetes: true, ..KeyUsage::default() }, ..uncompacted() }.finds(&[]);
     let first = case(|_| quiet("3.5.1")).report().findings.remove(0);

@@ -2,29 +2,21 @@
 
 use std::collections::BTreeSet;
 
-use crate::health::catalogue::DoctorCheck;
-use super::Finding;
-use super::Input;
-use crate::health::catalogue::DoctorSeverity;
-use crate::health::causes::Cure;
-use crate::health::causes::SpecEdit;
-use crate::health::causes::Step;
-use crate::drift::memory::age;
-use crate::drift::memory::format_duration;
+use super::{DoctorFinding, DoctorInput};
+use crate::drift::memory::{age, format_duration};
 use crate::facts::inventory::KeyUsage;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::health::catalogue::{DoctorCheck, DoctorSeverity};
+use crate::health::causes::{Cure, CureStep, SpecEdit};
 use crate::health::exposure::Exposure;
-use crate::knowledge::Defect;
-use crate::knowledge::Weight;
+use crate::knowledge::{Defect, Weight};
 use crate::spec::model::ExposurePolicy;
-use crate::units::Age;
-use crate::units::Version;
+use crate::units::{Age, Version};
 
 const RETENTION: &str = "auto-compaction-retention";
 const DEFAULT_BACKUP_AGE: Age = Age::from_days(1);
 
-pub(super) fn findings(input: &Input<'_>, survey: &Survey<'_>, keys: Option<&KeyUsage>) -> Vec<Finding> {
+pub(super) fn findings(input: &DoctorInput<'_>, survey: &Survey<'_>, keys: Option<&KeyUsage>) -> Vec<DoctorFinding> {
     let versions: BTreeSet<&Version> = survey.serving_in_cluster().map(|(_, etcd)| &etcd.server_version).collect();
     // The finding about exposure lists those that lose data, unless they rule the release out.
     let has_own_finding = |defect: &&Defect| {
@@ -33,7 +25,7 @@ pub(super) fn findings(input: &Input<'_>, survey: &Survey<'_>, keys: Option<&Key
     let defects = versions.into_iter().flat_map(|version| {
         input.knowledge.defects(version).filter(has_own_finding).map(move |found| defect(input, version, found))
     });
-    let compaction = auto_compaction(input, keys).map(|cure| Finding {
+    let compaction = auto_compaction(input, keys).map(|cure| DoctorFinding {
         check: DoctorCheck::AutoCompaction,
         severity: DoctorCheck::AutoCompaction.severity(),
         members: Vec::new(),
@@ -46,7 +38,7 @@ pub(super) fn findings(input: &Input<'_>, survey: &Survey<'_>, keys: Option<&Key
 }
 
 /// Returns the cure that turns compaction on, unless it is on, or Kubernetes does it.
-pub(super) fn auto_compaction(input: &Input<'_>, keys: Option<&KeyUsage>) -> Option<Cure> {
+pub(super) fn auto_compaction(input: &DoctorInput<'_>, keys: Option<&KeyUsage>) -> Option<Cure> {
     let is_off = |member: &SurveyedMember<'_>| {
         let Some((facts, etcd)) = member.facts().zip(member.etcd()) else { return false };
         let is_zero = facts.option(RETENTION).is_none_or(|it| !it.value.contains(|c: char| ('1'..='9').contains(&c)));
@@ -55,19 +47,22 @@ pub(super) fn auto_compaction(input: &Input<'_>, keys: Option<&KeyUsage>) -> Opt
     let is_needed =
         Survey::from_inventory(input.after).members.iter().any(is_off) && !keys.is_some_and(|it| it.is_kubernetes);
     // A bare number means hours in every version.
-    let steps = [Step::settings(input.cluster, &[(RETENTION, "1")]), Step::apply([])];
+    let steps = [CureStep::settings(input.cluster, &[(RETENTION, "1")]), CureStep::apply([])];
     is_needed.then(|| Cure::of(steps).when("to keep one hour of history"))
 }
 
 fn upgrade_to(version: &Version) -> Cure {
     let text = format!("set version = \"{version}\"");
-    Cure::of([Step::edit(SpecEdit::SetVersion, None, &[("version", &version.to_string())], text), Step::apply([])])
+    Cure::of([
+        CureStep::edit(SpecEdit::SetVersion, None, &[("version", &version.to_string())], text),
+        CureStep::apply([]),
+    ])
 }
 
-pub(super) fn exposure(input: &Input<'_>, exposure: &Exposure) -> Option<Finding> {
+pub(super) fn exposure(input: &DoctorInput<'_>, exposure: &Exposure) -> Option<DoctorFinding> {
     let is_ignored = input.policy.ignore.contains(DoctorCheck::ReleaseExposure.name());
     let problem = exposure.problem().filter(|_| !is_ignored)?;
-    Some(Finding {
+    Some(DoctorFinding {
         check: DoctorCheck::ReleaseExposure,
         severity: match input.policy.releases {
             ExposurePolicy::Advise => DoctorCheck::ReleaseExposure.severity(),
@@ -81,11 +76,15 @@ pub(super) fn exposure(input: &Input<'_>, exposure: &Exposure) -> Option<Finding
     })
 }
 
-fn defect(input: &Input<'_>, version: &Version, defect: &Defect) -> Finding {
+fn defect(input: &DoctorInput<'_>, version: &Version, defect: &Defect) -> DoctorFinding {
     let fixed = input.knowledge.latest(version.minor()).unwrap_or(&defect.use_instead);
-    Finding {
+    DoctorFinding {
         check: DoctorCheck::KnownDefect,
-        severity: if defect.weight == Weight::Refuse { DoctorSeverity::Warning } else { DoctorCheck::KnownDefect.severity() },
+        severity: if defect.weight == Weight::Refuse {
+            DoctorSeverity::Warning
+        } else {
+            DoctorCheck::KnownDefect.severity()
+        },
         members: Vec::new(),
         summary: format!("etcd {version} has a known defect ({})", defect.fact.name),
         measured: defect.fact.what.clone(),
@@ -95,22 +94,31 @@ fn defect(input: &Input<'_>, version: &Version, defect: &Defect) -> Finding {
 }
 
 /// It is only advice, unless the spec requires backups: another tool may take them.
-fn backup(input: &Input<'_>) -> Option<Finding> {
+fn backup(input: &DoctorInput<'_>) -> Option<DoctorFinding> {
     let max_age = input.policy.backup.unwrap_or(DEFAULT_BACKUP_AGE);
-    let measured = match input.newest_backup.as_ref().ok().filter(|_| !input.policy.ignore.contains(DoctorCheck::BackupRecent.name()))? {
+    let measured = match input
+        .newest_backup
+        .as_ref()
+        .ok()
+        .filter(|_| !input.policy.ignore.contains(DoctorCheck::BackupRecent.name()))?
+    {
         None => "Quorate has none of this cluster".to_owned(),
         Some(backup) => {
             let age = age(&backup.taken_at, input.now).filter(|age| *age > max_age.duration())?;
             format!("the newest, {}, is {} old", backup.id, format_duration(age))
         }
     };
-    Some(Finding {
+    Some(DoctorFinding {
         check: DoctorCheck::BackupRecent,
-        severity: if input.policy.backup.is_some() { DoctorSeverity::Warning } else { DoctorCheck::BackupRecent.severity() },
+        severity: if input.policy.backup.is_some() {
+            DoctorSeverity::Warning
+        } else {
+            DoctorCheck::BackupRecent.severity()
+        },
         members: Vec::new(),
         summary: "there is no recent backup".to_owned(),
         measured,
         threshold: format!("at most {max_age} old"),
-        cures: vec![Cure::of([Step::command(&["backup"])])],
+        cures: vec![Cure::of([CureStep::command(&["backup"])])],
     })
 }

@@ -1,11 +1,8 @@
 //! Records whether the users and roles match the `auth` block.
 
-use crate::diff::Aspect;
-use crate::diff::Diff;
-use crate::diff::auth;
+use crate::diff::{Aspect, Diff, auth};
 use crate::drift::judge::Judge;
-use crate::drift::Check;
-use crate::drift::Input;
+use crate::drift::{Check, Input};
 use crate::health::Problem;
 
 pub fn check(input: &Input<'_>, diff: &Diff, judge: &mut Judge) {

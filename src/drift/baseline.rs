@@ -2,39 +2,19 @@
 //! run, on an `apply` with no changes, or on the very first check. A spec declares few options and nothing about an
 //! adopted unit, so other manual changes are detected by comparing with this baseline.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
+use crate::drift::{Check, Input};
+use crate::facts::identity::{Identification, IdentityRecord};
+use crate::facts::inventory::{Addresses, BOOTSTRAP_OPTIONS, Inventory, MemberFacts, OptionSource};
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::url_list;
-use crate::drift::Check;
-use crate::drift::Input;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::health::Judged;
-use crate::health::NotMade;
-use crate::health::Problem;
-use crate::health::one;
-use crate::units::MemberName;
-use crate::units::Version;
-use crate::facts::identity::Identification;
-use crate::facts::identity::IdentityRecord;
-use crate::facts::inventory::Addresses;
-use crate::facts::inventory::BOOTSTRAP_OPTIONS;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::OptionSource;
+use crate::health::{Judged, NotMade, Problem, one};
 use crate::knowledge::Knowledge;
-use crate::spec::model::Cluster;
-use crate::spec::model::Connection;
-use crate::spec::model::DriftPolicy;
-use crate::spec::model::Member;
-use crate::units::ClusterId;
-use crate::units::ClusterName;
-use crate::units::Sha256;
-use crate::units::whole_second;
+use crate::spec::model::{Cluster, Connection, DriftPolicy, Member};
+use crate::units::{ClusterId, ClusterName, MemberName, Sha256, Version, whole_second};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Baseline {

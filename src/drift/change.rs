@@ -2,12 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::drift::Check;
-use crate::drift::Drift;
-use crate::drift::Finding;
-use crate::drift::Outcome;
-use crate::units::ClusterName;
-use crate::units::MemberName;
+use crate::drift::{Check, Drift, Finding, Outcome};
+use crate::units::{ClusterName, MemberName};
 
 /// Identifies a finding across checks, regardless of its wording. A certificate that expires in 17 days is the same
 /// finding as when it expired in 18.
@@ -122,8 +118,7 @@ mod tests {
     use crate::drift::muting::RunScope;
     use crate::drift::tests::scenario;
     use crate::plan::testing::name;
-    use crate::plan::tests::builders::Situation;
-    use crate::plan::tests::builders::healthy;
+    use crate::plan::tests::builders::{Situation, healthy};
 
     fn drift(situation: Situation) -> Drift {
         scenario(situation).drift()

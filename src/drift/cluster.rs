@@ -1,29 +1,16 @@
 //! Records the checks of the whole cluster.
 
 use crate::drift::judge::Judge;
-use crate::drift::Check;
-use crate::drift::Input;
+use crate::drift::{Check, Input};
+use crate::facts::inventory::{EtcdFacts, Inventory};
 use crate::facts::survey::Survey;
-use crate::health::Judged;
-use crate::health::NotMade;
-use crate::health::Problem;
-use crate::health::one;
-use crate::units::Version;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::Inventory;
-use crate::health::cluster::MAX_CHEAP_HASH;
-use crate::health::cluster::describe_each;
-use crate::health::cluster::require_all_visible;
-use crate::health::cluster::require_serving_member;
-use crate::health::cluster::{self};
-use crate::health::elections;
-use crate::health::identity;
-use crate::health::links;
-use crate::health::member_list;
+use crate::health::cluster::{
+    MAX_CHEAP_HASH, describe_each, require_all_visible, require_serving_member, {self},
+};
+use crate::health::{Judged, NotMade, Problem, elections, identity, one};
 use crate::knowledge::Feature;
-use crate::spec::model::DriftPolicy;
-use crate::spec::model::Toggle;
-use crate::units::Minor;
+use crate::spec::model::{DriftPolicy, Toggle};
+use crate::units::{Minor, Version};
 
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
     let mut record = |check, judged| judge.record(check, None, judged);
@@ -32,13 +19,15 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
         record(Check::DataKept, identity::checks::data_kept(found));
     }
     record(Check::ClusterCreated, cluster::created(input.inventory, survey));
-for check in Check::ALL {
-let judged = match check {
-Check::LeaderStable => Some(elections::leader_stable(survey, input.now)),
-_ => check.definition().judge_cluster(survey),
-};
-if let Some(judged) = judged { record(check, judged); }
-}
+    for check in Check::ALL {
+        let judged = match check {
+            Check::LeaderStable => Some(elections::leader_stable(survey, input.now)),
+            _ => check.definition().judge_cluster(survey),
+        };
+        if let Some(judged) = judged {
+            record(check, judged);
+        }
+    }
     record(Check::ClusterVersionFollows, cluster_version(survey));
     if input.policy.compare_hashes == Toggle::On || input.policy.compare_small == Toggle::On {
         record(Check::DataEqual, data_equal(input, survey));

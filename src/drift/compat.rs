@@ -2,8 +2,8 @@
 
 use crate::drift::Drift;
 use crate::drift::baseline::Baseline;
-use crate::health::catalogue::Check;
 use crate::drift::status::Status;
+use crate::health::catalogue::Check;
 use crate::units::renamed_methods;
 
 renamed_methods! {

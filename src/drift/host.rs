@@ -3,37 +3,19 @@
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use crate::diff::Aspect;
-use crate::diff::Diff;
-use crate::drift::CertificateEnd;
-use crate::drift::RunOutcome;
-use crate::drift::baseline;
+use crate::diff::{Aspect, Diff};
 use crate::drift::judge::Judge;
 use crate::drift::memory::format_duration;
-use crate::drift::Check;
-use crate::drift::Input;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::health::Judged;
-use crate::health::NotMade;
-use crate::health::Problem;
-use crate::health::one;
-use crate::units::Version;
-use crate::drift::runtimes;
+use crate::drift::{CertificateEnd, Check, Input, RunOutcome, baseline, runtimes};
 use crate::facts::inventory::CertificateFacts;
-use crate::health::capacity;
-use crate::health::certificates::describe;
-use crate::health::certificates::readable;
-use crate::health::certificates::valid;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::health::certificates::{describe, readable, valid};
 use crate::health::cluster::is_without_data;
-use crate::health::member::NOT_RUNNING;
-use crate::health::member::facts;
-use crate::health::member::host;
-use crate::health::member::{self};
-use crate::health::member_list;
-use crate::health::raft_voters;
-use crate::health::replication;
-use crate::units::Sha256;
+use crate::health::member::{
+    NOT_RUNNING, facts, host, {self},
+};
+use crate::health::{Judged, NotMade, Problem, one};
+use crate::units::{Sha256, Version};
 
 pub(super) const STARTED_BY_WRAPPER: &str =
     "its unit does not start etcd directly, so the options of the next start are unknown";
@@ -42,16 +24,20 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>
     let mut record = |check, judged| judge.record(check, Some(member.view), judged);
     let unless_empty_cluster =
         |judged| if is_without_data(survey) { Err(NotMade::not_applicable("no member has any data")) } else { judged };
-for check in Check::ALL {
-let judged = match check {
-Check::MemberFound => Some(unless_empty_cluster(member::found(input.cluster, member))),
-Check::MemberHasData => Some(unless_empty_cluster(member::has_data(member))),
-Check::MemberRunning => Some(unless_empty_cluster(member::running(member))),
-Check::PeerUrlsUnchanged => Some(require_usable_baseline(input).and_then(|()| baseline::check_peer_urls(input, member))),
-_ => check.definition().judge_member(survey, member, input.knowledge),
-};
-if let Some(judged) = judged { record(check, judged); }
-}
+    for check in Check::ALL {
+        let judged = match check {
+            Check::MemberFound => Some(unless_empty_cluster(member::found(input.cluster, member))),
+            Check::MemberHasData => Some(unless_empty_cluster(member::has_data(member))),
+            Check::MemberRunning => Some(unless_empty_cluster(member::running(member))),
+            Check::PeerUrlsUnchanged => {
+                Some(require_usable_baseline(input).and_then(|()| baseline::check_peer_urls(input, member)))
+            }
+            _ => check.definition().judge_member(survey, member, input.knowledge),
+        };
+        if let Some(judged) = judged {
+            record(check, judged);
+        }
+    }
     record(Check::VersionAsDeclared, compared(Aspect::Version));
     record(Check::BinaryOnDisk, binary_too_old(input, survey, member).unwrap_or_else(|| binary_on_disk(member)));
     record(Check::BinaryOfRelease, binary_of_release(input, survey, member));

@@ -1,16 +1,10 @@
 //! Collects the outcomes and findings of the checks.
 
-use crate::drift::Check;
-use crate::drift::CheckResult;
-use crate::drift::Finding;
-use crate::drift::Outcome;
+use crate::drift::{Check, CheckResult, Finding, Outcome};
 use crate::facts::inventory::MemberView;
-use crate::health::Judged;
-use crate::health::NotMade;
-use crate::health::Problem;
+use crate::health::{Judged, NotMade, Problem};
 use crate::spec::model::DriftPolicy;
-use crate::units::MemberName;
-use crate::units::one_line;
+use crate::units::{MemberName, one_line};
 
 #[derive(Debug)]
 pub struct Judge<'a> {

@@ -5,25 +5,17 @@ use std::time::Duration;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use crate::drift::Check;
-use crate::drift::Finding;
-use crate::drift::Input;
-use crate::drift::LastRun;
-use crate::drift::LogDamage;
-use crate::drift::RunOutcome;
 use crate::drift::judge::Judge;
+use crate::drift::{Check, Finding, Input, LastRun, LogDamage, RunOutcome};
 use crate::facts::survey::Survey;
-use crate::health::Judged;
-use crate::health::NotMade;
-use crate::health::Problem;
-use crate::health::one;
-use crate::plan::data_swap::Notes;
-use crate::plan::data_swap::{self};
+use crate::health::{Judged, NotMade, Problem, one};
+use crate::plan::data_swap::{
+    Notes, {self},
+};
 use crate::plan::model::Refusal;
 use crate::plan::options_differ;
 use crate::plan::unattended::Owed;
-use crate::units::Age;
-use crate::units::Span;
+use crate::units::{Age, Span};
 
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {
     judge.record(Check::ReplacementUnderWay, None, replacement(input));

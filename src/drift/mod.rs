@@ -28,40 +28,29 @@ mod urls;
 use std::collections::BTreeSet;
 
 pub use baseline::Baseline;
-pub use crate::health::catalogue::Check;
-pub use crate::health::catalogue::DRIFT_RULES as RULES;
-pub use crate::health::catalogue::Severity;
 pub(crate) use cluster::compares_hashes;
 pub use compat::*;
 use judge::Judge;
 use restart::RestartBlockers;
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 
-use crate::health::causes::Cause;
-use crate::health::causes::CauseKind;
-use crate::health::causes::{self};
-use crate::diff::Aspect;
-use crate::diff::Diff;
 use crate::diff::certificates::Observed;
-use crate::diff::obsolete;
-use crate::facts::survey::Survey;
-use crate::health::NotMade;
-use crate::health::one;
-use crate::units::ClusterName;
-use crate::units::MemberName;
-use crate::units::Version;
+use crate::diff::{Aspect, Diff, obsolete};
 use crate::facts::inventory::Inventory;
 pub use crate::facts::log_damage::LogDamage;
+use crate::facts::survey::Survey;
+pub use crate::health::catalogue::{Check, DRIFT_RULES as RULES, Severity};
+use crate::health::causes::{
+    Cause, CauseKind, {self},
+};
 use crate::health::exposure::Exposure;
+use crate::health::{NotMade, one};
 use crate::knowledge::Knowledge;
 use crate::plan::model::ReleasePin;
 use crate::plan::unattended::Owed;
-use crate::spec::model::Cluster;
-use crate::spec::model::DriftPolicy;
-use crate::spec::model::ExposurePolicy;
-use crate::spec::model::ToolPolicy;
+use crate::spec::model::{Cluster, DriftPolicy, ExposurePolicy, ToolPolicy};
+use crate::units::{ClusterName, MemberName, Version};
 
 /// The input of drift detection.
 #[derive(Clone, Copy)]
@@ -289,7 +278,7 @@ pub(crate) struct Extras<'a> {
 
 pub(crate) fn find_with(input: &Input<'_>, extras: &Extras<'_>) -> Drift {
     let certificates = extras.certificates;
-    let diff = Diff::between(&crate::diff::Input {
+    let diff = Diff::between(&crate::diff::DiffInput {
         cluster: input.cluster,
         inventory: input.inventory,
         knowledge: input.knowledge,
@@ -334,7 +323,7 @@ pub(crate) fn find_with(input: &Input<'_>, extras: &Extras<'_>) -> Drift {
     let last_seen = input.memory.as_left.as_ref().map(Baseline::last_seen).unwrap_or_default();
     let Input { cluster, inventory, knowledge, now, .. } = *input;
     let last_cluster_id = input.memory.as_left.as_ref().and_then(|baseline| baseline.cluster_id);
-    let causes = causes::diagnose(&causes::Input {
+    let causes = causes::diagnose(&causes::DiagnosisInput {
         cluster,
         inventory,
         knowledge,

@@ -2,13 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use crate::drift::Check;
-use crate::drift::Drift;
-use crate::drift::Finding;
-use crate::drift::Severity;
+use crate::drift::{Check, Drift, Finding, Severity};
 use crate::units::MemberName;
 
 /// The members that a run may have taken down.

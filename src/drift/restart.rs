@@ -1,17 +1,9 @@
 //! Reports what would make the planner refuse to restart a member. The checks themselves are the planner's.
 
-use crate::drift::Check;
-use crate::drift::Finding;
-use crate::drift::Input;
-use crate::drift::Outcome;
 use crate::drift::judge::Judge;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::health::Judged;
-use crate::health::NotMade;
-use crate::health::Problem;
-use crate::health::member;
+use crate::drift::{Check, Finding, Input, Outcome};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::health::{Judged, NotMade, Problem, member};
 use crate::plan::model::Refusal;
 use crate::plan::restart_refusals;
 use crate::plan::rules::PlanRule;
@@ -64,7 +56,9 @@ impl RestartBlockers {
     }
 }
 
-fn drift_check_of(refusal: &Refusal) -> Option<Check> { refusal.plan_rule()?.in_drift() }
+fn drift_check_of(refusal: &Refusal) -> Option<Check> {
+    refusal.plan_rule()?.in_drift()
+}
 
 /// Returns whether a drift check for the same rule has reported the cause, is ignored, or has reported why it could not
 /// be run.

@@ -3,38 +3,20 @@
 use serde::Serialize;
 use time::OffsetDateTime;
 
-use crate::health::causes::Cause;
-use crate::drift::Baseline;
-use crate::drift::Check;
-use crate::drift::CheckResult;
-use crate::drift::Drift;
-use crate::drift::Finding;
-use crate::drift::Memory;
-use crate::health::catalogue::Nature;
-use crate::drift::{self};
+use crate::drift::{
+    Baseline, Check, CheckResult, Drift, Finding, Memory, {self},
+};
 use crate::facts::holds::Hold;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::Inventory;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::health::capacity;
-use crate::health::links;
-use crate::health::replication;
+use crate::facts::inventory::{EtcdFacts, Inventory};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::health::catalogue::Nature;
+use crate::health::causes::Cause;
+use crate::health::{capacity, links, replication};
 use crate::knowledge::Knowledge;
-use crate::spec::model::Cluster;
-use crate::spec::model::DriftPolicy;
-use crate::spec::model::Toggle;
-use crate::units::Bytes;
-use crate::units::ClusterId;
-use crate::units::ClusterIdentity;
-use crate::units::ClusterName;
-use crate::units::MemberId;
-use crate::units::MemberName;
-use crate::units::RaftIndex;
-use crate::units::RaftTerm;
-use crate::units::Revision;
-use crate::units::Version;
+use crate::spec::model::{Cluster, DriftPolicy, Toggle};
+use crate::units::{
+    Bytes, ClusterId, ClusterIdentity, ClusterName, MemberId, MemberName, RaftIndex, RaftTerm, Revision, Version,
+};
 
 /// The current status of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

@@ -5,16 +5,13 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 
 use crate::drift::Drift;
-use crate::drift::latest::Counts;
-use crate::drift::latest::Last;
+use crate::drift::latest::{Counts, Last};
 use crate::drift::trouble::Trouble;
-use crate::units::ClusterName;
-use crate::units::Sha256;
+use crate::units::{ClusterName, Sha256};
 
 pub(crate) const MAX_SHARDS: u32 = 1024;
 

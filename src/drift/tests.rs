@@ -8,33 +8,18 @@ mod unknown;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use crate::drift::Baseline;
-use crate::drift::Check;
-use crate::drift::Drift;
-use crate::drift::Finding;
-use crate::drift::Input;
-use crate::drift::LastRun;
-use crate::drift::Memory;
-use crate::drift::NewestBackup;
-use crate::drift::Outcome;
-use crate::drift::RunOutcome;
-use crate::drift::Severity;
-use crate::drift::find;
-use crate::drift::status::Role;
-use crate::drift::status::Status;
-use crate::drift::status::{self};
-use crate::facts::inventory::FailureKind;
-use crate::facts::inventory::NextStart;
-use crate::facts::inventory::Observed;
+use crate::drift::status::{
+    Role, Status, {self},
+};
+use crate::drift::{
+    Baseline, Check, Drift, Finding, Input, LastRun, Memory, NewestBackup, Outcome, RunOutcome, Severity, find,
+};
+use crate::facts::inventory::{FailureKind, NextStart, Observed};
 use crate::facts::survey::Survey;
 use crate::plan::model::Replacement;
 use crate::plan::tests::builders::*;
-use crate::spec::model::DriftPolicy;
-use crate::spec::model::Toggle;
-use crate::units::Bytes;
-use crate::units::ClusterId;
-use crate::units::RaftIndex;
-use crate::units::Sha256;
+use crate::spec::model::{DriftPolicy, Toggle};
+use crate::units::{Bytes, ClusterId, RaftIndex, Sha256};
 use crate::view::testing::fixtures::whole_rollback;
 use crate::view::whole_second;
 

@@ -1,8 +1,7 @@
 //! Errors of the drift service itself: a check that failed, or a notification that was not delivered.
 
 use super::latest::CHECK_TIMEOUT;
-use crate::units::RuleKind;
-use crate::units::rules;
+use crate::units::{RuleKind, rules};
 
 rules! {
     /// The rules of the drift service itself.

@@ -1,10 +1,8 @@
 //! Records whether a member's URLs match the spec, the member list and the other members.
 
-use crate::diff::Aspect;
-use crate::diff::Diff;
-use crate::diff::UrlChange;
-use crate::drift::judge::Judge;
+use crate::diff::{Aspect, Diff, UrlChange};
 use crate::drift::Check;
+use crate::drift::judge::Judge;
 use crate::facts::survey::SurveyedMember;
 
 pub fn check(member: &SurveyedMember<'_>, diff: &Diff, judge: &mut Judge) {

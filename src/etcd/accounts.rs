@@ -1,11 +1,10 @@
 //! Reads and changes users and roles.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use futures_util::stream::StreamExt as _;
-use futures_util::stream::TryStreamExt as _;
-use futures_util::stream::{self};
+use futures_util::stream::{
+    StreamExt as _, TryStreamExt as _, {self},
+};
 use serde::Serialize;
 
 use super::AuthState;
@@ -13,10 +12,7 @@ use super::client::Client;
 use super::error::EtcdError;
 use super::grpc::pb;
 use super::v3::origin;
-use crate::units::Access;
-use crate::units::KeyRange;
-use crate::units::Permission;
-use crate::units::Sha256;
+use crate::units::{Access, KeyRange, Permission, Sha256};
 
 /// The number of reads in flight. Each goes through the raft log.
 const AT_A_TIME: usize = 8;

@@ -3,28 +3,15 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use futures_util::stream::StreamExt as _;
-use futures_util::stream::{self};
+use futures_util::stream::{
+    StreamExt as _, {self},
+};
 
-use super::Accounts;
-use super::Alarm;
-use super::AuthRequest;
-use super::Client;
-use super::Consistency;
-use super::EtcdError;
-use super::HashKv;
-use super::KeyDigest;
-use super::MemberList;
-use super::MemberRequest;
-use super::StatusAnswer;
-use super::V2Content;
-use super::V2Tree;
-use super::VersionAnswer;
-use crate::units::MemberId;
-use crate::units::Minor;
-use crate::units::RaftIndex;
-use crate::units::Revision;
-use crate::units::interface;
+use super::{
+    Accounts, Alarm, AuthRequest, Client, Consistency, EtcdError, HashKv, KeyDigest, MemberList, MemberRequest,
+    StatusAnswer, V2Content, V2Tree, VersionAnswer,
+};
+use crate::units::{MemberId, Minor, RaftIndex, Revision, interface};
 
 /// The number of no-ops in flight at a time. It leaves capacity for clients.
 const AT_A_TIME: usize = 32;

@@ -3,30 +3,20 @@
 //! This costs the member one snapshot, however many revisions there are. See [`super::watch`] for what a watch costs.
 
 use std::fs::File;
-use std::ops::ControlFlow;
-use std::ops::RangeInclusive;
+use std::ops::{ControlFlow, RangeInclusive};
 use std::path::Path;
 
 use prost::Message as _;
 use tokio::io::BufWriter;
 use tokio::sync::mpsc;
 
-use super::bolt::BoltError;
-use super::bolt::Direction;
+use super::bolt::{BoltError, Direction};
 use super::client::Client;
 use super::error::EtcdError;
 use super::grpc::pb;
-use super::snapshot::CALL;
-use super::snapshot::SnapshotProgress;
-use super::snapshot_db::SnapshotDb;
-use super::snapshot_db::is_deletion;
-use super::snapshot_db::revision_of;
-use super::watch::BATCH_SIZE;
-use super::watch::KeyChange;
-use super::watch::MAX_REVISION_SIZE;
-use super::watch::Transaction;
-use super::watch::WatchEnd;
-use super::watch::Watched;
+use super::snapshot::{CALL, SnapshotProgress};
+use super::snapshot_db::{SnapshotDb, is_deletion, revision_of};
+use super::watch::{BATCH_SIZE, KeyChange, MAX_REVISION_SIZE, Transaction, WatchEnd, Watched};
 use crate::units::Revision;
 
 /// etcd sends 32 KiB at a time, and each write to a file is a trip to another thread.
@@ -160,8 +150,7 @@ impl SnapshotDb {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::etcd::History;
-    use crate::etcd::empty_database;
+    use crate::etcd::{History, empty_database};
 
     /// Revision N puts key N twice as often as the one before, and deletes the one before.
     fn transaction(revision: u64) -> Transaction {

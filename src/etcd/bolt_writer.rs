@@ -1,19 +1,11 @@
 //! Writes a new bbolt database from sorted keys, one page after another. See [`super::bolt`] for the layout.
 
 use std::fs::File;
-use std::io::BufWriter;
-use std::io::Seek as _;
-use std::io::SeekFrom;
-use std::io::Write as _;
-use std::io::{self};
+use std::io::{
+    BufWriter, Seek as _, SeekFrom, Write as _, {self},
+};
 
-use super::bolt::BRANCH_PAGE;
-use super::bolt::ELEMENT;
-use super::bolt::FORMAT;
-use super::bolt::LEAF_PAGE;
-use super::bolt::MAGIC;
-use super::bolt::PAGE_HEADER;
-use super::bolt::meta_checksum;
+use super::bolt::{BRANCH_PAGE, ELEMENT, FORMAT, LEAF_PAGE, MAGIC, PAGE_HEADER, meta_checksum};
 
 const PAGE_SIZE: usize = 4096;
 const META_PAGE: u16 = 4;
@@ -153,8 +145,7 @@ impl BoltWriter {
 mod tests {
     use std::collections::BTreeMap;
 
-    use proptest::collection::btree_map;
-    use proptest::collection::vec;
+    use proptest::collection::{btree_map, vec};
     use proptest::prelude::*;
 
     use super::super::bolt::Bolt;

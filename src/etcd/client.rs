@@ -1,28 +1,18 @@
 //! The client for one member: `/version`, `/health`, and the connections that all other requests use.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicUsize;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
-use http::Method;
-use http::StatusCode;
+use http::{Method, StatusCode};
 
-use super::Endpoint;
-use super::Health;
-use super::HttpPort;
-use super::VersionAnswer;
-use super::error::EtcdError;
-use super::error::quote_untrusted;
+use super::error::{EtcdError, quote_untrusted};
 use super::grpc::Grpc;
-use super::http::Http;
-use super::http::HttpRequest;
-use super::http::HttpResponse;
-use super::http::Streamed;
-use super::http::unexpected_status;
-use super::login::AuthSession;
-use super::login::Login;
-use super::responses::Expected;
-use super::responses::{self};
+use super::http::{Http, HttpRequest, HttpResponse, Streamed, unexpected_status};
+use super::login::{AuthSession, Login};
+use super::responses::{
+    Expected, {self},
+};
+use super::{Endpoint, Health, HttpPort, VersionAnswer};
 use crate::units::Version;
 
 /// A client for one member. It is cheap to clone: clones share their connections, which the first request opens.

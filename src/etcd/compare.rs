@@ -8,11 +8,9 @@ use futures_util::future::try_join_all;
 use super::KeyDigest;
 use super::client::Client;
 use super::digest::Digester;
-use super::error::EtcdError;
-use super::error::quote_untrusted;
+use super::error::{EtcdError, quote_untrusted};
 use super::grpc::pb;
-use super::pages::Page;
-use super::pages::Pages;
+use super::pages::{Page, Pages};
 use crate::units::Revision;
 
 /// The maximum number of attempts to read one page from all members before its revision is compacted.

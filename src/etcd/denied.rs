@@ -1,10 +1,7 @@
 //! Builds the error for a denied request: etcd's message, the client's identity, what it lacks, and a hint.
 
-use super::Endpoint;
-use super::error::Denial;
-use super::error::EtcdError;
-use super::error::quote_untrusted;
-use super::tls;
+use super::error::{Denial, EtcdError, quote_untrusted};
+use super::{Endpoint, tls};
 
 const ROOT_REQUIRED: &str = "for a user with the root role";
 
@@ -158,9 +155,8 @@ fn shell_word(name: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::Login;
-    use super::super::TlsAccess;
     use super::super::testing::dialer;
+    use super::super::{Login, TlsAccess};
     use super::*;
     use crate::units::Hinted;
 

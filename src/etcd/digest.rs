@@ -1,16 +1,13 @@
 //! Computes one digest of the whole v3 key space at a revision, page by page, for versions without HashKV. It is the
 //! same on every member that has the same data.
 
-use super::Consistency;
-use super::KeyDigest;
 use super::client::Client;
 use super::error::EtcdError;
 use super::grpc::pb;
 use super::pages::Pages;
-use super::v3::FIRST_KEY;
-use super::v3::NO_END;
-use crate::units::Hasher;
-use crate::units::Revision;
+use super::v3::{FIRST_KEY, NO_END};
+use super::{Consistency, KeyDigest};
+use crate::units::{Hasher, Revision};
 
 const CALL: &str = "Range (digest)";
 

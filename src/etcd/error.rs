@@ -3,9 +3,7 @@
 
 use std::time::Duration;
 
-use crate::units::Bytes;
-use crate::units::Hinted;
-use crate::units::Revision;
+use crate::units::{Bytes, Hinted, Revision};
 
 /// The message for a port that accepts connections but fails the TLS handshake.
 pub const NO_TLS: &str = "no TLS connection";

@@ -3,8 +3,7 @@
 use super::client::Client;
 use super::error::EtcdError;
 use super::grpc::pb;
-use super::v3::FIRST_KEY;
-use super::v3::NO_END;
+use super::v3::{FIRST_KEY, NO_END};
 use crate::units::Revision;
 
 /// A key with its value, and the revisions that created it and last changed it.

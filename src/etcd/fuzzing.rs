@@ -2,33 +2,17 @@
 
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::AtomicUsize;
-use std::sync::atomic::Ordering;
-use std::task::Context;
-use std::task::Poll;
-use std::task::Waker;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use tokio::io::AsyncRead;
-use tokio::io::AsyncWrite;
-use tokio::io::ReadBuf;
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use super::Client;
-use super::Consistency;
-use super::Dialer;
-use super::Endpoint;
-use super::EtcdError;
-use super::Health;
-use super::Login;
-use super::V2Tree;
-use super::responses;
 use super::v2::error_code;
-use super::v2tree;
+use super::{Client, Consistency, Dialer, Endpoint, EtcdError, Health, Login, V2Tree, responses, v2tree};
 use crate::fuzzing::assert_no_control_chars;
 use crate::host::ByteStream;
-use crate::units::MemberId;
-use crate::units::Minor;
-use crate::units::Revision;
+use crate::units::{MemberId, Minor, Revision};
 
 /// Much longer than any in-memory response takes.
 const DEADLINE: Duration = Duration::from_secs(5);

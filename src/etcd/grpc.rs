@@ -2,33 +2,25 @@
 //! can be closed on demand, because a member with open client connections takes a second longer to stop.
 
 use std::pin::Pin;
-use std::sync::atomic::AtomicU64;
-use std::sync::atomic::Ordering;
-use std::task::Context;
-use std::task::Poll;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::task::{Context, Poll};
 use std::time::Duration;
 
-use http::HeaderName;
-use http::HeaderValue;
-use http::Request;
-use http::Response;
+use http::{HeaderName, HeaderValue, Request, Response};
 use hyper::body::Incoming;
-use hyper::client::conn::http2::SendRequest;
-use hyper::client::conn::http2::{self};
+use hyper::client::conn::http2::{
+    SendRequest, {self},
+};
 use hyper_util::rt::TokioIo;
 use tokio::sync::Mutex;
-use tonic::Code;
-use tonic::Status;
+use tonic::{Code, Status};
 
-use super::Endpoint;
-use super::denied;
-use super::error::Denial;
-use super::error::EtcdError;
-use super::error::quote_untrusted;
-use super::stream::Fault;
-use super::stream::Lifetime;
-use super::stream::{self};
+use super::error::{Denial, EtcdError, quote_untrusted};
+use super::stream::{
+    Fault, Lifetime, {self},
+};
 use super::tls::Protocol;
+use super::{Endpoint, denied};
 
 /// The messages and clients that `build.rs` generates from `proto/rpc.proto`.
 pub(super) mod pb {

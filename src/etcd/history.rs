@@ -3,33 +3,17 @@
 //! The records are written as etcd would have stored them. So no lease can expire meanwhile, no request limit applies, and
 //! the result has the original's `HashKV`.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
-use std::collections::HashMap;
-use std::collections::HashSet;
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::fs::File;
-use std::io::BufRead as _;
-use std::io::BufReader;
-use std::io::BufWriter;
-use std::io::Read as _;
-use std::io::Seek as _;
-use std::io::Write as _;
+use std::io::{BufRead as _, BufReader, BufWriter, Read as _, Seek as _, Write as _};
 
-use crc_fast::CrcAlgorithm;
-use crc_fast::Digest;
+use crc_fast::{CrcAlgorithm, Digest};
 use prost::Message as _;
 
-use super::HashKv;
-use super::Transaction;
-use super::bolt::BoltError;
-use super::bolt::field;
+use super::bolt::{BoltError, field};
 use super::bolt_writer::BoltWriter;
-use super::snapshot_db::COMPACTION_KEYS;
-use super::snapshot_db::SnapshotDb;
-use super::snapshot_db::is_deletion;
-use super::snapshot_db::is_no_space;
-use super::snapshot_db::position;
-use super::snapshot_db::revision_of;
+use super::snapshot_db::{COMPACTION_KEYS, SnapshotDb, is_deletion, is_no_space, position, revision_of};
+use super::{HashKv, Transaction};
 use crate::units::Revision;
 
 const BUFFER_SIZE: usize = 1024 * 1024;

@@ -2,27 +2,21 @@
 //! Every request has a timeout, and every body has a size limit.
 
 use bytes::Bytes as Chunk;
-use http::HeaderMap;
-use http::HeaderValue;
-use http::Method;
-use http::StatusCode;
-use http_body_util::BodyExt;
-use http_body_util::Full;
+use http::{HeaderMap, HeaderValue, Method, StatusCode};
+use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
-use hyper::client::conn::http1::SendRequest;
-use hyper::client::conn::http1::{self};
+use hyper::client::conn::http1::{
+    SendRequest, {self},
+};
 use hyper_util::rt::TokioIo;
 use tokio::sync::Mutex;
 
-use super::Endpoint;
-use super::denied;
-use super::error::AN_HTTP_RESPONSE;
-use super::error::EtcdError;
-use super::error::quote_untrusted;
-use super::stream::Fault;
-use super::stream::Lifetime;
-use super::stream::{self};
+use super::error::{AN_HTTP_RESPONSE, EtcdError, quote_untrusted};
+use super::stream::{
+    Fault, Lifetime, {self},
+};
 use super::tls::Protocol;
+use super::{Endpoint, denied};
 use crate::units::Bytes;
 
 /// The maximum size of a buffered response. A list of a thousand members fits.

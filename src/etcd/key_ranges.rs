@@ -12,8 +12,7 @@
 
 use std::collections::BTreeSet;
 
-use super::v3::FIRST_KEY;
-use super::v3::NO_END;
+use super::v3::{FIRST_KEY, NO_END};
 
 /// A range that holds more pages than this is narrowed.
 const MAX_PAGES_IN_RANGE: u64 = 4;

@@ -1,7 +1,6 @@
 //! What fills a database: live data and history, by prefix and by key. Values are only measured.
 
-use std::collections::BTreeMap;
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::hash::BuildHasher as _;
 
 use serde::Serialize;

@@ -7,8 +7,7 @@ use super::error::EtcdError;
 use super::grpc::pb;
 use super::pages::Pages;
 use super::v3::origin;
-use crate::units::Bytes;
-use crate::units::Revision;
+use crate::units::{Bytes, Revision};
 
 /// etcd's default limit of 128 operations covers a transaction and those in it.
 const MAX_PUTS: usize = 64;

@@ -12,9 +12,7 @@
 //!
 //! The v2 API only supports HTTP Basic, so the password itself is sent with every later request.
 
-use std::sync::atomic::AtomicBool;
-use std::sync::atomic::AtomicU64;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use base64::Engine as _;
@@ -22,15 +20,12 @@ use http::HeaderValue;
 use tokio::sync::Mutex;
 use tonic::Status;
 
-use super::AuthState;
-use super::Endpoint;
 use super::client::Client;
-use super::error::Denial;
-use super::error::EtcdError;
-use super::grpc::Channel;
-use super::grpc::pb;
+use super::error::{Denial, EtcdError};
+use super::grpc::{Channel, pb};
 use super::stream::Fault;
 use super::v3::origin;
+use super::{AuthState, Endpoint};
 use crate::units::Minor;
 
 /// The first version that looks at a client's token although it has a certificate.

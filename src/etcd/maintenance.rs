@@ -6,8 +6,7 @@ use super::client::Client;
 use super::error::EtcdError;
 use super::grpc::pb;
 use super::v3::origin;
-use crate::units::MemberId;
-use crate::units::Revision;
+use crate::units::{MemberId, Revision};
 
 impl Client {
     /// Compacts the history up to `revision`, and waits until this member has freed the pages. It also waits if the

@@ -2,8 +2,7 @@
 
 use super::client::Client;
 use super::error::EtcdError;
-use super::grpc::Channel;
-use super::grpc::pb;
+use super::grpc::{Channel, pb};
 use super::v3::origin;
 use crate::units::MemberId;
 

@@ -1,16 +1,11 @@
 //! The series of a member's `/metrics` that tell how its disk, its links and its leader are doing.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use super::Client;
-use super::EtcdError;
 use super::http::HttpRequest;
-use crate::units::Bytes;
-use crate::units::Histogram;
-use crate::units::MemberId;
-use crate::units::Revision;
+use super::{Client, EtcdError};
+use crate::units::{Bytes, Histogram, MemberId, Revision};
 
 /// All counters and histograms run from the start of the process.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -5,12 +5,9 @@ use std::time::Duration;
 use super::client::Client;
 use super::error::EtcdError;
 use super::grpc::pb;
-use super::key_ranges::KeyRange;
-use super::key_ranges::PageBounds;
-use super::key_ranges::RangeCursor;
+use super::key_ranges::{KeyRange, PageBounds, RangeCursor};
 use super::v3::NO_END;
-use crate::units::Bytes;
-use crate::units::Revision;
+use crate::units::{Bytes, Revision};
 
 /// The maximum size of a page. A single key with its value cannot be larger (etcd's own limit is 1.5 MB by default).
 pub(super) const PAGE_LIMIT: Bytes = Bytes::mebi(16);

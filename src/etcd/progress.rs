@@ -4,11 +4,9 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
-use super::Client;
-use super::EtcdError;
 use super::http::HttpRequest;
-use crate::units::MemberId;
-use crate::units::RaftIndex;
+use super::{Client, EtcdError};
+use crate::units::{MemberId, RaftIndex};
 
 #[derive(Deserialize)]
 struct Variables {

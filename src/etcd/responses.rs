@@ -4,11 +4,9 @@
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::Health;
-use super::VersionAnswer;
+use super::{Health, VersionAnswer};
 use crate::etcd::ListedMember;
-use crate::units::MemberId;
-use crate::units::Version;
+use crate::units::{MemberId, Version};
 
 /// The maximum length of a member list. etcd clusters have at most a few dozen members.
 const MAX_MEMBERS: usize = 1000;

@@ -3,24 +3,20 @@
 //! A snapshot is the member's bbolt file followed by its SHA-256, so its size is 32 more than a multiple of 512. Files
 //! are later read back from disk or supplied by users, so each kind of damage has its own error.
 
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use tokio::io::AsyncReadExt;
-use tokio::io::AsyncWrite;
-use tokio::io::AsyncWriteExt;
+use tokio::io::{AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::time::Instant;
 
 use super::client::Client;
 use super::error::EtcdError;
-use super::grpc::pb;
-use super::grpc::{self};
+use super::grpc::{
+    pb, {self},
+};
 use super::stream::Fault;
 use super::v3::origin;
-use crate::units::Bytes;
-use crate::units::Hasher;
-use crate::units::Sha256;
+use crate::units::{Bytes, Hasher, Sha256};
 
 /// The size of the trailing digest.
 const TRAILER_SIZE: usize = 32;

@@ -2,28 +2,18 @@
 //!
 //! Bucket and key names are those of etcd's `server/storage/schema`, unchanged since 3.0.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
-use std::hash::BuildHasher as _;
-use std::hash::BuildHasherDefault;
-use std::hash::DefaultHasher;
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::ops::ControlFlow;
 use std::path::Path;
 
 use prost::Message as _;
 
-use super::bolt::Bolt;
-use super::bolt::BoltError;
-use super::bolt::Bucket;
-use super::bolt::field;
+use super::bolt::{Bolt, BoltError, Bucket, field};
 use super::grpc::pb;
-use super::key_usage::Counter;
-use super::key_usage::KeyUsage;
-use crate::units::MemberId;
-use crate::units::Minor;
-use crate::units::RaftIndex;
-use crate::units::Revision;
+use super::key_usage::{Counter, KeyUsage};
+use crate::units::{MemberId, Minor, RaftIndex, Revision};
 
 /// One key is sampled for about this many bytes of records, which is half a page.
 const BYTES_PER_SPLIT: u64 = 512 * 1024;

@@ -1,26 +1,18 @@
 //! Opens a byte stream to an endpoint, with TLS if the endpoint uses it.
 
 use std::pin::Pin;
-use std::sync::Arc;
-use std::sync::Mutex;
-use std::sync::OnceLock;
-use std::sync::PoisonError;
-use std::task::Context;
-use std::task::Poll;
-use std::task::ready;
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::task::{Context, Poll, ready};
 
-use tokio::io::AsyncRead;
-use tokio::io::AsyncWrite;
-use tokio::io::ReadBuf;
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::task::JoinSet;
 use tokio_rustls::TlsConnector;
 
 use super::Endpoint;
 use super::error::EtcdError;
-use super::tls::Protocol;
-use super::tls::TlsProblem;
-use super::tls::tls_cause;
-use super::tls::{self};
+use super::tls::{
+    Protocol, TlsProblem, tls_cause, {self},
+};
 use crate::host::ByteStream;
 use crate::units::Advised;
 

@@ -1,23 +1,14 @@
 //! Test support for this module and `backup`: scripted servers, and real etcd members as plain processes.
 
-use std::path::Path;
-use std::path::PathBuf;
-use std::process::Child;
-use std::process::Stdio;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Stdio};
 use std::sync::Arc;
-use std::sync::atomic::AtomicU16;
-use std::sync::atomic::Ordering;
-use std::time::Duration;
-use std::time::Instant;
+use std::sync::atomic::{AtomicU16, Ordering};
+use std::time::{Duration, Instant};
 
-use tokio::net::TcpListener;
-use tokio::net::TcpStream;
+use tokio::net::{TcpListener, TcpStream};
 
-use super::Client;
-use super::Dialer;
-use super::Endpoint;
-use super::Health;
-use super::TlsAccess;
+use super::{Client, Dialer, Endpoint, Health, TlsAccess};
 use crate::host::ByteStream;
 
 /// Returns a dialer for a local port.

@@ -3,20 +3,12 @@
 
 use std::sync::Arc;
 
-use rustls::AlertDescription;
-use rustls::CertificateError;
-use rustls::ClientConfig;
-use rustls::InconsistentKeys;
-use rustls::RootCertStore;
 use rustls::crypto::CryptoProvider;
-use rustls::sign::CertifiedKey;
-use rustls::sign::SingleCertAndKey;
-use rustls_pki_types::CertificateDer;
-use rustls_pki_types::PrivateKeyDer;
-use rustls_pki_types::ServerName;
+use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::{AlertDescription, CertificateError, ClientConfig, InconsistentKeys, RootCertStore};
 use rustls_pki_types::pem::PemObject;
-use x509_parser::prelude::FromDer as _;
-use x509_parser::prelude::X509Certificate;
+use rustls_pki_types::{CertificateDer, PrivateKeyDer, ServerName};
+use x509_parser::prelude::{FromDer as _, X509Certificate};
 
 use super::TlsAccess;
 use super::error::quote_untrusted;

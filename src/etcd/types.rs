@@ -1,10 +1,8 @@
 //! etcd responses that are also stored in plans and journals.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use crate::units::MemberId;
-use crate::units::Revision;
+use crate::units::{MemberId, Revision};
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]

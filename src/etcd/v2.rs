@@ -2,36 +2,22 @@
 
 use std::collections::BTreeSet;
 
-use http::HeaderMap;
-use http::Method;
-use http::StatusCode;
+use http::{HeaderMap, Method, StatusCode};
 use http_body_util::BodyExt;
 use tokio::sync::mpsc;
 
-use super::Consistency;
-use super::KeyDigest;
-use super::MemberList;
-use super::V2Content;
-use super::V2Status;
 use super::client::Client;
-use super::error::EtcdError;
-use super::error::quote_untrusted;
-use super::http::HttpRequest;
-use super::http::HttpResponse;
-use super::http::Streamed;
-use super::http::unexpected_status;
-use super::responses::header_hex;
-use super::responses::header_number;
-use super::responses::{self};
+use super::error::{EtcdError, quote_untrusted};
+use super::http::{HttpRequest, HttpResponse, Streamed, unexpected_status};
+use super::responses::{
+    header_hex, header_number, {self},
+};
 use super::snapshot::StallDetector;
-use super::v2tree::ChunkReader;
-use super::v2tree::TREE_LIMIT;
-use super::v2tree::V2Tree;
-use super::v2tree::{self};
-use crate::units::Bytes;
-use crate::units::ClusterId;
-use crate::units::RaftIndex;
-use crate::units::RaftTerm;
+use super::v2tree::{
+    ChunkReader, TREE_LIMIT, V2Tree, {self},
+};
+use super::{Consistency, KeyDigest, MemberList, V2Content, V2Status};
+use crate::units::{Bytes, ClusterId, RaftIndex, RaftTerm};
 
 /// A key that does not exist. Reading it costs etcd nothing, and the response has the usual headers.
 const NO_SUCH_KEY: &str = "/quorate-asks";

@@ -1,7 +1,6 @@
 //! Membership changes through the v2 API. They give a restored member its peers, and let a member leave and rejoin.
 
-use http::Method;
-use http::StatusCode;
+use http::{Method, StatusCode};
 
 use super::client::Client;
 use super::error::EtcdError;

@@ -6,19 +6,11 @@ use std::io::Read;
 
 use bytes::Bytes as Chunk;
 use serde::Deserialize;
-use serde::de::DeserializeSeed;
-use serde::de::Deserializer;
-use serde::de::Error as _;
-use serde::de::IgnoredAny;
-use serde::de::MapAccess;
-use serde::de::SeqAccess;
-use serde::de::Visitor;
+use serde::de::{DeserializeSeed, Deserializer, Error as _, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use tokio::sync::mpsc;
 
 use super::KeyDigest;
-use crate::units::Bytes;
-use crate::units::Hasher;
-use crate::units::Sha256;
+use crate::units::{Bytes, Hasher, Sha256};
 
 /// The maximum size of a tree's JSON.
 pub(super) const TREE_LIMIT: Bytes = Bytes::mebi(1024);

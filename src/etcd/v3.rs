@@ -5,25 +5,12 @@ use std::time::Duration;
 use http::Uri;
 use tonic::Status;
 
-use super::Consistency;
-use super::KeyValue;
-use super::MemberList;
-use super::StatusAnswer;
 use super::client::Client;
-use super::error::EtcdError;
-use super::error::quote_untrusted;
-use super::grpc::Channel;
-use super::grpc::pb;
-use crate::etcd::Alarm;
-use crate::etcd::HashKv;
-use crate::etcd::ListedMember;
-use crate::units::Bytes;
-use crate::units::ClusterId;
-use crate::units::MemberId;
-use crate::units::Minor;
-use crate::units::RaftIndex;
-use crate::units::RaftTerm;
-use crate::units::Revision;
+use super::error::{EtcdError, quote_untrusted};
+use super::grpc::{Channel, pb};
+use super::{Consistency, KeyValue, MemberList, StatusAnswer};
+use crate::etcd::{Alarm, HashKv, ListedMember};
+use crate::units::{Bytes, ClusterId, MemberId, Minor, RaftIndex, RaftTerm, Revision};
 
 /// The smallest possible key. With the same value as the range end, it selects every key.
 pub(super) const FIRST_KEY: &[u8] = b"\0";

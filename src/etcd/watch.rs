@@ -12,24 +12,18 @@
 use std::collections::VecDeque;
 use std::convert::Infallible;
 
-use futures_util::FutureExt as _;
-use futures_util::StreamExt as _;
-use futures_util::stream;
+use futures_util::{FutureExt as _, StreamExt as _, stream};
 use prost::Message as _;
-use tonic::Code;
-use tonic::Status;
+use tonic::{Code, Status};
 
 use super::client::Client;
 use super::error::EtcdError;
-use super::grpc::pb;
-use super::grpc::{self};
+use super::grpc::{
+    pb, {self},
+};
 use super::stream::Fault;
-use super::v3::FIRST_KEY;
-use super::v3::NO_END;
-use super::v3::origin;
-use crate::units::Bytes;
-use crate::units::Revision;
-use crate::units::Timestamp;
+use super::v3::{FIRST_KEY, NO_END, origin};
+use crate::units::{Bytes, Revision, Timestamp};
 
 const CALL: &str = "Watch";
 /// The largest response of a watch, and so the largest revision that can be read. It is held in memory about three times.

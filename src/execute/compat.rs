@@ -3,24 +3,16 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use crate::execute::interfaces::availability::Away;
-use crate::execute::interfaces::availability::Outcome;
-use crate::execute::interfaces::availability::Quiet;
-use crate::execute::interfaces::availability::Record;
-use crate::execute::live::probe::Reporter;
-use crate::execute::live::probe::Watcher;
 use crate::execute::engine::Engine;
+use crate::execute::gates::wait::{Verdict, Wait};
+use crate::execute::gates::{GateObservation, Judgement};
+use crate::execute::interfaces::availability::{Away, Quiet, Record, RequestOutcome};
 use crate::execute::interfaces::event::Event;
-use crate::execute::gates::GateObservation;
-use crate::execute::gates::Judgement;
-use crate::execute::gates::wait::Verdict;
-use crate::execute::gates::wait::Wait;
+use crate::execute::live::probe::{Reporter, Watcher};
 use crate::execute::live::world::MemberWorld;
 use crate::facts::inventory::EtcdFacts;
-use crate::plan::model::Gate;
-use crate::plan::model::StepId;
-use crate::units::MemberName;
-use crate::units::renamed_methods;
+use crate::plan::model::{Gate, StepId};
+use crate::units::{MemberName, renamed_methods};
 
 renamed_methods! {
     impl Watcher {
@@ -35,7 +27,7 @@ renamed_methods! {
     }
     impl Record {
         fn turn_to(&mut self, step: StepId) => self.enter_step(step);
-        fn tried(&mut self, name: &MemberName, outcome: Outcome, took: Duration, now: Duration)
+        fn tried(&mut self, name: &MemberName, outcome: RequestOutcome, took: Duration, now: Duration)
             => self.record_attempt(name, outcome, took, now);
     }
     impl Engine<'_> {

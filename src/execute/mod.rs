@@ -16,18 +16,14 @@ mod live;
 mod tests;
 
 pub use driver::StopSignal;
-pub use effects::NONE_CAME_UP;
+pub use effects::{NONE_CAME_UP, member};
+pub use gates::wait;
 pub use interfaces::error::ExecuteError;
 pub use interfaces::event;
-pub use effects::member;
-pub use gates::wait;
-pub use live::locks;
-pub use live::world;
-pub use live::Controller;
-pub use live::execute;
 pub(crate) use live::prepare_stop::prepare_stop;
 pub(crate) use live::signing::sign;
 pub(crate) use live::veto::ask_hooks;
+pub use live::{Controller, execute, locks, world};
 
 pub use crate::journal;
 

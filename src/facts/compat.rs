@@ -1,7 +1,6 @@
 //! Exported items that only earlier releases need.
 
-use crate::facts::settings::FileEdit;
-use crate::facts::settings::SettingsFile;
+use crate::facts::settings::{FileEdit, SettingsFile};
 use crate::units::renamed_methods;
 
 renamed_methods! {

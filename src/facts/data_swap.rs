@@ -11,15 +11,11 @@
 
 use std::collections::BTreeMap;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use crate::units::Sha256;
 use crate::facts::inventory::ListedMember;
 use crate::facts::settings::SettingsChange;
-use crate::units::Bytes;
-use crate::units::MemberName;
-use crate::units::Version;
+use crate::units::{Bytes, MemberName, Sha256, Version};
 
 /// The format version of the marker file. A marker with another version is refused.
 pub const REPLACEMENT_FORMAT: u32 = 1;

@@ -2,14 +2,10 @@
 
 use std::fmt;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use super::inventory::HostFacts;
-use super::inventory::Inventory;
-use crate::units::MemberName;
-use crate::units::Timestamp;
-use crate::units::whole_second;
+use super::inventory::{HostFacts, Inventory};
+use crate::units::{MemberName, Timestamp, whole_second};
 
 /// A file that pauses unattended work on its host. `probe/main.sh` reads it.
 pub(crate) const PAUSE_FILE: &str = "/etc/quorate/pause";

@@ -12,68 +12,28 @@ mod vitals;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-pub use container::CaKeyState;
-pub use container::ContainerFacts;
-pub use container::Engine;
-pub use container::Mount;
-pub use container::PodFacts;
+pub use container::{CaKeyState, ContainerFacts, Engine, Mount, PodFacts};
 pub(crate) use data_dir::Damage;
-pub use data_dir::DataDirFacts;
-pub use data_dir::RollbackPointFacts;
-pub use data_dir::SnapFile;
-pub use data_dir::UNKNOWN_FILE_SYSTEM;
-pub use data_dir::V2Entries;
-pub use data_dir::V2Left;
-pub use etcd::EtcdFacts;
-pub use etcd::ListedMembers;
-pub use failure::Failure;
-pub use failure::FailureKind;
+pub use data_dir::{DataDirFacts, RollbackPointFacts, SnapFile, UNKNOWN_FILE_SYSTEM, V2Entries, V2Left};
+pub use etcd::{EtcdFacts, ListedMembers};
 pub(crate) use failure::Unobserved;
-pub use host::Device;
-pub use host::Elsewhere;
-pub use host::EtcdProcess;
-pub use host::FreeSpace;
-pub use host::HostFacts;
-pub use host::ManagedProcess;
-pub use host::UnitFacts;
-pub(crate) use launch::ComposeFacts;
-pub use launch::LaunchFacts;
-pub(crate) use launch::LaunchProblem;
-pub(crate) use launch::Launcher;
-pub use launch::PublishedPort;
-pub(crate) use launch::StartScript;
+pub use failure::{Failure, FailureKind};
+pub use host::{Device, Elsewhere, EtcdProcess, FreeSpace, HostFacts, ManagedProcess, UnitFacts};
+pub(crate) use launch::{ComposeFacts, LaunchProblem, Launcher, StartScript};
+pub use launch::{LaunchFacts, PublishedPort};
 pub(crate) use member::BOOTSTRAP_OPTIONS;
-pub use member::BinaryFacts;
-pub use member::CertificateFacts;
-pub use member::DeniedFile;
-pub use member::MemberFacts;
-pub use member::NextStart;
-pub use member::OptionFact;
-pub use member::OptionSource;
-pub use member::OwningPackage;
-pub use member::PackageManager;
-pub use member::Permission;
-pub use member::RestartFacts;
-use serde::Deserialize;
-use serde::Serialize;
-pub(crate) use vitals::Dial;
-pub(crate) use vitals::DialOutcome;
-pub(crate) use vitals::Limit;
-pub(crate) use vitals::RecentLog;
-pub(crate) use vitals::Vitals;
+pub use member::{
+    BinaryFacts, CertificateFacts, DeniedFile, MemberFacts, NextStart, OptionFact, OptionSource, OwningPackage,
+    PackageManager, Permission, RestartFacts,
+};
+use serde::{Deserialize, Serialize};
+pub(crate) use vitals::{Dial, DialOutcome, Limit, RecentLog, Vitals};
 
-pub use crate::etcd::Alarm;
-pub use crate::etcd::HashKv;
-pub(crate) use crate::etcd::KeyUsage;
-pub use crate::etcd::ListedMember;
-pub(crate) use crate::etcd::Metrics;
 use crate::etcd::NO_TLS;
-pub(crate) use crate::etcd::Usage;
-use crate::facts::identity::HostMarker;
-use crate::facts::identity::Identification;
-use crate::units::Bytes;
-use crate::units::ClusterName;
-use crate::units::MemberName;
+pub use crate::etcd::{Alarm, HashKv, ListedMember};
+pub(crate) use crate::etcd::{KeyUsage, Metrics, Usage};
+use crate::facts::identity::{HostMarker, Identification};
+use crate::units::{Bytes, ClusterName, MemberName};
 
 /// A value that was observed, or a human-readable reason why it is unknown.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,4 +1,3 @@
 //! Keys as a cluster or a backup has them, and the writes that restore them.
 
-pub(crate) use crate::etcd::ConditionalPut;
-pub(crate) use crate::etcd::Record;
+pub(crate) use crate::etcd::{ConditionalPut, Record};

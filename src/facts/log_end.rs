@@ -1,8 +1,6 @@
 //! How far the raft log of a member that cannot be asked has got.
 
-use crate::units::ClusterId;
-use crate::units::MemberId;
-use crate::units::RaftIndex;
+use crate::units::{ClusterId, MemberId, RaftIndex};
 
 /// Whose log a WAL is, and how far it has got.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -2,8 +2,7 @@
 
 use std::net::IpAddr;
 
-use crate::facts::inventory::CertificateFacts;
-use crate::facts::inventory::EtcdFacts;
+use crate::facts::inventory::{CertificateFacts, EtcdFacts};
 
 /// The options that name the certificate for outgoing peer connections, in order of precedence.
 pub(crate) const OPTIONS: [&str; 2] = ["peer-client-cert-file", "peer-cert-file"];

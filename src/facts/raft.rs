@@ -1,7 +1,6 @@
 //! What raft itself knows of the members. It may differ from the member list, and from what the members report.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::facts::inventory::EtcdFacts;
 use crate::units::MemberId;

@@ -1,13 +1,7 @@
 //! What the facts about a member's service mean, under each runtime.
 
-use crate::facts::inventory::ComposeFacts;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::ManagedProcess;
-use crate::facts::inventory::PodFacts;
-use crate::facts::inventory::UnitFacts;
-use crate::facts::settings::FileEdit;
-use crate::facts::settings::SettingsFile;
-use crate::facts::settings::SettingsKind;
+use crate::facts::inventory::{ComposeFacts, HostFacts, ManagedProcess, PodFacts, UnitFacts};
+use crate::facts::settings::{FileEdit, SettingsFile, SettingsKind};
 use crate::units::Sha256;
 
 /// What was observed of the service that runs a member, such as its unit or its process directory.

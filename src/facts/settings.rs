@@ -1,14 +1,9 @@
 //! Files that set a member's options, and exact line-by-line changes to them. Full texts stay in memory: plans and
 //! marker files on hosts contain only the changed lines.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use crate::units::MemberName;
-use crate::units::Sha256;
-use crate::units::Version;
-use crate::units::is_secret;
-use crate::units::without_secrets;
+use crate::units::{MemberName, Sha256, Version, is_secret, without_secrets};
 
 /// The format version of the marker file next to a saved settings file. Markers with another version are ignored.
 pub const KEPT_SETTINGS_FORMAT: u32 = 1;

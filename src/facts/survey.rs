@@ -1,26 +1,13 @@
 //! Classifies each declared member by its current state.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::EtcdProcess;
-use crate::facts::inventory::FailureKind;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::ListedMember;
-use crate::facts::inventory::ListedMembers;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::MemberView;
-use crate::facts::inventory::Observed;
-use crate::facts::raft::Progress;
-use crate::facts::raft::RaftMembers;
-use crate::facts::raft::current_leader;
-use crate::units::ClusterId;
-use crate::units::MemberId;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::units::Sha256;
+use crate::facts::inventory::{
+    EtcdFacts, EtcdProcess, FailureKind, HostFacts, Inventory, ListedMember, ListedMembers, MemberFacts, MemberView,
+    Observed,
+};
+use crate::facts::raft::{Progress, RaftMembers, current_leader};
+use crate::units::{ClusterId, MemberId, MemberName, Minor, Sha256};
 
 /// The state of a declared member.
 #[derive(Debug, Clone, Copy)]

@@ -72,10 +72,10 @@ pub fn noun(note: &Replacement) -> &'static str {
 pub(crate) fn describe_progress(inventory: &Inventory, note: &Replacement) -> String {
     let marked: Vec<&str> =
         inventory.members.iter().filter(|view| marker_text(view).is_some()).map(|view| view.name.as_str()).collect();
-format!(
-            "{} is in progress, started by run {}: there is a marker file next to the data of {}",
-            called(note),
-            note.id.as_deref().unwrap_or("?"),
-            marked.join(", ")
-        )
+    format!(
+        "{} is in progress, started by run {}: there is a marker file next to the data of {}",
+        called(note),
+        note.id.as_deref().unwrap_or("?"),
+        marked.join(", ")
+    )
 }

@@ -2,12 +2,8 @@
 
 use time::OffsetDateTime;
 
-use crate::etcd::Handshake;
-use crate::etcd::TlsAccess;
-use crate::pki::Authorities;
-use crate::pki::Authority;
-use crate::pki::Certificate;
-use crate::pki::Usage;
+use crate::etcd::{Handshake, TlsAccess};
+use crate::pki::{Authorities, Authority, Certificate, Usage};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Side {

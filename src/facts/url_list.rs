@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use crate::facts::inventory::MemberFacts;
-use crate::facts::urls::host_of;
-use crate::facts::urls::scheme_and_port;
+use crate::facts::urls::{host_of, scheme_and_port};
 
 pub const ADVERTISE_PEER: &str = "initial-advertise-peer-urls";
 pub const LISTEN_PEER: &str = "listen-peer-urls";

@@ -1,7 +1,6 @@
 //! The parts of the URLs in options and member lists.
 
-use crate::spec::model::Cluster;
-use crate::spec::model::Member;
+use crate::spec::model::{Cluster, Member};
 
 /// Returns the host of a URL, or `None` for a Unix socket.
 pub(crate) fn host_of(url: &str) -> Option<&str> {

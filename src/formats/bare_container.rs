@@ -3,14 +3,10 @@
 //! It has no file to edit, so quorate keeps one in its store with the parts that it may change. That has the form of a Compose
 //! file, and the same edits apply.
 
-use serde_json::Map;
-use serde_json::Value;
-use serde_json::json;
+use serde_json::{Map, Value, json};
 
-use super::run_command::DeclaredMount;
-use super::run_command::RunCommand;
-use crate::facts::inventory::Engine;
-use crate::facts::inventory::PublishedPort;
+use super::run_command::{DeclaredMount, RunCommand};
+use crate::facts::inventory::{Engine, PublishedPort};
 use crate::units::is_secret;
 use crate::yaml::Node;
 

@@ -3,8 +3,7 @@
 use std::ops::Range;
 
 use crate::facts::settings::FileEdit;
-use crate::yaml::Node;
-use crate::yaml::NodeKind;
+use crate::yaml::{Node, NodeKind};
 
 pub(super) fn indent(line: &str) -> usize {
     line.len() - line.trim_start_matches(' ').len()

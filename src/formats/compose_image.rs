@@ -9,11 +9,10 @@ use std::sync::LazyLock;
 
 use regex::Regex;
 
-use super::compose::Block;
-use super::compose::indent;
-use crate::yaml::Node;
-use crate::yaml::Scalar;
-use crate::yaml::{self};
+use super::compose::{Block, indent};
+use crate::yaml::{
+    Node, Scalar, {self},
+};
 
 const PIN: &str = " # pinned by quorate";
 const WAS: &str = ", was: ";

@@ -3,16 +3,10 @@
 
 use std::ops::Range;
 
-use crate::facts::inventory::OptionFact;
-use crate::facts::inventory::OptionSource;
-use crate::knowledge::Flag;
-use crate::knowledge::FlagKind;
-use crate::knowledge::Knowledge;
-use crate::units::GoDuration;
-use crate::units::Version;
-use crate::yaml::Node;
-use crate::yaml::NodeKind;
-use crate::yaml::Tag;
+use crate::facts::inventory::{OptionFact, OptionSource};
+use crate::knowledge::{Flag, FlagKind, Knowledge};
+use crate::units::{GoDuration, Version};
+use crate::yaml::{Node, NodeKind, Tag};
 
 /// The maximum number of entries that are read from a config file.
 const MAX_ENTRIES: usize = 2000;
@@ -152,8 +146,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::plan::testing::KNOWLEDGE;
-    use crate::plan::testing::version;
+    use crate::plan::testing::{KNOWLEDGE, version};
 
     fn entry(key: &str, value: &str, yaml_type: &'static str) -> Entry {
         Entry { key: key.to_owned(), value: value.to_owned(), yaml_type }

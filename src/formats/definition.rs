@@ -4,10 +4,8 @@
 //! without the image's name, and is translated here to the file as it is at that moment.
 
 use super::compose;
-use crate::facts::settings::FileEdit;
-use crate::facts::settings::SettingsKind;
-use crate::units::Sha256;
-use crate::units::image;
+use crate::facts::settings::{FileEdit, SettingsKind};
+use crate::units::{Sha256, image};
 use crate::yaml::Node;
 
 /// Returns the text with the edit, which it may already have, or `None` if the edit was made for another text.

@@ -1,17 +1,9 @@
 //! Determines a member's options and where each is set. Pure functions that combine arguments, environment and config
 //! file as etcd itself does.
 
-use crate::facts::inventory::OptionFact;
-use crate::facts::inventory::OptionSource;
-use crate::knowledge::Feature;
-use crate::knowledge::FlagKind;
-use crate::knowledge::Knowledge;
-use crate::units::HIDDEN;
-use crate::units::Hasher;
-use crate::units::Sha256;
-use crate::units::Version;
-use crate::units::is_secret;
-use crate::units::without_secrets;
+use crate::facts::inventory::{OptionFact, OptionSource};
+use crate::knowledge::{Feature, FlagKind, Knowledge};
+use crate::units::{HIDDEN, Hasher, Sha256, Version, is_secret, without_secrets};
 
 /// The arguments and environment that a member is started with.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

@@ -1,7 +1,6 @@
 //! Parses the words of a `docker run` or `podman run` command. Pure functions.
 
-use crate::facts::inventory::Engine;
-use crate::facts::inventory::PublishedPort;
+use crate::facts::inventory::{Engine, PublishedPort};
 
 /// The long options of `run` that take no value, in Docker or podman. All others take one.
 const SWITCHES: [&str; 24] = [

@@ -2,10 +2,7 @@
 
 use std::ops::Range;
 
-use crate::formats::systemd::is_shell_prefix;
-use crate::formats::systemd::is_variable;
-use crate::formats::systemd::merged;
-use crate::formats::systemd::unquoted;
+use crate::formats::systemd::{is_shell_prefix, is_variable, merged, unquoted};
 
 /// The positions of a simple command's words, with their quotes. Redirections are left out.
 pub(crate) type Command = Vec<Range<usize>>;

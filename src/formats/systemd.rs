@@ -1,8 +1,7 @@
 //! Parses the output of `systemctl show` and `busctl` into a unit's facts, and the command line and environment that it
 //! would start the member with. Pure functions.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use crate::facts::inventory::UnitFacts;

@@ -1,7 +1,6 @@
 //! Helpers for the targets: input splitting, scratch directories and output assertions.
 
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use crate::view;
 

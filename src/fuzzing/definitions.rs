@@ -1,7 +1,6 @@
 //! Fuzzes the readers and editors of static pod manifests and Compose files.
 
-use super::choose;
-use super::parts;
+use super::{choose, parts};
 use crate::formats::bare_container::Definition;
 use crate::formats::compose;
 use crate::formats::compose_image::Project;

@@ -1,15 +1,10 @@
 //! Targets for responses and snapshots from etcd, or from anything else at its address.
 
-use super::assert_displayable;
-use super::choose;
-use super::parts;
-use super::scratch;
+use super::{assert_displayable, choose, parts, scratch};
 use crate::etcd::fuzzing as doors;
 use crate::etcd::snapshot::SnapshotFileError;
-use crate::units::Bytes;
-use crate::units::Sha256;
-use crate::view::Style;
-use crate::view::error_text;
+use crate::units::{Bytes, Sha256};
+use crate::view::{Style, error_text};
 
 /// Response bodies: 0 `/version`, 1 `/health`, 2 `/v2/members`, 3 `/v2/stats/self`, 4 an error, 5 up to three v2 trees.
 pub fn etcd_answers(bytes: &[u8]) {

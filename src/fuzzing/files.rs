@@ -5,42 +5,18 @@ use std::path::Path;
 use serde_json::json;
 use time::macros::datetime;
 
-use super::assert_displayable;
-use super::choose;
-use super::common::assert_safe_json;
-use super::common::list_recursively;
-use super::scratch;
-use crate::execute::engine::Directive;
-use crate::execute::engine::Engine;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
-use crate::journal::Entry;
-use crate::journal::GateStage;
-use crate::journal::Line;
+use super::common::{assert_safe_json, list_recursively};
+use super::{assert_displayable, choose, scratch};
+use crate::execute::engine::{Directive, Engine};
+use crate::journal::{Detail, EffectResult, Entry, GateStage, Line};
 use crate::plan::model::Plan;
-use crate::state::Holder;
-use crate::state::LockSeen;
-use crate::state::ReadBack;
-use crate::state::State;
-use crate::state::StateError;
-use crate::state::plan_file::load;
-use crate::state::plan_file::save;
+use crate::state::plan_file::{load, save};
+use crate::state::{Holder, LockSeen, ReadBack, State, StateError};
 use crate::units::Sha256;
-use crate::view::Again;
-use crate::view::RunRecord;
-use crate::view::Style;
-use crate::view::error_text;
-use crate::view::history_json;
-use crate::view::history_text;
-use crate::view::plan_json;
-use crate::view::plan_text;
-use crate::view::runs_json;
-use crate::view::runs_text;
-use crate::view::saved_text;
-use crate::view::stale_lock_text;
-use crate::view::unlock_json;
-use crate::view::unlock_text;
-use crate::view::{self};
+use crate::view::{
+    Again, RunRecord, Style, error_text, history_json, history_text, plan_json, plan_text, runs_json, runs_text,
+    saved_text, stale_lock_text, unlock_json, unlock_text, {self},
+};
 
 const STYLE: Style = Style::plain(80);
 const AGAIN: Again = Again { words: Vec::new(), untold: Vec::new() };

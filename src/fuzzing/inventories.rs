@@ -2,14 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::assert_no_control_chars;
-use super::choose;
-use super::scratch;
-use crate::import::ansible::AnsibleInventory;
-use crate::import::ansible::Overrides;
-use crate::import::ansible::SshHost;
-use crate::spec::Inputs;
-use crate::spec::load;
+use super::{assert_no_control_chars, choose, scratch};
+use crate::import::ansible::{AnsibleInventory, Overrides, SshHost};
+use crate::spec::{Inputs, load};
 
 /// An Ansible inventory, or a file for `csvdecode`, `yamldecode` or `templatefile`.
 pub fn inventories(bytes: &[u8]) {

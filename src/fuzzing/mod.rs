@@ -20,26 +20,13 @@ mod spec;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use common::assert_displayable;
-pub(crate) use common::assert_no_control_chars;
-pub(crate) use common::choose;
-pub(crate) use common::parts;
-pub(crate) use common::scratch;
+pub(crate) use common::{assert_displayable, assert_no_control_chars, choose, parts, scratch};
 pub use definitions::definitions;
-pub use etcd::connections;
-pub use etcd::etcd_answers;
-pub use etcd::snapshot;
-pub use files::archives;
-pub use files::journal;
-pub use files::plan_file;
-pub use files::records;
-pub use files::segment;
-pub use hosts::member_texts;
-pub use hosts::probe;
-pub use hosts::scripts;
+pub use etcd::{connections, etcd_answers, snapshot};
+pub use files::{archives, journal, plan_file, records, segment};
+pub use hosts::{member_texts, probe, scripts};
 pub use inventories::inventories;
-pub use spec::layout;
-pub use spec::spec;
+pub use spec::{layout, spec};
 
 /// Runs the named target.
 #[cfg(test)]

@@ -6,8 +6,7 @@ use super::common::scratch;
 use crate::execute::event::Event;
 use crate::state::Holder;
 use crate::units::Sha256;
-use crate::view::testing::fixtures;
-use crate::view::testing::runs;
+use crate::view::testing::{fixtures, runs};
 
 type Seed = (&'static str, String, Vec<u8>);
 
@@ -75,9 +74,7 @@ fn tar(entries: &[(&str, tar::EntryType, &[u8])]) -> Vec<u8> {
 }
 
 fn archives() -> Vec<Seed> {
-    use tar::EntryType::Directory;
-    use tar::EntryType::Regular;
-    use tar::EntryType::Symlink;
+    use tar::EntryType::{Directory, Regular, Symlink};
     let mut program = vec![0x7f, b'E', b'L', b'F', 2, 1, 1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 2, 0, 62, 0];
     program.resize(64, 1);
     let release = tar(&[

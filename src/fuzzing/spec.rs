@@ -1,21 +1,9 @@
 //! Targets for loading and formatting specs.
 
-use super::assert_displayable;
 use super::common::assert_safe_json;
-use super::parts;
-use super::scratch;
-use crate::spec::Diagnostic;
-use crate::spec::Diagnostics;
-use crate::spec::Inputs;
-use crate::spec::Loaded;
-use crate::spec::Severity;
-use crate::spec::VarArgument;
-use crate::spec::format;
-use crate::spec::load;
-use crate::view::Style;
-use crate::view::diagnostics_json;
-use crate::view::diagnostics_text;
-use crate::view::escape_lines;
+use super::{assert_displayable, parts, scratch};
+use crate::spec::{Diagnostic, Diagnostics, Inputs, Loaded, Severity, VarArgument, format, load};
+use crate::view::{Style, diagnostics_json, diagnostics_text, escape_lines};
 
 /// Shorter secrets could appear in a message by chance, as could parts of the redaction placeholder.
 const MIN_SECRET_LEN: usize = 8;

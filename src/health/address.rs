@@ -1,37 +1,19 @@
 //! Compares each member's address in the spec, in its options and in the member list.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use crate::spec::model::SettingsPolicy;
-use crate::facts::url_list::ADVERTISE_CLIENT;
-use crate::facts::url_list::ADVERTISE_PEER;
-use crate::facts::url_list::ANY_ADDRESS;
-use crate::facts::url_list::LISTEN_CLIENT;
-use crate::facts::url_list::LISTEN_HTTP;
-use crate::facts::url_list::LISTEN_PEER;
-use crate::facts::url_list::Options;
-use crate::facts::url_list::{self};
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::survey::SurveyedMember;
-use crate::health::Judged;
-use crate::health::NotMade;
-use crate::health::Problem;
-use crate::health::one;
-use crate::spec::model::Cluster;
-use crate::units::MemberName;
-use crate::units::Version;
-use crate::facts::inventory::HostAddresses;
-use crate::facts::inventory::ListedMember;
+use crate::facts::inventory::{HostAddresses, Inventory, ListedMember, MemberFacts};
 use crate::facts::settings::KeptSettings;
-use crate::facts::urls::host_of;
-use crate::facts::urls::scheme_and_port;
+use crate::facts::survey::SurveyedMember;
+use crate::facts::url_list::{
+    ADVERTISE_CLIENT, ADVERTISE_PEER, ANY_ADDRESS, LISTEN_CLIENT, LISTEN_HTTP, LISTEN_PEER, Options, {self},
+};
+use crate::facts::urls::{host_of, scheme_and_port};
 use crate::health::member::facts;
+use crate::health::{Judged, NotMade, Problem, one};
 use crate::knowledge::Crash;
-use crate::spec::model::Member;
-use crate::units::MemberId;
-use crate::units::Minor;
+use crate::spec::model::{Cluster, Member, SettingsPolicy};
+use crate::units::{MemberId, MemberName, Minor, Version};
 
 /// Whether the spec lets quorate edit the members' options.
 pub(crate) fn may_edit(cluster: &Cluster) -> bool {

@@ -1,18 +1,11 @@
 //! Checks of a member's database against its quota, and of its disk.
 
-use super::Judged;
-use super::NotMade;
-use super::Problem;
 use super::cluster::NO_SPACE_HINT;
-use super::member;
-use super::one;
-use crate::facts::inventory::DataDirFacts;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::UNKNOWN_FILE_SYSTEM;
+use super::{Judged, NotMade, Problem, member, one};
+use crate::facts::inventory::{DataDirFacts, MemberFacts, UNKNOWN_FILE_SYSTEM};
 use crate::facts::survey::SurveyedMember;
 use crate::knowledge::Knowledge;
-use crate::units::Bytes;
-use crate::units::Version;
+use crate::units::{Bytes, Version};
 
 pub(crate) const QUOTA_OPTION: &str = "quota-backend-bytes";
 

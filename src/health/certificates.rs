@@ -1,10 +1,8 @@
 //! Checks of a member's certificates, by themselves and as its peers see them.
 
-use super::Problem;
-use super::member_list;
+use super::{Problem, member_list};
 use crate::facts::inventory::CertificateFacts;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::urls::host_of;
 use crate::units::MemberName;
 

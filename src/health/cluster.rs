@@ -1,24 +1,12 @@
 //! Checks of the whole cluster: its identity, leader, alarms, versions and data.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::Judged;
-use super::NotMade;
-use super::Problem;
-use super::member;
-use super::member_list;
-use super::one;
-use crate::facts::inventory::Alarm;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::Inventory;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use super::{Judged, NotMade, Problem, member, member_list, one};
+use crate::facts::inventory::{Alarm, EtcdFacts, Inventory};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::spec::listed;
-use crate::units::Bytes;
-use crate::units::MemberId;
-use crate::units::MemberName;
+use crate::units::{Bytes, MemberId, MemberName};
 
 /// `HashKV` reads the whole database, and the member's writes wait meanwhile. Below this size, that is some milliseconds.
 pub(crate) const MAX_CHEAP_HASH: Bytes = Bytes::mebi(64);

@@ -4,15 +4,11 @@ use std::time::Duration;
 
 use time::OffsetDateTime;
 
-use super::Judged;
-use super::NotMade;
-use super::Problem;
 use super::cluster::require_serving_member;
-use super::one;
+use super::{Judged, NotMade, Problem, one};
 use crate::facts::inventory::Metrics;
 use crate::facts::survey::Survey;
-use crate::units::MemberName;
-use crate::units::Span;
+use crate::units::{MemberName, Span};
 
 /// etcd's own alert fires at this many leader changes in [`ELECTION_WINDOW`].
 pub(crate) const ELECTIONS_IN_WINDOW: u64 = 4;

@@ -2,21 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use super::NotMade;
-use super::Problem;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::knowledge::Flaw;
-use crate::knowledge::FlawCondition;
-use crate::knowledge::FlawKind;
-use crate::knowledge::Knowledge;
-use crate::knowledge::Support;
+use super::{NotMade, Problem};
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::knowledge::{Flaw, FlawCondition, FlawKind, Knowledge, Support};
 use crate::spec::listed;
-use crate::units::Minor;
-use crate::units::Version;
+use crate::units::{Minor, Version};
 
 /// What the members' releases expose the cluster to.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

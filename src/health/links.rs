@@ -5,18 +5,10 @@
 
 use std::collections::BTreeSet;
 
-use super::Judged;
-use super::NotMade;
-use super::Problem;
-use super::cluster::require_all_visible;
-use super::cluster::require_serving_member;
-use crate::facts::inventory::Dial;
-use crate::facts::inventory::DialOutcome;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::NO_HOST_ACCESS;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use super::cluster::{require_all_visible, require_serving_member};
+use super::{Judged, NotMade, Problem};
+use crate::facts::inventory::{Dial, DialOutcome, EtcdFacts, NO_HOST_ACCESS};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::units::MemberName;
 
 /// Two members, in the order of the spec.

@@ -2,20 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::Judged;
-use super::NotMade;
-use super::Problem;
-use super::links;
-use super::one;
-use super::traces;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::FailureKind;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::NO_HOST_ACCESS;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use super::{Judged, NotMade, Problem, links, one, traces};
+use crate::facts::inventory::{EtcdFacts, FailureKind, HostFacts, MemberFacts, NO_HOST_ACCESS};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::spec::model::Cluster;
 
 pub(crate) const NOT_RUNNING: &str = "it is not running";

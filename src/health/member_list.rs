@@ -2,15 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::Judged;
-use super::NotMade;
-use super::Problem;
 use super::cluster::require_serving_member;
-use super::member;
-use super::one;
+use super::{Judged, NotMade, Problem, member, one};
 use crate::facts::inventory::ListedMember;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::units::MemberName;
 
 /// Returns the list of the voter with the newest log, because one that was just removed may report an old one.

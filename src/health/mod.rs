@@ -21,7 +21,4 @@ pub(crate) mod replication;
 pub(crate) mod traces;
 mod verdict;
 
-pub(crate) use verdict::Judged;
-pub(crate) use verdict::NotMade;
-pub(crate) use verdict::Problem;
-pub(crate) use verdict::one;
+pub(crate) use verdict::{Judged, NotMade, Problem, one};

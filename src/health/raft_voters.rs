@@ -3,19 +3,12 @@
 //! The leader reports its own. A follower does not, but its newest raft snapshot has both raft's voters and the member list.
 //! They differ there if the follower counts stale voters, or will do so from its next start on.
 
-use super::Judged;
-use super::NotMade;
-use super::Problem;
 use super::cluster::display_name;
-use super::member;
-use super::member_list;
+use super::{Judged, NotMade, Problem, member, member_list};
 use crate::facts::inventory::Observed;
-use crate::facts::raft::Progress;
-use crate::facts::raft::RaftMembers;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::knowledge::Feature;
-use crate::knowledge::Knowledge;
+use crate::facts::raft::{Progress, RaftMembers};
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::knowledge::{Feature, Knowledge};
 use crate::spec::listed;
 use crate::units::MemberId;
 

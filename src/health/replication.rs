@@ -2,17 +2,10 @@
 
 use std::fmt;
 
-use super::Judged;
-use super::NotMade;
-use super::Problem;
-use super::links;
-use super::member;
-use super::one;
-use super::raft_voters;
+use super::{Judged, NotMade, Problem, links, member, one, raft_voters};
 use crate::facts::inventory::EtcdFacts;
 use crate::facts::raft::Progress;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::units::MemberId;
 
 /// Why a voter that responds does not count.

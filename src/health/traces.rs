@@ -2,8 +2,7 @@
 
 use crate::facts::inventory::HostFacts;
 use crate::facts::survey::SurveyedMember;
-use crate::spec::model::Cluster;
-use crate::spec::model::Member;
+use crate::spec::model::{Cluster, Member};
 
 /// For a host where quorate's commands do not run as root.
 pub(crate) const BECOME_ROOT: &str = "run as root on the host: set `become = \"sudo\"` in the `connection` block";

@@ -6,9 +6,7 @@ use std::time::Duration;
 use crate::host::Host;
 use crate::host::error::HostError;
 use crate::host::transfer::Stored;
-use crate::units::Bytes;
-use crate::units::Sha256;
-use crate::units::renamed_methods;
+use crate::units::{Bytes, Sha256, renamed_methods};
 
 renamed_methods! {
     impl Host {

@@ -1,9 +1,7 @@
 //! Classifies the error messages of ssh and sudo, and gives each a hint. These are pure functions of the text.
 
-use super::error::last_line;
-use super::error::sanitize;
-use crate::spec::model::Become;
-use crate::spec::model::Ssh;
+use super::error::{last_line, sanitize};
+use crate::spec::model::{Become, Ssh};
 use crate::units::shell_words;
 
 /// Why there is no connection, or nothing can run on it, with a hint.

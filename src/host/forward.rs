@@ -4,29 +4,18 @@ use std::collections::HashMap;
 use std::io;
 use std::path::PathBuf;
 use std::pin::Pin;
-use std::task::Context;
-use std::task::Poll;
+use std::task::{Context, Poll};
 use std::time::Duration;
 
-use openssh::ForwardType;
-use openssh::Socket;
-use tokio::io::AsyncRead;
-use tokio::io::AsyncWrite;
-use tokio::io::ReadBuf;
-use tokio::net::TcpStream;
-use tokio::net::UnixStream;
+use openssh::{ForwardType, Socket};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
+use tokio::net::{TcpStream, UnixStream};
 use tokio::sync::Mutex;
 
-use super::ByteStream;
-use super::Host;
-use super::HostError;
-use super::Link;
 use super::connect_errors::ConnectFailure;
-use super::error::reconnect_failed;
-use super::error::sanitize;
-use super::ssh::SshLink;
-use super::ssh::chain;
-use super::ssh::read_log;
+use super::error::{reconnect_failed, sanitize};
+use super::ssh::{SshLink, chain, read_log};
+use super::{ByteStream, Host, HostError, Link};
 use crate::spec::model::Ssh;
 use crate::units::Advised;
 

@@ -1,16 +1,10 @@
 //! Entry point for [`crate::fuzzing`]: what a login on a host prints around a command's output.
 
-use super::connect_errors::ConnectFailure;
-use super::connect_errors::explain;
-use super::connect_errors::explain_not_started;
-use super::error::last_line;
-use super::error::sanitize;
-use super::framing::Marker;
-use super::framing::MarkerFinder;
-use super::framing::Progress;
+use super::connect_errors::{ConnectFailure, explain, explain_not_started};
+use super::error::{last_line, sanitize};
+use super::framing::{Marker, MarkerFinder, Progress};
 use crate::fuzzing::assert_no_control_chars;
-use crate::spec::model::Become;
-use crate::spec::model::Ssh;
+use crate::spec::model::{Become, Ssh};
 use crate::units::Span;
 
 /// Returns the command's first bytes, or `None` if it never started, and the noise before them.

@@ -5,30 +5,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::io::AsyncRead;
-use tokio::io::AsyncReadExt as _;
-use tokio::io::AsyncWrite;
-use tokio::io::AsyncWriteExt as _;
-use tokio::sync::Notify;
-use tokio::sync::oneshot;
-use tokio::sync::watch;
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
+use tokio::sync::{Notify, oneshot, watch};
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-use super::Host;
-use super::HostError;
 use super::command::Privilege;
 use super::connect_errors::explain_not_started;
 use super::error::sanitize;
-use super::framing::Marker;
-use super::framing::MarkerFinder;
-use super::framing::Progress;
-use super::framing::words;
-use super::link::Exit;
-use super::link::Link;
-use super::link::LinkError;
-use super::link::Running;
+use super::framing::{Marker, MarkerFinder, Progress, words};
+use super::link::{Exit, Link, LinkError, Running};
 use super::reconnect::Reconnecting;
+use super::{Host, HostError};
 use crate::spec::model::Become;
 use crate::units::Hinted;
 

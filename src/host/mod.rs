@@ -33,41 +33,24 @@ pub(crate) mod sudo;
 mod tests;
 mod transfer;
 
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
-use std::sync::atomic::Ordering;
-use std::time::Duration;
-use std::time::Instant;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant};
 
-pub use command::Command;
-pub use command::OUTPUT_LIMIT;
-pub use command::Output;
-pub use command::Privilege;
-pub use command::STDERR_LIMIT;
-pub use command::Script;
+pub use command::{Command, OUTPUT_LIMIT, Output, Privilege, STDERR_LIMIT, Script};
 pub use error::HostError;
 pub(crate) use forward::is_loopback;
-pub use lock::HostLock;
-pub use lock::LockError;
-pub use lock::LockPlace;
-pub use lock::LockRequest;
-use tokio::io::AsyncRead;
-use tokio::io::AsyncWrite;
-pub use transfer::Sent;
-pub use transfer::Stored;
-pub use transfer::TRANSFER_STALL;
+pub use lock::{HostLock, LockError, LockPlace, LockRequest};
+use tokio::io::{AsyncRead, AsyncWrite};
+pub use transfer::{Sent, Stored, TRANSFER_STALL};
 
 use self::framing::whole_script;
 use self::link::Link;
-use self::perform::Input;
-use self::perform::Job;
+use self::perform::{CommandInput, Job};
 use self::reconnect::Reconnecting;
 use self::spare::Loan;
-use crate::spec::model::Become;
-use crate::spec::model::Connection;
-use crate::spec::model::Ssh;
+use crate::spec::model::{Become, Connection, Ssh};
 use crate::units::Bytes;
 
 /// A byte stream to an address as seen from a host.
@@ -196,7 +179,7 @@ impl Host {
             program: &command.program,
             args: &args,
             privilege: command.privilege,
-            input: Input::Bytes(&command.stdin),
+            input: CommandInput::Bytes(&command.stdin),
             deadline: command.deadline,
             stall: None,
             max_output: limit,
@@ -255,7 +238,7 @@ fn script_job<'a>(script: &Script, words: &'a [&'a str], input: &'a [u8]) -> Job
         program: "sh",
         args: words,
         privilege: script.privilege,
-        input: Input::Bytes(input),
+        input: CommandInput::Bytes(input),
         deadline: script.deadline,
         stall: None,
         max_output: OUTPUT_LIMIT,

@@ -6,8 +6,7 @@
 //! for that. With a 20 ms round trip, this adds 0.2 s for a 10 MB release.
 
 use std::pin::Pin;
-use std::task::Context;
-use std::task::Poll;
+use std::task::{Context, Poll};
 
 use tokio::io::AsyncWrite;
 use tokio::sync::watch;

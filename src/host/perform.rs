@@ -1,40 +1,22 @@
 //! Runs one command over a link: feeds its input, reads its output, enforces its limits, and reports how it exited.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
-use std::sync::atomic::AtomicU64;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
-use tokio::io::AsyncRead;
-use tokio::io::AsyncReadExt;
-use tokio::io::AsyncWrite;
-use tokio::io::AsyncWriteExt;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::OnceCell;
 
-use super::Host;
-use super::HostError;
-use super::command::Output;
-use super::command::Privilege;
-use super::command::STDERR_LIMIT;
+use super::command::{Output, Privilege, STDERR_LIMIT};
 use super::connect_errors::explain_not_started;
 use super::error::reconnect_failed;
-use super::framing::Marker;
-use super::framing::MarkerFinder;
-use super::framing::Progress;
-use super::framing::RemoteProcess;
-use super::framing::STOP;
-use super::framing::words;
-use super::link::Exit;
-use super::link::Link;
-use super::link::LinkError;
-use super::link::Running;
-use super::link::spawn_local;
+use super::framing::{Marker, MarkerFinder, Progress, RemoteProcess, STOP, words};
+use super::link::{Exit, Link, LinkError, Running, spawn_local};
 use super::pace::Pace;
 use super::session_script::run_script;
-use super::spare::Loan;
-use super::spare::Spare;
+use super::spare::{Loan, Spare};
 use super::ssh::SshLink;
+use super::{Host, HostError};
 use crate::spec::model::Become;
 use crate::units::Bytes;
 
@@ -57,7 +39,7 @@ pub(super) struct Job<'a> {
     pub program: &'a str,
     pub args: &'a [&'a str],
     pub privilege: Privilege,
-    pub input: Input<'a>,
+    pub input: CommandInput<'a>,
     pub deadline: Duration,
     /// The command also times out if no byte is sent or received for this long.
     pub stall: Option<Duration>,
@@ -65,7 +47,7 @@ pub(super) struct Job<'a> {
     pub max_output: Bytes,
 }
 
-pub(super) enum Input<'a> {
+pub(super) enum CommandInput<'a> {
     Bytes(&'a [u8]),
     File { file: tokio::fs::File, pace: Pace, progress: &'a (dyn Fn(Bytes) + Send + Sync) },
 }
@@ -73,8 +55,8 @@ pub(super) enum Input<'a> {
 impl<'a> Job<'a> {
     /// Returns a copy for a retry, unless the input is a file, which may already be partly read.
     fn retry(&self) -> Option<Job<'a>> {
-        let Input::Bytes(bytes) = self.input else { return None };
-        Some(Job { what: self.what.clone(), input: Input::Bytes(bytes), ..*self })
+        let CommandInput::Bytes(bytes) = self.input else { return None };
+        Some(Job { what: self.what.clone(), input: CommandInput::Bytes(bytes), ..*self })
     }
 }
 
@@ -283,7 +265,7 @@ impl Host {
         what: &str,
         (become_, marker): (Become, &Marker),
         running: Running,
-        (input, sink, max_output): (Input<'_>, &mut (dyn AsyncWrite + Send + Unpin), Bytes),
+        (input, sink, max_output): (CommandInput<'_>, &mut (dyn AsyncWrite + Send + Unpin), Bytes),
         state: &CommandState,
     ) -> Result<Output, HostError> {
         let Running { stdin, stdout, stderr, ended: finish } = running;
@@ -407,9 +389,13 @@ async fn stalled(state: &CommandState, limit: Option<Duration>) -> Duration {
 
 /// Sends the input and closes it. This only returns if the source cannot be read. Write errors are ignored, because a
 /// command may exit without reading all of its input.
-async fn feed(mut stdin: Box<dyn AsyncWrite + Send + Unpin>, input: Input<'_>, state: &CommandState) -> StreamError {
+async fn feed(
+    mut stdin: Box<dyn AsyncWrite + Send + Unpin>,
+    input: CommandInput<'_>,
+    state: &CommandState,
+) -> StreamError {
     match input {
-        Input::Bytes(bytes) => {
+        CommandInput::Bytes(bytes) => {
             for chunk in bytes.chunks(CHUNK_SIZE) {
                 if stdin.write_all(chunk).await.is_err() {
                     break;
@@ -417,7 +403,7 @@ async fn feed(mut stdin: Box<dyn AsyncWrite + Send + Unpin>, input: Input<'_>, s
                 state.count(chunk.len());
             }
         }
-        Input::File { mut file, mut pace, progress } => {
+        CommandInput::File { mut file, mut pace, progress } => {
             let mut chunk = vec![0; CHUNK_SIZE];
             let mut sent = 0;
             loop {

@@ -1,18 +1,10 @@
 //! Runs one script in a persistent session, where its output ends with a marker instead of the end of the stream.
 
-use tokio::io::AsyncRead;
-use tokio::io::AsyncReadExt;
-use tokio::io::AsyncWrite;
-use tokio::io::AsyncWriteExt;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
-use super::framing::Marker;
-use super::framing::MarkerFinder;
-use super::framing::Progress;
+use super::framing::{Marker, MarkerFinder, Progress};
 use super::link::Running;
-use super::perform::CHUNK_SIZE;
-use super::perform::CommandState;
-use super::perform::StreamError;
-use super::perform::Tail;
+use super::perform::{CHUNK_SIZE, CommandState, StreamError, Tail};
 use crate::units::Bytes;
 
 /// The result of a script.

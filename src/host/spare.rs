@@ -1,9 +1,7 @@
 //! A persistent session for scripts. It is already logged in, and already root if required, and runs one script after
 //! another. Logging in takes longer than most scripts, and while a member is down, clients wait for both.
 
-use std::sync::Arc;
-use std::sync::Mutex;
-use std::sync::PoisonError;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use super::command::Privilege;
 use super::framing::Marker;
@@ -195,14 +193,10 @@ impl SshLink {
 #[cfg(test)]
 mod tests {
     use std::process::Command;
-    use std::time::Duration;
-    use std::time::Instant;
+    use std::time::{Duration, Instant};
 
-    use super::super::Host;
-    use super::super::HostError;
-    use super::super::Privilege;
-    use super::super::Script;
     use super::super::link::Link;
+    use super::super::{Host, HostError, Privilege, Script};
     use super::*;
     use crate::host::tests::sshd::Sshd;
 

@@ -3,34 +3,24 @@
 use std::io::Write;
 use std::num::NonZeroU32;
 use std::os::unix::net::UnixStream;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::sync::Arc;
-use std::sync::atomic::AtomicUsize;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use tempfile::TempDir;
-use tokio::sync::OwnedSemaphorePermit;
-use tokio::sync::Semaphore;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::connect_errors::ConnectFailure;
-use super::connect_errors::explain;
-use super::connect_errors::is_host_key_error;
-use super::control_dir;
+use super::connect_errors::{ConnectFailure, explain, is_host_key_error};
 use super::error::last_line;
 use super::forward::Forwards;
 use super::framing::SUDO;
-use super::link::Exit;
-use super::link::LinkError;
-use super::link::Running;
-use super::plain_path;
+use super::link::{Exit, LinkError, Running};
 use super::spare::Slot;
-use super::sudo::Dialog;
-use super::sudo::SudoLogin;
-use crate::spec::model::Become;
-use crate::spec::model::Ssh;
+use super::sudo::{Dialog, SudoLogin};
+use super::{control_dir, plain_path};
+use crate::spec::model::{Become, Ssh};
 
 /// The maximum number of concurrent sessions on one connection, below sshd's usual `MaxSessions 10`. It is lowered if
 /// the host refuses a session.

@@ -4,23 +4,14 @@
 //! prints, and the command gets its input only once it has started.
 
 use std::collections::BTreeSet;
-use std::sync::Mutex;
-use std::sync::MutexGuard;
-use std::sync::OnceLock;
-use std::sync::PoisonError;
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
-use tokio::io::AsyncReadExt as _;
-use tokio::io::AsyncWriteExt as _;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
-use super::framing::Marker;
-use super::framing::NOISE_LIMIT;
-use super::framing::SUDO;
-use super::link::LinkError;
-use super::link::Running;
-use crate::spec::model::Become;
-use crate::spec::model::Password;
-use crate::spec::model::Ssh;
+use super::framing::{Marker, NOISE_LIMIT, SUDO};
+use super::link::{LinkError, Running};
+use crate::spec::model::{Become, Password, Ssh};
 
 /// Run as `sh -c ANNOUNCE sh MARK PROGRAM ARGS…`. It joins the two halves of its message, because sudo quotes a command that it denies.
 const ANNOUNCE: &str = "echo \"$1-started\" >&2; shift; exec \"$@\"";

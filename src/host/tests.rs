@@ -5,18 +5,14 @@ pub(crate) mod sshd;
 
 use std::collections::HashSet;
 use std::path::Path;
-use std::time::Duration;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use tokio::io::AsyncReadExt;
-use tokio::io::AsyncWriteExt;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::*;
 use crate::host::tests::sshd::Sshd;
 use crate::spec::model::Ssh;
-use crate::units::Hinted;
-use crate::units::Sha256;
-use crate::units::Span;
+use crate::units::{Hinted, Sha256, Span};
 
 const HOSTILE: &[&str] = &[
     "",

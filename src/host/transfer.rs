@@ -5,19 +5,13 @@ use std::time::Duration;
 
 use tokio::io::AsyncWrite;
 
-use super::Host;
-use super::HostError;
-use super::command::Output;
-use super::command::Privilege;
+use super::command::{Output, Privilege};
 use super::error::last_line;
 use super::link::Link;
-use super::pace::CHUNK_SIZE;
-use super::pace::pace;
-use super::pace::paced_chunks;
-use super::perform::Input;
-use super::perform::Job;
-use crate::units::Bytes;
-use crate::units::Sha256;
+use super::pace::{CHUNK_SIZE, pace, paced_chunks};
+use super::perform::{CommandInput, Job};
+use super::{Host, HostError};
+use crate::units::{Bytes, Sha256};
 
 /// Checks whether the file already exists. Arguments: target, digest, mode.
 const CHECK: &str = "t=$1; [ -L \"$t\" ] && exit 4; [ -d \"$t\" ] && exit 3; [ -f \"$t\" ] || exit 4; \
@@ -82,8 +76,9 @@ impl Host {
         let (_, size) = self.open_local(local, remote).await?;
         let check = ["-c", CHECK, "sh", remote, &digest.to_string(), &format!("{mode:04o}")];
         let mut nothing = tokio::io::sink();
-        let existing =
-            self.transfer_step("check for", &check, Input::Bytes(&[]), &mut nothing, remote, deadline(size)).await?;
+        let existing = self
+            .transfer_step("check for", &check, CommandInput::Bytes(&[]), &mut nothing, remote, deadline(size))
+            .await?;
         match existing.status {
             Some(0) => Ok(Sent::AlreadyThere),
             Some(4) => {
@@ -113,7 +108,7 @@ impl Host {
         let digest = digest.to_string();
         let mode = format!("{mode:04o}");
         let store = ["-c", STORE, "sh", remote, &part, &digest, &mode, &chunks.to_string(), &CHUNK_SIZE.0.to_string()];
-        let input = Input::File { file, pace, progress };
+        let input = CommandInput::File { file, pace, progress };
         let stored = self.transfer_step("store", &store, input, &mut acks, remote, deadline(size)).await?;
         if !stored.success() {
             return Err(self.transfer(remote, why_not_stored(&stored)));
@@ -135,7 +130,7 @@ impl Host {
         &self,
         verb: &str,
         args: &[&str],
-        input: Input<'_>,
+        input: CommandInput<'_>,
         sink: &mut (dyn AsyncWrite + Send + Unpin),
         remote: &str,
         deadline: Duration,

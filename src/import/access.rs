@@ -2,14 +2,8 @@
 //!
 //! The hints of connection and etcd client errors suggest changing the spec, which does not exist yet.
 
-use super::ImportRequest;
-use super::PASSWORD;
-use super::Reach;
-use crate::facts::inventory::FailureKind;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::MemberView;
+use super::{ImportRequest, PASSWORD, Reach};
+use crate::facts::inventory::{FailureKind, HostFacts, Inventory, MemberFacts, MemberView};
 use crate::health::traces::BECOME_ROOT;
 use crate::units::Advised;
 

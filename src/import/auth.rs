@@ -1,7 +1,6 @@
 //! Writes the `auth` block of a cluster that has authentication enabled.
 
-use super::text::comment;
-use super::text::quoted;
+use super::text::{comment, quoted};
 use crate::facts::auth::Accounts;
 use crate::facts::inventory::Inventory;
 use crate::spec::auth::ROOT;

@@ -2,16 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use super::ImportRequest;
-use super::Obstacles;
-use super::next_request;
-use super::write_spec;
+use super::{ImportRequest, Obstacles, next_request, write_spec};
 use crate::facts::inventory::Inventory;
 use crate::import::draft::Target;
 use crate::knowledge::Knowledge;
-use crate::units::Advised;
-use crate::units::Hinted;
-use crate::units::renamed_methods;
+use crate::units::{Advised, Hinted, renamed_methods};
 
 /// The reasons why no spec can be generated, one sentence each. [`Advised::of`] separates a reason from its hints.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

@@ -1,21 +1,12 @@
 //! Recognizes members that Docker or podman runs, for a unit, for Compose, or by their own restart policy.
 
-use super::ImportRequest;
-use super::Obstacles;
-use super::RunBy;
-use super::Target;
 use super::listed::MemberList;
-use super::runner::candidates;
-use super::runner::stopped_runner;
+use super::runner::{candidates, stopped_runner};
 use super::text::quoted;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::Launcher;
-use crate::facts::inventory::ListedMember;
-use crate::facts::inventory::MemberView;
+use super::{ImportRequest, Obstacles, RunBy, Target};
+use crate::facts::inventory::{HostFacts, Inventory, Launcher, ListedMember, MemberView};
 use crate::facts::urls::host_of;
-use crate::spec::model::Container;
-use crate::spec::model::store_dir;
+use crate::spec::model::{Container, store_dir};
 use crate::units::Advised;
 
 pub(super) fn spec_block(container: &Container) -> String {

@@ -2,28 +2,16 @@
 
 use std::str::FromStr;
 
-use super::ImportRequest;
-use super::Obstacles;
-use super::Reach;
-use super::is_importable;
-use super::listed::MemberList;
-use super::listed::{self};
-use super::runner::check_endpoints_served;
-use super::runner::explain_no_member;
-use super::runner::name_by_processes;
-use super::runner::record_runners;
-use super::text::client;
-use super::text::connection;
-use super::text::password;
-use super::text::quoted;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::ListedMember;
-use crate::facts::inventory::MemberView;
+use super::listed::{
+    MemberList, {self},
+};
+use super::runner::{check_endpoints_served, explain_no_member, name_by_processes, record_runners};
+use super::text::{client, connection, password, quoted};
+use super::{ImportRequest, Obstacles, Reach, is_importable};
+use crate::facts::inventory::{Inventory, ListedMember, MemberView};
 use crate::facts::urls::host_of;
-use crate::health::Problem;
-use crate::health::member_list;
-use crate::units::Advised;
-use crate::units::MemberName;
+use crate::health::{Problem, member_list};
+use crate::units::{Advised, MemberName};
 
 /// A host to observe.
 #[derive(Debug, Clone, PartialEq, Eq)]

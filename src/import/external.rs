@@ -1,23 +1,11 @@
 //! Generates the spec of a cluster that quorate cannot control, from what its members report.
 
-use super::ImportRequest;
-use super::Obstacles;
-use super::Reach;
-use super::Target;
-use super::text::client;
-use super::text::comment;
-use super::text::connection;
-use super::text::member_connection;
-use super::text::password;
-use super::text::quoted;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::ListedMember;
+use super::text::{client, comment, connection, member_connection, password, quoted};
+use super::{ImportRequest, Obstacles, Reach, Target};
+use crate::facts::inventory::{EtcdFacts, HostFacts, Inventory, ListedMember};
 use crate::facts::urls::host_of;
 use crate::spec::model::External;
-use crate::units::MemberName;
-use crate::units::Version;
+use crate::units::{MemberName, Version};
 
 pub(super) const RANCHER_DIR: &str = "/var/lib/rancher/";
 /// The distributions with their files there, and the port on which their etcd serves HTTP.
@@ -76,7 +64,9 @@ impl Attempt {
     }
 
     /// Whether it tries the files of k3s or RKE2, which most hosts do not have.
-    pub fn guesses_distribution(&self) -> bool { self.http_port.is_some() }
+    pub fn guesses_distribution(&self) -> bool {
+        self.http_port.is_some()
+    }
 
     /// The entries that observe the targets, whose members are not known yet.
     pub fn seeds(&self) -> Vec<Entry> {
@@ -216,7 +206,9 @@ impl Attempt {
 pub(crate) fn choose_entries(choices: Vec<[Entry; 2]>, at_advertised_urls: &Inventory) -> Vec<Entry> {
     let mut entries = Vec::new();
     for ([advertised, suggested], view) in choices.into_iter().zip(&at_advertised_urls.members) {
-        let is_this_member = |etcd: &EtcdFacts| etcd.members.iter().any(|listed| listed.id == etcd.member_id && listed.name == view.name.as_str());
+        let is_this_member = |etcd: &EtcdFacts| {
+            etcd.members.iter().any(|listed| listed.id == etcd.member_id && listed.name == view.name.as_str())
+        };
         entries.push(if view.etcd.known().is_some_and(is_this_member) { advertised } else { suggested });
     }
     entries

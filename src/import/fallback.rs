@@ -34,7 +34,12 @@ pub(crate) struct Fallback {
 
 impl Fallback {
     /// `observed` is the last observation of the failed adoption.
-    pub fn new(request: &ImportRequest, direct: &Direct, adoption: Option<Rejection>, observed: Option<&Inventory>) -> Self {
+    pub fn new(
+        request: &ImportRequest,
+        direct: &Direct,
+        adoption: Option<Rejection>,
+        observed: Option<&Inventory>,
+    ) -> Self {
         let reason = match &adoption {
             Some(rejection) => rejection.reasons.first().map(|reason| Advised::of(reason).seen).unwrap_or_default(),
             None => "the import was given only the way to their API".to_owned(),
@@ -43,7 +48,8 @@ impl Fallback {
         let has_urls = from_here.is_some();
         let host = observed.and_then(|inventory| inventory.members.first()?.host.known());
         let is_meant_for_hosts = direct.is_wanted && (direct.has_ssh || !has_urls);
-        let from_hosts = if host.is_some() || is_meant_for_hosts { Attempt::on_hosts(request, host, &reason) } else { Vec::new() };
+        let from_hosts =
+            if host.is_some() || is_meant_for_hosts { Attempt::on_hosts(request, host, &reason) } else { Vec::new() };
         // With SSH options, a URL is meant as the host sees it.
         let attempts = if direct.has_ssh {
             from_hosts.into_iter().chain(from_here).collect()

@@ -1,9 +1,6 @@
 //! The members of the cluster that is imported: as a member lists them, or as the members' options do if none responds.
 
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::ListedMember;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::MemberView;
+use crate::facts::inventory::{Inventory, ListedMember, MemberFacts, MemberView};
 use crate::facts::survey::Survey;
 use crate::units::MemberId;
 

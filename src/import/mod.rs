@@ -28,20 +28,13 @@ use std::collections::BTreeSet;
 pub(crate) use access::missing_permissions;
 pub(crate) use auth::with_auth;
 pub use compat::*;
-pub use draft::Target;
-pub use draft::TargetError;
-pub use draft::draft;
 pub(crate) use draft::next_request;
+pub use draft::{Target, TargetError, draft};
 pub(crate) use pin::with_pin;
 pub(crate) use text::write_spec;
 
-use crate::facts::inventory::FailureKind;
-use crate::facts::inventory::CertificateFacts;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::MemberView;
-use crate::units::Advised;
-use crate::units::ClusterName;
-use crate::units::Version;
+use crate::facts::inventory::{CertificateFacts, FailureKind, Inventory, MemberView};
+use crate::units::{Advised, ClusterName, Version};
 
 /// How to reach the hosts, as in a `connection` block.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -97,15 +90,15 @@ pub struct ImportRequest {
 }
 
 impl ImportRequest {
-/// Returns the request for the next observation, or `None` if this one is enough. The user has named `given` targets.
-pub(crate) fn refined(&self, inventory: &Inventory, given: usize) -> Result<Option<Self>, Obstacles> {
-let is_forwarding_refused = inventory.members.iter().any(|view| view.failure.kind == FailureKind::Tunnel);
-if is_forwarding_refused && !self.dials_directly {
-// If the controller cannot reach the members either, the next observation says so.
-return Ok(Some(Self { dials_directly: true, ..self.clone() }));
-}
-next_request(self, inventory, given)
-}
+    /// Returns the request for the next observation, or `None` if this one is enough. The user has named `given` targets.
+    pub(crate) fn refined(&self, inventory: &Inventory, given: usize) -> Result<Option<Self>, Obstacles> {
+        let is_forwarding_refused = inventory.members.iter().any(|view| view.failure.kind == FailureKind::Tunnel);
+        if is_forwarding_refused && !self.dials_directly {
+            // If the controller cannot reach the members either, the next observation says so.
+            return Ok(Some(Self { dials_directly: true, ..self.clone() }));
+        }
+        next_request(self, inventory, given)
+    }
 }
 
 /// The reasons why no spec can be generated, one sentence each.

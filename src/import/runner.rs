@@ -3,21 +3,12 @@
 
 use std::collections::BTreeSet;
 
-use super::ImportRequest;
-use super::Obstacles;
-use super::RunBy;
-use super::Target;
-use super::access;
 use super::listed::facts;
 use super::text::quoted;
-use crate::facts::inventory::EtcdProcess;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::MemberView;
+use super::{ImportRequest, Obstacles, RunBy, Target, access};
+use crate::facts::inventory::{EtcdProcess, HostFacts, Inventory, MemberView};
 use crate::plan::IN_A_CONTAINER;
-use crate::units::Advised;
-use crate::units::Hinted;
-use crate::units::MemberName;
+use crate::units::{Advised, Hinted, MemberName};
 
 /// Units that run logins or scheduled jobs. An etcd that was started by hand may belong to one of them, and stopping
 /// that unit could lock all users out.

@@ -2,12 +2,9 @@
 //!
 //! An omitted option is not lost: drift detection compares it with the baseline that import stores.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::OptionSource;
+use crate::facts::inventory::{Inventory, MemberFacts, OptionSource};
 use crate::knowledge::Knowledge;
 use crate::plan::slips_of_settings;
 use crate::spec;

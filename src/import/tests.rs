@@ -5,16 +5,11 @@ use proptest::prelude::*;
 
 use super::text::quoted;
 use super::*;
-use crate::facts::inventory::EtcdProcess;
-use crate::facts::inventory::Launcher;
+use crate::facts::inventory::{EtcdProcess, Launcher};
 use crate::plan::tests::builders::*;
-use crate::spec::Inputs;
-use crate::spec::load;
-use crate::spec::model::Cluster;
-use crate::spec::model::Connection;
-use crate::spec::model::Runtime;
-use crate::units::ClusterId;
-use crate::units::Hinted;
+use crate::spec::model::{Cluster, Connection, Runtime};
+use crate::spec::{Inputs, load};
+use crate::units::{ClusterId, Hinted};
 
 fn target(text: &str) -> Target {
     text.parse().unwrap()

@@ -2,24 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use super::BecomeSudo;
-use super::ImportRequest;
-use super::Obstacles;
-use super::PASSWORD;
-use super::Reach;
-use super::RunBy;
-use super::Target;
-use super::access::is_data_dir_known;
-use super::access::missing_permissions;
+use super::access::{is_data_dir_known, missing_permissions};
 use super::draft::connection_override;
-use super::listed::MemberList;
-use super::listed::facts;
-use super::settings::ImportedSettings;
-use super::settings::select_settings;
-use super::version;
+use super::listed::{MemberList, facts};
+use super::settings::{ImportedSettings, select_settings};
+use super::{BecomeSudo, ImportRequest, Obstacles, PASSWORD, Reach, RunBy, Target, version};
+use crate::facts::inventory::{Inventory, MemberView};
 use crate::facts::url_list;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::MemberView;
 use crate::facts::urls::host_of;
 use crate::knowledge::Knowledge;
 use crate::spec;

@@ -1,7 +1,6 @@
 //! Exported items that only earlier releases need.
 
-use crate::journal::Effect;
-use crate::journal::Entry;
+use crate::journal::{Effect, Entry};
 use crate::units::renamed_methods;
 
 renamed_methods! {

@@ -8,26 +8,15 @@ mod compat;
 use std::collections::BTreeMap;
 
 pub use compat::*;
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use self::availability::Answers;
 use crate::legacy;
-use crate::plan::model::MembershipOperation;
-use crate::plan::model::Operation;
-use crate::plan::model::StepId;
+use crate::plan::model::{MembershipOperation, Operation, StepId};
 use crate::spec::hooks::HookPoint;
-use crate::units::Advised;
-use crate::units::Bytes;
-use crate::units::Hinted;
-use crate::units::MemberId;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::units::RaftIndex;
-use crate::units::Revision;
-use crate::units::Sha256;
-use crate::units::Version;
-use crate::units::one_line;
+use crate::units::{
+    Advised, Bytes, Hinted, MemberId, MemberName, Minor, RaftIndex, Revision, Sha256, Version, one_line,
+};
 
 /// The format version of a journal line.
 pub const JOURNAL_FORMAT: u32 = 1;

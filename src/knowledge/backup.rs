@@ -1,7 +1,6 @@
 //! How each version's data is backed up, and what each method requires.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::block::Reader;
 use super::error::Problem;

@@ -1,15 +1,11 @@
 //! Reads one block of knowledge data: its descriptive text and its typed attributes. Anything else is an error.
 
-use hcl::Block;
-use hcl::Body;
-use hcl::Value;
-use hcl::eval::Context;
-use hcl::eval::Evaluate;
+use hcl::eval::{Context, Evaluate};
+use hcl::{Block, Body, Value};
 use serde::de::DeserializeOwned;
 
 use super::error::Problem;
-use super::fact::Fact;
-use super::fact::Source;
+use super::fact::{Fact, Source};
 
 /// A parsed data file. Top-level attributes are defaults for its blocks, and only `sources` is allowed there.
 pub(super) struct File {

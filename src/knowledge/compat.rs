@@ -4,9 +4,7 @@ use crate::knowledge::Knowledge;
 use crate::knowledge::log::LogLevel;
 use crate::knowledge::release::ReleaseStatus;
 use crate::knowledge::rung::Rung;
-use crate::units::Minor;
-use crate::units::Version;
-use crate::units::renamed_methods;
+use crate::units::{Minor, Version, renamed_methods};
 
 renamed_methods! {
     impl LogLevel {
@@ -21,4 +19,4 @@ renamed_methods! {
     }
 }
 
-crate::units::renamed!(super: ReleaseStatus as ReleaseStanding, RollbackMethod as WayBack, StopTimeout as StopBound);
+crate::units::renamed!(super: HazardCure as Cure, ReleaseStatus as ReleaseStanding, RollbackMethod as WayBack, StopTimeout as StopBound);

@@ -1,7 +1,6 @@
 //! What each version requires of a member's configuration, apart from option names.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::block::Reader;
 use super::error::Problem;

@@ -1,12 +1,9 @@
 //! Finds the line of a log that says why etcd has exited, or is stuck.
 
-use serde::Deserialize;
-use serde::Serialize;
-use serde_json::Map;
-use serde_json::Value;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 
-use super::Knowledge;
-use super::LogLevel;
+use super::{Knowledge, LogLevel};
 
 /// What keeps a member from running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

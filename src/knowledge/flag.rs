@@ -2,15 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::block::Reader;
 use super::error::Problem;
 use super::fact::Source;
 use super::versions::Versions;
-use crate::units::Minor;
-use crate::units::Version;
+use crate::units::{Minor, Version};
 
 /// An etcd server option, identified by its flag name without leading dashes.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

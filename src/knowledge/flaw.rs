@@ -1,15 +1,11 @@
 //! The flaws that a release exposes a cluster to: security advisories, and defects that lose data.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use super::Fact;
-use super::Knowledge;
-use super::Versions;
 use super::block::Reader;
 use super::error::Problem;
-use crate::units::Minor;
-use crate::units::Version;
+use super::{Fact, Knowledge, Versions};
+use crate::units::{Minor, Version};
 
 /// The name of the one flaw that quorate works around.
 const DEFRAG_NOT_SYNCED: &str = "defrag-not-synced";

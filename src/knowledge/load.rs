@@ -1,33 +1,22 @@
 //! Combines the data files and checks them for gaps.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::Knowledge;
 use super::backup::BackupRule;
-use super::block::File;
-use super::block::Reader;
+use super::block::{File, Reader};
 use super::config::ConfigRule;
-use super::error::KnowledgeError;
-use super::error::Problem;
+use super::error::{KnowledgeError, Problem};
 use super::fact::Fact;
-use super::feature::Feature;
-use super::feature::FeatureFact;
+use super::feature::{Feature, FeatureFact};
 use super::files::Files;
 use super::flag::Flag;
-use super::flaw::Flaw;
-use super::flaw::FlawCondition;
-use super::flaw::FlawKind;
+use super::flaw::{Flaw, FlawCondition, FlawKind};
 use super::log::LogPattern;
-use super::release::Defect;
-use super::release::Line;
+use super::release::{Defect, Line};
 use super::restore::RestoreRule;
-use super::rung::Parts;
-use super::rung::Rung;
-use super::timing::SettleRule;
-use super::timing::StopTimeout;
-use super::timing::Timing;
-use super::timing::VersionCheck;
+use super::rung::{Parts, Rung};
+use super::timing::{SettleRule, StopTimeout, Timing, VersionCheck};
 use super::versions::Versions;
 use crate::units::Minor;
 

@@ -1,13 +1,11 @@
 //! Separates the log lines that are normal during an upgrade from those that are not.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::block::Reader;
 use super::error::Problem;
 use super::fact::Fact;
-use super::fatal::Crash;
-use super::fatal::Stall;
+use super::fatal::{Crash, Stall};
 use super::pattern::Pattern;
 use super::versions::Versions;
 use crate::units::Version;

@@ -4,8 +4,7 @@
 use std::sync::OnceLock;
 
 use regex::Regex;
-use serde::Serialize;
-use serde::Serializer;
+use serde::{Serialize, Serializer};
 
 #[derive(Debug, Clone)]
 pub struct Pattern {

@@ -1,18 +1,13 @@
 //! Minor versions and their releases: the latest patch, the patches to avoid, and the supported platforms.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::block::Reader;
 use super::error::Problem;
-use super::fact::Fact;
-use super::fact::Source;
-use super::flaw::Flaw;
-use super::flaw::FlawCondition;
-use super::flaw::FlawKind;
+use super::fact::{Fact, Source};
+use super::flaw::{Flaw, FlawCondition, FlawKind};
 use super::versions::Versions;
-use crate::units::Minor;
-use crate::units::Version;
+use crate::units::{Minor, Version};
 
 /// A minor version and its releases.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

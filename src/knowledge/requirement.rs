@@ -1,8 +1,7 @@
 //! A rung's requirements, and the hazards in a cluster's data. The kinds are fixed here, and their parameters come from
 //! the data files.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::block::Reader;
 use super::error::Problem;
@@ -92,7 +91,7 @@ pub struct Hazard {
     /// The target versions that the hazard applies to.
     pub targets: Versions,
     pub hazard: HazardKind,
-    pub cure: Cure,
+    pub cure: HazardCure,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -127,7 +126,7 @@ pub enum HazardKind {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
-pub enum Cure {
+pub enum HazardCure {
     /// A put and a delete through the v3 API while all members run the old version.
     V3WriteOnOldVersion,
     /// Raft no-ops (alarm list reads, which change nothing) until every member has taken a snapshot.
@@ -142,7 +141,7 @@ pub enum Cure {
 #[serde(deny_unknown_fields)]
 struct HazardBody {
     hazard: HazardKind,
-    cure: Cure,
+    cure: HazardCure,
 }
 
 impl Requirement {
@@ -188,7 +187,7 @@ impl Hazard {
     pub(super) fn referenced_option(&self) -> Option<&str> {
         match (&self.hazard, &self.cure) {
             (HazardKind::NewRaftEntry { option }, _) => Some(option),
-            (_, Cure::RaftSnapshotByNoOps { snapshot_count_option }) => Some(snapshot_count_option),
+            (_, HazardCure::RaftSnapshotByNoOps { snapshot_count_option }) => Some(snapshot_count_option),
             _ => None,
         }
     }

@@ -1,7 +1,6 @@
 //! Which releases a backup can be restored to, and how.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::backup::KeySpace;
 use super::block::Reader;

@@ -1,17 +1,14 @@
 //! A rung: everything known about the upgrade from one minor version to the next.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::block::Reader;
 use super::error::Problem;
 use super::fact::Fact;
 use super::pattern::Pattern;
-use super::requirement::Hazard;
-use super::requirement::Requirement;
+use super::requirement::{Hazard, Requirement};
 use super::versions::Versions;
-use crate::units::Minor;
-use crate::units::Version;
+use crate::units::{Minor, Version};
 
 /// The upgrade from one minor version to the next, including the facts that apply to every rung.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

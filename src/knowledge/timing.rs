@@ -2,16 +2,13 @@
 
 use std::time::Duration;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::block::Reader;
 use super::error::Problem;
 use super::fact::Fact;
 use super::versions::Versions;
-use crate::units::Bytes;
-use crate::units::Span;
-use crate::units::Version;
+use crate::units::{Bytes, Span, Version};
 
 /// How often the leader checks whether it can raise the cluster version.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

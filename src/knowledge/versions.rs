@@ -3,12 +3,9 @@
 use std::fmt;
 use std::str::FromStr;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use crate::units::Minor;
-use crate::units::Version;
-use crate::units::stored_as_text;
+use crate::units::{Minor, Version, stored_as_text};
 
 /// A set of versions, written as ascending, comma-separated ranges:
 ///

@@ -5,19 +5,9 @@ use std::collections::BTreeMap;
 
 use crate::etcd::Login;
 use crate::facts::inventory::MemberFacts;
-use crate::facts::tls_files::Purpose;
-use crate::facts::tls_files::Side;
-use crate::facts::tls_files::TLS_OPTIONS;
-use crate::facts::tls_files::TlsFile;
-use crate::knowledge::Knowledge;
-use crate::knowledge::Replacement;
-use crate::knowledge::may_lose_plain_listener;
-use crate::spec::model::ClientAccess;
-use crate::spec::model::Cluster;
-use crate::spec::model::Member;
-use crate::spec::model::Password;
-use crate::spec::model::Pem;
-use crate::spec::model::TlsMode;
+use crate::facts::tls_files::{Purpose, Side, TLS_OPTIONS, TlsFile};
+use crate::knowledge::{Knowledge, Replacement, may_lose_plain_listener};
+use crate::spec::model::{ClientAccess, Cluster, Member, Password, Pem, TlsMode};
 use crate::units::absolute;
 
 /// The member's client endpoint, as seen from its host.
@@ -371,9 +361,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::facts::inventory::CertificateFacts;
-    use crate::facts::inventory::OptionFact;
-    use crate::facts::inventory::OptionSource;
+    use crate::facts::inventory::{CertificateFacts, OptionFact, OptionSource};
 
     #[test]
     fn parses_etcd_urls() {

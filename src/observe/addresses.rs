@@ -4,17 +4,14 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::access::Target;
-use super::access::{self};
-use crate::etcd::Client;
-use crate::etcd::Dialer;
-use crate::facts::inventory::HostAddresses;
-use crate::facts::inventory::MemberFacts;
-use crate::host::Command;
-use crate::host::Host;
+use super::access::{
+    Target, {self},
+};
+use crate::etcd::{Client, Dialer};
+use crate::facts::inventory::{HostAddresses, MemberFacts};
+use crate::host::{Command, Host};
 use crate::knowledge::Knowledge;
-use crate::spec::model::Cluster;
-use crate::spec::model::Member;
+use crate::spec::model::{Cluster, Member};
 
 const DEADLINE: Duration = Duration::from_secs(10);
 

@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::Observation;
-use crate::etcd::Client;
-use crate::etcd::EtcdError;
+use crate::etcd::{Client, EtcdError};
 use crate::facts::auth::AuthFacts;
 use crate::facts::inventory::Observed;
 use crate::spec::model::Cluster;

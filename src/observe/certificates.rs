@@ -3,13 +3,11 @@
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 use x509_parser::extensions::GeneralName;
-use x509_parser::prelude::FromDer as _;
-use x509_parser::prelude::X509Certificate;
+use x509_parser::prelude::{FromDer as _, X509Certificate};
 
 use crate::facts::inventory::CertificateFacts;
 use crate::observe::probe_output::File;
-use crate::units::Hasher;
-use crate::units::Sha256;
+use crate::units::{Hasher, Sha256};
 
 /// The maximum number of names that are kept for one certificate.
 const MAX_NAMES: usize = 200;

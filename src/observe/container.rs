@@ -2,14 +2,8 @@
 
 use crate::facts::inventory::ContainerFacts;
 use crate::formats::options::Sources;
-use crate::observe::member::PathKind;
-use crate::observe::member::ProbePath;
-use crate::observe::member::Setup;
-use crate::observe::member::apply_process;
-use crate::observe::member::version_of;
-use crate::observe::probe_output::Binary;
-use crate::observe::probe_output::ProbeOutput;
-use crate::observe::probe_output::Process;
+use crate::observe::member::{PathKind, ProbePath, Setup, apply_process, version_of};
+use crate::observe::probe_output::{Binary, ProbeOutput, Process};
 use crate::units::image;
 
 /// What a member's files say about its next start.

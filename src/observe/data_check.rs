@@ -3,20 +3,13 @@
 use std::path::Path;
 use std::time::Duration;
 
-use tokio::io::AsyncWrite;
-use tokio::io::AsyncWriteExt as _;
+use tokio::io::{AsyncWrite, AsyncWriteExt as _};
 
-use super::inventory::Damage;
-use super::inventory::DataDirFacts;
+use super::inventory::{Damage, DataDirFacts};
 use super::wal;
-use crate::etcd::BoltError;
-use crate::etcd::SnapshotDb;
-use crate::host::Command;
-use crate::host::Host;
-use crate::host::HostError;
-use crate::units::Bytes;
-use crate::units::MemberId;
-use crate::units::RaftIndex;
+use crate::etcd::{BoltError, SnapshotDb};
+use crate::host::{Command, Host, HostError};
+use crate::units::{Bytes, MemberId, RaftIndex};
 
 const READ_DEADLINE: Duration = Duration::from_secs(3600);
 /// etcd starts a new WAL file after 64 MB, and the last batch of entries may exceed that.

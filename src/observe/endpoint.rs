@@ -4,28 +4,16 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::etcd::Client;
-use crate::etcd::Dialer;
-use crate::etcd::Endpoint;
-use crate::etcd::HttpPort;
-use crate::etcd::TlsAccess;
-use crate::facts::inventory::FailureKind;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::NOT_THERE;
-use crate::facts::inventory::Unobserved;
-use crate::host::HostError;
-use crate::host::Privilege;
-use crate::host::Script;
-use crate::observe::ObserveOptions;
-use crate::observe::access::Material;
-use crate::observe::access::Materials;
-use crate::observe::access::Target;
-use crate::observe::access::{self};
-use crate::host::Host;
+use crate::etcd::{Client, Dialer, Endpoint, HttpPort, TlsAccess};
+use crate::facts::inventory::{FailureKind, MemberFacts, NOT_THERE, Unobserved};
+use crate::host::{Host, HostError, Privilege, Script};
 use crate::knowledge::Knowledge;
+use crate::observe::ObserveOptions;
+use crate::observe::access::{
+    Material, Materials, Target, {self},
+};
 use crate::observe::probe_output::ProbeOutput;
-use crate::spec::model::Cluster;
-use crate::spec::model::Member;
+use crate::spec::model::{Cluster, Member};
 use crate::units::Hinted;
 
 pub(super) fn endpoint(

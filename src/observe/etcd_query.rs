@@ -5,31 +5,13 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::etcd::AuthState;
-use crate::etcd::Client;
-use crate::etcd::Consistency;
-use crate::etcd::EtcdError;
-use crate::etcd::Health;
-use crate::etcd::Metrics;
-use crate::etcd::NOT_FOR_LEARNERS;
-use crate::etcd::V2Content;
-use crate::etcd::VersionAnswer;
-use crate::facts::inventory::Alarm;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::Observed;
-use crate::facts::inventory::Unobserved;
-use crate::knowledge::ClientApi;
-use crate::knowledge::Feature;
-use crate::knowledge::Features;
-use crate::knowledge::Knowledge;
+use crate::etcd::{
+    AuthState, Client, Consistency, EtcdError, Health, Metrics, NOT_FOR_LEARNERS, V2Content, VersionAnswer,
+};
+use crate::facts::inventory::{Alarm, EtcdFacts, Observed, Unobserved};
+use crate::knowledge::{ClientApi, Feature, Features, Knowledge};
 use crate::spec::model::Toggle;
-use crate::units::Advised;
-use crate::units::Bytes;
-use crate::units::Hinted;
-use crate::units::MemberId;
-use crate::units::MemberName;
-use crate::units::Revision;
-use crate::units::Version;
+use crate::units::{Advised, Bytes, Hinted, MemberId, MemberName, Revision, Version};
 
 /// How much to query.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -566,11 +548,9 @@ async fn settle_with(mut members: Vec<(&Client, &mut EtcdFacts)>, pause: Duratio
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
-    use std::sync::atomic::AtomicUsize;
-    use std::sync::atomic::Ordering;
+    use std::sync::atomic::{AtomicUsize, Ordering};
 
-    use tokio::io::AsyncReadExt;
-    use tokio::io::AsyncWriteExt;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
     use super::*;
     use crate::etcd::testing;

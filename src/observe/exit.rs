@@ -1,8 +1,6 @@
 //! Why a member's process ended, from its exit status and the log lines that the probe picked.
 
-use crate::knowledge::Crash;
-use crate::knowledge::Knowledge;
-use crate::knowledge::fatal_message;
+use crate::knowledge::{Crash, Knowledge, fatal_message};
 use crate::observe::probe_output::ProcessExit;
 use crate::units::host_text::sanitize;
 

@@ -1,32 +1,22 @@
 //! Observes a member that another tool runs, through its client URL alone.
 
-use crate::etcd::Client;
-use crate::etcd::Endpoint;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::Failure;
-use crate::facts::inventory::FailureKind;
-use crate::facts::inventory::MemberView;
-use crate::facts::inventory::NO_HOST_ACCESS;
-use crate::facts::inventory::Unobserved;
-use crate::observe::MemberObservation;
-use crate::observe::ObserveOptions;
-use crate::observe::access::Materials;
-use crate::observe::access::Target;
-use crate::observe::access::{self};
-use crate::observe::endpoint::endpoint;
-use crate::observe::endpoint::not_asked;
-use crate::observe::etcd_query::Depth;
-use crate::observe::etcd_query::{self};
-use crate::observe::member::PathKind;
-use crate::facts::inventory::Observed;
+use crate::etcd::{Client, Endpoint};
+use crate::facts::inventory::{EtcdFacts, Failure, FailureKind, MemberView, NO_HOST_ACCESS, Observed, Unobserved};
 use crate::host::Host;
+use crate::observe::access::{
+    Materials, Target, {self},
+};
+use crate::observe::endpoint::{endpoint, not_asked};
+use crate::observe::etcd_query::{
+    Depth, {self},
+};
+use crate::observe::member::PathKind;
+use crate::observe::probe::{
+    ProbeRequest, {self},
+};
 use crate::observe::probe_output::ProbeOutput;
-use crate::observe::probe::ProbeRequest;
-use crate::observe::probe::{self};
-use crate::spec::model::Cluster;
-use crate::spec::model::External;
-use crate::spec::model::Member;
-use crate::spec::model::Toggle;
+use crate::observe::{MemberObservation, ObserveOptions};
+use crate::spec::model::{Cluster, External, Member, Toggle};
 use crate::units::Hinted;
 
 /// `host` only forwards the connection, and has the client's certificate files.

@@ -1,61 +1,28 @@
 //! Builds the facts of a host from the probe's output and the member found in it. No I/O.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use time::OffsetDateTime;
 
 use crate::facts::identity::HostMarker;
-use crate::facts::inventory::BinaryFacts;
-use crate::facts::inventory::CertificateFacts;
-use crate::facts::inventory::DataDirFacts;
-use crate::facts::inventory::EtcdProcess;
-use crate::facts::inventory::FreeSpace;
-use crate::facts::inventory::LaunchFacts;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::NextStart;
-use crate::facts::inventory::RollbackPointFacts;
-use crate::facts::inventory::SnapFile;
-use crate::facts::inventory::UNKNOWN_FILE_SYSTEM;
-use crate::facts::inventory::Vitals;
+use crate::facts::inventory::{
+    BinaryFacts, CertificateFacts, DataDirFacts, EtcdProcess, FreeSpace, HostFacts, LaunchFacts, MemberFacts,
+    NextStart, Observed, RollbackPointFacts, SnapFile, UNKNOWN_FILE_SYSTEM, Vitals,
+};
 use crate::facts::raft::RaftMembers;
-use crate::facts::settings::parse_marker;
-use crate::observe::certificates;
-use crate::observe::exit;
-use crate::observe::member::AUTHORITIES;
-use crate::observe::member::CERTIFICATES;
-use crate::observe::member::Declared;
-use crate::observe::member::Resolved;
-use crate::observe::member::declared_data_dir;
-use crate::observe::member::resolve;
-use crate::observe::member::version_of;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::Observed;
-use crate::facts::settings::SettingsFile;
-use crate::facts::settings::SettingsKind;
+use crate::facts::settings::{SettingsFile, SettingsKind, parse_marker};
 use crate::formats::options::Sources;
 use crate::knowledge::Knowledge;
-use crate::observe::member::Setup;
-use crate::observe::probe_output::ProbeOutput;
-use crate::observe::probe_output::Process;
-use crate::units::Bytes;
-use crate::units::MemberName;
-use crate::units::RaftIndex;
-use crate::units::Sha256;
-use crate::observe::probe_output::DataDir;
-use crate::observe::probe_output::Point;
-use crate::observe::runtimes::observer;
-use crate::observe::runtimes::text_file;
-use crate::observe::silent;
+use crate::observe::member::{
+    AUTHORITIES, CERTIFICATES, Declared, Resolved, Setup, declared_data_dir, resolve, version_of,
+};
+use crate::observe::probe_output::{DataDir, Point, ProbeOutput, Process};
+use crate::observe::runtimes::{observer, text_file};
 use crate::observe::snap_file::RaftSnapshotFile;
-use crate::observe::wal;
+use crate::observe::{certificates, exit, silent, wal};
 use crate::pki::Certificate;
-use crate::units::ClusterId;
-use crate::units::MemberId;
-use crate::units::Version;
-use crate::units::absolute;
-use crate::units::host_text;
+use crate::units::{Bytes, ClusterId, MemberId, MemberName, RaftIndex, Sha256, Version, absolute, host_text};
 
 /// Builds the facts of one host.
 pub fn host_facts(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>, now: OffsetDateTime) -> HostFacts {

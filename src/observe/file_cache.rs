@@ -4,14 +4,11 @@
 
 use std::collections::BTreeMap;
 
-use serde::Deserialize;
-use serde::Serialize;
-use time::Duration;
-use time::OffsetDateTime;
+use serde::{Deserialize, Serialize};
+use time::{Duration, OffsetDateTime};
 
 use crate::observe::probe_output::ProbeOutput;
-use crate::units::MemberName;
-use crate::units::Sha256;
+use crate::units::{MemberName, Sha256};
 
 /// How long a cached digest is valid.
 const TTL: Duration = Duration::days(1);

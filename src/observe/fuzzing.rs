@@ -5,29 +5,20 @@ use std::collections::BTreeMap;
 use time::OffsetDateTime;
 use time::macros::datetime;
 
-use super::access;
-use super::certificates;
-use super::facts;
-use super::inventory::HostFacts;
-use super::inventory::OptionFact;
-use super::member::Declared;
-use super::member::{self};
-use super::probe_output::File;
-use super::probe_output::ProbeOutput;
-use super::records;
+use super::inventory::{HostFacts, OptionFact};
+use super::member::{
+    Declared, {self},
+};
+use super::probe_output::{File, ProbeOutput};
 use super::records::RecordError;
-use super::wal::format::Progress;
-use super::wal::format::Scan;
-use crate::formats::config_file;
+use super::wal::format::{Progress, Scan};
+use super::{access, certificates, facts, records};
 use crate::formats::options::Sources;
-use crate::formats::systemd;
+use crate::formats::{config_file, systemd};
 use crate::fuzzing::assert_no_control_chars;
 use crate::knowledge::Knowledge;
-use crate::spec::model::ClientAccess;
-use crate::spec::model::Member;
-use crate::spec::model::Runtime;
-use crate::units::Version;
-use crate::units::is_secret;
+use crate::spec::model::{ClientAccess, Member, Runtime};
+use crate::units::{Version, is_secret};
 
 const NOW: OffsetDateTime = datetime!(2026-11-21 12:00 UTC);
 pub const NONCE: &str = "n";

@@ -7,28 +7,22 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
-use futures_util::future::join;
-use futures_util::future::join_all;
+use futures_util::future::{join, join_all};
 
-use crate::health::address::Locator;
+use crate::facts::inventory::{Dial, DialOutcome, Inventory, Observed, Unobserved};
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::url_list;
-use crate::facts::inventory::Dial;
-use crate::facts::inventory::DialOutcome;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::Unobserved;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
 use crate::facts::urls::address_of;
+use crate::health::address::Locator;
 use crate::health::member_list;
-use crate::observe::ObserveOptions;
-use crate::facts::inventory::Observed;
 use crate::host::Host;
+use crate::observe::ObserveOptions;
+use crate::observe::probe::{
+    ProbeRequest, {self},
+};
 use crate::observe::probe_output::ProbeOutput;
+use crate::spec::model::{Cluster, Member};
 use crate::units::MemberName;
-use crate::observe::probe::ProbeRequest;
-use crate::observe::probe::{self};
-use crate::spec::model::Cluster;
-use crate::spec::model::Member;
 
 /// A host dials no more URLs than this. etcd is not meant for more than seven members.
 const MAX_DIALS: usize = 32;

@@ -5,20 +5,16 @@
 
 use std::collections::BTreeMap;
 
-use crate::facts::inventory::OptionFact;
-use crate::facts::inventory::OptionSource;
+use crate::facts::inventory::{OptionFact, OptionSource};
 use crate::facts::kubeadm::KubeadmPaths;
 use crate::formats::config_file;
-use crate::observe::container::ContainerSetup;
 use crate::formats::options::Sources;
 use crate::knowledge::Knowledge;
-use crate::observe::probe_output::ProbeOutput;
-use crate::observe::probe_output::Process;
+use crate::observe::container::ContainerSetup;
+use crate::observe::probe_output::{ProbeOutput, Process};
 use crate::observe::runtimes::observer;
-use crate::spec::model::Member;
-use crate::spec::model::Runtime;
-use crate::units::Version;
-use crate::units::absolute;
+use crate::spec::model::{Member, Runtime};
+use crate::units::{Version, absolute};
 
 /// The kind of path that the probe is asked to inspect.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

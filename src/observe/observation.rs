@@ -6,53 +6,34 @@ use std::time::Duration;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use crate::etcd::Client;
-use crate::etcd::Endpoint;
-use crate::facts::inventory::CertificateFacts;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::Failure;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::MemberView;
-use crate::facts::inventory::Unobserved;
+use crate::etcd::{Client, Endpoint};
+use crate::facts::inventory::{
+    CertificateFacts, EtcdFacts, Failure, HostFacts, Inventory, MemberFacts, MemberView, Observed, Unobserved,
+};
 use crate::health::elections;
-use crate::knowledge::Feature;
-use crate::observe::access::Materials;
-use crate::observe::access::Target;
-use crate::observe::access::{self};
-use crate::observe::certificates;
-use crate::observe::container;
-use crate::observe::endpoint::endpoint;
-use crate::observe::endpoint::not_asked;
-use crate::observe::etcd_query::Depth;
-use crate::observe::etcd_query::{self};
-use crate::observe::external;
-use crate::observe::facts;
-use crate::observe::file_cache::FileCache;
-use crate::observe::links::Peer;
-use crate::observe::links::{self};
-use crate::observe::member::Declared;
-use crate::observe::member::PathKind;
-use crate::observe::member::{self};
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::Observed;
 use crate::host::Host;
-use crate::knowledge::Knowledge;
-use crate::observe::member::Setup;
-use crate::observe::probe_output::ProbeOutput;
-use crate::units::MemberName;
-use crate::observe::probe::ProbeRequest;
-use crate::observe::probe::{self};
-use crate::observe::probe_output::File;
-use crate::observe::silent;
-use crate::spec::model::Cluster;
-use crate::spec::model::Connection;
-use crate::spec::model::Member;
-use crate::spec::model::Pem;
-use crate::spec::model::Runtime;
-use crate::spec::model::Toggle;
-use crate::units::Advised;
-use crate::units::Version;
+use crate::knowledge::{Feature, Knowledge};
+use crate::observe::access::{
+    Materials, Target, {self},
+};
+use crate::observe::endpoint::{endpoint, not_asked};
+use crate::observe::etcd_query::{
+    Depth, {self},
+};
+use crate::observe::file_cache::FileCache;
+use crate::observe::links::{
+    Peer, {self},
+};
+use crate::observe::member::{
+    Declared, PathKind, Setup, {self},
+};
+use crate::observe::probe::{
+    ProbeRequest, {self},
+};
+use crate::observe::probe_output::{File, ProbeOutput};
+use crate::observe::{certificates, container, external, facts, silent};
+use crate::spec::model::{Cluster, Connection, Member, Pem, Runtime, Toggle};
+use crate::units::{Advised, MemberName, Version};
 
 /// How often a member that is being stopped is checked again, once a second.
 const MAX_STOP_CHECKS: u32 = 15;

@@ -4,23 +4,16 @@
 //! resolves to it (`checkCertSAN` in etcd's pkg/transport/listener_tls.go). Each member resolves the names on its own
 //! host, so the lookup runs there. It is skipped if the certificate lists the address itself.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::facts::inventory::CertificateFacts;
-use crate::facts::inventory::MemberView;
-use crate::facts::inventory::Observed;
+use crate::facts::inventory::{CertificateFacts, MemberView, Observed};
 use crate::facts::peer_identity::OPTIONS;
-pub use crate::facts::peer_identity::names_address;
-pub use crate::facts::peer_identity::peer_address;
-pub use crate::facts::peer_identity::shown_to_peers;
-use crate::host::Host;
-use crate::host::Privilege;
-use crate::host::Script;
+pub use crate::facts::peer_identity::{names_address, peer_address, shown_to_peers};
+use crate::host::{Host, Privilege, Script};
 use crate::spec::model::Cluster;
 use crate::units::MemberName;
 
@@ -135,8 +128,7 @@ mod tests {
     use std::path::Path;
 
     use super::*;
-    use crate::spec::model::Become;
-    use crate::spec::model::Connection;
+    use crate::spec::model::{Become, Connection};
 
     fn named(names: &[&str]) -> NamedPeer {
         let names = names.iter().map(|&name| name.to_owned()).collect();

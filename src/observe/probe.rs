@@ -3,23 +3,16 @@
 use std::time::Duration;
 
 use crate::facts::inventory::Unobserved;
-use crate::host::Host;
-use crate::host::HostError;
-use crate::host::Output;
-use crate::host::Privilege;
-use crate::host::Script;
-use crate::observe::member::Account;
-use crate::observe::member::ProbePath;
+use crate::host::{Host, HostError, Output, Privilege, Script};
+use crate::observe::member::{Account, ProbePath};
 use crate::observe::observation::Purpose;
 use crate::observe::probe_output::ProbeOutput;
-use crate::observe::records::RecordError;
-use crate::observe::records::{self};
-use crate::observe::runtimes::ProbeTarget;
-use crate::observe::runtimes::observer;
-use crate::spec::model::Member;
-use crate::spec::model::Runtime;
-use crate::units::Hinted;
-use crate::units::host_text;
+use crate::observe::records::{
+    RecordError, {self},
+};
+use crate::observe::runtimes::{ProbeTarget, observer};
+use crate::spec::model::{Member, Runtime};
+use crate::units::{Hinted, host_text};
 
 /// One script, so that an observation costs one round trip.
 pub const SCRIPT: &str = concat!(

@@ -1,21 +1,12 @@
 //! Parses the probe's records into types. Invalid numbers and unknown records are skipped. Later code detects what is
 //! missing, because it knows what that means.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::facts::inventory::Device;
-use crate::facts::inventory::DialOutcome;
-use crate::facts::inventory::Elsewhere;
-use crate::facts::inventory::Limit;
+use crate::facts::inventory::{Device, DialOutcome, Elsewhere, Limit};
 use crate::observe::records::Record;
-use crate::observe::runtimes::LaunchRecords;
-use crate::observe::runtimes::Managed;
-use crate::observe::runtimes::PodRecords;
-use crate::observe::runtimes::Unit;
-use crate::units::Bytes;
-use crate::units::Minor;
-use crate::units::Sha256;
+use crate::observe::runtimes::{LaunchRecords, Managed, PodRecords, Unit};
+use crate::units::{Bytes, Minor, Sha256};
 
 /// The parsed output of the probe on one host.
 #[derive(Debug, Clone, Default)]

@@ -1,21 +1,14 @@
 //! Asks the leader which members its raft counts, and which of them replicate its log.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::etcd::EtcdAdmin;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::Observed;
-use crate::facts::raft::Progress;
-use crate::facts::raft::RaftMembers;
-use crate::facts::raft::current_leader;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::inventory::{EtcdFacts, Observed};
+use crate::facts::raft::{Progress, RaftMembers, current_leader};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::observe::Observation;
-use crate::units::MemberId;
-use crate::units::RaftIndex;
+use crate::units::{MemberId, RaftIndex};
 
 /// The pauses in milliseconds between two requests, while a member that responds has not caught up. They add up to three
 /// seconds, which is three election timeouts at etcd's defaults.

@@ -1,12 +1,8 @@
 //! Finds conditions that affect a member's restart and that no option shows. Pure functions of the probe's output.
 
-use crate::facts::inventory::DataDirFacts;
-use crate::facts::inventory::DeniedFile;
-use crate::facts::inventory::Permission;
-use crate::facts::inventory::RestartFacts;
+use crate::facts::inventory::{DataDirFacts, DeniedFile, Permission, RestartFacts};
 use crate::observe::member::Setup;
-use crate::observe::probe_output::ProbeOutput;
-use crate::observe::probe_output::Process;
+use crate::observe::probe_output::{ProbeOutput, Process};
 
 /// The start time is only accurate to two seconds, and a wrapper script may write the config file before it starts
 /// etcd.

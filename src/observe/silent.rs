@@ -1,12 +1,10 @@
 //! Finds out about a member that cannot be queried: what holds up its process.
 
-use crate::facts::inventory::Limit;
-use crate::facts::inventory::RecentLog;
-use crate::knowledge::last_warning;
-use crate::knowledge::Knowledge;
+use crate::facts::inventory::{Limit, RecentLog};
+use crate::knowledge::{Knowledge, last_warning};
 use crate::observe::probe_output::ProbeOutput;
-use crate::units::Bytes;
 use crate::observe::records::Record;
+use crate::units::Bytes;
 use crate::units::host_text::sanitize;
 
 /// Parses a `limit` record of `probe/silent.sh`.

@@ -6,8 +6,7 @@ use std::collections::BTreeMap;
 use prost::Message as _;
 use serde::Deserialize;
 
-use crate::facts::raft::RaftMembers;
-use crate::facts::raft::Roles;
+use crate::facts::raft::{RaftMembers, Roles};
 use crate::units::MemberId;
 
 /// `snappb.Snapshot`.

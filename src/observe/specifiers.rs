@@ -1,7 +1,6 @@
 //! Expands specifiers such as `%i` and `%H` in a unit's command. Before version 233, systemd reports them unexpanded.
 
-use crate::formats::systemd::Exec;
-use crate::formats::systemd::Properties;
+use crate::formats::systemd::{Exec, Properties};
 
 /// Returns the command as systemd runs it. The probe adds `Specifier` properties only if systemd has not expanded them.
 pub fn expand(exec: Exec, unit: &Properties) -> Exec {

@@ -9,12 +9,8 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::facts::inventory::DataDirFacts;
-use crate::facts::inventory::Observed;
-use crate::facts::inventory::V2Left;
-use crate::host::Host;
-use crate::host::Privilege;
-use crate::host::Script;
+use crate::facts::inventory::{DataDirFacts, Observed, V2Left};
+use crate::host::{Host, Privilege, Script};
 use crate::observe::facts::hidden_paths;
 use crate::observe::observation::Observation;
 use crate::units::MemberName;

@@ -2,29 +2,18 @@
 
 use std::time::Duration;
 
-use rcgen::BasicConstraints;
-use rcgen::CertificateParams;
-use rcgen::IsCa;
-use rcgen::Issuer;
-use rcgen::KeyIdMethod;
-use rcgen::KeyPair;
-use rcgen::KeyUsagePurpose;
-use rcgen::SerialNumber;
-use rcgen::SigningKey as _;
+use rcgen::{
+    BasicConstraints, CertificateParams, IsCa, Issuer, KeyIdMethod, KeyPair, KeyUsagePurpose, SerialNumber,
+    SigningKey as _,
+};
 use rustls_pki_types::PrivateKeyDer;
 use rustls_pki_types::pem::PemObject as _;
 use time::OffsetDateTime;
 use x509_parser::extensions::ParsedExtension;
 
-use super::Certificate;
-use super::PkiError;
 use super::certificate::pem_block;
-use super::der;
-use super::request::KeyType;
-use super::request::SigningRequest;
-use super::request::named;
-use super::request::renewal_params;
-use super::to_pem;
+use super::request::{KeyType, SigningRequest, named, renewal_params};
+use super::{Certificate, PkiError, der, to_pem};
 use crate::units::Sha256;
 
 /// Certificates are valid from this long ago, for hosts whose clocks are behind.

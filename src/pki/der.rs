@@ -1,7 +1,6 @@
 //! Splits and joins DER sequences.
 
-use x509_parser::der_parser::asn1_rs::Any;
-use x509_parser::der_parser::asn1_rs::FromDer as _;
+use x509_parser::der_parser::asn1_rs::{Any, FromDer as _};
 
 pub const SEQUENCE: u8 = 0x30;
 pub const BIT_STRING: u8 = 0x03;

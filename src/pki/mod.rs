@@ -7,15 +7,9 @@ mod request;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use authority::Authorities;
-pub(crate) use authority::Authority;
-pub(crate) use authority::KeyAndCertificate;
-pub(crate) use authority::Usage;
-pub(crate) use authority::new_ca;
-pub(crate) use certificate::Certificate;
-pub(crate) use certificate::to_pem;
-pub(crate) use request::KeyType;
-pub(crate) use request::SigningRequest;
+pub(crate) use authority::{Authorities, Authority, KeyAndCertificate, Usage, new_ca};
+pub(crate) use certificate::{Certificate, to_pem};
+pub(crate) use request::{KeyType, SigningRequest};
 
 /// Why a CA cannot be used, or a certificate cannot be issued. No message quotes a key.
 #[derive(Debug, thiserror::Error)]

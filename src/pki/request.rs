@@ -2,32 +2,18 @@
 
 use std::net::IpAddr;
 
-use rcgen::CertificateParams;
-use rcgen::DistinguishedName;
-use rcgen::DnType;
-use rcgen::ExtendedKeyUsagePurpose;
-use rcgen::KeyPair;
-use rcgen::KeyUsagePurpose;
-use rcgen::SanType;
-use rcgen::SigningKey as _;
-use serde::Deserialize;
-use serde::Serialize;
-use time::Duration;
-use time::OffsetDateTime;
+use rcgen::{
+    CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, KeyPair, KeyUsagePurpose, SanType,
+    SigningKey as _,
+};
+use serde::{Deserialize, Serialize};
+use time::{Duration, OffsetDateTime};
 use x509_parser::extensions::GeneralName;
 use x509_parser::public_key::PublicKey;
 
-use super::Authority;
-use super::Certificate;
-use super::KeyAndCertificate;
-use super::PkiError;
-use super::Usage;
-use super::authority::is_key_of;
-use super::authority::parse_key;
-use super::certificate::ip_address;
-use super::certificate::pem_block;
-use super::der;
-use super::to_pem;
+use super::authority::{is_key_of, parse_key};
+use super::certificate::{ip_address, pem_block};
+use super::{Authority, Certificate, KeyAndCertificate, PkiError, Usage, der, to_pem};
 
 /// The position in a CertificationRequestInfo (RFC 2986, section 4.1).
 const SUBJECT: usize = 1;

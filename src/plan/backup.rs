@@ -2,34 +2,20 @@
 
 use std::collections::BTreeSet;
 
-use crate::plan::checks::backup::check_test_restore_auth;
-use crate::plan::checks::backup::check_v2_has_host;
-use crate::plan::checks::disk_space;
-use crate::plan::checks::health;
-use crate::plan::checks::restart;
-use crate::plan::data_swap;
-use crate::plan::model::BackupAction;
-use crate::plan::model::Rung;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::Lookup;
-use crate::plan::needs::Need;
-use crate::plan::needs::Outcome;
 use crate::facts::survey::Survey;
+use crate::plan::checks::backup::{check_test_restore_auth, check_v2_has_host};
+use crate::plan::checks::{disk_space, health, restart};
+use crate::plan::data_swap;
 use crate::plan::draft::Draft;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
+use crate::plan::model::{BackupAction, Kind, Plan, Refusal, Rung};
+use crate::plan::needs::{Gathered, Lookup, Need, PlanResult};
+use crate::plan::preparation::backup::{action, source};
 use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
-use crate::units::MemberName;
-use crate::units::Version;
-use crate::plan::preparation::backup::action;
-use crate::plan::preparation::backup::source;
 use crate::plan::steps::backup::push_steps;
-use crate::spec::model::Verify;
+use crate::spec::model::{Cluster, Verify};
+use crate::units::{MemberName, Version};
 
 /// The plan of a standalone backup.
 pub struct PlannedBackup {
@@ -40,7 +26,7 @@ pub struct PlannedBackup {
 }
 
 /// Like [`plan`], but returns `None` if the release is not available.
-pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<Option<Plan>> {
+pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> PlanResult<Option<Plan>> {
     gathered.require([Need::Lookup(Lookup::HiddenV2Keys)])?;
     let planned = gathered.with_releases(input, &plan(input)?.wanted, plan)??;
     planned.plan.map(|plan| gathered.pin_test_restore_releases(input, plan)).transpose()

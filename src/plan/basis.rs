@@ -2,21 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::NextStart;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::inventory::{Inventory, MemberFacts, NextStart};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::plan::input::Input;
-use crate::plan::model::Basis;
-use crate::plan::model::MemberBasis;
-use crate::plan::model::Plan;
-use crate::plan::model::ReleasePin;
+use crate::plan::model::{Basis, MemberBasis, Plan, ReleasePin};
 use crate::plan::releases::why_missing;
-use crate::units::Hasher;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::units::{Hasher, Sha256, Version};
 
 /// Returns the basis for one observation.
 pub fn from_inventory(inventory: &Inventory) -> Basis {

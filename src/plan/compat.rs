@@ -1,8 +1,7 @@
 //! Exported items that only earlier releases need.
 
 use crate::plan::hold::Held;
-use crate::plan::model::Plan;
-use crate::plan::model::StepId;
+use crate::plan::model::{Plan, StepId};
 use crate::units::renamed_methods;
 
 renamed_methods! {

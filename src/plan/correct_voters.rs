@@ -4,47 +4,27 @@
 //! The usual gates cannot pass, because raft may need every vote that it has, and may send a listed member nothing. So each
 //! step only requires that the members that served before it serve again.
 
-use crate::health::member_list;
-use crate::health::raft_voters;
-use crate::health::raft_voters::Precautions;
-use crate::health::replication;
-use crate::plan::backup;
-use crate::plan::checks::external::HostCommand;
-use crate::plan::checks::external::{self};
-use crate::plan::checks::health;
-use crate::plan::checks::restart;
-use crate::plan::checks::safe_start;
-use crate::plan::data_swap;
-use crate::plan::model::HandOver;
-use crate::plan::model::MemberAction;
-use crate::plan::model::Operation;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::Outcome;
-use crate::plan::pass::check_binaries_on_disk;
 use crate::facts::inventory::EtcdFacts;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::health::raft_voters::Precautions;
+use crate::health::{member_list, raft_voters, replication};
+use crate::plan::checks::external::{
+    HostCommand, {self},
+};
+use crate::plan::checks::{health, restart, safe_start};
 use crate::plan::draft::Draft;
-use crate::plan::estimate;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::BinaryChange;
-use crate::plan::model::Gate;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::model::Step;
+use crate::plan::model::{Action, BinaryChange, Gate, HandOver, Kind, MemberAction, Operation, Plan, Refusal, Step};
+use crate::plan::needs::{Gathered, PlanResult};
+use crate::plan::pass::check_binaries_on_disk;
 use crate::plan::rules::PlanRule;
-use crate::units::MemberName;
-use crate::units::Span;
-use crate::plan::projection;
 use crate::plan::steps::rolling;
-use crate::plan::stopped;
+use crate::plan::{backup, data_swap, estimate, projection, stopped};
 use crate::spec::listed;
+use crate::units::{MemberName, Span};
 
-pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome {
+pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> PlanResult {
     if input.cluster.runtime.is_external() {
         external::check_command(input.cluster, HostCommand::Restart)?;
     }

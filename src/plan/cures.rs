@@ -22,15 +22,14 @@ pub(crate) fn advise_refusals(causes: &[Cause], refusals: &mut [Refusal]) {
 
 /// Whether `apply` cures it unaided. Its refusal then says what stands in the way.
 fn is_planned(cause: &Cause) -> bool {
-    use CauseKind::NotAdded;
-    use CauseKind::NotCreated;
-    use CauseKind::NotRemoved;
-    use CauseKind::Stopped;
-    use CauseKind::UnfinishedRun;
+    use CauseKind::{NotAdded, NotCreated, NotRemoved, Stopped, UnfinishedRun};
     matches!(cause.kind, NotAdded | NotCreated | NotRemoved | Stopped | UnfinishedRun)
 }
 
 /// Whether the right fix depends on what the plan needs, which only its own refusal knows.
 fn depends_on_plan(symptom: Symptom) -> bool {
-    matches!(symptom, Symptom::NoAccess | Symptom::DiskSpace | Symptom::Undeclared | Symptom::Certificate | Symptom::DataSwap)
+    matches!(
+        symptom,
+        Symptom::NoAccess | Symptom::DiskSpace | Symptom::Undeclared | Symptom::Certificate | Symptom::DataSwap
+    )
 }

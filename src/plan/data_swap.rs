@@ -1,28 +1,14 @@
 //! Detects a data swap in progress from the marker files next to the data directories. Only the operation that
 //! started it may continue.
 
-use crate::facts::inventory::RollbackPointFacts;
+use crate::facts::inventory::{Inventory, RollbackPointFacts};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::facts::swap_markers::describe_progress;
 pub use crate::facts::swap_markers::{Notes, called, notes, noun};
-use crate::plan::model::REPLACEMENT_FORMAT;
-use crate::plan::model::Replacement;
-use crate::plan::model::ReplacementKind;
-use crate::plan::model::ReplacementPhase;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::MemberView;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
-use crate::plan::model::Action;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
+use crate::plan::findings::{Finding, Findings};
+use crate::plan::model::{Action, Plan, Refusal, Replacement, ReplacementKind, ReplacementPhase};
 use crate::plan::rules::PlanRule;
 use crate::units::MemberName;
-
-
-
 
 /// Returns whether the member has been started since the marker was written, even if it is down again.
 pub fn has_run_since(survey: &Survey<'_>, name: &MemberName) -> bool {
@@ -179,5 +165,3 @@ pub fn refuse_wrong(why: &[String], findings: &mut Findings) {
                abandon it instead, run `quorate restore -from-scratch BACKUP`, which moves any existing data aside",
     });
 }
-
-

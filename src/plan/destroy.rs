@@ -5,41 +5,22 @@
 
 use std::collections::BTreeSet;
 
-use crate::health::traces;
-use crate::plan::checks::disk_space;
-use crate::plan::checks::health;
-use crate::plan::checks::restart;
-use crate::plan::create;
-use crate::plan::data_swap;
-use crate::plan::model::BackupAction;
-use crate::plan::model::MembershipAction;
-use crate::plan::model::MembershipChange;
-use crate::plan::model::Note;
-use crate::plan::model::Retirement;
-use crate::plan::model::Rung;
-use crate::plan::needs::FOR_BACKUP;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::Outcome;
 use crate::facts::inventory::Inventory;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::health::traces;
+use crate::plan::checks::{disk_space, health, restart};
 use crate::plan::draft::Draft;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::model::Step;
-use crate::plan::model::Undo;
-use crate::plan::releases;
+use crate::plan::model::{
+    Action, BackupAction, Kind, MembershipAction, MembershipChange, Note, Plan, Refusal, Retirement, Rung, Step, Undo,
+};
+use crate::plan::needs::{FOR_BACKUP, Gathered, PlanResult};
 use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
-use crate::units::Version;
 use crate::plan::steps::backup;
-use crate::units::ClusterName;
+use crate::plan::{create, data_swap, releases};
+use crate::spec::model::Cluster;
+use crate::units::{ClusterName, Version};
 
 /// What the user asked for, and what earlier runs have done.
 #[derive(Debug, Clone, Default)]
@@ -57,7 +38,7 @@ pub(crate) struct Begun {
     pub backup: Option<String>,
 }
 
-pub(crate) fn decide(input: &Input<'_>, request: &DestroyRequest, gathered: &Gathered) -> Outcome {
+pub(crate) fn decide(input: &Input<'_>, request: &DestroyRequest, gathered: &Gathered) -> PlanResult {
     gathered.plan(input, &wanted_releases(input.inventory), FOR_BACKUP, |input| plan(input, request))
 }
 

@@ -4,30 +4,17 @@ use std::path::Path;
 
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
-use crate::health::Problem;
 use crate::health::cluster::MAX_CHEAP_HASH;
 use crate::health::identity::checks::other_name;
-use crate::health::raft_voters;
-use crate::plan::basis;
-use crate::plan::estimate;
+use crate::health::{Problem, raft_voters};
 use crate::plan::findings::Findings;
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::CheckOutcome;
-use crate::plan::model::Foreseen;
-use crate::plan::model::Kind;
-use crate::plan::model::Note;
-use crate::plan::model::PLAN_FORMAT;
-use crate::plan::model::Plan;
-use crate::plan::model::ReleasePin;
-use crate::plan::model::Rung;
-use crate::plan::model::Step;
-use crate::plan::model::StepId;
-use crate::plan::model::Summary;
+use crate::plan::model::{
+    Action, CheckOutcome, Foreseen, Kind, Note, PLAN_FORMAT, Plan, ReleasePin, Rung, Step, StepId, Summary,
+};
 use crate::plan::rules::PlanRule;
-use crate::units::Bytes;
-use crate::units::MemberName;
-use crate::units::Version;
+use crate::plan::{basis, estimate};
+use crate::units::{Bytes, MemberName, Version};
 
 /// The parts of a plan that depend on its kind.
 #[must_use]

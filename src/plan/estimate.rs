@@ -1,12 +1,8 @@
 //! Estimates step durations from the observed sizes. Estimates are informational and never affect a decision.
 
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::Operation;
-use crate::plan::model::RaftSnapshots;
+use crate::plan::model::{Action, Gate, Operation, RaftSnapshots};
 use crate::spec::model::Verify;
-use crate::units::Bytes;
-use crate::units::Span;
+use crate::units::{Bytes, Span};
 
 /// The time from the start command to a healthy member, for a small database.
 pub const START: Span = Span::from_secs(2);

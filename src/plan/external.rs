@@ -1,23 +1,17 @@
 //! Plans for a cluster that another tool runs. Quorate is only one of its clients.
 
-use crate::plan::checks::external::refusal;
-use crate::plan::checks::external::refusal_with;
-use crate::plan::checks::health;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::Need;
-use crate::plan::needs::Outcome;
 use crate::facts::survey::Survey;
+use crate::plan::checks::external::{refusal, refusal_with};
+use crate::plan::checks::health;
 use crate::plan::draft::Draft;
 use crate::plan::findings::Findings;
 use crate::plan::input::Input;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
+use crate::plan::model::{Kind, Plan, Refusal};
+use crate::plan::needs::{Gathered, Need, PlanResult};
 use crate::plan::rules::PlanRule;
+use crate::plan::versions::{intermediate, multi_version};
 use crate::spec::model::Cluster;
 use crate::units::MemberName;
-use crate::plan::versions::intermediate;
-use crate::plan::versions::multi_version;
 
 /// Plans `apply`, which has nothing to do or is refused.
 pub(super) fn plan(input: &Input<'_>, replace: &[MemberName]) -> Result<Plan, Vec<Refusal>> {
@@ -36,7 +30,7 @@ pub(super) fn plan(input: &Input<'_>, replace: &[MemberName]) -> Result<Plan, Ve
 }
 
 /// Returns a plan without steps that tells a rehearsal which versions its clone goes through.
-pub(crate) fn for_rehearsal(input: &Input<'_>, gathered: &Gathered) -> Outcome {
+pub(crate) fn for_rehearsal(input: &Input<'_>, gathered: &Gathered) -> PlanResult {
     let survey = Survey::from_inventory(input.inventory);
     let mut findings = check(input, &survey);
     findings.stop_if_refused()?;

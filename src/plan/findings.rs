@@ -1,17 +1,12 @@
 //! The results of the checks: all refusals, warnings and passes, not only the first.
 
 use crate::facts::inventory::MemberView;
-use crate::health::Judged;
-use crate::health::Problem;
-use crate::plan::model::Check;
-use crate::plan::model::CheckOutcome;
-use crate::plan::model::Note;
-use crate::plan::model::Refusal;
-use crate::plan::rules::PlanRule;
-use crate::plan::rules::RuleName;
-use crate::plan::rules::{self};
-use crate::units::MemberName;
-use crate::units::one_line;
+use crate::health::{Judged, Problem};
+use crate::plan::model::{Check, CheckOutcome, Note, Refusal};
+use crate::plan::rules::{
+    PlanRule, RuleName, {self},
+};
+use crate::units::{MemberName, one_line};
 
 /// Collects the results of the checks during planning.
 #[derive(Debug, Clone, Default)]

@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::plan::model::Plan;
 
@@ -68,10 +67,7 @@ pub(crate) enum HostId {
 impl Plan {
     /// Returns whether a successful run still leaves declared changes, because it starts members as they are.
     pub(crate) fn leaves_changes(&self) -> bool {
-        use crate::plan::rules::PlanRule::ClusterAnswers;
-        use crate::plan::rules::PlanRule::MembersAbove;
-        use crate::plan::rules::PlanRule::MembersOfTwoMinors;
-        use crate::plan::rules::PlanRule::SettingsAsDeclared;
+        use crate::plan::rules::PlanRule::{ClusterAnswers, MembersAbove, MembersOfTwoMinors, SettingsAsDeclared};
         let rules = [ClusterAnswers, MembersAbove, MembersOfTwoMinors, SettingsAsDeclared].map(|rule| rule.name());
         let warns = self.later.is_empty() && self.warnings.iter().any(|note| rules.contains(&note.rule.as_str()));
         warns && !self.precedes_refusal

@@ -3,26 +3,21 @@
 use std::collections::BTreeSet;
 
 use crate::diff::tls::Usage;
-use crate::facts::url_list::ADVERTISE_CLIENT;
-use crate::facts::url_list::ADVERTISE_PEER;
-use crate::facts::url_list::{self};
 use crate::facts::inventory::MemberFacts;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::facts::url_list::{
+    ADVERTISE_CLIENT, ADVERTISE_PEER, {self},
+};
 use crate::knowledge::Knowledge;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
-use crate::units::MemberName;
-use crate::units::Version;
+use crate::plan::model::{Action, Plan, Refusal};
 use crate::plan::preparation::settings::at_start;
+use crate::plan::rules::PlanRule;
 use crate::settings::after_change;
 use crate::spec::listed;
+use crate::spec::model::Cluster;
+use crate::units::{MemberName, Version};
 
 /// Adds the warnings to the plan of a rollback, a restore or a recovery. Refuses one that would cut its members off from each
 /// other.

@@ -88,8 +88,7 @@ crate::units::renamed!(self: for_rule as of);
 mod tests {
     use super::*;
     use crate::drift;
-    use crate::knowledge::Source;
-    use crate::knowledge::Versions;
+    use crate::knowledge::{Source, Versions};
     use crate::plan::rules;
 
     #[test]

@@ -3,16 +3,9 @@
 use std::collections::BTreeSet;
 
 use crate::facts::survey::Survey;
-use crate::plan::model::Action;
-use crate::plan::model::GoesOn;
-use crate::plan::model::Operation;
-use crate::plan::model::Plan;
-use crate::plan::model::Step;
-use crate::plan::model::StepId;
+use crate::plan::model::{Action, GoesOn, Operation, Plan, Step, StepId};
 use crate::plan::transition::Transition;
-use crate::units::ClusterId;
-use crate::units::MemberName;
-use crate::units::Version;
+use crate::units::{ClusterId, MemberName, Version};
 
 /// A cluster's latest run, which paused at the hold.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -2,21 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use crate::plan::model::HookCall;
-use crate::plan::model::MemberAction;
-use crate::plan::model::Operation;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
-use crate::plan::model::Action;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::model::Step;
+use crate::plan::findings::{Finding, Findings};
+use crate::plan::model::{Action, HookCall, Kind, MemberAction, Operation, Plan, Refusal, Step};
 use crate::plan::rules::PlanRule;
+use crate::spec::hooks::{Hook, HookPoint, RollingOperation};
 use crate::units::MemberName;
-use crate::spec::hooks::Hook;
-use crate::spec::hooks::HookPoint;
-use crate::spec::hooks::RollingOperation;
 
 /// Adds the hooks to a plan. The caller leaves out repairs, which a failing hook must not prevent. One repair looks like routine
 /// work, and is recognized here: making room in a cluster that rejects writes.

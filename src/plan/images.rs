@@ -1,12 +1,8 @@
 //! Chooses the image of a release.
 
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::MemberView;
-use crate::spec::model::Cluster;
-use crate::spec::model::ReleaseSource;
-use crate::spec::model::UrlSource;
-use crate::units::Version;
-use crate::units::image;
+use crate::facts::inventory::{Inventory, MemberView};
+use crate::spec::model::{Cluster, ReleaseSource, UrlSource};
+use crate::units::{Version, image};
 
 struct InstalledImage<'a> {
     name: &'a str,

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use crate::health::address::Locator;
+use crate::diff;
 use crate::diff::certificates::Observed;
-use crate::diff::{self};
 use crate::facts::inventory::Inventory;
+use crate::health::address::Locator;
 use crate::knowledge::Knowledge;
 use crate::plan::hold::Held;
 use crate::plan::model::ReleasePin;
@@ -55,8 +55,8 @@ pub struct Input<'a> {
 }
 
 impl<'a> Input<'a> {
-    pub(crate) fn for_diff(&self, certificates: Option<&'a Observed>) -> diff::Input<'a> {
-        diff::Input { cluster: self.cluster, inventory: self.inventory, knowledge: self.knowledge, certificates }
+    pub(crate) fn for_diff(&self, certificates: Option<&'a Observed>) -> diff::DiffInput<'a> {
+        diff::DiffInput { cluster: self.cluster, inventory: self.inventory, knowledge: self.knowledge, certificates }
     }
 
     pub(crate) fn locator(&self) -> Locator<'a> {

@@ -1,17 +1,11 @@
 //! Decides which past runs are still needed, and so which of their backups, rollback points and binaries must be kept.
 //! Performs no I/O.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::plan::model::Action;
-use crate::plan::model::Kind;
-use crate::plan::model::Operation;
-use crate::plan::model::Plan;
-use crate::site::Leftover;
-use crate::site::LeftoverKind;
-use crate::units::MemberName;
-use crate::units::Version;
+use crate::plan::model::{Action, Kind, Operation, Plan};
+use crate::site::{Leftover, LeftoverKind};
+use crate::units::{MemberName, Version};
 
 /// A past run of one cluster, to the extent that it is readable.
 #[derive(Debug, Clone, PartialEq, Eq)]

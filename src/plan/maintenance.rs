@@ -2,51 +2,31 @@
 //!
 //! Both are safe to repeat, so an interrupted run is finished by starting any stopped member and making a whole pass.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::plan::checks::disk_space;
-use crate::plan::checks::external::HostCommand;
-use crate::plan::checks::external::{self};
-use crate::plan::checks::health;
-use crate::plan::checks::hosts;
-use crate::plan::checks::quorum;
-use crate::plan::checks::quota;
-use crate::plan::checks::safe_start;
-use crate::plan::create::start;
-use crate::plan::data_swap;
-use crate::plan::hooks;
-use crate::plan::needs::FOR_BACKUP;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::Outcome;
-use crate::plan::pass::assemble;
-use crate::plan::pass::check_binaries_on_disk;
-use crate::plan::pass::nonempty_refusals;
-use crate::plan::pass::run_preflight_checks;
 use crate::facts::inventory::Inventory;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::plan::checks::external::{
+    HostCommand, {self},
+};
+use crate::plan::checks::{disk_space, health, hosts, quorum, quota, safe_start};
+use crate::plan::create::start;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::releases;
-use crate::plan::rules::PlanRule;
-use crate::plan::transition;
-use crate::plan::transition::Transition;
-use crate::spec::model::Cluster;
-use crate::spec::model::SettingsPolicy;
-use crate::spec::model::Toggle;
-use crate::units::Version;
+use crate::plan::model::{Kind, Plan, Refusal};
+use crate::plan::needs::{FOR_BACKUP, Gathered, PlanResult};
+use crate::plan::pass::{assemble, check_binaries_on_disk, nonempty_refusals, run_preflight_checks};
 use crate::plan::preparation::settings;
-use crate::plan::steps::backup;
-use crate::plan::steps::defrag;
-use crate::plan::steps::upgrade::StepInputs;
-use crate::plan::steps::upgrade::{self};
+use crate::plan::rules::PlanRule;
+use crate::plan::steps::upgrade::{
+    StepInputs, {self},
+};
+use crate::plan::steps::{backup, defrag};
 use crate::plan::summary::rung;
-use crate::spec::model::V2Content;
+use crate::plan::transition::Transition;
+use crate::plan::{data_swap, hooks, releases, transition};
+use crate::spec::model::{Cluster, SettingsPolicy, Toggle, V2Content};
+use crate::units::Version;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Job {
@@ -63,13 +43,13 @@ impl Job {
     }
 }
 
-pub(crate) fn decide(input: &Input<'_>, job: Job, gathered: &Gathered) -> Outcome {
+pub(crate) fn decide(input: &Input<'_>, job: Job, gathered: &Gathered) -> PlanResult {
     let mut plan = without_hooks(input, job, gathered)?;
     hooks::attach(&mut plan);
     Ok(plan)
 }
 
-pub(super) fn without_hooks(input: &Input<'_>, job: Job, gathered: &Gathered) -> Outcome {
+pub(super) fn without_hooks(input: &Input<'_>, job: Job, gathered: &Gathered) -> PlanResult {
     if input.cluster.runtime.is_external() {
         if job == Job::Restart {
             external::check_command(input.cluster, HostCommand::Restart)?;

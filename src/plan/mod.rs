@@ -65,22 +65,17 @@ pub(crate) mod testing;
 #[cfg(test)]
 pub(crate) mod tests;
 
-pub use backup::PlannedBackup;
-pub use backup::plan as plan_backup;
+pub use backup::{PlannedBackup, plan as plan_backup};
 pub use checks::advice::IN_A_CONTAINER;
-pub use checks::declared::InvalidSetting;
-pub use checks::declared::invalid_settings as slips_of_settings;
+pub use checks::declared::{InvalidSetting, invalid_settings as slips_of_settings};
 pub use compat::*;
 pub use create::refused as refused_creation;
 pub use hold::Held;
 pub(crate) use images::images_for;
-pub use input::Creation;
-pub use input::Input;
+pub use input::{Creation, Input};
 pub use preparation::raft_snapshots;
-pub use preparation::settings::differ as options_differ;
-pub use preparation::settings::kept_name as kept_settings_name;
+pub use preparation::settings::{differ as options_differ, kept_name as kept_settings_name};
 pub use releases::declared_releases;
 pub(crate) use restartable::restart_refusals;
 pub use summary::pace;
-pub use versions::plan;
-pub use versions::wanted_releases;
+pub use versions::{plan, wanted_releases};

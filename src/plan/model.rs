@@ -14,91 +14,39 @@ mod restore;
 mod stage;
 mod tools;
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-pub use action::Action;
-pub use action::BackupAction;
-pub use action::BinaryRepair;
-pub use action::CreateAction;
-pub use action::DowngradeOrder;
-pub use action::FIRST_KEY;
-pub use action::FirstWrite;
-pub use action::Moment;
-pub use action::RaftSnapshots;
-pub use action::V2Backup;
-pub use action::V2KeysInSnapshot;
-pub use action::V3Backup;
+pub use action::{
+    Action, BackupAction, BinaryRepair, CreateAction, DowngradeOrder, FIRST_KEY, FirstWrite, Moment, RaftSnapshots,
+    V2Backup, V2KeysInSnapshot, V3Backup,
+};
 pub use auth::AuthAction;
-pub use certificates::CertificateAction;
-pub use certificates::CertificateChange;
-pub use certificates::Certification;
-pub use crate::facts::data_swap::DataCopy;
-pub use crate::facts::data_swap::MemberReplacement;
-pub use crate::facts::data_swap::REPLACEMENT_FORMAT;
-pub use crate::facts::data_swap::ReplaceAction;
-pub use crate::facts::data_swap::Replacement;
-pub use crate::facts::data_swap::ReplacementKind;
-pub use crate::facts::data_swap::ReplacementPhase;
+pub use certificates::{CertificateAction, CertificateChange, Certification};
 pub use gate::Gate;
-pub(crate) use keys::KeyCount;
-pub(crate) use keys::KeyDiff;
-pub(crate) use keys::KeyFilter;
-pub(crate) use keys::KeyRestore;
-pub(crate) use keys::KeySource;
-pub(crate) use keys::key_name;
+pub(crate) use keys::{KeyCount, KeyDiff, KeyFilter, KeyRestore, KeySource, key_name};
 pub use kind::Kind;
 pub use maintenance::DefragAction;
-pub(crate) use maintenance::HookCall;
-pub(crate) use maintenance::Neighbor;
-pub(crate) use maintenance::Reboot;
-pub(crate) use maintenance::StopConditions;
-pub use crate::facts::data_swap::BinaryChange;
-pub use member::HandOver;
-pub use member::MemberAction;
-pub use member::Operation;
-pub use member::Role;
-pub use membership::Joining;
-pub use membership::MembershipAction;
-pub use membership::MembershipChange;
-pub use membership::MembershipOperation;
-pub use membership::Retirement;
-pub use membership::Suspension;
-pub(crate) use rehearsal::FailedPhase;
-pub(crate) use rehearsal::PhaseKind;
-pub(crate) use rehearsal::RehearsalVerdict;
-pub(crate) use rehearsal::Unrehearsed;
-pub use restore::Proof;
-pub use restore::RestoreAction;
-pub use restore::RestoreMember;
-pub use restore::RestoreSource;
-pub use restore::SavedV2;
-pub use restore::SavedV3;
-pub use restore::SnapshotFile;
-use serde::Deserialize;
-use serde::Serialize;
+pub(crate) use maintenance::{HookCall, Neighbor, Reboot, StopConditions};
+pub use member::{HandOver, MemberAction, Operation, Role};
+pub use membership::{Joining, MembershipAction, MembershipChange, MembershipOperation, Retirement, Suspension};
+pub(crate) use rehearsal::{FailedPhase, PhaseKind, RehearsalVerdict, Unrehearsed};
+pub use restore::{Proof, RestoreAction, RestoreMember, RestoreSource, SavedV2, SavedV3, SnapshotFile};
+use serde::{Deserialize, Serialize};
 pub(crate) use stage::StageSubject;
-pub(crate) use tools::ToolChange;
-pub(crate) use tools::ToolSource;
+pub(crate) use tools::{ToolChange, ToolSource};
 
-pub use crate::health::address::PeerUrlChange;
 pub use crate::diff::auth::AuthChange;
 pub use crate::diff::certificates::CertificateFile;
+pub use crate::facts::data_swap::{
+    BinaryChange, DataCopy, MemberReplacement, REPLACEMENT_FORMAT, ReplaceAction, Replacement, ReplacementKind,
+    ReplacementPhase,
+};
 use crate::facts::inventory::ListedMembers;
+pub use crate::health::address::PeerUrlChange;
 use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
-use crate::spec::model::HoldPoint;
-use crate::units::Bytes;
-use crate::units::ClusterId;
-use crate::units::ClusterName;
-use crate::units::MemberId;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::units::Revision;
-use crate::units::Sha256;
-use crate::units::Span;
-use crate::units::Version;
+use crate::spec::model::{Cluster, HoldPoint};
+use crate::units::{Bytes, ClusterId, ClusterName, MemberId, MemberName, Minor, Revision, Sha256, Span, Version};
 
 /// The format version of a saved plan. A plan with another version is refused.
 pub const PLAN_FORMAT: u32 = 1;

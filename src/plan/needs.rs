@@ -1,26 +1,21 @@
 //! What the planner needs before it can decide. It returns its needs as data, the caller meets them, and it plans again.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::facts::inventory::Damage;
-use crate::plan::past_changes::PastChanges;
 use crate::plan::input::Input;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::model::ReleasePin;
+use crate::plan::model::{Plan, Refusal, ReleasePin};
+use crate::plan::past_changes::PastChanges;
 use crate::plan::releases;
-use crate::plan::rules::PlanRule;
-use crate::units::MemberName;
-use crate::units::Version;
 use crate::plan::releases::MissingRelease;
+use crate::plan::rules::PlanRule;
 use crate::site::Trial;
-use crate::units::MemberId;
+use crate::units::{MemberId, MemberName, Version};
 
 /// Releases, by version and architecture.
 pub(crate) type Releases = BTreeSet<(Version, String)>;
 
-pub(crate) type Outcome<T = Plan> = Result<T, NoPlan>;
+pub(crate) type PlanResult<T = Plan> = Result<T, NoPlan>;
 
 #[derive(Debug)]
 pub(crate) enum NoPlan {
@@ -54,7 +49,7 @@ pub(crate) enum Proof {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum ProofVerdict {
     /// A copy of its data served as a cluster of one.
     Served,
     /// The read-only check found nothing.
@@ -106,7 +101,7 @@ pub(crate) struct Gathered {
     /// The releases of the approved plan, if one of its later stages is being planned.
     pub approved: Vec<Version>,
     pub past: PastChanges,
-    pub verdicts: BTreeMap<MemberName, Verdict>,
+    pub verdicts: BTreeMap<MemberName, ProofVerdict>,
 }
 
 pub(crate) fn needs(releases: &Releases, lookups: &[Lookup]) -> Vec<Need> {
@@ -115,14 +110,14 @@ pub(crate) fn needs(releases: &Releases, lookups: &[Lookup]) -> Vec<Need> {
 }
 
 /// Fails with the refusals that no download would remove.
-pub(crate) fn refused_anyway(mut refusals: Vec<Refusal>) -> Outcome<()> {
+pub(crate) fn refused_anyway(mut refusals: Vec<Refusal>) -> PlanResult<()> {
     refusals.retain(|refusal| !refusal.is(PlanRule::ReleaseAvailable));
     if refusals.is_empty() { Ok(()) } else { Err(refusals.into()) }
 }
 
 impl Gathered {
     /// Asks for those of the needs that have not been met.
-    pub fn require(&self, needs: impl IntoIterator<Item = Need>) -> Outcome<()> {
+    pub fn require(&self, needs: impl IntoIterator<Item = Need>) -> PlanResult<()> {
         let unmet: Vec<Need> = needs.into_iter().filter(|need| !self.met.contains(need)).collect();
         if unmet.is_empty() { Ok(()) } else { Err(NoPlan::Needs(unmet)) }
     }
@@ -135,7 +130,7 @@ impl Gathered {
         wanted: &Releases,
         lookups: &[Lookup],
         plan: impl Fn(&Input<'_>) -> Result<Plan, E>,
-    ) -> Outcome {
+    ) -> PlanResult {
         if let Err(unmet) = self.require(needs(wanted, lookups)) {
             match plan(input).map_err(E::into) {
                 Ok(plan) if !plan.releases_needed() => return Ok(plan),
@@ -155,7 +150,7 @@ impl Gathered {
         input: &Input<'_>,
         wanted: &Releases,
         plan: impl FnOnce(&Input<'_>) -> T,
-    ) -> Outcome<T> {
+    ) -> PlanResult<T> {
         self.require(needs(wanted, &[]))?;
         let mut pins = Vec::new();
         let mut missing = Vec::new();
@@ -168,7 +163,7 @@ impl Gathered {
     }
 
     /// A test restore runs on the controller. If no host has its architecture, that release is pinned as well.
-    pub fn pin_test_restore_releases(&self, input: &Input<'_>, mut plan: Plan) -> Outcome {
+    pub fn pin_test_restore_releases(&self, input: &Input<'_>, mut plan: Plan) -> PlanResult {
         let arch = &self.controller_arch;
         let wanted = releases::test_restore_releases(&plan, arch);
         self.with_releases(input, &wanted, |input| releases::pin_test_restore_releases(input, &mut plan, arch))??;

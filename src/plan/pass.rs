@@ -2,37 +2,20 @@
 
 use std::collections::BTreeMap;
 
+use crate::facts::inventory::{HostFacts, MemberFacts};
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::knowledge::MixedRollback;
-use crate::plan::checks::disk_space;
-use crate::plan::checks::health;
-use crate::plan::checks::hosts;
-use crate::plan::checks::options;
-use crate::plan::checks::quorum;
-use crate::plan::checks::readd;
-use crate::plan::checks::requirements;
-use crate::plan::model::Rung;
-use crate::plan::path::downgrade_path;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::plan::checks::{disk_space, health, hosts, options, quorum, readd, requirements};
 use crate::plan::draft::Draft;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::model::ReleasePin;
+use crate::plan::model::{Action, Kind, Plan, Refusal, ReleasePin, Rung};
+use crate::plan::path::downgrade_path;
 use crate::plan::rules::PlanRule;
-use crate::plan::transition::Transition;
-use crate::spec::model::Cluster;
-use crate::spec::model::Toggle;
-use crate::units::Bytes;
-use crate::units::Version;
 use crate::plan::steps::backup;
-use crate::plan::transition::Direction;
+use crate::plan::transition::{Direction, Transition};
+use crate::spec::model::{Cluster, Toggle};
+use crate::units::{Bytes, Version};
 
 /// Returns the refusals, never an empty list. If no check refused, the cause is that no member responded.
 pub(super) fn nonempty_refusals(mut findings: Findings, survey: &Survey<'_>) -> Vec<Refusal> {

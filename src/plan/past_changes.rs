@@ -2,10 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::units::MemberName;
-use crate::units::Revision;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::units::{MemberName, Revision, Sha256, Version};
 
 /// A run that changed the members' version, as recorded in the state directory.
 #[derive(Debug, Clone, PartialEq, Eq)]

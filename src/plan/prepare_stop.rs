@@ -1,27 +1,19 @@
 //! Decides whether something other than Quorate may stop a member now.
 
-use crate::facts::holds::Hold;
-use crate::facts::holds::Reservation;
-use crate::plan::checks::health;
-use crate::plan::checks::quorum;
-use crate::plan::checks::safe_start;
+use crate::facts::holds::{Hold, Reservation};
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::plan::checks::{health, quorum, safe_start};
 use crate::plan::data_swap;
-use crate::plan::model::StopConditions;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::Gate;
-use crate::plan::model::Refusal;
+use crate::plan::model::{Gate, Refusal, StopConditions};
 use crate::plan::rules::PlanRule;
+use crate::plan::steps::rolling;
+use crate::plan::steps::upgrade::{CAUGHT_UP_ENTRIES, StepInputs};
 use crate::plan::transition::Transition;
+use crate::plan::unattended::Owed;
 use crate::spec::model::Toggle;
 use crate::units::MemberName;
-use crate::plan::steps::rolling;
-use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
-use crate::plan::steps::upgrade::StepInputs;
-use crate::plan::unattended::Owed;
 
 /// Refuses while another member may be about to stop, or may still be out of service.
 pub(crate) fn check_turn(name: &MemberName, holds: &[Hold], owed: &[Owed]) -> Result<(), Vec<Refusal>> {

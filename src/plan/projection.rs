@@ -1,18 +1,9 @@
 //! Predicts what starting members leaves behind, so that the next stage can be planned before this one has run.
 
-use crate::facts::inventory::EtcdProcess;
-use crate::facts::inventory::Failure;
-use crate::facts::inventory::Observed;
+use crate::facts::inventory::{EtcdFacts, EtcdProcess, Failure, HostFacts, Inventory, Observed};
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::raft_voters;
-use crate::plan::model::Operation;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::Inventory;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::plan::model::Action;
-use crate::plan::model::Plan;
-use crate::plan::model::Step;
+use crate::plan::model::{Action, Operation, Plan, Step};
 use crate::units::MemberName;
 
 /// Returns the members that the plan starts or restarts.

@@ -3,45 +3,22 @@
 use std::collections::BTreeMap;
 
 use crate::facts::inventory::ListedMember;
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::plan::checks::health;
-pub use crate::plan::checks::readd::check;
-pub use crate::plan::checks::readd::check_rollback;
-pub use crate::plan::checks::readd::rolls_back_by_readd;
-use crate::plan::data_swap;
-use crate::plan::model::MemberAction;
-use crate::plan::model::Operation;
-use crate::plan::model::Replacement;
-use crate::plan::model::Role;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+pub use crate::plan::checks::readd::{check, check_rollback, rolls_back_by_readd};
 use crate::plan::draft::Draft;
-use crate::plan::estimate;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::BinaryChange;
-use crate::plan::model::Gate;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::model::Step;
+use crate::plan::model::{
+    Action, BinaryChange, Gate, Kind, MemberAction, Operation, Plan, Refusal, Replacement, Role, Step,
+};
 use crate::plan::rules::PlanRule;
-use crate::plan::transition::Transition;
-use crate::spec::model::Toggle;
-pub use crate::plan::steps::readd::FOR_CLIENTS;
-pub use crate::plan::steps::readd::MemberRollback;
-pub use crate::plan::steps::readd::needed;
-pub use crate::plan::steps::readd::note;
-pub use crate::plan::steps::readd::operations;
-pub use crate::plan::steps::readd::reversed;
-use crate::plan::steps::upgrade::StepInputs;
-use crate::plan::steps::upgrade::finish_at;
-use crate::plan::steps::upgrade::health_gates_by_name;
-use crate::plan::steps::upgrade::member_gates;
+pub use crate::plan::steps::readd::{FOR_CLIENTS, MemberRollback, needed, note, operations, reversed};
+use crate::plan::steps::upgrade::{StepInputs, finish_at, health_gates_by_name, member_gates};
 use crate::plan::summary::rung;
-use crate::spec::model::OnFailure;
+use crate::plan::transition::Transition;
+use crate::plan::{data_swap, estimate};
+use crate::spec::model::{OnFailure, Toggle};
 
 /// Plans the rest of the re-add that the marker describes. Each operation is idempotent, so it does not matter how far
 /// the re-add got.

@@ -2,39 +2,23 @@
 
 use std::collections::BTreeMap;
 
-use crate::facts::boot::BootFacts;
-use crate::facts::boot::BootObstacle;
-use crate::plan::checks::health;
-use crate::plan::checks::quorum;
-use crate::plan::draft::edit_steps;
-use crate::plan::hooks;
-use crate::plan::maintenance::Job;
-use crate::plan::maintenance::{self};
-use crate::plan::model::MemberAction;
-use crate::plan::model::Neighbor;
-use crate::plan::model::Operation;
-use crate::plan::model::Reboot;
-use crate::plan::model::StopConditions;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::Outcome;
+use crate::facts::boot::{BootFacts, BootObstacle};
 use crate::facts::inventory::MemberView;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::plan::estimate;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::plan::checks::{health, quorum};
+use crate::plan::draft::edit_steps;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Undo;
+use crate::plan::maintenance::{
+    Job, {self},
+};
+use crate::plan::model::{Action, Kind, MemberAction, Neighbor, Operation, Plan, Reboot, StopConditions, Undo};
+use crate::plan::needs::{Gathered, PlanResult};
 use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
-use crate::units::MemberName;
-use crate::spec::hooks::HookPoint;
-use crate::spec::hooks::RollingOperation;
-use crate::spec::model::Rollout;
-use crate::units::ClusterName;
+use crate::plan::{estimate, hooks};
+use crate::spec::hooks::{HookPoint, RollingOperation};
+use crate::spec::model::{Cluster, Rollout};
+use crate::units::{ClusterName, MemberName};
 
 /// What each member's host reports about its next boot, or why that is unknown.
 pub(crate) type Boots = BTreeMap<MemberName, Result<BootFacts, String>>;
@@ -95,7 +79,7 @@ impl RebootRequest<'_> {
 }
 
 /// Returns `None` if no host asks for a reboot, and no earlier run has to be finished.
-pub(crate) fn decide(input: &Input<'_>, request: &RebootRequest<'_>, gathered: &Gathered) -> Outcome<Option<Plan>> {
+pub(crate) fn decide(input: &Input<'_>, request: &RebootRequest<'_>, gathered: &Gathered) -> PlanResult<Option<Plan>> {
     let survey = Survey::from_inventory(input.inventory);
     let mut findings = Findings::default();
     health::check_reachable(&survey, &mut findings);

@@ -1,26 +1,17 @@
 //! Determines which releases a plan needs, and refuses if one is unavailable.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
 use crate::knowledge::Feature;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::model::ReleasePin;
-use crate::plan::model::Step;
+use crate::plan::model::{Action, Plan, Refusal, ReleasePin, Step};
 use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
-use crate::spec::model::ReleaseSource;
-use crate::spec::model::Verify;
-use crate::units::Bytes;
-use crate::units::Version;
+use crate::spec::model::{Cluster, ReleaseSource, Verify};
+use crate::units::{Bytes, Version};
 
 /// Returns the declared release for the architecture of each observed host.
 pub fn declared_releases(cluster: &Cluster, inventory: &Inventory) -> BTreeSet<(Version, String)> {

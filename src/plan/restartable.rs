@@ -2,29 +2,23 @@
 //!
 //! Drift reports the result, so it picks up any check that is added to the planner.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use crate::plan::checks::health;
-use crate::plan::checks::safe_start;
-use crate::plan::input::Creation;
-use crate::plan::pass::run_preflight_checks;
-use crate::plan::path::target;
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
 use crate::knowledge::Knowledge;
+use crate::plan::checks::{health, safe_start};
 use crate::plan::findings::Findings;
-use crate::plan::input::Input;
-use crate::plan::model::Refusal;
-use crate::plan::model::ReleasePin;
+use crate::plan::input::{Creation, Input};
+use crate::plan::model::{Refusal, ReleasePin};
+use crate::plan::pass::run_preflight_checks;
+use crate::plan::path::target;
 use crate::plan::releases;
 use crate::plan::transition::Transition;
-use crate::spec::model::Cluster;
-use crate::spec::model::SettingsPolicy;
-use crate::units::MemberName;
-use crate::units::Version;
 use crate::site::Templates;
+use crate::spec::model::{Cluster, SettingsPolicy};
+use crate::units::{MemberName, Version};
 
 /// Returns every reason why the planner would refuse to restart a member with its current files.
 ///

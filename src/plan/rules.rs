@@ -1,13 +1,8 @@
 //! The names under which the planner reports: the checks of `health::catalogue`, and the facts in `modules/etcd`.
 
-
-pub use crate::health::catalogue::PlanRule;
-pub use crate::health::catalogue::PLAN_RULES as RULES;
-
+pub use crate::health::catalogue::{PLAN_RULES as RULES, PlanRule};
 use crate::knowledge::Fact;
-use crate::plan::model::Check;
-use crate::plan::model::Note;
-use crate::plan::model::Refusal;
+use crate::plan::model::{Check, Note, Refusal};
 use crate::units::Rule;
 
 /// Returns the rule called `name`.
@@ -103,12 +98,7 @@ mod tests {
     fn every_gate_is_explained() {
         use crate::facts::inventory::ListedMembers;
         use crate::plan::model::Gate;
-        use crate::units::MemberName;
-        use crate::units::Minor;
-        use crate::units::RaftIndex;
-        use crate::units::Sha256;
-        use crate::units::Span;
-        use crate::units::Version;
+        use crate::units::{MemberName, Minor, RaftIndex, Sha256, Span, Version};
         let within: Span = Span::from_secs(1);
         let member: MemberName = "m1".parse().unwrap();
         let version = Version::new(3, 2, 32);

@@ -2,10 +2,7 @@
 //! its forecast.
 
 use crate::plan::draft::number_steps;
-use crate::plan::model::Foreseen;
-use crate::plan::model::Rung;
-use crate::plan::model::StageSubject;
-use crate::plan::model::Plan;
+use crate::plan::model::{Foreseen, Plan, Rung, StageSubject};
 
 impl Plan {
     /// Records what the plan changes, if its steps do not show it.

@@ -1,39 +1,21 @@
 //! Plans the start of members that are only stopped, if the plan that would have started them is refused. The cluster may
 //! need them for quorum, so they must not wait for an unrelated problem.
 
-use crate::health::links;
-use crate::health::member_list;
-use crate::health::raft_voters;
-use crate::health::replication;
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::health::{links, member_list, raft_voters, replication};
 use crate::knowledge::Crash;
-use crate::plan::checks::hosts;
-use crate::plan::checks::own_data;
-use crate::plan::checks::restart;
-use crate::plan::checks::safe_start;
-use crate::plan::data_swap;
-use crate::plan::findings::names_with_verb;
-use crate::plan::model::StageSubject;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::plan::checks::{hosts, own_data, restart, safe_start};
 use crate::plan::draft::Draft;
-use crate::plan::estimate;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Findings, names_with_verb};
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::model::Step;
-use crate::plan::model::Undo;
-use crate::plan::rules::PlanRule;
-use crate::plan::transition;
-use crate::units::MemberName;
+use crate::plan::model::{Action, Gate, Kind, Plan, Refusal, StageSubject, Step, Undo};
 use crate::plan::preparation::settings;
 use crate::plan::projection::awaits_quorum;
+use crate::plan::rules::PlanRule;
 use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
 use crate::plan::transition::StoppedMember;
+use crate::plan::{data_swap, estimate, transition};
+use crate::units::MemberName;
 
 /// Returns `None` if no member can safely be started, or if that would not give the cluster a quorum. The members in `replace`
 /// stay down.

@@ -4,25 +4,13 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use crate::facts::inventory::BinaryFacts;
-use crate::facts::inventory::DataDirFacts;
-use crate::facts::inventory::ListedMember;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::OptionFact;
-use crate::facts::inventory::OptionSource;
-use crate::facts::inventory::SnapFile;
+use crate::facts::inventory::{
+    BinaryFacts, DataDirFacts, ListedMember, MemberFacts, OptionFact, OptionSource, SnapFile,
+};
 use crate::knowledge::Knowledge;
-use crate::plan::model::PinnedBinary;
-use crate::plan::model::ReleasePin;
-use crate::spec::model::Availability;
-use crate::spec::model::*;
-use crate::units::Bytes;
-use crate::units::MemberId;
-use crate::units::MemberName;
-use crate::units::RaftIndex;
-use crate::units::Sha256;
-use crate::units::Span;
-use crate::units::Version;
+use crate::plan::model::{PinnedBinary, ReleasePin};
+use crate::spec::model::{Availability, *};
+use crate::units::{Bytes, MemberId, MemberName, RaftIndex, Sha256, Span, Version};
 
 pub static KNOWLEDGE: LazyLock<Knowledge> = LazyLock::new(|| Knowledge::embedded().unwrap());
 

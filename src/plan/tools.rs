@@ -3,40 +3,21 @@
 
 use std::collections::BTreeSet;
 
-use crate::diff::tools::OutdatedTool;
-use crate::diff::tools::outdated;
-use crate::facts::inventory::Observed;
-use crate::facts::tools::ToolFile;
-use crate::facts::tools::path_beside;
-use crate::plan::draft::number_steps;
-use crate::plan::layout;
-use crate::plan::model::ToolChange;
-use crate::plan::model::ToolSource;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::Outcome;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::Inventory;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::plan::draft::Draft;
-use crate::plan::draft::Projected;
-use crate::plan::estimate;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::diff::tools::{OutdatedTool, outdated};
+use crate::facts::inventory::{HostFacts, Inventory, Observed};
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::facts::tools::{ToolFile, path_beside};
+use crate::plan::draft::{Draft, Projected, number_steps};
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::model::ReleasePin;
-use crate::plan::model::Step;
-use crate::plan::releases;
+use crate::plan::model::{Action, Kind, Plan, Refusal, ReleasePin, Step, ToolChange, ToolSource};
+use crate::plan::needs::{Gathered, PlanResult};
 use crate::plan::rules::PlanRule;
-use crate::units::MemberName;
-use crate::units::Sha256;
+use crate::plan::{estimate, layout, releases};
+use crate::units::{MemberName, Sha256};
 
 /// Returns the plan, and the inventory that it leaves.
-pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<Projected> {
+pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> PlanResult<Projected> {
     let wanted = releases::declared_releases(input.cluster, input.inventory);
     let plan = gathered.with_releases(input, &wanted, plan_update)??;
     let mut after = input.inventory.clone();

@@ -3,14 +3,9 @@
 use std::collections::BTreeSet;
 
 use crate::facts::inventory::MemberFacts;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::SurveyedMember;
-use crate::knowledge::Knowledge;
-use crate::knowledge::Rung;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::facts::survey::{MemberState, SurveyedMember};
+use crate::knowledge::{Knowledge, Rung};
+use crate::units::{MemberName, Minor, Sha256, Version};
 
 /// The transition from the cluster's current state to the declared version.
 #[derive(Debug, Clone, PartialEq, Eq)]

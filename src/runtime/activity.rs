@@ -4,11 +4,9 @@ use crate::facts::boot::BootObstacle;
 use crate::facts::holds::Hold;
 use crate::facts::inventory::HostFacts;
 use crate::host::Host;
-use crate::runtime::RuntimeError;
-use crate::runtime::response::run_script;
-use crate::runtime::scripts;
+use crate::runtime::response::{Response, run_script};
 use crate::runtime::service::MARGIN;
-use crate::runtime::response::Response;
+use crate::runtime::{RuntimeError, scripts};
 use crate::units::MemberName;
 
 /// Returns what keeps the host from rebooting right now.

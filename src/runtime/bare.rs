@@ -3,21 +3,16 @@
 
 use std::time::Duration;
 
-use serde_json::Value;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::Refusal;
 use super::response::sanitize;
 use crate::facts::inventory::Engine;
-use crate::formats::bare_container::Definition;
-use crate::formats::bare_container::Inspection;
-use crate::formats::bare_container::defined_by;
-use crate::host::Command;
-use crate::host::Host;
-use crate::runtime::RuntimeError;
+use crate::formats::bare_container::{Definition, Inspection, defined_by};
+use crate::host::{Command, Host};
 use crate::runtime::response::run_script;
-use crate::runtime::scripts;
 use crate::runtime::service::MARGIN;
+use crate::runtime::{RuntimeError, scripts};
 use crate::units::image;
 
 const DEADLINE: Duration = Duration::from_secs(120);

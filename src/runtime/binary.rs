@@ -4,12 +4,10 @@ use std::time::Duration;
 
 use super::response::sanitize;
 use crate::host::Host;
-use crate::runtime::RuntimeError;
 use crate::runtime::response::run_script;
-use crate::runtime::scripts;
+use crate::runtime::{RuntimeError, scripts};
 use crate::site::check_path;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::units::{Sha256, Version};
 
 /// The timeout for copying and hashing a binary on its host. It allows for copying, flushing and reading 50 MB on a
 /// slow disk.

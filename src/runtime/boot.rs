@@ -2,16 +2,12 @@
 
 use std::time::Duration;
 
-use crate::facts::boot::BootFacts;
-use crate::facts::boot::BootObstacle;
-use crate::facts::inventory::Engine;
-use crate::facts::inventory::HostFacts;
-use crate::runtime::activity;
+use crate::facts::boot::{BootFacts, BootObstacle};
+use crate::facts::inventory::{Engine, HostFacts};
 use crate::host::Host;
-use crate::runtime::RuntimeError;
 use crate::runtime::response::run_script;
-use crate::runtime::scripts;
 use crate::runtime::service::MARGIN;
+use crate::runtime::{RuntimeError, activity, scripts};
 use crate::spec::model::Runtime;
 
 /// `needs-restarting` may take a minute.

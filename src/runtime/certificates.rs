@@ -2,10 +2,9 @@
 
 use super::response::run_script_with_input;
 use crate::host::Host;
-use crate::runtime::RuntimeError;
 use crate::runtime::response::run_script;
-use crate::runtime::scripts;
 use crate::runtime::service::MARGIN;
+use crate::runtime::{RuntimeError, scripts};
 
 /// The PEM blocks of one kind in a file.
 pub(crate) struct PemFile {

@@ -1,19 +1,12 @@
 //! Exported items that only earlier releases need.
 
-use super::CreateSpec;
-use super::KnownPaths;
-use super::RuntimeError;
-use super::Site;
-use super::Templates;
-use super::layout;
+use super::{CreateSpec, KnownPaths, RuntimeError, Site, Templates, layout};
 use crate::runtime::binary::Swap;
-use crate::site::Layout as _;
-use crate::site::{self};
-use crate::spec::model::Process;
-use crate::spec::model::Runtime;
-use crate::spec::model::Systemd;
-use crate::units::MemberName;
-use crate::units::renamed_methods;
+use crate::site::{
+    Layout as _, {self},
+};
+use crate::spec::model::{Process, Runtime, Systemd};
+use crate::units::{MemberName, renamed_methods};
 
 pub fn member_args(spec: &CreateSpec) -> Result<Vec<String>, RuntimeError> {
     Ok(site::member_args(spec)?)

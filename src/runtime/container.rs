@@ -4,41 +4,20 @@ use std::time::Duration;
 
 use tonic::async_trait;
 
-use super::CreateSpec;
-use super::DataPaths;
-use super::Digest;
-use super::Installer;
-use super::LogLines;
-use super::MemberNow;
-use super::MemberRuntime;
-use super::RetiredService;
-use super::Room;
-use super::RuntimeError;
-use super::Site;
-use super::StartOutcome;
-use super::StopOutcome;
-use super::Templates;
 use super::bare::Bare;
 use super::create::CREATE_DEADLINE;
-use super::data_swap::RENAME_DEADLINE;
-use super::data_swap::check_id;
-use super::data_swap::checked;
+use super::data_swap::{RENAME_DEADLINE, check_id, checked};
 use super::image::ImageInstaller;
-use super::log;
-use super::response::Response;
-use super::response::run_script;
-use super::scripts;
+use super::response::{Response, run_script};
 use super::scripts::Text;
-use super::service::LAST_LINES;
-use super::service::MARGIN;
-use super::service::parse_state;
-use super::service::start_deadline;
-use super::service::started;
-use super::service::stopped;
+use super::service::{LAST_LINES, MARGIN, parse_state, start_deadline, started, stopped};
 use super::systemd::SystemdMember;
+use super::{
+    CreateSpec, DataPaths, Digest, Installer, LogLines, MemberNow, MemberRuntime, RetiredService, Room, RuntimeError,
+    Site, StartOutcome, StopOutcome, Templates, log, scripts,
+};
 use crate::facts::inventory::PublishedPort;
-use crate::site::ContainerSite;
-use crate::site::check_path;
+use crate::site::{ContainerSite, check_path};
 
 /// How long an engine may take to create the container and start its process.
 const START_TIMEOUT: Duration = Duration::from_secs(90);

@@ -2,11 +2,7 @@
 
 use std::time::Duration;
 
-use super::CreateSpec;
-use super::RuntimeError;
-use super::Site;
-use super::Templates;
-use super::member_runtime;
+use super::{CreateSpec, RuntimeError, Site, Templates, member_runtime};
 use crate::host::Host;
 
 /// The timeout for creating a user, copying two binaries and reloading systemd on a slow host.

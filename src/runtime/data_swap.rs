@@ -3,12 +3,10 @@
 
 use std::time::Duration;
 
-use super::copy_progress::CopyProgress;
-use super::copy_progress::while_copying;
+use super::copy_progress::{CopyProgress, while_copying};
 use crate::host::Host;
-use crate::runtime::RuntimeError;
 use crate::runtime::response::run_script;
-use crate::runtime::scripts;
+use crate::runtime::{RuntimeError, scripts};
 use crate::site::check_path;
 use crate::units::Bytes;
 

@@ -3,10 +3,8 @@
 use std::time::Duration;
 
 use crate::host::Host;
-use crate::runtime::RuntimeError;
-use crate::runtime::Site;
 use crate::runtime::response::run_script;
-use crate::runtime::scripts;
+use crate::runtime::{RuntimeError, Site, scripts};
 
 /// The timeout for finding a member's database file.
 const FIND_DEADLINE: Duration = Duration::from_secs(60);

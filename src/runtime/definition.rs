@@ -6,17 +6,13 @@ use base64::engine::general_purpose::STANDARD;
 use super::Refusal;
 use super::response::sanitize;
 use super::settings::apply_edit;
-use crate::facts::settings::FileEdit;
-use crate::facts::settings::SettingsFile;
-use crate::facts::settings::SettingsKind;
+use crate::facts::settings::{FileEdit, SettingsFile, SettingsKind};
 use crate::host::Host;
-use crate::runtime::RuntimeError;
 use crate::runtime::response::run_script;
-use crate::runtime::scripts;
 use crate::runtime::service::MARGIN;
+use crate::runtime::{RuntimeError, scripts};
 use crate::site::check_path;
-use crate::units::Sha256;
-use crate::units::image;
+use crate::units::{Sha256, image};
 
 /// The image that a binary in the store was copied from.
 pub(super) struct ImageRecord {

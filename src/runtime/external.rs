@@ -4,21 +4,10 @@ use std::time::Duration;
 
 use tonic::async_trait;
 
-use super::CreateSpec;
-use super::DataPaths;
-use super::Digest;
-use super::Installer;
-use super::LogLines;
-use super::MemberNow;
-use super::MemberRuntime;
-use super::RetiredService;
-use super::Room;
-use super::RuntimeError;
-use super::StartOutcome;
-use super::StopOutcome;
-use super::Templates;
-use super::Trial;
-use super::TrialOutcome;
+use super::{
+    CreateSpec, DataPaths, Digest, Installer, LogLines, MemberNow, MemberRuntime, RetiredService, Room, RuntimeError,
+    StartOutcome, StopOutcome, Templates, Trial, TrialOutcome,
+};
 use crate::host::Host;
 
 pub(super) struct ExternalMember<'a> {

@@ -1,25 +1,14 @@
 //! The entry point for [`crate::fuzzing`] that takes script responses from a host.
 
-use super::RuntimeError;
-use super::leftovers;
-use super::response::Response;
-use super::response::sanitize;
-use super::service::Death;
-use super::service::MemberNow;
-use super::service::ProcessNow;
-use super::service::StartOutcome;
-use super::service::StopOutcome;
-use super::service::UnitState;
-use super::service::parse_state;
-use super::service::started;
-use super::service::stopped;
-use super::stage::PreflightOutcome;
-use super::stage::parse_preflight;
-use crate::fuzzing::assert_displayable;
-use crate::fuzzing::assert_no_control_chars;
+use super::response::{Response, sanitize};
+use super::service::{
+    Death, MemberNow, ProcessNow, StartOutcome, StopOutcome, UnitState, parse_state, started, stopped,
+};
+use super::stage::{PreflightOutcome, parse_preflight};
+use super::{RuntimeError, leftovers};
+use crate::fuzzing::{assert_displayable, assert_no_control_chars};
 use crate::units::Version;
-use crate::view::Style;
-use crate::view::error_text;
+use crate::view::{Style, error_text};
 
 const NONCE: &str = "n";
 

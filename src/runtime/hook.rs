@@ -2,12 +2,9 @@
 
 use std::time::Duration;
 
-use tokio::io::AsyncRead;
-use tokio::io::AsyncReadExt as _;
+use tokio::io::{AsyncRead, AsyncReadExt as _};
 
-use crate::host::Command;
-use crate::host::Host;
-use crate::host::HostError;
+use crate::host::{Command, Host, HostError};
 use crate::units::Bytes;
 use crate::units::escape::escape;
 

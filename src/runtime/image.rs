@@ -8,42 +8,23 @@ use std::time::Duration;
 
 use tonic::async_trait;
 
-use super::Installer;
-use super::Keep;
-use super::Kept;
-use super::Preflight;
-use super::PreflightOutcome;
-use super::PreparedSwap;
-use super::Program;
-use super::Refusal;
-use super::Staged;
-use super::Swap;
-use super::SwapBack;
-use super::SwapState;
-use super::SwapTarget;
-use super::Trial;
-use super::TrialOutcome;
 use super::definition::Definition;
 use super::installer::StageProgress;
 use super::response::sanitize;
 use super::settings::apply_edit;
 use super::stage::parse_preflight;
+use super::{
+    Installer, Keep, Kept, Preflight, PreflightOutcome, PreparedSwap, Program, Refusal, Staged, Swap, SwapBack,
+    SwapState, SwapTarget, Trial, TrialOutcome,
+};
 use crate::facts::inventory::Engine;
-use crate::facts::settings::FileEdit;
-use crate::facts::settings::SettingsKind;
+use crate::facts::settings::{FileEdit, SettingsKind};
 use crate::formats::compose_image::Project;
-use crate::host::Command;
-use crate::host::Host;
-use crate::runtime::RuntimeError;
-use crate::runtime::Site;
+use crate::host::{Command, Host};
 use crate::runtime::response::run_script;
-use crate::runtime::scripts;
-use crate::site::check_path;
-use crate::units::Bytes;
-use crate::units::Sha256;
-use crate::site::ImageSite;
-use crate::units::Version;
-use crate::units::image;
+use crate::runtime::{RuntimeError, Site, scripts};
+use crate::site::{ImageSite, check_path};
+use crate::units::{Bytes, Sha256, Version, image};
 
 const PULL_DEADLINE: Duration = Duration::from_secs(1800);
 const MAX_PROGRAM_SIZE: Bytes = Bytes::mebi(256);

@@ -1,21 +1,9 @@
 //! The interface for changing what a member runs.
 
-use super::Keep;
-use super::Kept;
-use super::Preflight;
-use super::PreflightOutcome;
-use super::PreparedSwap;
-use super::Program;
-use super::Staged;
-use super::Swap;
-use super::SwapBack;
-use super::SwapState;
+use super::{Keep, Kept, Preflight, PreflightOutcome, PreparedSwap, Program, Staged, Swap, SwapBack, SwapState};
 use crate::host::Host;
 use crate::runtime::RuntimeError;
-use crate::units::Bytes;
-use crate::units::Sha256;
-use crate::units::Version;
-use crate::units::interface;
+use crate::units::{Bytes, Sha256, Version, interface};
 
 /// Receives the name of a program, and how much of it has been sent.
 pub(crate) type StageProgress<'a> = &'a (dyn Fn(&str, Bytes) + Send + Sync);

@@ -5,13 +5,10 @@ use std::time::Duration;
 
 use super::response::sanitize;
 use crate::host::Host;
-use crate::runtime::RuntimeError;
-use crate::runtime::Site;
 use crate::runtime::response::run_script;
-use crate::runtime::scripts;
+use crate::runtime::{RuntimeError, Site, scripts};
+use crate::site::{Leftover, LeftoverKind};
 use crate::units::Bytes;
-use crate::site::Leftover;
-use crate::site::LeftoverKind;
 
 /// The timeout for measuring large directories on a slow disk.
 const LIST_TIMEOUT: Duration = Duration::from_secs(300);

@@ -7,9 +7,8 @@ use super::member_runtime;
 use super::response::sanitize;
 use super::scripts::Text;
 use crate::host::Host;
-use crate::runtime::RuntimeError;
-use crate::runtime::Site;
 use crate::runtime::response::run_script;
+use crate::runtime::{RuntimeError, Site};
 
 /// The timeout for reading a member's log.
 pub const LOG_DEADLINE: Duration = Duration::from_secs(60);

@@ -2,10 +2,9 @@
 
 use crate::facts::identity::MARKER_SUFFIX;
 use crate::host::Host;
-use crate::runtime::RuntimeError;
 use crate::runtime::response::run_script;
-use crate::runtime::scripts;
 use crate::runtime::service::MARGIN;
+use crate::runtime::{RuntimeError, scripts};
 use crate::site::check_path;
 
 /// Without a text, removes the file.

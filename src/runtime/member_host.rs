@@ -4,34 +4,18 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 
-use super::Aside;
-use super::CopyProgress;
-use super::CopyRequest;
-use super::DataPaths;
-use super::DataState;
-use super::KeepSettings;
-use super::Listener;
-use super::PortState;
-use super::RaftSnapshot;
-use super::Replaced;
-use super::RestoreRequest;
-use super::RollbackPoint;
-use super::SettingsState;
-use super::StagedCopy;
-use super::StagedRestore;
-use super::Trial;
-use super::TrialOutcome;
-use super::TrialProgram;
+use super::{
+    Aside, CopyProgress, CopyRequest, DataPaths, DataState, KeepSettings, Listener, PortState, RaftSnapshot, Replaced,
+    RestoreRequest, RollbackPoint, SettingsState, StagedCopy, StagedRestore, Trial, TrialOutcome, TrialProgram,
+};
 use crate::facts::inventory::V2Entries;
 use crate::facts::settings::FileEdit;
-use crate::observe::wal::WalTail;
-use crate::observe::wal::{self};
 use crate::host::Host;
-use crate::runtime::RuntimeError;
-use crate::runtime::Site;
-use crate::units::Bytes;
-use crate::units::Sha256;
-use crate::units::interface;
+use crate::observe::wal::{
+    WalTail, {self},
+};
+use crate::runtime::{RuntimeError, Site};
+use crate::units::{Bytes, Sha256, interface};
 
 interface! {
     /// Operations on settings files, data directories and rollback points. Each method is documented at the function of the same name

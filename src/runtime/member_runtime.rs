@@ -4,29 +4,18 @@ use std::time::Duration;
 
 use tonic::async_trait;
 
-use super::CreateSpec;
-use super::DataPaths;
-use super::Digest;
-use super::Installer;
-use super::LogCursor;
-use super::LogLines;
-use super::MemberNow;
-use super::Room;
-use super::Service;
-use super::StartOutcome;
-use super::StopOutcome;
-use super::Templates;
-use super::Trial;
-use super::TrialOutcome;
 use super::container::ContainerMember;
 use super::external::ExternalMember;
 use super::image::ImageInstaller;
 use super::process::ProcessMember;
 use super::static_pod::PodMember;
 use super::systemd::SystemdMember;
+use super::{
+    CreateSpec, DataPaths, Digest, Installer, LogCursor, LogLines, MemberNow, Room, Service, StartOutcome, StopOutcome,
+    Templates, Trial, TrialOutcome,
+};
 use crate::host::Host;
-use crate::runtime::RuntimeError;
-use crate::runtime::Site;
+use crate::runtime::{RuntimeError, Site};
 
 /// The life cycle of one member. A method without a comment is documented at the function of the same name in this module.
 #[async_trait]

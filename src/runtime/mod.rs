@@ -53,132 +53,53 @@ mod tests;
 pub(crate) mod tools;
 mod trial;
 
-pub use binary::COPY_DEADLINE;
-pub use binary::Keep;
-pub use binary::Kept;
-pub use binary::PreparedSwap;
-pub use binary::Swap;
-pub use binary::SwapBack;
-pub use binary::SwapState;
-pub use binary::SwapTarget;
-pub use binary::commit_swap;
-pub use binary::discard_swap;
-pub use binary::find_kept;
-pub use binary::keep_binary;
-pub use binary::prepare_swap;
-pub use binary::swap_back;
-pub use binary::swap_binary;
-pub(crate) use certificates::PemTarget;
-pub(crate) use certificates::read_certificate_files;
-pub(crate) use certificates::read_certificates;
-pub(crate) use certificates::read_key;
-pub(crate) use certificates::write_certificates;
-pub(crate) use certificates::write_key;
+pub use binary::{
+    COPY_DEADLINE, Keep, Kept, PreparedSwap, Swap, SwapBack, SwapState, SwapTarget, commit_swap, discard_swap,
+    find_kept, keep_binary, prepare_swap, swap_back, swap_binary,
+};
+pub(crate) use certificates::{
+    PemTarget, read_certificate_files, read_certificates, read_key, write_certificates, write_key,
+};
 pub use compat::*;
 pub use copy_progress::CopyProgress;
-pub use create::create;
-pub use create::remove_created;
-pub use data_swap::DataPaths;
-pub use data_swap::Replaced;
-pub use data_swap::StagedCopy;
-pub use data_swap::mark_replacement;
-pub use data_swap::replace_data;
-pub use data_swap::stage_rollback_point;
-pub use data_swap::unmark_replacement;
+pub use create::{create, remove_created};
+pub use data_swap::{
+    DataPaths, Replaced, StagedCopy, mark_replacement, replace_data, stage_rollback_point, unmark_replacement,
+};
 pub(crate) use database_file::database_is_missing;
-pub use error::Refusal;
-pub use error::RuntimeError;
-pub(crate) use image::ImageDownload;
-pub(crate) use image::download_programs;
-pub(crate) use image::pull_image;
+pub use error::{Refusal, RuntimeError};
+pub(crate) use image::{ImageDownload, download_programs, pull_image};
 pub(crate) use installer::Installer;
 #[cfg(any(test, feature = "sim"))]
 pub(crate) use installer::StageProgress;
-pub use leftovers::Removed;
-pub use leftovers::leftovers;
-pub use leftovers::remove_leftovers;
-pub use log::LOG_DEADLINE;
-pub use log::LogCursor;
-pub use log::LogLines;
-pub use log::log_cursor;
-pub use log::log_lines_since;
+pub use leftovers::{Removed, leftovers, remove_leftovers};
+pub use log::{LOG_DEADLINE, LogCursor, LogLines, log_cursor, log_lines_since};
 pub(crate) use marker::set_marker;
 pub(crate) use member_host::MemberHost;
-pub(crate) use member_runtime::MemberRuntime;
-pub(crate) use member_runtime::RetiredService;
-pub(crate) use member_runtime::member_runtime;
-pub(crate) use move_back::Aside;
-pub(crate) use move_back::find_retired;
+pub(crate) use member_runtime::{MemberRuntime, RetiredService, member_runtime};
+pub(crate) use move_back::{Aside, find_retired};
 pub(crate) use package::owning_package;
-pub(crate) use peer_port::Listener;
-pub(crate) use peer_port::PortState;
-pub use raft_snapshot::RaftSnapshot;
-pub use raft_snapshot::newest_raft_snapshot;
-pub use readd::DataState;
-pub use readd::end_joining;
-pub use readd::inspect_data;
-pub use readd::set_data_aside;
-pub use readd::start_joining;
-pub use restore::Identity;
-pub use restore::RestoreFrom;
-pub use restore::RestoreRequest;
-pub use restore::StagedRestore;
-pub use restore::restore_beside;
-pub use rollback_point::CopyRequest;
-pub use rollback_point::FLUSH_DEADLINE;
-pub use rollback_point::RollbackPoint;
-pub use rollback_point::abandon_points;
-pub(crate) use rollback_point::copy_ahead;
-pub use rollback_point::copy_data_dir;
-pub(crate) use rollback_point::discard_copy_ahead;
-pub use rollback_point::flush_rollback_point;
-pub(crate) use rollback_point::preload_copy;
-pub use rollback_point::seal_rollback_point;
-pub use service::Death;
-pub use service::Digest;
-pub use service::Exit;
-pub use service::MemberNow;
-pub use service::ProcessNow;
-pub use service::Room;
+pub(crate) use peer_port::{Listener, PortState};
+pub use raft_snapshot::{RaftSnapshot, newest_raft_snapshot};
+pub use readd::{DataState, end_joining, inspect_data, set_data_aside, start_joining};
+pub use restore::{Identity, RestoreFrom, RestoreRequest, StagedRestore, restore_beside};
+pub use rollback_point::{
+    CopyRequest, FLUSH_DEADLINE, RollbackPoint, abandon_points, copy_data_dir, flush_rollback_point,
+    seal_rollback_point,
+};
+pub(crate) use rollback_point::{copy_ahead, discard_copy_ahead, preload_copy};
 pub(crate) use service::START_WATCH;
-pub use service::StartOutcome;
-pub use service::Started;
-pub use service::StopOutcome;
-pub use service::UnitState;
-pub use service::is_running;
-pub use service::start;
-pub use service::stop;
-pub use settings::KeepSettings;
-pub use settings::SettingsState;
+pub use service::{
+    Death, Digest, Exit, MemberNow, ProcessNow, Room, StartOutcome, Started, StopOutcome, UnitState, is_running, start,
+    stop,
+};
 use settings::discard_settings;
-pub use settings::place_settings;
-pub use settings::restore_settings;
-pub use settings::stage_settings;
-pub use stage::PREFLIGHT_DEADLINE;
-pub use stage::Preflight;
-pub use stage::PreflightOutcome;
-pub use stage::Program;
-pub use stage::Staged;
-pub use stage::check_staged;
-pub use stage::preflight;
-pub use stage::stage;
+pub use settings::{KeepSettings, SettingsState, place_settings, restore_settings, stage_settings};
+pub use stage::{PREFLIGHT_DEADLINE, Preflight, PreflightOutcome, Program, Staged, check_staged, preflight, stage};
 pub(crate) use trial::TrialOutcome;
 
-pub use crate::site::ContainerSite;
-pub use crate::site::CopiedFile;
-pub use crate::site::CopiedService;
-pub use crate::site::CreateSpec;
-pub use crate::site::FIRST_LOG;
-pub use crate::site::ImageSite;
-pub(crate) use crate::site::KnownPaths;
-pub use crate::site::Leftover;
-pub use crate::site::LeftoverKind;
-pub use crate::site::Service;
-pub use crate::site::Site;
-pub use crate::site::Templates;
-pub use crate::site::Trial;
-pub use crate::site::TrialProgram;
-pub use crate::site::UnitTemplate;
-pub(crate) use crate::site::layout;
-pub use crate::site::room_for_restore;
-pub use crate::site::staged_path;
+pub use crate::site::{
+    ContainerSite, CopiedFile, CopiedService, CreateSpec, FIRST_LOG, ImageSite, Leftover, LeftoverKind, Service, Site,
+    Templates, Trial, TrialProgram, UnitTemplate, room_for_restore, staged_path,
+};
+pub(crate) use crate::site::{KnownPaths, layout};

@@ -4,11 +4,9 @@ use std::time::Duration;
 
 use super::data_swap::check_id;
 use crate::host::Host;
-use crate::runtime::RuntimeError;
-use crate::runtime::Site;
 use crate::runtime::response::run_script;
-use crate::runtime::scripts;
 use crate::runtime::service::MARGIN;
+use crate::runtime::{RuntimeError, Site, scripts};
 use crate::units::Version;
 
 /// The timeout of a script that may copy a whole data directory.

@@ -3,12 +3,10 @@
 use std::time::Duration;
 
 use super::response::sanitize;
-use crate::facts::inventory::OwningPackage;
-use crate::facts::inventory::PackageManager;
+use crate::facts::inventory::{OwningPackage, PackageManager};
 use crate::host::Host;
-use crate::runtime::RuntimeError;
 use crate::runtime::response::run_script;
-use crate::runtime::scripts;
+use crate::runtime::{RuntimeError, scripts};
 
 /// Returns the package that installs `path`, if there is one.
 pub(crate) async fn owning_package(

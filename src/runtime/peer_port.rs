@@ -1,10 +1,9 @@
 //! Checks whether a host can reach a peer port.
 
 use crate::host::Host;
-use crate::runtime::RuntimeError;
 use crate::runtime::response::run_script;
-use crate::runtime::scripts;
 use crate::runtime::service::MARGIN;
+use crate::runtime::{RuntimeError, scripts};
 
 /// The result of one connection attempt.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

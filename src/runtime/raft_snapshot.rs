@@ -6,16 +6,12 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 
 use super::response::run_script_with_input;
-use crate::host::Command;
+use crate::host::{Command, Host};
 use crate::observe::snap_file::RaftSnapshotFile;
-use crate::host::Host;
-use crate::runtime::RuntimeError;
-use crate::runtime::Site;
 use crate::runtime::response::run_script;
-use crate::runtime::scripts;
 use crate::runtime::service::MARGIN;
-use crate::units::Sha256;
-use crate::units::RaftIndex;
+use crate::runtime::{RuntimeError, Site, scripts};
+use crate::units::{RaftIndex, Sha256};
 
 /// The timeout for listing one directory and scanning one file in it.
 const SCAN_TIMEOUT: Duration = Duration::from_secs(60);

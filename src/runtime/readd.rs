@@ -4,18 +4,11 @@
 
 use std::time::Duration;
 
-use super::StartOutcome;
-use super::data_swap::DataPaths;
-use super::data_swap::RENAME_DEADLINE;
-use super::data_swap::check_id;
-use super::data_swap::checked;
-use super::data_swap::replace_data;
-use super::member_runtime;
+use super::data_swap::{DataPaths, RENAME_DEADLINE, check_id, checked, replace_data};
+use super::{StartOutcome, member_runtime};
 use crate::host::Host;
-use crate::runtime::RuntimeError;
-use crate::runtime::Site;
 use crate::runtime::response::run_script;
-use crate::runtime::scripts;
+use crate::runtime::{RuntimeError, Site, scripts};
 
 /// The state of a member's data directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

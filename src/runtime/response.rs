@@ -3,16 +3,10 @@
 
 use std::time::Duration;
 
-use super::error::Refusal;
-use super::error::RuntimeError;
+use super::error::{Refusal, RuntimeError};
 use super::scripts::Text;
-use crate::host::Command;
-use crate::host::Host;
-use crate::host::HostError;
-use crate::host::Privilege;
-use crate::host::Script;
-use crate::units::Sha256;
-use crate::units::without_secrets;
+use crate::host::{Command, Host, HostError, Privilege, Script};
+use crate::units::{Sha256, without_secrets};
 
 /// The maximum length of host output in one message.
 const MAX_SHOWN: usize = 2000;

@@ -5,15 +5,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use crate::host::Host;
-use crate::runtime::RuntimeError;
-use crate::runtime::Site;
 use crate::runtime::response::run_script;
-use crate::runtime::scripts;
-use crate::site::check_path;
-use crate::units::Bytes;
-use crate::units::Sha256;
-use crate::site::room_for_restore;
-use crate::units::MemberName;
+use crate::runtime::{RuntimeError, Site, scripts};
+use crate::site::{check_path, room_for_restore};
+use crate::units::{Bytes, MemberName, Sha256};
 
 /// The timeout for checking the current state.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(60);

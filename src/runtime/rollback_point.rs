@@ -5,22 +5,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::copy_progress::CopyProgress;
-use super::copy_progress::while_copying;
-use super::data_swap::RENAME_DEADLINE;
-use super::data_swap::check_id;
+use super::copy_progress::{CopyProgress, while_copying};
+use super::data_swap::{RENAME_DEADLINE, check_id};
 use crate::host::Host;
-use crate::runtime::RuntimeError;
-use crate::runtime::Site;
 use crate::runtime::response::run_script;
-use crate::runtime::scripts;
+use crate::runtime::{RuntimeError, Site, scripts};
 use crate::site::check_path;
-use crate::units::Bytes;
-use crate::units::ClusterId;
-use crate::units::MemberId;
-use crate::units::MemberName;
-use crate::units::RaftIndex;
-use crate::units::Version;
+use crate::units::{Bytes, ClusterId, MemberId, MemberName, RaftIndex, Version};
 
 /// The timeout for flushing a large copy to a slow disk.
 pub const FLUSH_DEADLINE: Duration = Duration::from_secs(1800);

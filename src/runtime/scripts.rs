@@ -121,8 +121,7 @@ scripts! {
 #[cfg(test)]
 mod tests {
     use std::io::Write as _;
-    use std::process::Command;
-    use std::process::Stdio;
+    use std::process::{Command, Stdio};
 
     use super::ALL;
 

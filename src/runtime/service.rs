@@ -3,11 +3,9 @@
 use std::time::Duration;
 
 use super::member_runtime;
-use super::response::Response;
-use super::response::sanitize;
+use super::response::{Response, sanitize};
 use crate::host::Host;
-use crate::runtime::RuntimeError;
-use crate::runtime::Site;
+use crate::runtime::{RuntimeError, Site};
 use crate::units::Sha256;
 
 /// The extra time that a script may take beyond what it waits for.

@@ -5,12 +5,10 @@
 use std::time::Duration;
 
 use super::definition::Definition;
-use crate::facts::settings::FileEdit;
-use crate::facts::settings::SettingsKind;
+use crate::facts::settings::{FileEdit, SettingsKind};
 use crate::host::Host;
-use crate::runtime::RuntimeError;
 use crate::runtime::response::run_script;
-use crate::runtime::scripts;
+use crate::runtime::{RuntimeError, scripts};
 use crate::site::check_path;
 
 /// The timeout for reading and writing a small file on a slow disk, and for systemd to reload its units.

@@ -4,20 +4,12 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::response::Response;
-use super::response::sanitize;
-use crate::host::HostError;
-use crate::host::Sent;
-use crate::host::Stored;
-use crate::host::Host;
-use crate::runtime::RuntimeError;
+use super::response::{Response, sanitize};
+use crate::host::{Host, HostError, Sent, Stored};
 use crate::runtime::response::run_script;
-use crate::runtime::scripts;
-use crate::site::check_path;
-use crate::units::Bytes;
-use crate::units::Sha256;
-use crate::site::staged_path;
-use crate::units::Version;
+use crate::runtime::{RuntimeError, scripts};
+use crate::site::{check_path, staged_path};
+use crate::units::{Bytes, Sha256, Version};
 
 /// The timeout for reading three binaries on a slow disk.
 pub const PREFLIGHT_DEADLINE: Duration = Duration::from_secs(300);

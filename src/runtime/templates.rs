@@ -3,8 +3,7 @@
 use std::path::Path;
 
 use super::RuntimeError;
-use crate::site::Templates;
-use crate::site::UNIT_TEMPLATE_FILE;
+use crate::site::{Templates, UNIT_TEMPLATE_FILE};
 
 /// The maximum size of a template.
 const MAX_TEMPLATE_BYTES: u64 = 1024 * 1024;

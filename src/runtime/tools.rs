@@ -1,14 +1,11 @@
 //! Finds, replaces and restores the `etcdctl` and `etcdutl` beside a member's binary.
 
 use super::COPY_DEADLINE;
-use crate::facts::tools::ToolFile;
-use crate::facts::tools::Tools;
-use crate::facts::tools::path_beside;
+use crate::facts::tools::{ToolFile, Tools, path_beside};
 use crate::host::Host;
-use crate::runtime::RuntimeError;
 use crate::runtime::response::run_script;
-use crate::runtime::scripts;
 use crate::runtime::service::MARGIN;
+use crate::runtime::{RuntimeError, scripts};
 use crate::site::check_path;
 use crate::units::Sha256;
 

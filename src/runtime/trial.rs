@@ -4,18 +4,15 @@
 use std::time::Duration;
 
 use super::move_back::COPY_DEADLINE;
-use super::scripts::Text;
-use super::scripts::{self};
+use super::scripts::{
+    Text, {self},
+};
 use super::service::LAST_LINES;
 use crate::host::Host;
-use crate::runtime::RuntimeError;
-use crate::runtime::Site;
 use crate::runtime::response::run_script;
 use crate::runtime::service::MARGIN;
-use crate::site::check_path;
-use crate::site::Service;
-use crate::site::Trial;
-use crate::site::TrialProgram;
+use crate::runtime::{RuntimeError, Site};
+use crate::site::{Service, Trial, TrialProgram, check_path};
 
 /// How a trial ended.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,7 +1,6 @@
 //! Gets a profile's credentials from the AWS CLI, which implements SSO, roles and `credential_process`.
 
-use std::process::Output;
-use std::process::Stdio;
+use std::process::{Output, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,8 +10,7 @@ use serde::Deserialize;
 use time::OffsetDateTime;
 use tokio::sync::Mutex;
 
-use super::error::Cause;
-use super::error::shown;
+use super::error::{Cause, shown};
 
 /// Leaves time to confirm a password manager's prompt.
 const TIMEOUT: Duration = Duration::from_secs(60);

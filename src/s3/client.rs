@@ -1,23 +1,16 @@
 //! Runs the requests to a bucket.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::sync::Mutex;
-use std::sync::OnceLock;
-use std::sync::PoisonError;
-use std::sync::mpsc;
-use std::time::Duration;
-use std::time::Instant;
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, mpsc};
+use std::time::{Duration, Instant};
 
 use object_store::aws::AmazonS3;
 use tokio::runtime::Runtime;
 
-use super::REQUEST_TIMEOUT;
 use super::aws_cli::CliCredentials;
 use super::conditional::ETagForm;
-use super::error::Cause;
-use super::error::S3Error;
-use super::settings;
+use super::error::{Cause, S3Error};
+use super::{REQUEST_TIMEOUT, settings};
 use crate::spec::model::S3Location;
 
 /// After the store was unavailable, requests fail at once for this long, so that a command does not wait for each of

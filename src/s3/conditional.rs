@@ -5,21 +5,13 @@
 
 use std::sync::OnceLock;
 
-use object_store::ObjectStore as _;
-use object_store::ObjectStoreExt as _;
-use object_store::PutMode;
-use object_store::PutPayload;
-use object_store::UpdateVersion;
 use object_store::aws::AmazonS3;
 use object_store::path::Path;
+use object_store::{ObjectStore as _, ObjectStoreExt as _, PutMode, PutPayload, UpdateVersion};
 
-use super::Bucket;
-use super::ETag;
-use super::REQUEST_TIMEOUT;
-use super::S3Error;
 use super::client::Client;
 use super::error::Cause;
-use super::retry;
+use super::{Bucket, ETag, REQUEST_TIMEOUT, S3Error, retry};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ETagForm {

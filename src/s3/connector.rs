@@ -2,16 +2,10 @@
 
 use std::time::Duration;
 
-use object_store::ClientConfigKey;
-use object_store::ClientOptions;
-use object_store::client::HttpClient;
-use object_store::client::HttpConnector;
-use object_store::client::HttpError;
-use object_store::client::HttpErrorKind;
-use object_store::client::HttpRequest;
-use object_store::client::HttpResponse;
-use object_store::client::HttpService;
-use object_store::client::ReqwestConnector;
+use object_store::client::{
+    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService, ReqwestConnector,
+};
+use object_store::{ClientConfigKey, ClientOptions};
 
 use super::LONG_TIMEOUT;
 use super::error::certificate_error;

@@ -19,16 +19,13 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::Client;
-use client::Pending;
+use client::{Client, Pending};
 use error::Cause;
 pub use error::S3Error;
 use futures_util::TryStreamExt as _;
-use object_store::ObjectMeta;
-use object_store::ObjectStore as _;
-use object_store::ObjectStoreExt as _;
 use object_store::aws::AmazonS3;
 use object_store::path::Path;
+use object_store::{ObjectMeta, ObjectStore as _, ObjectStoreExt as _};
 pub(crate) use transfer::Upload;
 
 use crate::spec::model::S3Location;

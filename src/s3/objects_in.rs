@@ -6,9 +6,7 @@ use object_store::ObjectStore as _;
 use object_store::aws::AmazonS3;
 use object_store::path::Path;
 
-use super::Bucket;
-use super::LONG_TIMEOUT;
-use super::S3Error;
+use super::{Bucket, LONG_TIMEOUT, S3Error};
 
 impl Bucket {
     /// Returns the names of the objects that are directly in `folder`.

@@ -1,8 +1,7 @@
 //! Reads the selected profile from the AWS CLI's files, to find its settings and whether it provides credentials.
 
 use std::collections::BTreeMap;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::error::Cause;
 use super::settings::Variables;

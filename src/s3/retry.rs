@@ -5,15 +5,10 @@
 
 use std::time::Duration;
 
-use object_store::BackoffConfig;
-use object_store::Error;
-use object_store::Result;
-use object_store::RetryConfig;
 use object_store::client::HttpErrorKind;
+use object_store::{BackoffConfig, Error, Result, RetryConfig};
 
-use super::error::Cause;
-use super::error::certificate_error;
-use super::error::transport_error;
+use super::error::{Cause, certificate_error, transport_error};
 
 /// How long a failing request is retried. It covers a restart of the store, and is short because a member may be
 /// stopped meanwhile.

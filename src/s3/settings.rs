@@ -1,21 +1,16 @@
 //! Configures a client from the spec, the AWS environment variables and the AWS profile, in that order of precedence.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
 use object_store::ClientOptions;
-use object_store::aws::AmazonS3Builder;
-use object_store::aws::AmazonS3ConfigKey;
-use object_store::aws::Checksum;
+use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, Checksum};
 
-use super::LONG_TIMEOUT;
 use super::aws_cli::CliCredentials;
-use super::ca_bundle;
 use super::connector::Connector;
 use super::error::Cause;
 use super::profile::Profile;
-use super::retry;
+use super::{LONG_TIMEOUT, ca_bundle, retry};
 use crate::spec::model::S3Location;
 
 pub(super) type Variables = BTreeMap<String, String>;

@@ -1,25 +1,17 @@
 //! Streams large objects in parts, so that memory does not grow with their size.
 
 use std::collections::VecDeque;
-use std::io::Read;
-use std::io::Write;
-use std::io::{self};
+use std::io::{
+    Read, Write, {self},
+};
 use std::time::Duration;
 
-use bytes::Buf as _;
-use bytes::Bytes;
-use object_store::MultipartId;
-use object_store::ObjectStoreExt as _;
-use object_store::PutPayload;
-use object_store::multipart::MultipartStore as _;
-use object_store::multipart::PartId;
+use bytes::{Buf as _, Bytes};
+use object_store::multipart::{MultipartStore as _, PartId};
+use object_store::{MultipartId, ObjectStoreExt as _, PutPayload};
 
-use super::Bucket;
-use super::LONG_TIMEOUT;
-use super::REQUEST_TIMEOUT;
-use super::S3Error;
 use super::client::Pending;
-use super::retry;
+use super::{Bucket, LONG_TIMEOUT, REQUEST_TIMEOUT, S3Error, retry};
 
 /// S3 allows 10,000 parts, so the largest object has 78 GiB.
 const PART_BYTES: usize = 8 * 1024 * 1024;

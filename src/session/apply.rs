@@ -1,22 +1,13 @@
 //! The path of every change to a cluster: plan, approve, execute.
 
 use crate::execute::StopSignal;
-use crate::plan::hooks;
-use crate::plan::model::Kind;
-use crate::session::Live;
-use crate::session::Planned;
-use crate::session::frontend::ApplyError;
-use crate::session::frontend::Approval;
-use crate::session::frontend::Approver;
-use crate::session::frontend::Completed;
-use crate::session::frontend::Frontend;
-use crate::session::frontend::Progress;
 use crate::journal::Ending;
-use crate::plan::model::Plan;
-use crate::session::Events;
-use crate::session::Session;
-use crate::units::MemberName;
+use crate::plan::hooks;
+use crate::plan::model::{Kind, Plan};
+use crate::session::frontend::{ApplyError, Approval, Approver, Completed, Frontend, Progress};
 use crate::session::upgrade_path::stop_at;
+use crate::session::{Events, Live, Planned, Session};
+use crate::units::MemberName;
 
 impl Session {
     /// Plans what the spec declares, asks for approval once, and executes the plan and its later rungs.

@@ -5,24 +5,14 @@ use std::sync::Mutex;
 use serde::Serialize;
 
 use crate::execute::StopSignal;
+use crate::execute::event::Event;
 use crate::health::identity::checks::describe_loss;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
+use crate::journal::{Detail, EffectResult, Ending, Entry};
 use crate::plan::backup;
 use crate::plan::identity::Intent;
-use crate::session::change_log;
-use crate::execute::event::Event;
-use crate::journal::Ending;
-use crate::journal::Entry;
 use crate::plan::model::Plan;
-use crate::session::Events;
-use crate::session::Session;
-use crate::session::SessionError;
-use crate::units::ClusterName;
-use crate::units::MemberName;
-use crate::units::Version;
-use crate::units::Bytes;
-use crate::units::Revision;
+use crate::session::{Events, Session, SessionError, change_log};
+use crate::units::{Bytes, ClusterName, MemberName, Revision, Version};
 
 /// A summary of a backup's manifest.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

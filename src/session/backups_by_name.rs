@@ -2,19 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::Mutex;
-use std::sync::PoisonError;
+use std::sync::{Mutex, PoisonError};
 
-use crate::backup::BackupScope;
-use crate::backup::Repository;
-use crate::backup::log::ChangeLog;
-use crate::backup::log::ReplayedId;
+use crate::backup::log::{ChangeLog, ReplayedId};
+use crate::backup::{BackupScope, Repository};
 use crate::facts::identity::KnownBackup;
-use crate::spec::model::BackupPolicy;
-use crate::spec::model::Cluster;
-use crate::units::Advised;
-use crate::units::ClusterName;
-use crate::units::Hinted;
+use crate::spec::model::{BackupPolicy, Cluster};
+use crate::units::{Advised, ClusterName, Hinted};
 
 /// The backups of each name in one place, oldest first, or why that place cannot be read.
 type Listed = Result<BTreeMap<ClusterName, Vec<KnownBackup>>, Advised>;

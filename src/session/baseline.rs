@@ -4,16 +4,13 @@ use std::sync::PoisonError;
 
 use crate::drift::Baseline;
 use crate::facts::identity::IdentityRecord;
+use crate::facts::inventory::Inventory;
 use crate::health::identity::Evidence;
 use crate::plan::apply::FormerName;
-use crate::facts::inventory::Inventory;
-use crate::session::Session;
-use crate::session::SessionError;
 use crate::session::observe::Live;
-use crate::units::ClusterName;
-use crate::units::MemberName;
 use crate::session::records::changing_runs;
-use crate::units::ClusterId;
+use crate::session::{Session, SessionError};
+use crate::units::{ClusterId, ClusterName, MemberName};
 
 impl Session {
     /// Records the members' current startup options as the baseline. Returns the members whose options changed.

@@ -5,44 +5,23 @@ use std::collections::BTreeMap;
 use futures_util::future::join_all;
 use time::OffsetDateTime;
 
-use crate::diff::certificates::KubeadmFiles;
-use crate::diff::certificates::Observed;
-use crate::etcd::TlsAccess;
-use crate::etcd::handshake;
-use crate::execute::ExecuteError;
-use crate::execute::sign;
-use crate::execute::world::World;
-use crate::execute::world::facts_of;
+use crate::diff::certificates::{KubeadmFiles, Observed};
+use crate::etcd::{TlsAccess, handshake};
+use crate::execute::world::{World, facts_of};
+use crate::execute::{ExecuteError, sign};
 use crate::facts::kubeadm::KubeadmPaths;
-use crate::facts::tls_files::Side;
-use crate::facts::tls_files::TlsFile;
-use crate::observe::as_reached;
-use crate::observe::tls_files;
-use crate::pki::Authorities;
-use crate::pki::Authority;
-use crate::pki::Certificate;
-use crate::pki::KeyAndCertificate;
-use crate::pki::SigningRequest;
-use crate::pki::Usage;
-use crate::pki::to_pem;
+use crate::facts::tls_files::{Side, TlsFile};
+use crate::observe::{as_reached, tls_files};
+use crate::pki::{Authorities, Authority, Certificate, KeyAndCertificate, SigningRequest, Usage, to_pem};
 use crate::plan::certificates;
 use crate::plan::certificates::in_block;
-use crate::runtime::read_certificate_files;
-use crate::runtime::read_certificates;
-use crate::runtime::read_key;
-use crate::session::connect::Hosts;
 use crate::plan::model::Plan;
-use crate::session::Events;
-use crate::session::Session;
-use crate::session::SessionError;
+use crate::runtime::{read_certificate_files, read_certificates, read_key};
+use crate::session::connect::Hosts;
 use crate::session::observe::Live;
-use crate::spec::model::Toggle;
-use crate::units::MemberName;
-use crate::spec::model::Certificates;
-use crate::spec::model::DeclaredCa;
-use crate::spec::model::Member;
-use crate::spec::model::Pem;
-use crate::units::Age;
+use crate::session::{Events, Session, SessionError};
+use crate::spec::model::{Certificates, DeclaredCa, Member, Pem, Toggle};
+use crate::units::{Age, MemberName};
 
 impl Session {
     /// Returns `None` if the spec has no `certificates` block. The members in `replace` are left out.
@@ -81,9 +60,9 @@ impl Session {
     }
 
     pub(super) async fn authorities(&self, policy: &Certificates, hosts: &Hosts) -> Result<Authorities, SessionError> {
-        let client = self.authority((Side::Client, &policy.client_ca()), policy.validity, hosts).await?;
+        let client = self.authority(Side::Client, &policy.client_ca(), policy.validity, hosts).await?;
         let peer = match &policy.peer {
-            Some(declared) => Some(self.authority((Side::Peer, declared), policy.validity, hosts).await?),
+            Some(declared) => Some(self.authority(Side::Peer, declared, policy.validity, hosts).await?),
             None => None,
         };
         Ok(Authorities { client, peer })
@@ -91,7 +70,8 @@ impl Session {
 
     async fn authority(
         &self,
-        (side, declared): (Side, &DeclaredCa),
+        side: Side,
+        declared: &DeclaredCa,
         validity: Age,
         hosts: &Hosts,
     ) -> Result<Authority, SessionError> {
@@ -233,11 +213,11 @@ impl Session {
         let authority = if [&ca.ca_cert, &ca.ca_key].iter().any(|pem| matches!(pem, Pem::OnHost(_))) {
             let live = self.observe(Toggle::Off).await?;
             self.require_identity(&live, crate::plan::identity::Intent::Preserve)?;
-            let authority = self.authority((Side::Client, &ca), validity, &live.hosts).await;
+            let authority = self.authority(Side::Client, &ca, validity, &live.hosts).await;
             live.close().await;
             authority?
         } else {
-            self.authority((Side::Client, &ca), validity, &Hosts::default()).await?
+            self.authority(Side::Client, &ca, validity, &Hosts::default()).await?
         };
         let request =
             |name| SigningRequest::new(name, None, Usage::Client, &[], authority.key_type).map_err(unusable_ca);
@@ -276,7 +256,7 @@ async fn observe_files(
     let paths: Vec<&str> = files.iter().map(|file| file.path.as_str()).collect();
     let read = read_certificate_files(host, &paths).await.map_err(ExecuteError::from)?;
     let on_host = inventory.member(name).and_then(|view| view.host.known());
-    let is_running = on_host.is_some_and(|it| it.processes.iter().any(|process| process.is_declared_member));
+    let is_running = on_host.is_some_and(|host| host.processes.iter().any(|process| process.is_declared_member));
     let client = live.observation.clients.get(name).and_then(|client| client.tls());
     let mut handshakes = BTreeMap::new();
     for (file, read) in files.iter_mut().zip(read) {

@@ -4,27 +4,13 @@ use std::path::Path;
 
 use serde::Serialize;
 
-use crate::backup::BackupError;
-use crate::backup::Identities;
-use crate::backup::Repository;
-use crate::backup::StoredBackup;
-use crate::backup::log::Base;
-use crate::backup::log::ChangeLog;
-use crate::backup::log::LogCheck;
-use crate::backup::log::Restorable;
-use crate::backup::log::tail_digest;
-use crate::etcd::Client;
-use crate::etcd::EtcdError;
-use crate::etcd::MAX_WATCHED_BACKLOG;
-use crate::etcd::Watched;
+use crate::backup::log::{Base, ChangeLog, LogCheck, Restorable, tail_digest};
+use crate::backup::{BackupError, Identities, Repository, StoredBackup};
+use crate::etcd::{Client, EtcdError, MAX_WATCHED_BACKLOG, Watched};
 use crate::facts::log_damage::LogDamage;
 use crate::session::BackupSummary;
 use crate::spec::model::Cluster;
-use crate::units::ClusterName;
-use crate::units::Hinted;
-use crate::units::Advised;
-use crate::units::Revision;
-use crate::units::Timestamp;
+use crate::units::{Advised, ClusterName, Hinted, Revision, Timestamp};
 
 /// Revisions that can all be restored.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

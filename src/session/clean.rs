@@ -1,35 +1,22 @@
 //! Finds quorate's leftover files on the hosts and the controller, and removes those that are no longer needed.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use futures_util::future::join_all;
 
 use crate::backup;
-use crate::execute::world::facts_of;
-use crate::execute::world::site;
+use crate::execute::world::{facts_of, site};
 use crate::facts::inventory::EtcdProcess;
 use crate::host::Host;
-use crate::plan::leftovers::CleanupFacts;
-use crate::plan::leftovers::Extent;
-use crate::plan::leftovers::why_kept;
-use crate::runtime::Leftover;
-use crate::runtime::LeftoverKind;
-use crate::runtime::Site;
-use crate::runtime::leftovers;
-use crate::runtime::remove_leftovers;
-use crate::session::Session;
-use crate::session::SessionError;
+use crate::plan::leftovers::{CleanupFacts, Extent, why_kept};
+use crate::runtime::{Leftover, LeftoverKind, Site, leftovers, remove_leftovers};
 use crate::session::observe::Live;
-use crate::spec::model::Toggle;
-use crate::units::Hinted;
-use crate::units::MemberName;
-use crate::units::Version;
 use crate::session::records::needed_runs_of;
-use crate::units::Bytes;
+use crate::session::{Session, SessionError};
+use crate::spec::model::Toggle;
+use crate::units::{Bytes, Hinted, MemberName, Version};
 
 /// The location of a leftover.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]

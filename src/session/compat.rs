@@ -1,14 +1,10 @@
 //! Exported items that only earlier releases need.
 
 use crate::session::Session;
-use crate::session::clean::Cleaning;
-use crate::session::clean::FoundLeftover;
-use crate::session::error::Explanation;
-use crate::session::error::SessionError;
+use crate::session::clean::{Cleaning, FoundLeftover};
+use crate::session::error::{Explanation, SessionError};
 use crate::session::observe::Live;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::units::renamed_methods;
+use crate::units::{MemberName, Minor, renamed_methods};
 
 renamed_methods! {
     impl Session {

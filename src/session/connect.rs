@@ -7,10 +7,8 @@ use futures_util::future::try_join_all;
 
 use crate::facts::inventory::Unobserved;
 use crate::host::Host;
-use crate::spec::model::Cluster;
-use crate::spec::model::Connection;
-use crate::units::Hinted;
-use crate::units::MemberName;
+use crate::spec::model::{Cluster, Connection};
+use crate::units::{Hinted, MemberName};
 
 /// Each member's connection, or the reason that it failed. An unreachable host is a fact, not an error.
 pub(crate) type Hosts = BTreeMap<MemberName, Result<Host, Unobserved>>;

@@ -1,12 +1,11 @@
 //! Plans the destruction of a cluster, and records that it is gone.
 
-use crate::plan::destroy::DestroyRequest;
-use crate::plan::destroy::{self};
+use crate::plan::destroy::{
+    DestroyRequest, {self},
+};
 use crate::plan::identity::Intent;
 use crate::session::plan::Planned;
-use crate::session::Events;
-use crate::session::Session;
-use crate::session::SessionError;
+use crate::session::{Events, Session, SessionError};
 
 impl Session {
     /// Observes the cluster, fetches the release for the final backup, and plans.

@@ -2,26 +2,23 @@
 
 use time::OffsetDateTime;
 
-use crate::plan::cures::advise_refusals;
-use crate::health::causes::Cause;
-use crate::health::causes::Cure;
-use crate::health::causes::Step;
-use crate::health::causes::{self};
 use crate::drift::Finding;
-use crate::observe::Purpose;
-use crate::session::drift::run_on_hosts;
 use crate::facts::inventory::Inventory;
+use crate::health::causes::{
+    Cause, Cure, CureStep, {self},
+};
 use crate::journal::Ending;
+use crate::observe::Purpose;
+use crate::plan::cures::advise_refusals;
 use crate::plan::model::Plan;
-use crate::session::Session;
-use crate::session::SessionError;
+use crate::session::drift::run_on_hosts;
 use crate::session::observe::Live;
-use crate::session::run_under_way;
+use crate::session::{Session, SessionError, run_under_way};
 
 impl Session {
     pub(super) fn diagnose(&self, inventory: &Inventory) -> Vec<Cause> {
         let baseline = self.baseline().unwrap_or_default();
-        causes::diagnose(&causes::Input {
+        causes::diagnose(&causes::DiagnosisInput {
             cluster: &self.cluster,
             inventory: &inventory.only(|name| !self.is_absent(name)),
             knowledge: &self.modules.knowledge,
@@ -39,7 +36,7 @@ impl Session {
         let Some(run) = run_under_way(&self.state).unwrap_or_default().or_else(|| run_on_hosts(inventory)) else {
             return;
         };
-        let wait = Cure::of([Step::command(&["status"])])
+        let wait = Cure::of([CureStep::command(&["status"])])
             .when(format!("wait for run {run}, which holds the cluster. Once it has ended"));
         causes.iter_mut().for_each(|cause| cause.cures = vec![wait.clone()]);
         for finding in findings {

@@ -8,35 +8,21 @@ use futures_util::future::join_all;
 use time::OffsetDateTime;
 
 use crate::backup::BackupError;
-use crate::doctor::ClockOffset;
-use crate::doctor::Keys;
-use crate::doctor::Report;
-use crate::doctor::{self};
+use crate::doctor::{
+    ClockOffset, DoctorReport, Keys, {self},
+};
 use crate::drift;
-use crate::etcd::Client;
-use crate::etcd::HashKv;
-use crate::etcd::History;
-use crate::etcd::SnapshotDb;
+use crate::etcd::{Client, HashKv, History, SnapshotDb};
+use crate::execute::event::Event;
 use crate::facts::inventory::Observed;
 use crate::facts::survey::Survey;
-use crate::host::Command;
-use crate::host::Host;
-use crate::observe::Observation;
-use crate::observe::Purpose;
+use crate::host::{Command, Host};
+use crate::observe::{Observation, Purpose};
 use crate::plan::model::StepId;
-use crate::session::observe::PROBE_DEADLINE;
-use crate::session::observe::Scope;
-use crate::execute::event::Event;
-use crate::session::Events;
-use crate::session::Session;
-use crate::session::SessionError;
-use crate::session::observe::Live;
-use crate::spec::model::Toggle;
-use crate::units::Hinted;
-use crate::units::MemberName;
-use crate::spec::model::DriftPolicy;
-use crate::units::Revision;
-use crate::units::Span;
+use crate::session::observe::{Live, PROBE_DEADLINE, Scope};
+use crate::session::{Events, Session, SessionError};
+use crate::spec::model::{DriftPolicy, Toggle};
+use crate::units::{Hinted, MemberName, Revision, Span};
 
 impl Session {
     /// Reads the keys from `backup` if one is named, and otherwise from a member.
@@ -45,7 +31,7 @@ impl Session {
         window: Span,
         backup: Option<&str>,
         events: Events<'_>,
-    ) -> Result<Report, SessionError> {
+    ) -> Result<DoctorReport, SessionError> {
         // First, so that a mistyped ID does not cost the user the wait.
         let from_backup = match backup {
             Some(backup) => Some(self.keys_of_backup(backup, events).await?),
@@ -75,7 +61,7 @@ impl Session {
             Some(keys) => Ok(keys),
             None => self.read_snapshots(&mut after, !asks_for_hashes, events).await,
         };
-        let input = doctor::Input {
+        let input = doctor::DoctorInput {
             cluster: &self.cluster,
             policy: &self.drift,
             knowledge: &self.modules.knowledge,

@@ -4,47 +4,29 @@ use std::time::Duration;
 
 use time::OffsetDateTime;
 
-use crate::artifact::Platform;
-use crate::artifact::in_cache;
+use crate::artifact::{Platform, in_cache};
 use crate::backup::log::LogError;
-use crate::health::causes::Cause;
-use crate::health::causes::crash_loop;
-use crate::drift::Check;
-use crate::drift::Drift;
-use crate::drift::LastRun;
-use crate::drift::Memory;
-use crate::drift::NewestBackup;
-use crate::drift::RunOutcome;
-use crate::drift::status::Status;
-use crate::drift::status::{self};
-use crate::drift::{self};
+use crate::drift::status::{
+    Status, {self},
+};
+use crate::drift::{
+    Check, Drift, LastRun, Memory, NewestBackup, RunOutcome, {self},
+};
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
+use crate::health::causes::{Cause, crash_loop};
 use crate::health::cluster::is_without_data;
-use crate::journal::Ending;
-use crate::journal::Entry;
-use crate::journal::stop_signal;
-use crate::observe::Purpose;
-use crate::observe::auth;
+use crate::journal::{Ending, Entry, stop_signal};
+use crate::observe::{Purpose, auth};
 use crate::plan::declared_releases;
-use crate::plan::model::Plan;
-use crate::plan::model::ReleasePin;
-use crate::session::Session;
-use crate::session::SessionError;
+use crate::plan::model::{Plan, ReleasePin};
 use crate::session::observe::Scope;
 use crate::session::records::changing_runs;
 use crate::session::releases::pin;
-use crate::session::run_under_way;
-use crate::spec::model::Connection;
-use crate::spec::model::Toggle;
-use crate::state::Holder;
-use crate::state::StoredRun;
-use crate::units::Advised;
-use crate::units::Hinted;
-use crate::units::MemberName;
-use crate::units::Span;
-use crate::units::Timestamp;
-use crate::units::whole_second;
+use crate::session::{Session, SessionError, run_under_way};
+use crate::spec::model::{Connection, Toggle};
+use crate::state::{Holder, StoredRun};
+use crate::units::{Advised, Hinted, MemberName, Span, Timestamp, whole_second};
 
 /// Long enough for an election, or a member's shutdown, to finish.
 pub(super) const RECHECK_DELAY: Duration = Duration::from_secs(2);
@@ -216,7 +198,7 @@ impl Session {
             .inventory
             .members
             .iter()
-            .any(|view| view.etcd.known().is_some_and(|it| it.auth_enabled == Some(true)))
+            .any(|view| view.etcd.known().is_some_and(|etcd| etcd.auth_enabled == Some(true)))
         {
             auth::look_up(&self.cluster, &mut live.observation).await;
         }

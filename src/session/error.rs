@@ -7,17 +7,13 @@ use crate::backup::BackupError;
 use crate::etcd::EtcdError;
 use crate::execute::ExecuteError;
 use crate::host::HostError;
-use crate::import::ImportError;
-use crate::import::Obstacles;
+use crate::import::{ImportError, Obstacles};
 use crate::knowledge::KnowledgeError;
 use crate::plan::model::Refusal;
 use crate::runtime::RuntimeError;
 use crate::spec::Diagnostics;
 use crate::state::StateError;
-use crate::units::Advised;
-use crate::units::ClusterName;
-use crate::units::Hinted;
-use crate::units::MemberName;
+use crate::units::{Advised, ClusterName, Hinted, MemberName};
 
 #[derive(Debug, thiserror::Error)]
 pub enum SessionError {
@@ -110,7 +106,7 @@ impl SessionError {
         let error = error(causes.iter().map(|cause| cause.seen.clone()).collect());
         let mut known = BTreeSet::new();
         let hints: Vec<String> =
-            causes.iter().flat_map(|it| &it.advice).filter(|it| known.insert(*it)).cloned().collect();
+            causes.iter().flat_map(|cause| &cause.advice).filter(|hint| known.insert(*hint)).cloned().collect();
         if hints.is_empty() { error } else { Self::WithHints { error: Box::new(error), hints } }
     }
 

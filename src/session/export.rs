@@ -1,23 +1,18 @@
 //! Writes a backup, or a moment of the change log, as an ordinary snapshot file. The cluster is not contacted.
 
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
-use crate::backup::BackupError;
-use crate::backup::{self};
+use crate::backup::{
+    BackupError, {self},
+};
 use crate::health::capacity::has_room;
 use crate::plan::restore::quota;
 use crate::plan::restore::revisions::recommended_bump;
-use crate::session::RestoreOrigin;
-use crate::session::Events;
-use crate::session::Session;
-use crate::session::SessionError;
 use crate::session::restore::has_kubernetes_keys;
-use crate::units::Bytes;
-use crate::units::Revision;
-use crate::units::Sha256;
+use crate::session::{Events, RestoreOrigin, Session, SessionError};
+use crate::units::{Bytes, Revision, Sha256};
 
 /// A snapshot file that was written.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

@@ -3,16 +3,9 @@
 use std::time::Duration;
 
 use crate::execute::StopSignal;
-use crate::plan::model::Note;
-use crate::plan::model::Plan;
-use crate::plan::model::StageSubject;
-use crate::session::Events;
-use crate::session::Ran;
-use crate::session::SessionError;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::units::Span;
-use crate::units::Version;
+use crate::plan::model::{Note, Plan, StageSubject};
+use crate::session::{Events, Ran, SessionError};
+use crate::units::{MemberName, Minor, Span, Version};
 
 /// Decides whether a plan may be executed.
 pub(crate) trait Approver {

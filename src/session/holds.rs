@@ -3,25 +3,18 @@
 use futures_util::future::try_join_all;
 
 use crate::execute::ExecuteError;
-use crate::facts::holds::Hold;
-use crate::facts::holds::Pause;
-use crate::facts::holds::Reservation;
-use crate::facts::survey::Survey;
-use crate::plan::model::Note;
-use crate::plan::rules::PlanRule;
-use crate::plan::unattended::Owed;
-use crate::plan::unattended::doubt_about_next_start;
-use crate::runtime::activity;
+use crate::facts::holds::{Hold, Pause, Reservation};
 use crate::facts::inventory::Inventory;
-use crate::plan::model::Plan;
-use crate::session::Session;
-use crate::session::SessionError;
+use crate::facts::survey::Survey;
+use crate::plan::model::{Note, Plan};
+use crate::plan::rules::PlanRule;
+use crate::plan::unattended::{Owed, doubt_about_next_start};
+use crate::runtime::activity;
 use crate::session::observe::Live;
-use crate::units::MemberName;
 use crate::session::run::controller;
+use crate::session::{Session, SessionError};
 use crate::state::MaintenanceRecord;
-use crate::units::Span;
-use crate::units::Timestamp;
+use crate::units::{MemberName, Span, Timestamp};
 
 impl Session {
     /// Replaces an earlier pause of the same member, or of the cluster. It takes no lock, so that it works during a run.

@@ -4,24 +4,16 @@ use std::path::Path;
 
 use futures_util::future::join_all;
 
-use crate::artifact::Image;
-use crate::artifact::Platform;
-use crate::artifact::Release;
-use crate::artifact::resolve;
-use crate::facts::inventory::Engine;
-use crate::facts::inventory::HostFacts;
+use crate::artifact::{Image, Platform, Release, resolve};
+use crate::facts::inventory::{Engine, HostFacts};
 use crate::host::Host;
 use crate::knowledge::Feature;
 use crate::plan::images_for;
-use crate::runtime::ImageDownload;
-use crate::runtime::RuntimeError;
-use crate::runtime::download_programs;
-use crate::runtime::pull_image;
+use crate::runtime::{ImageDownload, RuntimeError, download_programs, pull_image};
 use crate::session::Session;
 use crate::session::observe::Live;
-use crate::units::Hinted;
-use crate::units::Version;
 use crate::spec::model::ReleaseSource;
+use crate::units::{Hinted, Version};
 
 /// A reachable host of a declared member.
 struct Target<'a> {
@@ -52,7 +44,7 @@ pub(super) async fn get(
     }
     let mut reasons = Vec::new();
     for name in images_for(cluster, inventory, version) {
-        match fetch(session, &targets, &name, (version, arch), cache).await {
+        match fetch(session, &targets, &name, version, arch, cache).await {
             Ok(release) => return Some(Ok(release)),
             Err(why) => reasons.push(why),
         }
@@ -72,7 +64,8 @@ async fn fetch(
     session: &Session,
     targets: &[Target<'_>],
     name: &str,
-    (version, arch): (&Version, &str),
+    version: &Version,
+    arch: &str,
     cache: &Path,
 ) -> Result<Release, String> {
     let describe = |error: RuntimeError| error.advised().seen;
@@ -111,7 +104,9 @@ async fn fetch(
 async fn add_etcdutl(session: &Session, image: &Image, dir: &Path, cache: &Path) {
     let is_archive = |source: &&ReleaseSource| !matches!(source, ReleaseSource::Image(_));
     let mut sources: Vec<ReleaseSource> = session.cluster.releases.iter().filter(is_archive).cloned().collect();
-    sources.extend(sources.is_empty().then_some(ReleaseSource::Upstream));
+    if sources.is_empty() {
+        sources.push(ReleaseSource::Upstream);
+    }
     // The image's programs have the archive's usual place in the cache.
     let Ok(own_cache) = tempfile::tempdir_in(cache) else { return };
     match resolve(&sources, &image.version, &image.platform, own_cache.path(), |_| None, &|_| ()).await {

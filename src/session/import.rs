@@ -2,29 +2,17 @@
 
 use std::path::Path;
 
-use crate::import::fallback::{Direct, Fallback, Rejection};
-use crate::import::external::{choose_entries, newest_version};
-use crate::health::causes::Cause;
 use crate::drift::Baseline;
-use crate::facts::inventory::MemberView;
-use crate::import::ImportError;
-use crate::import::ImportRequest;
-use crate::import::Target;
-use crate::import::draft;
-use crate::import::external::Attempt;
-use crate::import::external::Entry;
-use crate::import::external::may_fall_back;
-use crate::import::missing_permissions;
-use crate::import::next_request;
-use crate::import::write_spec;
-use crate::observe::Purpose;
 use crate::facts::inventory::Inventory;
-use crate::session::Session;
-use crate::session::SessionError;
+use crate::health::causes::Cause;
+use crate::import::external::{Attempt, Entry, choose_entries, may_fall_back, newest_version};
+use crate::import::fallback::{Direct, Fallback, Rejection};
+use crate::import::{ImportError, ImportRequest, Target, draft, missing_permissions, write_spec};
+use crate::observe::Purpose;
+use crate::session::{Session, SessionError};
+use crate::spec::Inputs;
 use crate::spec::model::Toggle;
 use crate::units::Version;
-use crate::spec::Inputs;
-use crate::units::Advised;
 
 /// Each round of discovery takes one observation for the units and one for the names. A cluster that is down may need a
 /// round for its `initial-cluster`, and another for its real member list.
@@ -57,9 +45,12 @@ pub async fn import(request: &ImportRequest, inputs: &Inputs) -> Result<Imported
     adopt(request, inputs, &mut None).await
 }
 
-
 /// Like [`import`], but writes a spec with runtime "external" if the members cannot be adopted.
-pub(crate) async fn import_any(request: &ImportRequest, direct: &Direct, inputs: &Inputs) -> Result<Imported, SessionError> {
+pub(crate) async fn import_any(
+    request: &ImportRequest,
+    direct: &Direct,
+    inputs: &Inputs,
+) -> Result<Imported, SessionError> {
     if direct.is_wanted {
         return try_each(Fallback::new(request, direct, None, None), inputs).await;
     }
@@ -106,13 +97,13 @@ async fn external(attempt: &Attempt, inputs: &Inputs) -> Result<Imported, Sessio
     };
     let seeds = observe(&attempt.seeds()).await?;
     let choices = attempt.members(&seeds)?;
-let first_choices: Vec<Entry> = choices.iter().map(|[advertised, _]| advertised.clone()).collect();
-let advertised = observe(&first_choices).await?;
-let entries = choose_entries(choices, &advertised);
-let is_unchanged = entries.iter().zip(&first_choices).all(|(one, other)| one.url == other.url);
+    let first_choices: Vec<Entry> = choices.iter().map(|[advertised, _]| advertised.clone()).collect();
+    let advertised = observe(&first_choices).await?;
+    let entries = choose_entries(choices, &advertised);
+    let is_unchanged = entries.iter().zip(&first_choices).all(|(one, other)| one.url == other.url);
     let members = if is_unchanged { advertised.clone() } else { observe(&entries).await? };
     let endpoint = attempt.endpoint(&seeds, &advertised, &members);
-let version = newest_version(&seeds, &members);
+    let version = newest_version(&seeds, &members);
     let text = attempt.spec(&version, if endpoint.is_some() { &first_choices } else { &entries }, endpoint.as_ref());
     let inventory = open(scratch.path(), &text, inputs)?.observe_once(Purpose::Check, Toggle::Off).await?;
     let state = scratch.path().join("state").display().to_string();
@@ -152,7 +143,8 @@ async fn adopt(
 
 /// Diagnoses the cluster if it is broken. Otherwise plans the generated spec, and collects any problems.
 async fn plan_generated_spec(
-    scratch: &Path, inputs: &Inputs,
+    scratch: &Path,
+    inputs: &Inputs,
     state: &str,
     text: String,
     inventory: &Inventory,
@@ -177,9 +169,10 @@ async fn plan_problems(session: &Session) -> Result<Vec<String>, SessionError> {
             planned.live.close().await;
             Ok(Vec::from_iter(has_changes.then(|| "the plan has changes".to_owned())))
         }
-        Err(SessionError::Refused(refusals)) => {
-            Ok(refusals.into_iter().map(|refusal| format!("{}: {}. To fix it: {}", refusal.rule, refusal.seen, refusal.fix)).collect())
-        }
+        Err(SessionError::Refused(refusals)) => Ok(refusals
+            .into_iter()
+            .map(|refusal| format!("{}: {}. To fix it: {}", refusal.rule, refusal.seen, refusal.fix))
+            .collect()),
         Err(error) => Err(error),
     }
 }

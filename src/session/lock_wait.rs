@@ -1,7 +1,6 @@
 //! Waits for another run to release a lock.
 
-use std::time::Duration;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use crate::execute::StopSignal;
 use crate::state::StateError;

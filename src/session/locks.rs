@@ -2,24 +2,14 @@
 //! so that the plan is still valid when it is executed.
 
 use crate::execute::locks::Locks;
-use crate::host::Host;
-use crate::host::HostLock;
-use crate::host::LockError;
-use crate::host::LockPlace;
-use crate::host::LockRequest;
-use crate::session::connect::Hosts;
-use crate::session::connect::connect_each;
+use crate::host::{Host, HostLock, LockError, LockPlace, LockRequest};
+use crate::session::connect::{Hosts, connect_each};
 use crate::session::lock_wait::RETRY_DELAY;
-use crate::session::Session;
-use crate::session::SessionError;
-use crate::spec::model::Cluster;
-use crate::units::Hinted;
 use crate::session::run::controller;
-use crate::spec::model::Connection;
-use crate::state::Holder;
-use crate::state::State;
-use crate::state::StateError;
-use crate::units::Advised;
+use crate::session::{Session, SessionError};
+use crate::spec::model::{Cluster, Connection};
+use crate::state::{Holder, State, StateError};
+use crate::units::{Advised, Hinted};
 
 /// The host locks that are held, and those that could not be taken.
 #[derive(Debug, Default)]

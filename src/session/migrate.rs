@@ -1,23 +1,18 @@
 //! Copies a local state and its backups to the store that the spec names.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
-use std::path::Path;
-use std::path::PathBuf;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
-use crate::backup::BackupError;
-use crate::backup::Repository;
 use crate::backup::log::ChangeLog;
-use crate::session::Records;
-use crate::session::SessionError;
-use crate::spec::model::Cluster;
-use crate::units::ClusterName;
+use crate::backup::{BackupError, Repository};
 use crate::session::records::stored_scope;
-use crate::session::this_process;
+use crate::session::{Records, SessionError, this_process};
 use crate::spec::default_backup_dir;
+use crate::spec::model::Cluster;
 use crate::state::State;
+use crate::units::ClusterName;
 
 const COMMAND: &str = "state migrate";
 

@@ -1,21 +1,10 @@
 //! Calls a planner until it has what it needs.
 
-use crate::observe::peer_names;
-use crate::observe::v2_left;
-use crate::observe::wal;
+use crate::observe::{peer_names, v2_left, wal};
 use crate::plan::Input;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::Lookup;
-use crate::plan::needs::Need;
-use crate::plan::needs::NoPlan;
-use crate::plan::needs::Outcome;
-use crate::session::Events;
-use crate::session::Session;
-use crate::session::SessionError;
-use crate::session::observe::Live;
-use crate::session::observe::PROBE_DEADLINE;
-use crate::session::packages;
-use crate::session::releases;
+use crate::plan::needs::{Gathered, Lookup, Need, NoPlan, PlanResult};
+use crate::session::observe::{Live, PROBE_DEADLINE};
+use crate::session::{Events, Session, SessionError, packages, releases};
 use crate::state::new_id;
 
 impl Session {
@@ -24,7 +13,7 @@ impl Session {
         &self,
         live: &mut Live,
         events: Events<'_>,
-        planner: impl Fn(&Input<'_>, &Gathered) -> Outcome<T>,
+        planner: impl Fn(&Input<'_>, &Gathered) -> PlanResult<T>,
     ) -> Result<T, SessionError> {
         self.require_identity(live, live.intent)?;
         let creation = self.creation();

@@ -2,23 +2,16 @@
 
 use std::sync::Arc;
 
-use futures_util::StreamExt as _;
-use futures_util::stream;
+use futures_util::{StreamExt as _, stream};
 
-use crate::plan::reboot::Boots;
-use crate::plan::reboot::ObservedNeighbor;
-use crate::plan::reboot::other_processes;
+use crate::facts::inventory::Inventory;
+use crate::plan::reboot::{Boots, ObservedNeighbor, other_processes};
 use crate::session::drift::reason;
 use crate::session::fleet::hosts::boot_id;
-use crate::facts::inventory::Inventory;
-use crate::session::Session;
-use crate::session::SessionError;
 use crate::session::observe::Live;
-use crate::spec::model::Cluster;
-use crate::spec::model::Toggle;
+use crate::session::{Session, SessionError};
+use crate::spec::model::{Cluster, Connection, Member, Toggle};
 use crate::units::MemberName;
-use crate::spec::model::Connection;
-use crate::spec::model::Member;
 
 /// How many clusters are asked for their boot IDs at a time.
 const MAX_LOOKUPS: usize = 4;

@@ -6,41 +6,27 @@ use std::path::Path;
 use futures_util::future::join_all;
 use time::OffsetDateTime;
 
-use crate::artifact::Platform;
-use crate::artifact::Release;
-use crate::health::address::Locator;
+use crate::artifact::{Platform, Release};
 use crate::drift::Baseline;
 use crate::execute::world::RestoreWorld;
-use crate::facts::inventory::Device;
-use crate::facts::inventory::Holds;
-use crate::facts::inventory::PlaceHere;
+use crate::facts::inventory::{Device, Holds, Inventory, PlaceHere};
 use crate::facts::survey::Survey;
+use crate::health::address::Locator;
 use crate::health::cluster::is_cheap_to_hash;
-use crate::health::identity::Evidence;
-use crate::health::identity::moved;
-use crate::observe::FileCache;
-use crate::observe::Observation;
-use crate::observe::ObserveOptions;
-use crate::observe::Purpose;
-use crate::observe::addresses;
-use crate::observe::combine_observations;
-use crate::observe::links;
-use crate::observe::observe_member_for;
-use crate::observe::progress;
+use crate::health::identity::{Evidence, moved};
+use crate::observe::{
+    FileCache, Observation, ObserveOptions, Purpose, addresses, combine_observations, links, observe_member_for,
+    progress,
+};
 use crate::plan::identity::Intent;
 use crate::plan::membership;
 use crate::plan::needs::Gathered;
 use crate::session::connect::Hosts;
 use crate::session::locks::HostLocks;
-use crate::facts::inventory::Inventory;
-use crate::session::Session;
-use crate::session::SessionError;
-use crate::spec::model::Cluster;
-use crate::spec::model::Toggle;
-use crate::units::MemberName;
+use crate::session::{Session, SessionError};
+use crate::spec::model::{Cluster, Toggle};
 use crate::state::new_id;
-use crate::units::Bytes;
-use crate::units::Span;
+use crate::units::{Bytes, MemberName, Span};
 
 /// The timeouts for each round trip to a host during an observation, and for each etcd request.
 pub(super) const PROBE_DEADLINE: Span = Span::from_secs(30);

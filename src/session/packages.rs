@@ -5,8 +5,7 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::facts::inventory::MemberView;
-use crate::facts::inventory::Observed;
+use crate::facts::inventory::{MemberView, Observed};
 use crate::runtime::owning_package;
 use crate::session::connect::Hosts;
 use crate::spec::model::Cluster;

@@ -8,16 +8,13 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 
-use crate::etcd::Client;
-use crate::etcd::EtcdError;
-use crate::knowledge::Check;
+use crate::etcd::{Client, EtcdError};
 use crate::execute::event::Event;
+use crate::knowledge::Check;
 use crate::plan::model::Plan;
-use crate::session::Events;
-use crate::session::Session;
 use crate::session::observe::Live;
-use crate::units::Hinted;
-use crate::units::MemberName;
+use crate::session::{Events, Session};
+use crate::units::{Hinted, MemberName};
 
 /// Each login takes a member about a tenth of a second.
 const MAX_USERS: usize = 200;

@@ -1,42 +1,32 @@
 //! Plans a change, or checks that a saved plan still matches the cluster.
 
-use crate::artifact::Platform;
-use crate::artifact::warm_up;
-use crate::observe::Purpose;
-use crate::plan::Input;
-use crate::plan::apply::ApplyRequest;
-use crate::plan::apply::Past;
-use crate::plan::apply::{self};
-use crate::plan::basis;
-use crate::plan::correct_voters;
-use crate::plan::data_swap;
-use crate::plan::identity::Intent;
-use crate::plan::identity::{self};
-use crate::plan::maintenance::Job;
-use crate::plan::maintenance::{self};
-use crate::plan::model::Action;
-use crate::plan::model::Note;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::refused_anyway;
-use crate::plan::refused_creation;
-use crate::plan::rules::PlanRule;
-use crate::plan::summary::pace::StepTook;
-use crate::plan::summary::pace::{self};
-use crate::session::observe::Scope;
+use crate::artifact::{Platform, warm_up};
 use crate::facts::inventory::Inventory;
 use crate::journal::Entry;
-use crate::plan::model::Plan;
-use crate::session::Events;
-use crate::session::Session;
-use crate::session::SessionError;
-use crate::session::observe::Live;
-use crate::spec::model::Toggle;
-use crate::units::MemberName;
-use crate::units::Version;
-use crate::session::records::changing_runs;
-use crate::session::records::has_succeeded;
+use crate::observe::Purpose;
+use crate::plan::apply::{
+    ApplyRequest, Past, {self},
+};
+use crate::plan::identity::{
+    Intent, {self},
+};
+use crate::plan::maintenance::{
+    Job, {self},
+};
+use crate::plan::model::{Action, Note, Plan};
+use crate::plan::needs::{Gathered, refused_anyway};
+use crate::plan::rules::PlanRule;
+use crate::plan::summary::pace::{
+    StepTook, {self},
+};
+use crate::plan::{Input, basis, correct_voters, data_swap, refused_creation};
+use crate::session::observe::{Live, Scope};
+use crate::session::records::{changing_runs, has_succeeded};
 use crate::session::rollback::rollback_intent;
+use crate::session::{Events, Session, SessionError};
+use crate::spec::model::Toggle;
 use crate::state::StoredRun;
+use crate::units::{MemberName, Version};
 
 /// The number of past runs of the same kind that are used to estimate step durations.
 const MAX_PAST_RUNS: usize = 3;

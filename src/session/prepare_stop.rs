@@ -5,12 +5,10 @@ use std::time::Duration;
 use crate::execute::prepare_stop;
 use crate::facts::holds::Reservation;
 use crate::plan::model::StopConditions;
-use crate::session::Session;
-use crate::session::SessionError;
 use crate::session::observe::Live;
+use crate::session::{Session, SessionError};
 use crate::spec::model::Toggle;
-use crate::units::MemberName;
-use crate::units::Span;
+use crate::units::{MemberName, Span};
 
 /// Long enough for the members to agree on the new leader.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(5);

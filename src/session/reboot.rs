@@ -3,17 +3,13 @@
 use futures_util::future::join_all;
 
 use crate::plan::checks::external::HostCommand;
-use crate::plan::reboot::Boots;
-use crate::plan::reboot::RebootRequest;
-use crate::plan::reboot::Turn;
-use crate::plan::reboot::{self};
-use crate::runtime::boot;
-use crate::session::Planned;
 use crate::plan::model::Plan;
-use crate::session::Events;
-use crate::session::Session;
-use crate::session::SessionError;
+use crate::plan::reboot::{
+    Boots, RebootRequest, Turn, {self},
+};
+use crate::runtime::boot;
 use crate::session::observe::Live;
+use crate::session::{Events, Planned, Session, SessionError};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RebootScope {

@@ -1,44 +1,24 @@
 //! Reads and combines the stored records of runs and backups.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Duration;
 
-use crate::backup::BackupError;
-use crate::backup::BackupScope;
-use crate::backup::Manifest;
-use crate::backup::Pruning;
-use crate::backup::Repository;
-use crate::backup::StoredBackup;
 use crate::backup::log::ChangeLog;
-use crate::backup::retention;
-use crate::backup::{self};
+use crate::backup::{
+    BackupError, BackupScope, Manifest, Pruning, Repository, StoredBackup, retention, {self},
+};
 use crate::drift::Baseline;
 use crate::execute::event::UnexpectedLines;
 use crate::facts::identity::IdentityRecord;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
-use crate::plan::leftovers::NeededRuns;
-use crate::plan::leftovers::PastRun;
-use crate::plan::leftovers::needed_runs;
+use crate::journal::{Detail, EffectResult, Ending, Entry};
+use crate::plan::leftovers::{NeededRuns, PastRun, needed_runs};
 use crate::plan::model::Kind;
 use crate::plan::restore;
-use crate::session::Records;
-use crate::session::knowledge_of;
-use crate::journal::Ending;
-use crate::journal::Entry;
-use crate::session::Session;
-use crate::session::SessionError;
+use crate::session::{Records, Session, SessionError, knowledge_of};
 use crate::spec::model::Cluster;
-use crate::units::ClusterName;
-use crate::units::Version;
-use crate::state::Holder;
-use crate::state::LockSeen;
-use crate::state::State;
-use crate::state::StateError;
-use crate::state::StoredRun;
-use crate::units::Timestamp;
+use crate::state::{Holder, LockSeen, State, StateError, StoredRun};
+use crate::units::{ClusterName, Timestamp, Version};
 
 const UNDO_RETENTION: Duration = Duration::from_secs(7 * 24 * 3600);
 

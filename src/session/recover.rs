@@ -4,44 +4,29 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 
-use crate::health::causes::crash_loop;
 use crate::execute::ExecuteError;
-use crate::execute::world::facts_of;
-use crate::execute::world::site;
+use crate::execute::event::Event;
+use crate::execute::world::{facts_of, site};
+use crate::health::causes::crash_loop;
 use crate::host::Host;
-use crate::journal::Effect;
-use crate::journal::FailureCause;
-use crate::journal::Line;
+use crate::journal::{Effect, Entry, FailureCause, Line};
 use crate::knowledge::fatal_message;
-use crate::observe::Purpose;
-use crate::observe::data_check::ReadError;
-use crate::observe::data_check::{self};
-use crate::observe::wal;
+use crate::observe::data_check::{
+    ReadError, {self},
+};
+use crate::observe::{Purpose, wal};
 use crate::plan::identity::Intent;
-use crate::plan::model::MembershipOperation;
-use crate::plan::model::StepId;
-use crate::plan::needs::Proof;
-use crate::plan::needs::Verdict;
+use crate::plan::model::{MembershipOperation, StepId};
+use crate::plan::needs::{Proof, ProofVerdict};
 use crate::plan::recover;
 use crate::plan::recover::RecoveryRequest;
-use crate::runtime::Refusal;
-use crate::runtime::RuntimeError;
-use crate::runtime::Site;
-use crate::runtime::TrialOutcome;
-use crate::runtime::find_retired;
-use crate::runtime::member_runtime;
-use crate::session::observe::Scope;
+use crate::runtime::{Refusal, RuntimeError, Site, TrialOutcome, find_retired, member_runtime};
+use crate::session::observe::{Live, Scope};
 use crate::session::plan::Planned;
-use crate::execute::event::Event;
-use crate::journal::Entry;
-use crate::session::Events;
-use crate::session::Session;
-use crate::session::SessionError;
-use crate::session::observe::Live;
+use crate::session::records::{changing_runs, has_succeeded};
+use crate::session::{Events, Session, SessionError};
 use crate::spec::model::Toggle;
 use crate::units::MemberName;
-use crate::session::records::changing_runs;
-use crate::session::records::has_succeeded;
 
 const CRASH_LOOP_RETRIES: usize = 3;
 
@@ -95,7 +80,7 @@ impl Session {
         name: &MemberName,
         proof: &Proof,
         events: Events<'_>,
-    ) -> Result<Verdict, SessionError> {
+    ) -> Result<ProofVerdict, SessionError> {
         let not_seen = || ExecuteError::NotSeen { member: name.clone() };
         let (host, site) = self.host_and_site(live, name).ok_or_else(not_seen)?;
         match proof {
@@ -103,16 +88,16 @@ impl Session {
                 events(Event::slow_operation(StepId(0), format!("starting a copy of the data of {name}"), None));
                 match member_runtime(host, &site).try_start(trial, self.cluster.rollout.ready_timeout.duration()).await
                 {
-                    Ok(TrialOutcome::Served) => Ok(Verdict::Served),
+                    Ok(TrialOutcome::Served) => Ok(ProofVerdict::Served),
                     Ok(TrialOutcome::Exited { log }) => {
-                        Ok(Verdict::Exited { fatal: fatal_message(&log).or(log.last().cloned()) })
+                        Ok(ProofVerdict::Exited { fatal: fatal_message(&log).or(log.last().cloned()) })
                     }
-                    Ok(TrialOutcome::TimedOut { .. }) => Ok(Verdict::TimedOut),
+                    Ok(TrialOutcome::TimedOut { .. }) => Ok(ProofVerdict::TimedOut),
                     Ok(TrialOutcome::NotIsolated) | Err(RuntimeError::Refused { refusal: Refusal::NoSpace, .. }) => {
-                        Ok(Verdict::NotTried)
+                        Ok(ProofVerdict::NotTried)
                     }
                     // The member itself is at fault, as with a disk that cannot be read or written.
-                    Err(RuntimeError::Refused { seen, .. }) => Ok(Verdict::Unusable { seen }),
+                    Err(RuntimeError::Refused { seen, .. }) => Ok(ProofVerdict::Unusable { seen }),
                     Err(error) => Err(ExecuteError::from(error).into()),
                 }
             }
@@ -120,7 +105,7 @@ impl Session {
                 events(Event::slow_operation(StepId(0), format!("checking the data of {name}"), None));
                 let data = &facts_of(&live.observation.inventory, name).ok_or_else(not_seen)?.data_dir;
                 match data_check::find_damage(host, (data, *id), &self.state.scratch_dir()?).await {
-                    Ok(damage) => Ok(damage.map_or(Verdict::Intact, Verdict::Damaged)),
+                    Ok(damage) => Ok(damage.map_or(ProofVerdict::Intact, ProofVerdict::Damaged)),
                     Err(ReadError::Host(error)) => Err(ExecuteError::from(RuntimeError::from(error)).into()),
                     Err(ReadError::Local(reason)) => Err(SessionError::Scratch { reason }),
                 }

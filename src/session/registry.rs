@@ -1,27 +1,14 @@
 //! Compares the clusters in the state with those in the spec.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
-use std::sync::Mutex;
-use std::sync::MutexGuard;
-use std::sync::OnceLock;
-use std::sync::PoisonError;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use crate::drift::Baseline;
 use crate::plan::model::Plan;
-use crate::spec::model::Cluster;
-use crate::units::ClusterName;
-use crate::spec::Diagnostic;
-use crate::spec::Severity;
-use crate::spec::SpecRule;
-use crate::spec::default_backup_dir;
-use crate::spec::default_backup_of;
-use crate::spec::model::BackupPolicy;
-use crate::spec::model::Spec;
-use crate::spec::model::ToolSettings;
-use crate::state::State;
-use crate::state::StateError;
-use crate::units::ClusterId;
+use crate::spec::model::{BackupPolicy, Cluster, Spec, ToolSettings};
+use crate::spec::{Diagnostic, Severity, SpecRule, default_backup_dir, default_backup_of};
+use crate::state::{State, StateError};
+use crate::units::{ClusterId, ClusterName};
 
 /// How many of a cluster's latest runs are read for what they know about it.
 const MAX_RUNS_READ: usize = 5;
@@ -87,8 +74,9 @@ impl Registry {
 
     /// Returns an undeclared cluster that had a member where this one has.
     pub fn undeclared_at(&self, cluster: &Cluster) -> Option<ClusterName> {
-        let is_there =
-            |name: &ClusterName| self.baseline(name).ok().flatten().is_some_and(|it| it.is_at(cluster) == Some(true));
+        let is_there = |name: &ClusterName| {
+            self.baseline(name).ok().flatten().is_some_and(|baseline| baseline.is_at(cluster) == Some(true))
+        };
         self.undeclared_names().ok()?.into_iter().find(is_there)
     }
 

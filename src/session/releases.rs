@@ -6,22 +6,12 @@ use std::time::Instant;
 
 use futures_util::future::join_all;
 
-use crate::artifact::ArtifactError;
-use crate::artifact::Checked;
-use crate::artifact::FETCH_STALL;
-use crate::artifact::Fetched;
-use crate::artifact::Platform;
-use crate::artifact::Release;
-use crate::artifact::resolve;
-use crate::plan::model::PinnedBinary;
-use crate::plan::model::ReleasePin;
-use crate::plan::model::StepId;
-use crate::plan::releases::MissingRelease;
+use crate::artifact::{ArtifactError, Checked, FETCH_STALL, Fetched, Platform, Release, resolve};
 use crate::execute::event::Event;
-use crate::session::Events;
-use crate::session::Session;
-use crate::session::SessionError;
+use crate::plan::model::{PinnedBinary, ReleasePin, StepId};
+use crate::plan::releases::MissingRelease;
 use crate::session::observe::Live;
+use crate::session::{Events, Session, SessionError};
 use crate::units::Version;
 
 /// Returns the releases that were fetched, and why the others could not be.

@@ -1,45 +1,27 @@
 //! On-demand restores. The backup is opened and test-restored, and the restore is then planned like any other
 //! operation.
 
-use crate::backup::BackupError;
-use crate::backup::Examined;
-use crate::backup::Opened;
-use crate::backup::Repository;
-use crate::backup::Shrunk;
-use crate::backup::StoredBackup;
-use crate::backup::Tools;
-use crate::backup::TrialListens;
-use crate::backup::packed_set;
-use crate::backup::{self};
+use crate::backup::{
+    BackupError, Examined, Opened, Repository, Shrunk, StoredBackup, Tools, TrialListens, packed_set, {self},
+};
 use crate::etcd::SnapshotDb;
 use crate::execute::StopSignal;
+use crate::execute::event::Event;
 use crate::execute::world::RestoreWorld;
+use crate::journal::Ending;
 use crate::knowledge::Feature;
 use crate::observe::declared_login;
-use crate::plan::identity::Intent;
-use crate::plan::identity::check_source;
-use crate::plan::model::Proof;
-use crate::plan::model::RestoreSource;
-use crate::plan::model::SavedV2;
-use crate::plan::model::SavedV3;
-use crate::plan::model::SnapshotFile;
-use crate::plan::restore::Begin;
-use crate::plan::restore::RestoreInput;
-use crate::plan::restore::{self};
-use crate::session::RestoreOrigin;
-use crate::session::plan::Planned;
-use crate::execute::event::Event;
-use crate::journal::Ending;
-use crate::plan::model::Plan;
-use crate::session::Events;
-use crate::session::Session;
-use crate::session::SessionError;
+use crate::plan::identity::{Intent, check_source};
+use crate::plan::model::{Plan, Proof, RestoreSource, SavedV2, SavedV3, SnapshotFile};
+use crate::plan::restore::{
+    Begin, RestoreInput, {self},
+};
 use crate::session::observe::Live;
-use crate::units::Hinted;
-use crate::units::Version;
+use crate::session::plan::Planned;
 use crate::session::run::Ran;
+use crate::session::{Events, RestoreOrigin, Session, SessionError};
 use crate::spec::model::Verify;
-use crate::units::Revision;
+use crate::units::{Hinted, Revision, Version};
 
 impl Session {
     /// Opens the backup, observes the cluster, test-restores the backup with the declared version, and plans.

@@ -1,49 +1,28 @@
 //! Reads the chosen keys from a source and from the cluster, and plans to write what differs.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use futures_util::StreamExt as _;
-use futures_util::TryStreamExt as _;
-use futures_util::stream;
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 
-use crate::backup::BackupError;
-use crate::backup::StoredBackup;
-use crate::backup::log::LogError;
-use crate::backup::log::Target;
+use crate::backup::log::{LogError, Target};
 use crate::backup::saved_keys::SavedKeys;
-use crate::etcd::Client;
-use crate::etcd::ConditionalPut;
-use crate::etcd::EtcdError;
-use crate::etcd::Record;
-use crate::etcd::SnapshotDb;
-use crate::execute::ExecuteError;
-use crate::execute::StopSignal;
-use crate::execute::interfaces::environment::KeyWrites;
-use crate::formats::kubernetes;
-use crate::plan::identity::Intent;
-use crate::plan::model::KeyFilter;
-use crate::plan::model::KeyRestore;
-use crate::plan::model::KeySource;
-use crate::plan::restore::DATABASE_WARNING;
-use crate::plan::restore::key_choice::KeyEffects;
-use crate::plan::restore::key_choice::Keys;
-use crate::plan::restore::key_choice::Namespaces;
-use crate::plan::restore::key_choice::{self};
-use crate::plan::restore::keys;
-use crate::plan::rules::PlanRule;
-use crate::session::Planned;
-use crate::session::Ran;
-use crate::session::RestoreOrigin;
+use crate::backup::{BackupError, StoredBackup};
+use crate::etcd::{Client, ConditionalPut, EtcdError, Record, SnapshotDb};
 use crate::execute::event::Event;
+use crate::execute::interfaces::environment::KeyWrites;
+use crate::execute::{ExecuteError, StopSignal};
+use crate::formats::kubernetes;
 use crate::journal::Ending;
-use crate::plan::model::Plan;
-use crate::session::Events;
-use crate::session::Session;
-use crate::session::SessionError;
+use crate::plan::identity::Intent;
+use crate::plan::model::{KeyFilter, KeyRestore, KeySource, Plan};
+use crate::plan::restore::key_choice::{
+    KeyEffects, Keys, Namespaces, {self},
+};
+use crate::plan::restore::{DATABASE_WARNING, keys};
+use crate::plan::rules::PlanRule;
 use crate::session::observe::Live;
-use crate::session::run;
+use crate::session::{Events, Planned, Ran, RestoreOrigin, Session, SessionError, run};
 use crate::units::Revision;
 
 const PARALLEL_LEASE_READS: usize = 32;

@@ -4,38 +4,18 @@ use std::borrow::Borrow;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use crate::backup::Manifest;
-use crate::backup::Repository;
-use crate::backup::has_manifest;
-use crate::journal::Detail;
-use crate::journal::Effect;
-use crate::journal::EffectResult;
-use crate::journal::Entry;
-use crate::journal::Line;
+use crate::backup::{Manifest, Repository, has_manifest};
+use crate::journal::{Detail, Effect, EffectResult, Entry, Line};
 use crate::plan::identity::Intent;
-use crate::plan::model::Action;
-use crate::plan::model::MemberAction;
-use crate::plan::model::Operation;
-use crate::plan::model::Plan;
+use crate::plan::model::{Action, MemberAction, Operation, Plan};
 use crate::plan::past_changes::PastChanges;
 use crate::plan::rollback;
-use crate::plan::rollback::BackupTaken;
-use crate::plan::rollback::Choices;
-use crate::plan::rollback::LastRun;
-use crate::plan::rollback::Rollback;
-use crate::plan::rollback::RollbackMethod;
-use crate::plan::rollback::RollbackRequest;
-use crate::session::Events;
-use crate::session::Session;
-use crate::session::SessionError;
+use crate::plan::rollback::{BackupTaken, Choices, LastRun, Rollback, RollbackMethod, RollbackRequest};
 use crate::session::plan::Planned;
 use crate::session::records::changing_runs;
-use crate::state::StateError;
-use crate::state::StoredRun;
-use crate::units::ClusterName;
-use crate::units::MemberName;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::session::{Events, Session, SessionError};
+use crate::state::{StateError, StoredRun};
+use crate::units::{ClusterName, MemberName, Sha256, Version};
 
 /// The result of planning a rollback.
 pub enum RollbackPlanned {

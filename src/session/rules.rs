@@ -4,8 +4,7 @@
 use super::error::SessionError;
 use crate::execute::ExecuteError;
 use crate::state::StateError;
-use crate::units::RuleKind;
-use crate::units::rules;
+use crate::units::{RuleKind, rules};
 
 rules! {
     /// A rule that commands must satisfy.

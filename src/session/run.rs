@@ -6,42 +6,24 @@ use std::os::unix::fs::MetadataExt as _;
 use tokio::sync::Notify;
 
 use crate::artifact::Release;
-use crate::health::address::Locator;
 use crate::etcd::Client;
-use crate::execute::Controller;
-use crate::execute::ExecuteError;
-use crate::execute::StopSignal;
 use crate::execute::availability::Quiet;
-use crate::execute::execute;
-use crate::execute::world::MemberWorld;
-use crate::execute::world::World;
-use crate::execute::world::facts_of;
-use crate::execute::world::site;
+use crate::execute::event::Event;
+use crate::execute::world::{MemberWorld, World, facts_of, site};
+use crate::execute::{Controller, ExecuteError, StopSignal, execute};
+use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
-use crate::journal::Line;
-use crate::observe::Purpose;
+use crate::health::address::Locator;
+use crate::journal::{Ending, Entry, Line};
 use crate::observe::addresses::following;
-use crate::observe::redirected;
+use crate::observe::{Purpose, redirected};
 use crate::plan::going_back::after_data_swap;
 use crate::plan::membership::unlisted::with_sources;
-use crate::plan::model::Action;
-use crate::plan::model::StageSubject;
-use crate::plan::model::StepId;
-use crate::execute::event::Event;
-use crate::facts::inventory::Inventory;
-use crate::journal::Ending;
-use crate::journal::Entry;
-use crate::plan::model::Plan;
-use crate::session::Events;
-use crate::session::Session;
-use crate::session::SessionError;
+use crate::plan::model::{Action, Plan, StageSubject, StepId};
 use crate::session::observe::Live;
-use crate::units::Hinted;
-use crate::units::MemberName;
-use crate::session::records;
+use crate::session::{Events, Session, SessionError, records};
 use crate::state::Run;
-use crate::units::Advised;
-use crate::units::Timestamp;
+use crate::units::{Advised, MemberName, Timestamp};
 
 /// A finished run.
 pub struct Ran {
@@ -202,7 +184,7 @@ impl Session {
         let source = live
             .key_writes
             .as_ref()
-            .and_then(|it| Some((it.source.clone()?, "keys are being restored from it".to_owned())));
+            .and_then(|writes| Some((writes.source.clone()?, "keys are being restored from it".to_owned())));
         let neighbors = live.neighbors.iter().map(|neighbor| neighbor.session.serving_world(&neighbor.live));
         Ok(World {
             // A run that takes no backup must work while their store is down.
@@ -272,7 +254,7 @@ impl Session {
         let mut client = client(live, name)?;
         let locator = Locator { cluster: &self.cluster, inventory };
         if let Some(member) = Survey::from_inventory(inventory).member(name)
-            && let Some(declared) = self.cluster.members.iter().find(|it| it.name == *name)
+            && let Some(declared) = self.cluster.members.iter().find(|declared| declared.name == *name)
             && let Some((moved, facts)) = locator.moved(member).zip(facts)
         {
             let addresses = (moved.from.as_str(), &*locator.listen_host(member));

@@ -3,28 +3,13 @@
 use std::ops::RangeInclusive;
 use std::path::Path;
 
-use futures_util::StreamExt as _;
-use futures_util::TryStreamExt as _;
-use futures_util::stream;
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 
-use crate::backup::BackupError;
-use crate::backup::Identities;
-use crate::backup::log::Found;
-use crate::backup::log::Matches;
-use crate::backup::log::Recorded;
-use crate::backup::log::Restorable;
-use crate::backup::log::Search;
-use crate::backup::log::SearchResult;
-use crate::backup::log::Target;
-use crate::backup::log::Undo;
-use crate::backup::log::UndoObstacle;
-use crate::etcd::Client;
-use crate::etcd::Direction;
-use crate::etcd::EtcdError;
-use crate::etcd::SnapshotDb;
-use crate::etcd::Transaction;
-use crate::etcd::Watched;
+use crate::backup::log::{Found, Matches, Recorded, Restorable, Search, SearchResult, Target, Undo, UndoObstacle};
+use crate::backup::{BackupError, Identities};
+use crate::etcd::{Client, Direction, EtcdError, SnapshotDb, Transaction, Watched};
 use crate::execute::ExecuteError;
+use crate::execute::event::Event;
 use crate::facts::log_damage::LogDamage;
 use crate::facts::survey::Survey;
 use crate::formats::kubernetes::Lifecycle;
@@ -32,17 +17,10 @@ use crate::observe::Purpose;
 use crate::plan::identity::Intent;
 use crate::plan::model::StepId;
 use crate::plan::restore::keys;
-use crate::session::observe::Scope;
-use crate::execute::event::Event;
-use crate::session::Events;
-use crate::session::Session;
-use crate::session::SessionError;
-use crate::session::observe::Live;
+use crate::session::observe::{Live, Scope};
+use crate::session::{Events, Session, SessionError, run};
 use crate::spec::model::Toggle;
-use crate::session::run;
-use crate::units::ClusterId;
-use crate::units::Revision;
-use crate::units::Timestamp;
+use crate::units::{ClusterId, Revision, Timestamp};
 
 /// The newest revisions are read by a watch, in one round of etcd's. Older ones are read from a snapshot.
 const WATCHED_REVISIONS: u64 = 1000;

@@ -2,26 +2,14 @@
 
 use std::path::Path;
 
-use crate::backup::BackupError;
-use crate::backup::BackupScope;
-use crate::backup::Identities;
-use crate::backup::Opened;
-use crate::backup::Repository;
-use crate::backup::StoredBackup;
-use crate::backup::log::ChangeLog;
-use crate::backup::log::LogError;
-use crate::backup::log::Restorable;
-use crate::backup::log::Route;
-use crate::backup::log::Target;
-use crate::backup::log::parse_replayed_id;
-use crate::backup::{self};
-use crate::plan::model::StepId;
+use crate::backup::log::{ChangeLog, LogError, Restorable, Route, Target, parse_replayed_id};
+use crate::backup::{
+    BackupError, BackupScope, Identities, Opened, Repository, StoredBackup, {self},
+};
 use crate::execute::event::Event;
-use crate::session::Events;
-use crate::session::Session;
-use crate::session::SessionError;
-use crate::units::Hinted;
-use crate::units::Timestamp;
+use crate::plan::model::StepId;
+use crate::session::{Events, Session, SessionError};
+use crate::units::{Hinted, Timestamp};
 
 /// What to restore from.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -93,7 +81,7 @@ impl Session {
             }
             let stored = repository.get(&route.base.backup).map_err(SessionError::NotRestorable)?;
             let identities = Identities::load(&self.identity_files).map_err(SessionError::NotRestorable)?;
-            let base = match self.fetch_with(&repository, (stored.clone(), &identities), events).await {
+            let base = match self.fetch_with(&repository, stored.clone(), &identities, events).await {
                 Err(error) if note_damage(&repository, &stored, &error) => {
                     damaged_bases.push(route.base.backup);
                     damage = Some(error);
@@ -159,13 +147,14 @@ impl Session {
             Some(_) => Identities::load(&self.identity_files).map_err(SessionError::NotRestorable)?,
             None => Identities::default(),
         };
-        self.fetch_with(from, (backup, &identities), events).await
+        self.fetch_with(from, backup, &identities, events).await
     }
 
     async fn fetch_with(
         &self,
         from: &Repository,
-        (backup, identities): (StoredBackup, &Identities),
+        backup: StoredBackup,
+        identities: &Identities,
         events: Events<'_>,
     ) -> Result<Opened, SessionError> {
         let total = Some(backup.manifest.size());

@@ -5,22 +5,15 @@ use std::path::PathBuf;
 
 use serde::Serialize;
 
-use crate::backup::BackupScope;
-use crate::backup::Repository;
-use crate::backup::{self};
-use crate::session::Records;
+use crate::backup::{
+    BackupScope, Repository, {self},
+};
 use crate::session::lock_wait::LockWait;
-use crate::session::SessionError;
-use crate::spec::model::Cluster;
-use crate::units::ClusterName;
 use crate::session::registry::Registry;
-use crate::session::this_process;
-use crate::spec::model::BackupPolicy;
-use crate::spec::model::S3Location;
-use crate::state::StateError;
-use crate::state::StateLock;
-use crate::units::ClusterId;
-use crate::units::ClusterIdentity;
+use crate::session::{Records, SessionError, this_process};
+use crate::spec::model::{BackupPolicy, Cluster, S3Location};
+use crate::state::{StateError, StateLock};
+use crate::units::{ClusterId, ClusterIdentity, ClusterName};
 
 /// A cluster that the spec or the state has.
 #[derive(Debug, Serialize)]
@@ -80,7 +73,8 @@ impl Records {
         let Some(registry) = &self.registry else { return Ok(Vec::new()) };
         let state = &registry.state;
         let observed = registry.state.observed_clusters()?;
-        let mut runs: BTreeMap<_, _> = observed.union(&registry.declared).map(|it| (it.clone(), Vec::new())).collect();
+        let mut runs: BTreeMap<_, _> =
+            observed.union(&registry.declared).map(|name| (name.clone(), Vec::new())).collect();
         for id in state.run_ids()? {
             if let Some(head) = state.run_head(&id) {
                 runs.entry(head.cluster).or_default().push(id);
@@ -128,7 +122,8 @@ impl Records {
     /// Gives the records of a cluster to the name that the spec now has for it.
     pub(crate) fn rename_cluster(
         &self,
-        (old, new): (&ClusterName, &ClusterName),
+        old: &ClusterName,
+        new: &ClusterName,
         patience: Patience<'_>,
     ) -> Result<MovedRecords, ClusterError> {
         let registry = self.registry_with(old)?;
@@ -163,9 +158,9 @@ impl Records {
 
         // The first observation under the new name has made a baseline, but only a run approves one.
         let former = registry.baseline(old)?;
-        let approved = registry.baseline(new)?.filter(|it| it.follows_a_run());
+        let approved = registry.baseline(new)?.filter(|baseline| baseline.follows_a_run());
         let former_names =
-            former.iter().flat_map(|it| it.former_names.clone()).chain([old.clone()]).collect::<Vec<_>>();
+            former.iter().flat_map(|baseline| baseline.former_names.clone()).chain([old.clone()]).collect::<Vec<_>>();
         let mut baseline = approved.or(former).unwrap_or_default();
         baseline.former_names.extend(former_names);
         baseline.identity = baseline.identity.or(old_scope.record);

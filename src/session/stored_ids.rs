@@ -1,13 +1,9 @@
 //! Lists stored run and backup IDs from directory names alone, for shell completion.
 
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use crate::backup;
-use crate::spec::Inputs;
-use crate::spec::default_backup_dir;
-use crate::spec::default_state_dir;
-use crate::spec::load;
+use crate::spec::{Inputs, default_backup_dir, default_state_dir, load};
 use crate::state::ids_in;
 
 /// The maximum number of backups to offer, since each one needs a file check.

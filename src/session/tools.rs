@@ -2,12 +2,10 @@
 
 use futures_util::future::join_all;
 
-use crate::facts::inventory::MemberView;
-use crate::facts::inventory::Observed;
+use crate::facts::inventory::{MemberView, Observed};
 use crate::runtime::tools::find_tools;
 use crate::session::connect::Hosts;
-use crate::spec::model::Cluster;
-use crate::spec::model::ToolPolicy;
+use crate::spec::model::{Cluster, ToolPolicy};
 
 pub(super) async fn look_up(cluster: &Cluster, members: &mut [MemberView], hosts: &Hosts) {
     if cluster.tools == ToolPolicy::Keep {

@@ -1,27 +1,20 @@
 //! Completes a generated spec under `unlisted_members = "remove"`: waits for its new hosts, and finds the members that it has dropped.
 
 use std::convert::Infallible;
-use std::time::Duration;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use crate::facts::inventory::ListedMember;
+use crate::execute::event::Event;
+use crate::facts::inventory::{Inventory, ListedMember};
 use crate::facts::survey::Survey;
-use crate::host::Command;
-use crate::host::Privilege;
 use crate::host::sudo::is_password_rejected;
+use crate::host::{Command, Privilege};
 use crate::observe::Purpose;
 use crate::plan::membership::unlisted;
-use crate::session::connect::Hosts;
-use crate::session::connect::connect_each;
-use crate::execute::event::Event;
-use crate::facts::inventory::Inventory;
 use crate::plan::model::Plan;
-use crate::session::Events;
-use crate::session::Session;
-use crate::spec::model::Cluster;
+use crate::session::connect::{Hosts, connect_each};
 use crate::session::records::changing_runs;
-use crate::spec::model::Connection;
-use crate::spec::model::Member;
+use crate::session::{Events, Session};
+use crate::spec::model::{Cluster, Connection, Member};
 use crate::units::ClusterId;
 
 /// The latest runs whose specs say how to reach a member that has no block any more.

@@ -2,14 +2,10 @@
 
 use std::time::Instant;
 
-use crate::session::Planned;
-use crate::session::frontend::ApplyError;
-use crate::session::frontend::Completed;
-use crate::session::frontend::Frontend;
-use crate::session::frontend::Progress;
 use crate::journal::Ending;
 use crate::plan::model::Plan;
-use crate::session::Session;
+use crate::session::frontend::{ApplyError, Completed, Frontend, Progress};
+use crate::session::{Planned, Session};
 use crate::units::Minor;
 
 impl Session {

@@ -2,8 +2,7 @@
 
 use crate::formats::options::flags;
 use crate::knowledge::Knowledge;
-use crate::settings::decide::Decision;
-use crate::settings::decide::Setting;
+use crate::settings::decide::{Decision, Setting};
 
 /// The change to one word.
 #[derive(Debug, Clone, PartialEq, Eq)]

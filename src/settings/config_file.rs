@@ -1,19 +1,12 @@
 //! Rewrites options in etcd's config file. Only the keys and values that change are touched, so comments, order and
 //! quoting are preserved. The result is parsed again, and returned only if it has exactly the intended options.
 
-use crate::formats::config_file::Entry;
-use crate::formats::config_file::Location;
-use crate::formats::config_file::options;
-use crate::formats::config_file::parse;
-use crate::formats::config_file::parse_with_locations;
-use crate::knowledge::ConfigRuleKind;
-use crate::knowledge::Knowledge;
-use crate::settings::config_value::is_of_wrong_type;
-use crate::settings::config_value::section_and_leaf;
-use crate::settings::config_value::{self};
-use crate::settings::decide::Decision;
-use crate::settings::decide::Setting;
-use crate::settings::decide::is_same;
+use crate::formats::config_file::{Entry, Location, options, parse, parse_with_locations};
+use crate::knowledge::{ConfigRuleKind, Knowledge};
+use crate::settings::config_value::{
+    is_of_wrong_type, section_and_leaf, {self},
+};
+use crate::settings::decide::{Decision, Setting, is_same};
 use crate::units::Version;
 
 /// etcd reads JSON as YAML, but other programs may need the file to stay JSON.

@@ -2,13 +2,8 @@
 //! exits on a wrong type, and its flag parser detects neither in advance.
 
 use crate::formats::config_file::Entry;
-use crate::knowledge::ConfigRuleKind;
-use crate::knowledge::Flag;
-use crate::knowledge::FlagKind;
-use crate::knowledge::Knowledge;
-use crate::knowledge::YamlType;
-use crate::units::GoDuration;
-use crate::units::Version;
+use crate::knowledge::{ConfigRuleKind, Flag, FlagKind, Knowledge, YamlType};
+use crate::units::{GoDuration, Version};
 
 /// Returns the key under which a version reads an option, with levels joined by dots.
 pub fn key<'k>(name: &'k str, to: &Version, knowledge: &'k Knowledge) -> Result<&'k str, String> {

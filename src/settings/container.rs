@@ -4,19 +4,16 @@
 
 use std::ops::Range;
 
-use crate::facts::settings::SettingsFile;
-use crate::facts::settings::SettingsKind;
-use crate::formats::run_command::RunCommand;
-use crate::formats::run_command::etcd_arguments_at;
+use crate::facts::settings::{SettingsFile, SettingsKind};
+use crate::formats::run_command::{RunCommand, etcd_arguments_at};
 use crate::formats::shell_script;
-use crate::settings::environment::Changes;
-use crate::settings::environment::Variable;
-use crate::settings::unit::Token;
-use crate::settings::unit::is_safe;
-use crate::settings::unit::{self};
-use crate::yaml::Node;
-use crate::yaml::Scalar;
-use crate::yaml::{self};
+use crate::settings::environment::{Changes, Variable};
+use crate::settings::unit::{
+    Token, is_safe, {self},
+};
+use crate::yaml::{
+    Node, Scalar, {self},
+};
 
 const NEEDS_QUOTES: &str = "the new value has characters that would need quotes";
 

@@ -4,15 +4,8 @@
 use std::collections::BTreeMap;
 
 use crate::facts::inventory::MemberFacts;
-use crate::knowledge::ConfigRuleKind;
-use crate::knowledge::Flag;
-use crate::knowledge::FlagKind;
-use crate::knowledge::FlagState;
-use crate::knowledge::Knowledge;
-use crate::knowledge::Replacement;
-use crate::units::GoDuration;
-use crate::units::Version;
-use crate::units::without_secrets;
+use crate::knowledge::{ConfigRuleKind, Flag, FlagKind, FlagState, Knowledge, Replacement};
+use crate::units::{GoDuration, Version, without_secrets};
 
 /// The option that enables and disables features by name.
 pub const FEATURE_GATES: &str = "feature-gates";

@@ -5,11 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use crate::formats::environment_file::Assignment;
-use crate::formats::environment_file::assignments;
-use crate::settings::unit::Token;
-use crate::settings::unit::is_safe;
-use crate::settings::unit::{self};
+use crate::formats::environment_file::{Assignment, assignments};
+use crate::settings::unit::{
+    Token, is_safe, {self},
+};
 
 /// Why a file is not edited.
 const UNSUPPORTED_SYNTAX: &str =

@@ -5,9 +5,7 @@
 use std::collections::BTreeSet;
 
 use crate::settings::command_line::WordChange;
-use crate::settings::unit::Command;
-use crate::settings::unit::changed;
-use crate::settings::unit::plain;
+use crate::settings::unit::{Command, changed, plain};
 
 /// Returns the variable that etcd reads an option from.
 pub fn variable(option: &str) -> String {

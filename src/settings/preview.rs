@@ -1,11 +1,8 @@
 //! Predicts a member's options after a change that is already worked out, such as one that a rollback reverses.
 
 use super::from_variables::variable;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::OptionSource;
-use crate::facts::settings::Hunk;
-use crate::facts::settings::SettingsChange;
-use crate::facts::settings::SettingsKind;
+use crate::facts::inventory::{MemberFacts, OptionSource};
+use crate::facts::settings::{Hunk, SettingsChange, SettingsKind};
 use crate::formats::config_file as yaml;
 use crate::formats::options::Sources;
 use crate::knowledge::Knowledge;

@@ -1,11 +1,11 @@
 //! Keeps the kubelet's probes of a static pod working when its version or options change. The kubelet kills a member whose probe fails.
 
 use crate::formats::manifest::Manifest;
-use crate::knowledge::Feature;
-use crate::knowledge::Knowledge;
+use crate::knowledge::{Feature, Knowledge};
 use crate::units::Version;
-use crate::yaml::Scalar;
-use crate::yaml::{self};
+use crate::yaml::{
+    Scalar, {self},
+};
 
 /// What kubeadm probed before each of these paths existed.
 const OLDER_PATHS: [(&str, &str); 2] =

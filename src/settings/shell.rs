@@ -1,9 +1,7 @@
 //! Extracts the command inside `ExecStart=/bin/bash -c "GOMAXPROCS=$(nproc) /usr/bin/etcd …"`, so that its words can be
 //! edited like those of any other `ExecStart`.
 
-use crate::formats::systemd::is_shell_prefix;
-use crate::formats::systemd::shell_words;
-use crate::formats::systemd::split_variable;
+use crate::formats::systemd::{is_shell_prefix, shell_words, split_variable};
 use crate::settings::unit::Token;
 
 /// Returns the program and its arguments, with their positions in the unit file. Returns `None` if `line` does not

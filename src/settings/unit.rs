@@ -3,10 +3,8 @@
 
 use std::ops::Range;
 
-use crate::settings::command_line::WordChange;
-use crate::settings::command_line::renamed;
-use crate::settings::drop_in;
-use crate::settings::shell;
+use crate::settings::command_line::{WordChange, renamed};
+use crate::settings::{drop_in, shell};
 
 const EXEC_START: &str = "ExecStart";
 const NEEDS_QUOTES: &str = "the new value has characters that would need quotes";

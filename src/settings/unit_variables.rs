@@ -3,13 +3,8 @@
 
 use crate::formats::systemd::unquoted;
 use crate::settings::drop_in;
-use crate::settings::environment::Changes;
-use crate::settings::environment::Variable;
-use crate::settings::environment::quoted;
-use crate::settings::unit::Directive;
-use crate::settings::unit::Token;
-use crate::settings::unit::directives;
-use crate::settings::unit::remove;
+use crate::settings::environment::{Changes, Variable, quoted};
+use crate::settings::unit::{Directive, Token, directives, remove};
 
 const KEY: &str = "Environment";
 

@@ -1,43 +1,24 @@
 //! The simulated backups on the controller.
 
 use std::collections::BTreeSet;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use tonic::async_trait;
 
-use crate::backup::Assembled;
-use crate::backup::BackupFile;
-use crate::backup::Examined;
-use crate::backup::ExaminedV3;
-use crate::backup::Packed;
-use crate::backup::Progress;
+use crate::backup::{Assembled, BackupFile, Examined, ExaminedV3, Packed, Progress};
 use crate::etcd::EtcdError;
 use crate::execute::ExecuteError;
-use crate::execute::interfaces::environment::Backups;
-use crate::execute::interfaces::environment::OpenBackup;
-use crate::execute::interfaces::environment::StoredBackup;
+use crate::execute::interfaces::environment::{Backups, OpenBackup, StoredBackup};
 use crate::journal::Detail;
-use crate::plan::model::BackupAction;
-use crate::plan::model::Plan;
-use crate::plan::model::RestoreAction;
-use crate::sim::bridge::ActiveRun;
-use crate::sim::bridge::Bridge;
-use crate::sim::etcd::key_digest;
-use crate::sim::etcd::v2_tree;
+use crate::plan::model::{BackupAction, Plan, RestoreAction};
+use crate::sim::bridge::{ActiveRun, Bridge};
+use crate::sim::etcd::{key_digest, v2_tree};
 use crate::sim::mutation::Mutation;
 use crate::sim::raft::LogEntry;
 use crate::sim::render::number_of;
 use crate::sim::scenario::DATA_SIZE;
-use crate::sim::world::Backup;
-use crate::sim::world::MemberNo;
-use crate::sim::world::ReleaseNo;
-use crate::sim::world::TICK;
-use crate::units::MemberId;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::units::Revision;
-use crate::units::Sha256;
+use crate::sim::world::{Backup, MemberNo, ReleaseNo, TICK};
+use crate::units::{MemberId, MemberName, Minor, Revision, Sha256};
 
 /// Clusters that are assembled from a backup on the controller are numbered separately from runs.
 const ASSEMBLED: u32 = 1_000_000;

@@ -1,12 +1,9 @@
 //! Cluster-level behavior: client writes, the cluster version, and leadership transfer.
 
 use crate::sim::member::Member;
-use crate::sim::raft::Payload;
-use crate::sim::raft::VERSION_CHECK_INTERVAL;
+use crate::sim::raft::{Payload, VERSION_CHECK_INTERVAL};
 use crate::sim::scenario::KNOWLEDGE;
-use crate::sim::world::MemberNo;
-use crate::sim::world::TICK;
-use crate::sim::world::World;
+use crate::sim::world::{MemberNo, TICK, World};
 use crate::units::Minor;
 
 /// The interval in ticks at which a member compares its storage version with the cluster version.

@@ -4,31 +4,13 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use crate::facts::inventory::Inventory;
-use crate::plan::Creation;
-use crate::plan::Input;
-use crate::plan::apply;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::Lookup;
-use crate::plan::needs::Need;
-use crate::plan::needs::NoPlan;
-use crate::plan::needs::Outcome;
-use crate::plan::needs::needs;
-use crate::plan::recover;
-use crate::plan::restore;
-use crate::plan::restore::Begin;
-use crate::plan::restore::RestoreInput;
-use crate::plan::rollback;
-use crate::plan::rollback::Rollback;
-use crate::plan::rollback::RollbackInput;
-use crate::plan::rollback::RollbackMethod;
-use crate::plan::rollback::RollbackRequest;
+use crate::plan::model::{Plan, Refusal};
+use crate::plan::needs::{Gathered, Lookup, Need, NoPlan, PlanResult, needs};
+use crate::plan::restore::{Begin, RestoreInput};
+use crate::plan::rollback::{Rollback, RollbackInput, RollbackMethod, RollbackRequest};
+use crate::plan::{Creation, Input, apply, recover, restore, rollback};
 use crate::runtime::Templates;
-use crate::sim::controller::Applied;
-use crate::sim::controller::Command;
-use crate::sim::controller::Halt;
-use crate::sim::controller::Sim;
+use crate::sim::controller::{Applied, Command, Halt, Sim};
 use crate::sim::scenario::KNOWLEDGE;
 use crate::units::MemberName;
 
@@ -62,7 +44,7 @@ impl Sim {
     }
 
     /// Calls a planner until it has what it needs, as a session does. The inventory already has every fact.
-    fn gather(&self, input: &Input<'_>, planner: impl Fn(&Input<'_>, &Gathered) -> Outcome) -> Decision {
+    fn gather(&self, input: &Input<'_>, planner: impl Fn(&Input<'_>, &Gathered) -> PlanResult) -> Decision {
         let pins = &self.scenario.pins;
         let releases = pins.iter().map(|pin| (pin.version.clone(), pin.arch.clone())).collect();
         let mut gathered = Gathered {

@@ -5,15 +5,10 @@ use std::collections::BTreeMap;
 
 use crate::facts::inventory::Inventory;
 use crate::journal::Ending;
-use crate::plan::Held;
-use crate::plan::basis;
-use crate::plan::data_swap;
-use crate::plan::model::Action;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
+use crate::plan::model::{Action, Kind, Plan, Refusal};
 use crate::plan::restore::Begin;
 use crate::plan::rollback::RollbackMethod;
+use crate::plan::{Held, basis, data_swap};
 use crate::sim::backups::Saved;
 use crate::sim::commands::Decision;
 use crate::sim::invariants::CurrentRun;

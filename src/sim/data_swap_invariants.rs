@@ -1,17 +1,12 @@
 //! The invariants for replacing a whole cluster's data. The replacement is all or nothing, no data is deleted, no
 //! member starts on data from a newer version, and writes are kept once a quorum has served.
 
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Replacement;
-use crate::plan::model::ReplacementKind;
-use crate::plan::model::ReplacementPhase;
+use crate::plan::model::{Kind, Plan, Replacement, ReplacementKind, ReplacementPhase};
 use crate::sim::controller::Sim;
 use crate::sim::member::Member;
 use crate::sim::render::number_of;
 use crate::sim::replacement_files::run_number;
-use crate::sim::world::MemberNo;
-use crate::sim::world::World;
+use crate::sim::world::{MemberNo, World};
 
 /// The index, revision and digest of a state.
 pub type Checkpoint = (usize, u64, u64);

@@ -2,14 +2,9 @@
 //! the operator may reverse the declaration halfway, more than once.
 
 use crate::facts::settings::SettingsChange;
-use crate::sim::controller::Applied;
-use crate::sim::controller::Halt;
-use crate::sim::controller::Sim;
+use crate::sim::controller::{Applied, Halt, Sim};
 use crate::sim::settings::will_accept_cluster_version;
-use crate::sim::world::MemberNo;
-use crate::sim::world::ReleaseNo;
-use crate::sim::world::TICK;
-use crate::sim::world::World;
+use crate::sim::world::{MemberNo, ReleaseNo, TICK, World};
 
 impl Sim {
     /// Runs a whole downgrade trial. Returns the rules that refused the downgrade, if any.

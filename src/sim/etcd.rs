@@ -5,48 +5,23 @@ use std::time::Duration;
 
 use tonic::async_trait;
 
-use crate::etcd::Accounts;
-use crate::etcd::AuthRequest;
-use crate::etcd::Comparison;
-use crate::etcd::Consistency;
-use crate::etcd::EtcdAdmin;
-use crate::etcd::EtcdError;
-use crate::etcd::HashKv;
-use crate::etcd::KeyDigest;
-use crate::etcd::MemberList;
-use crate::etcd::MemberRequest;
-use crate::etcd::PageMismatch;
-use crate::etcd::StatusAnswer;
-use crate::etcd::V2Content;
-use crate::etcd::V2Key;
-use crate::etcd::V2Node;
-use crate::etcd::V2Tree;
-use crate::etcd::VersionAnswer;
+use crate::etcd::{
+    Accounts, AuthRequest, Comparison, Consistency, EtcdAdmin, EtcdError, HashKv, KeyDigest, MemberList, MemberRequest,
+    PageMismatch, StatusAnswer, V2Content, V2Key, V2Node, V2Tree, VersionAnswer,
+};
 use crate::execute::ExecuteError;
-use crate::execute::interfaces::environment::Observer;
 use crate::execute::gates::GateObservation;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::Observed;
+use crate::execute::interfaces::environment::Observer;
+use crate::facts::inventory::{EtcdFacts, Observed};
 use crate::observe::QuickOptions;
-use crate::sim::bridge::ActiveRun;
-use crate::sim::bridge::Bridge;
-use crate::sim::bridge::SimMember;
+use crate::sim::bridge::{ActiveRun, Bridge, SimMember};
 use crate::sim::host::CONNECT_TIMEOUT;
-use crate::sim::member_list::ListChange;
-use crate::sim::member_list::peer_url;
+use crate::sim::member_list::{ListChange, peer_url};
 use crate::sim::mutation::Mutation;
 use crate::sim::render::fold;
-use crate::sim::world::MemberNo;
-use crate::sim::world::Release;
-use crate::sim::world::TICK;
-use crate::sim::world::World;
+use crate::sim::world::{MemberNo, Release, TICK, World};
 use crate::spec::model::Toggle;
-use crate::units::MemberId;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::units::RaftIndex;
-use crate::units::Revision;
-use crate::units::Sha256;
+use crate::units::{MemberId, MemberName, Minor, RaftIndex, Revision, Sha256};
 
 /// The duration of an observation, normally and when a member is unresponsive.
 const OBSERVATION_TIME: u64 = 20;

@@ -3,11 +3,7 @@
 
 use crate::sim::member::Behavior;
 use crate::sim::rng::Rng;
-use crate::sim::world::MAX_MEMBERS;
-use crate::sim::world::MemberNo;
-use crate::sim::world::ReleaseNo;
-use crate::sim::world::TICK;
-use crate::sim::world::World;
+use crate::sim::world::{MAX_MEMBERS, MemberNo, ReleaseNo, TICK, World};
 
 /// The possible upper limits for a fault's instruction, so that some faults come early and some late.
 const LAST_INSTRUCTION: [u64; 3] = [60, 130, 260];

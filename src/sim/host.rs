@@ -10,43 +10,20 @@ use crate::facts::settings::FileEdit;
 use crate::knowledge::RestoreMeans;
 use crate::observe::wal::WalTail;
 use crate::plan::model::Action;
-use crate::runtime::Aside;
-use crate::runtime::CopyProgress;
-use crate::runtime::CopyRequest;
-use crate::runtime::DataPaths;
-use crate::runtime::DataState;
-use crate::runtime::KeepSettings;
-use crate::runtime::Listener;
-use crate::runtime::MemberHost;
-use crate::runtime::PortState;
-use crate::runtime::RaftSnapshot;
-use crate::runtime::Refusal;
-use crate::runtime::Replaced;
-use crate::runtime::RestoreRequest;
-use crate::runtime::RollbackPoint;
-use crate::runtime::RuntimeError;
-use crate::runtime::SettingsState;
-use crate::runtime::Site;
-use crate::runtime::StagedCopy;
-use crate::runtime::StagedRestore;
-use crate::runtime::Trial;
-use crate::runtime::TrialOutcome;
-use crate::runtime::TrialProgram;
-use crate::sim::bridge::ActiveRun;
-use crate::sim::bridge::SimMember;
+use crate::runtime::{
+    Aside, CopyProgress, CopyRequest, DataPaths, DataState, KeepSettings, Listener, MemberHost, PortState,
+    RaftSnapshot, Refusal, Replaced, RestoreRequest, RollbackPoint, RuntimeError, SettingsState, Site, StagedCopy,
+    StagedRestore, Trial, TrialOutcome, TrialProgram,
+};
+use crate::sim::bridge::{ActiveRun, SimMember};
 use crate::sim::member::Point;
 use crate::sim::member_list;
 use crate::sim::mutation::Mutation;
-use crate::sim::raft::Data;
-use crate::sim::raft::UNDECIDED;
-use crate::sim::replacement_files::point_path;
-use crate::sim::replacement_files::run_number;
+use crate::sim::raft::{Data, UNDECIDED};
+use crate::sim::replacement_files::{point_path, run_number};
 use crate::sim::scenario::DATA_SIZE;
-use crate::sim::world::MemberNo;
-use crate::sim::world::World;
-use crate::units::Bytes;
-use crate::units::RaftIndex;
-use crate::units::Sha256;
+use crate::sim::world::{MemberNo, World};
+use crate::units::{Bytes, RaftIndex, Sha256};
 
 /// A command on an unreachable host fails after this time.
 pub const CONNECT_TIMEOUT: u64 = 3000;

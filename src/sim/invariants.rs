@@ -5,14 +5,10 @@ use crate::execute::gates::QUORUM_LAG;
 use crate::facts::settings::SettingsChange;
 use crate::sim::controller::Command;
 use crate::sim::data_swap_invariants::Replacing;
-use crate::sim::raft::FRESH;
-use crate::sim::raft::UNDECIDED;
+use crate::sim::raft::{FRESH, UNDECIDED};
 use crate::sim::settings::will_accept_cluster_version;
 use crate::sim::truth::Truth;
-use crate::sim::world::MAX_MEMBERS;
-use crate::sim::world::MemberNo;
-use crate::sim::world::ReleaseNo;
-use crate::sim::world::World;
+use crate::sim::world::{MAX_MEMBERS, MemberNo, ReleaseNo, World};
 
 /// The maximum age of the observation that allows a stop. It exceeds any wait between the two.
 pub const MAX_OBSERVATION_AGE: u64 = 45_000;

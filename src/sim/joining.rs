@@ -3,17 +3,11 @@
 
 use std::collections::BTreeSet;
 
-use crate::runtime::CreateSpec;
-use crate::runtime::Refusal;
-use crate::runtime::TrialOutcome;
-use crate::runtime::member_args;
+use crate::runtime::{CreateSpec, Refusal, TrialOutcome, member_args};
 use crate::sim::member::Publication;
-use crate::sim::member_list::member_id;
-use crate::sim::member_list::peer_url;
-use crate::sim::raft::Data;
-use crate::sim::raft::Payload;
-use crate::sim::world::MemberNo;
-use crate::sim::world::World;
+use crate::sim::member_list::{member_id, peer_url};
+use crate::sim::raft::{Data, Payload};
+use crate::sim::world::{MemberNo, World};
 
 /// The maximum number of entries that a new member lacks after it has received a snapshot.
 const MAX_ENTRIES_AFTER_SNAPSHOT: usize = 40;

@@ -1,15 +1,11 @@
 //! A member and its host: its files, its process, and how its binaries will behave.
 
 use crate::sim::member_list::member_id;
-use crate::sim::raft::Data;
-use crate::sim::raft::Node;
+use crate::sim::raft::{Data, Node};
 use crate::sim::replacement_files::ReplacementFiles;
-use crate::sim::settings::Settings;
-use crate::sim::settings::bypasses_config_file;
+use crate::sim::settings::{Settings, bypasses_config_file};
 use crate::sim::world::ReleaseNo;
-use crate::units::MemberId;
-use crate::units::MemberName;
-use crate::units::RaftIndex;
+use crate::units::{MemberId, MemberName, RaftIndex};
 
 /// What a binary does when it is started.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -2,9 +2,7 @@
 //! it has applied.
 
 use crate::sim::raft::Payload;
-use crate::sim::world::MAX_MEMBERS;
-use crate::sim::world::MemberNo;
-use crate::sim::world::World;
+use crate::sim::world::{MAX_MEMBERS, MemberNo, World};
 use crate::units::MemberId;
 
 /// etcd promotes a learner only if it has this share of the leader's log, in percent.

@@ -4,23 +4,14 @@
 use crate::journal::Ending;
 use crate::plan::model::Refusal;
 use crate::sim::Work;
-use crate::sim::controller::Applied;
-use crate::sim::controller::Command;
-use crate::sim::controller::Halt;
-use crate::sim::controller::Sim;
+use crate::sim::controller::{Applied, Command, Halt, Sim};
 use crate::sim::faults::FaultKind;
-use crate::sim::member::Declared;
-use crate::sim::member::Member;
-use crate::sim::member_list::address;
-use crate::sim::member_list::peer_url;
+use crate::sim::member::{Declared, Member};
+use crate::sim::member_list::{address, peer_url};
 use crate::sim::raft::Data;
-use crate::sim::scenario::declared_member;
-use crate::sim::scenario::name;
-use crate::sim::world::MAX_MEMBERS;
-use crate::sim::world::MemberNo;
-use crate::sim::world::TICK;
-use crate::spec::model::Ownership;
-use crate::spec::model::Runtime;
+use crate::sim::scenario::{declared_member, name};
+use crate::sim::world::{MAX_MEMBERS, MemberNo, TICK};
+use crate::spec::model::{Ownership, Runtime};
 use crate::units::MemberName;
 
 /// The state of a member that is to be removed or replaced.

@@ -3,15 +3,13 @@
 
 use crate::execute::gates::QUORUM_LAG;
 use crate::journal::Effect;
-use crate::plan::model::Kind;
-use crate::plan::model::MembershipOperation;
+use crate::plan::model::{Kind, MembershipOperation};
 use crate::sim::bridge::ActiveRun;
 use crate::sim::controller::Sim;
 use crate::sim::member::Declared;
 use crate::sim::member_list::ListChange;
 use crate::sim::truth::Truth;
-use crate::sim::world::MemberNo;
-use crate::sim::world::World;
+use crate::sim::world::{MemberNo, World};
 
 impl ActiveRun<'_> {
     /// Checks a request against the true state at the observation that allowed it.

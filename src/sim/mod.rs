@@ -49,8 +49,7 @@ mod world;
 #[cfg(test)]
 mod tests;
 
-pub use controller::Applied;
-pub use controller::Counts;
+pub use controller::{Applied, Counts};
 pub use invariants::Violation;
 pub use mutation::Mutation;
 pub use scenario::Weather;
@@ -58,12 +57,9 @@ pub use scenario::Weather;
 use crate::journal::Ending;
 use crate::plan::model::Refusal;
 use crate::plan::restore::Begin;
-use crate::sim::controller::Command;
-use crate::sim::controller::Halt;
-use crate::sim::controller::Sim;
+use crate::sim::controller::{Command, Halt, Sim};
 use crate::sim::past_runs::PastRuns;
-use crate::sim::world::ReleaseNo;
-use crate::sim::world::TICK;
+use crate::sim::world::{ReleaseNo, TICK};
 use crate::units::Version;
 
 /// The maximum number of `apply` attempts per rung after all faults are over.

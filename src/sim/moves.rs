@@ -1,12 +1,8 @@
 //! The trials that give members other peer URLs on their hosts. Two members are connected if either can dial the other.
 
-use crate::sim::controller::Command;
-use crate::sim::controller::Sim;
-use crate::sim::member_list::moved_peer_url;
-use crate::sim::member_list::peer_url;
-use crate::sim::world::MemberNo;
-use crate::sim::world::TICK;
-use crate::sim::world::World;
+use crate::sim::controller::{Command, Sim};
+use crate::sim::member_list::{moved_peer_url, peer_url};
+use crate::sim::world::{MemberNo, TICK, World};
 use crate::spec::model::SettingsPolicy;
 
 /// In entries per tick.

@@ -4,28 +4,15 @@
 use std::collections::BTreeMap;
 
 use crate::execute::engine::Directive;
-use crate::facts::inventory::DataDirFacts;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::Observed;
-use crate::journal::Effect;
-use crate::journal::EffectResult;
-use crate::journal::Ending;
-use crate::journal::Entry;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::HandOver;
-use crate::plan::model::MembershipChange;
-use crate::plan::model::MembershipOperation;
-use crate::plan::model::Operation;
-use crate::plan::model::Plan;
-use crate::plan::model::ReplacementPhase;
-use crate::plan::model::Step;
-use crate::plan::model::StepId;
+use crate::facts::inventory::{DataDirFacts, Inventory, Observed};
+use crate::journal::{Effect, EffectResult, Ending, Entry};
+use crate::plan::model::{
+    Action, Gate, HandOver, MembershipChange, MembershipOperation, Operation, Plan, ReplacementPhase, Step, StepId,
+};
 use crate::sim::Work;
 use crate::sim::controller::Command;
 use crate::sim::world::Release;
-use crate::units::RaftIndex;
-use crate::units::Version;
+use crate::units::{RaftIndex, Version};
 
 macro_rules! mutations {
     ($($(#[doc = $what:literal])* $variant:ident = ($name:literal, $work:ident, [$($promise:literal),+]),)+) => {
@@ -441,8 +428,7 @@ impl Mutation {
             (Self::PutBackTooLate, Entry::GateFailed { cluster_version, .. }) => *cluster_version = None,
             // The engine skips the rest of the step: the start and the promotion, or the restart.
             (_, Entry::Outcome { effect: Effect::Membership { operation, .. }, result, .. }) => {
-                use MembershipOperation::Add;
-                use MembershipOperation::Force;
+                use MembershipOperation::{Add, Force};
                 if matches!((self, *operation), (Self::TwoChanges, Add) | (Self::StaysForced, Force)) {
                     *result = EffectResult::AlreadyDone { why: String::new() };
                 }

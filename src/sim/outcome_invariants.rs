@@ -2,24 +2,15 @@
 //! ended.
 
 use crate::journal::Ending;
-use crate::plan::model::Action;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::model::Replacement;
-use crate::plan::model::ReplacementKind;
+use crate::plan::model::{Action, Kind, Plan, Refusal, Replacement, ReplacementKind};
 use crate::sim::Work;
-use crate::sim::controller::Command;
-use crate::sim::controller::Sim;
+use crate::sim::controller::{Command, Sim};
 use crate::sim::invariants::CurrentRun;
-use crate::sim::member::Behavior;
-use crate::sim::member::State;
+use crate::sim::member::{Behavior, State};
 use crate::sim::mutation::Mutation;
 use crate::sim::raft::UNDECIDED;
 use crate::sim::truth::Truth;
-use crate::sim::world::MemberNo;
-use crate::sim::world::ReleaseNo;
-use crate::sim::world::World;
+use crate::sim::world::{MemberNo, ReleaseNo, World};
 use crate::spec::model::OnFailure;
 
 /// Rules that refuse an upgrade path whatever state the cluster is in.

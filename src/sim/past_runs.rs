@@ -1,15 +1,10 @@
 //! The earlier runs, as the state directory stores them. A rollback reads them with the product's own function.
 
-use crate::journal::Entry;
-use crate::journal::JOURNAL_FORMAT;
-use crate::journal::Line;
-use crate::plan::membership::History;
-use crate::plan::membership::RunOutcome;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
+use crate::journal::{Entry, JOURNAL_FORMAT, Line};
+use crate::plan::membership::{History, RunOutcome};
+use crate::plan::model::{Kind, Plan};
 use crate::plan::rollback::LastRun;
-use crate::session::changes;
-use crate::session::outcome_after;
+use crate::session::{changes, outcome_after};
 use crate::sim::replacement_files::run_id;
 use crate::spec::model::Cluster;
 use crate::units::ClusterName;

@@ -6,8 +6,7 @@
 use crate::sim::controller::Sim;
 use crate::sim::member::Point;
 use crate::sim::mutation::Mutation;
-use crate::sim::world::MemberNo;
-use crate::sim::world::TICK;
+use crate::sim::world::{MemberNo, TICK};
 
 /// The timeout for a quorum to start and elect the newest copy, and for a member to catch up.
 const WAIT_TIMEOUT: u64 = 900_000;

@@ -3,12 +3,8 @@
 
 use crate::sim::backups::Saved;
 use crate::sim::member::Member;
-use crate::sim::member_list::ListChange;
-use crate::sim::member_list::Roster;
-use crate::sim::world::MAX_MEMBERS;
-use crate::sim::world::MemberNo;
-use crate::sim::world::TICK;
-use crate::sim::world::World;
+use crate::sim::member_list::{ListChange, Roster};
+use crate::sim::world::{MAX_MEMBERS, MemberNo, TICK, World};
 use crate::units::Minor;
 
 /// A follower campaigns after this long without a leader, and a leader steps down after this long without a quorum.

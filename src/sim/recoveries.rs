@@ -1,36 +1,21 @@
 //! The recovery trial. A majority of members fails. Then faults occur, controllers die, and the operator repeats
 //! `recover`.
 
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::Observed;
-use crate::journal::Effect;
-use crate::journal::Ending;
-use crate::journal::Entry;
-use crate::journal::FailureCause;
-use crate::plan::model::Kind;
-use crate::plan::model::MembershipOperation;
-use crate::plan::model::Plan;
-use crate::plan::needs::Proof;
-use crate::plan::needs::Verdict;
+use crate::facts::inventory::{Inventory, Observed};
+use crate::journal::{Effect, Ending, Entry, FailureCause};
+use crate::plan::model::{Kind, MembershipOperation, Plan};
+use crate::plan::needs::{Proof, ProofVerdict};
 use crate::plan::recover::RecoveryRequest;
 use crate::runtime::TrialOutcome;
-use crate::sim::controller::Applied;
-use crate::sim::controller::Command;
-use crate::sim::controller::Halt;
-use crate::sim::controller::Sim;
+use crate::sim::controller::{Applied, Command, Halt, Sim};
 use crate::sim::member::Declared;
 use crate::sim::member_list::ListChange;
 use crate::sim::membership::Condition;
 use crate::sim::mutation::Mutation;
 use crate::sim::raft::Payload;
-use crate::sim::render::log_ends;
-use crate::sim::render::number_of;
-use crate::sim::world::MAX_MEMBERS;
-use crate::sim::world::MemberNo;
-use crate::sim::world::TICK;
-use crate::sim::world::World;
-use crate::units::MemberName;
-use crate::units::RaftIndex;
+use crate::sim::render::{log_ends, number_of};
+use crate::sim::world::{MAX_MEMBERS, MemberNo, TICK, World};
+use crate::units::{MemberName, RaftIndex};
 
 /// The operator's options, and what the journals say about recoveries.
 #[derive(Debug, Clone, Default)]
@@ -222,13 +207,13 @@ impl Sim {
     }
 
     /// Carries out a proof that the planner asks for.
-    pub(super) fn prove(&self, name: &MemberName, proof: &Proof) -> Verdict {
+    pub(super) fn prove(&self, name: &MemberName, proof: &Proof) -> ProofVerdict {
         let no = number_of(&self.world, name).filter(|_| !self.mutated(Mutation::SurvivorUnproven));
         match (proof, no.map(|no| self.world.trial(no, true))) {
-            (Proof::Trial(_), Some(TrialOutcome::Exited { .. })) => Verdict::Exited { fatal: None },
-            (Proof::Trial(_), _) => Verdict::Served,
+            (Proof::Trial(_), Some(TrialOutcome::Exited { .. })) => ProofVerdict::Exited { fatal: None },
+            (Proof::Trial(_), _) => ProofVerdict::Served,
             // A simulated disk has space for a copy, or is too full for any start.
-            (Proof::ReadOnly(_), _) => Verdict::Intact,
+            (Proof::ReadOnly(_), _) => ProofVerdict::Intact,
         }
     }
 

@@ -2,16 +2,11 @@
 //! clusters, and leaves no member with `force-new-cluster`.
 
 use crate::journal::Effect;
-use crate::plan::model::Action;
-use crate::plan::model::MembershipChange;
-use crate::plan::model::MembershipOperation;
-use crate::plan::model::Plan;
-use crate::plan::model::Step;
+use crate::plan::model::{Action, MembershipChange, MembershipOperation, Plan, Step};
 use crate::sim::bridge::ActiveRun;
 use crate::sim::controller::Sim;
 use crate::sim::render::number_of;
-use crate::sim::world::MemberNo;
-use crate::sim::world::World;
+use crate::sim::world::{MemberNo, World};
 
 impl Sim {
     /// Checks a new plan: no member that could be chosen has committed more than the survivor.

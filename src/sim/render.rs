@@ -1,54 +1,22 @@
 //! Renders the model as the product would observe it: an `Inventory` for the planner, and responses for the gates. Both
 //! show the true state of everything that is reachable, and the rest is unknown.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::facts::inventory::Alarm;
-use crate::facts::inventory::BinaryFacts;
-use crate::facts::inventory::DataDirFacts;
-use crate::facts::inventory::Device;
-use crate::facts::inventory::Elsewhere;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::EtcdProcess;
-use crate::facts::inventory::HashKv;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::ListedMember;
-use crate::facts::inventory::ListedMembers;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::MemberView;
-use crate::facts::inventory::NextStart;
-use crate::facts::inventory::Observed;
-use crate::facts::inventory::RollbackPointFacts;
-use crate::facts::inventory::SnapFile;
-use crate::facts::inventory::UnitFacts;
+use crate::facts::inventory::{
+    Alarm, BinaryFacts, DataDirFacts, Device, Elsewhere, EtcdFacts, EtcdProcess, HashKv, HostFacts, Inventory,
+    ListedMember, ListedMembers, MemberFacts, MemberView, NextStart, Observed, RollbackPointFacts, SnapFile, UnitFacts,
+};
 use crate::facts::log_end::LogEnd;
-use crate::sim::member::Declared;
-use crate::sim::member::Member;
-use crate::sim::member::Point;
-use crate::sim::member_list::Roster;
-use crate::sim::member_list::address;
-use crate::sim::member_list::member_id;
+use crate::sim::member::{Declared, Member, Point};
+use crate::sim::member_list::{Roster, address, member_id};
 use crate::sim::raft::UNDECIDED;
-use crate::sim::replacement_files::point_path;
-use crate::sim::replacement_files::run_id;
+use crate::sim::replacement_files::{point_path, run_id};
 use crate::sim::scenario::DATA_SIZE;
-use crate::sim::settings::CONFIG_FILE;
-use crate::sim::settings::bypasses_config_file;
-use crate::sim::world::MemberNo;
-use crate::sim::world::World;
-use crate::spec::model::Cluster;
-use crate::spec::model::Runtime;
-use crate::units::Bytes;
-use crate::units::ClusterId;
-use crate::units::MemberId;
-use crate::units::MemberName;
-use crate::units::RaftIndex;
-use crate::units::RaftTerm;
-use crate::units::Revision;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::sim::settings::{CONFIG_FILE, bypasses_config_file};
+use crate::sim::world::{MemberNo, World};
+use crate::spec::model::{Cluster, Runtime};
+use crate::units::{Bytes, ClusterId, MemberId, MemberName, RaftIndex, RaftTerm, Revision, Sha256, Version};
 
 /// The first id for members that are added externally.
 const ADDED: u64 = 0xdead_0000;

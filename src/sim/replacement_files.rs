@@ -6,9 +6,7 @@ use crate::runtime::Refusal;
 use crate::sim::member::Point;
 use crate::sim::raft::Data;
 use crate::sim::render::DATA_DIR;
-use crate::sim::world::MemberNo;
-use crate::sim::world::Release;
-use crate::sim::world::World;
+use crate::sim::world::{MemberNo, Release, World};
 
 /// The files next to one data directory. Their names end in the id of the run that started the replacement.
 #[derive(Debug, Clone, Default)]

@@ -3,19 +3,12 @@
 
 use std::collections::BTreeSet;
 
-use crate::plan::model::Proof;
-use crate::plan::model::RestoreSource;
-use crate::plan::model::SavedV2;
-use crate::plan::model::SavedV3;
+use crate::plan::model::{Proof, RestoreSource, SavedV2, SavedV3};
 use crate::plan::restore::Begin;
 use crate::sim::backups::Saved;
-use crate::sim::controller::Applied;
-use crate::sim::controller::Command;
-use crate::sim::controller::Halt;
-use crate::sim::controller::Sim;
+use crate::sim::controller::{Applied, Command, Halt, Sim};
 use crate::sim::world::TICK;
-use crate::units::Bytes;
-use crate::units::Revision;
+use crate::units::{Bytes, Revision};
 
 const BACKUP: &str = "backup-1";
 

@@ -1,9 +1,7 @@
 //! The rollback trial. An upgrade is interrupted or completed. Then faults occur, controllers die, and the operator
 //! rolls back or resumes the upgrade.
 
-use crate::sim::controller::Applied;
-use crate::sim::controller::Halt;
-use crate::sim::controller::Sim;
+use crate::sim::controller::{Applied, Halt, Sim};
 use crate::sim::world::TICK;
 
 impl Sim {

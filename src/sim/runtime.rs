@@ -8,49 +8,18 @@ use crate::execute::wait::millis;
 use crate::host::Sent;
 use crate::journal::Effect;
 use crate::plan::model::Operation;
-use crate::runtime::CreateSpec;
-use crate::runtime::Death;
-use crate::runtime::Digest;
-use crate::runtime::Exit;
-use crate::runtime::Installer;
-use crate::runtime::Keep;
-use crate::runtime::Kept;
-use crate::runtime::LogCursor;
-use crate::runtime::LogLines;
-use crate::runtime::MemberNow;
-use crate::runtime::MemberRuntime;
-use crate::runtime::Preflight;
-use crate::runtime::PreflightOutcome;
-use crate::runtime::PreparedSwap;
-use crate::runtime::ProcessNow;
-use crate::runtime::Program;
-use crate::runtime::Refusal;
-use crate::runtime::Room;
-use crate::runtime::RuntimeError;
-use crate::runtime::START_WATCH;
-use crate::runtime::StageProgress;
-use crate::runtime::Staged;
-use crate::runtime::StartOutcome;
-use crate::runtime::Started;
-use crate::runtime::StopOutcome;
-use crate::runtime::Swap;
-use crate::runtime::SwapBack;
-use crate::runtime::SwapState;
-use crate::runtime::SwapTarget;
-use crate::runtime::Templates;
-use crate::runtime::Trial;
-use crate::runtime::TrialOutcome;
-use crate::runtime::staged_path;
-use crate::sim::bridge::ActiveRun;
-use crate::sim::bridge::SimMember;
+use crate::runtime::{
+    CreateSpec, Death, Digest, Exit, Installer, Keep, Kept, LogCursor, LogLines, MemberNow, MemberRuntime, Preflight,
+    PreflightOutcome, PreparedSwap, ProcessNow, Program, Refusal, Room, RuntimeError, START_WATCH, StageProgress,
+    Staged, StartOutcome, Started, StopOutcome, Swap, SwapBack, SwapState, SwapTarget, Templates, Trial, TrialOutcome,
+    staged_path,
+};
+use crate::sim::bridge::{ActiveRun, SimMember};
 use crate::sim::controller::Command;
 use crate::sim::mutation::Mutation;
 use crate::sim::render::BINARY;
-use crate::sim::world::MemberNo;
-use crate::sim::world::ReleaseNo;
-use crate::sim::world::World;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::sim::world::{MemberNo, ReleaseNo, World};
+use crate::units::{Sha256, Version};
 
 fn process(world: &World, no: MemberNo) -> Option<ProcessNow> {
     let member = &world.members[no];

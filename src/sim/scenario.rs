@@ -4,55 +4,24 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
-use crate::knowledge::Feature;
-use crate::knowledge::KeySpace;
-use crate::knowledge::Knowledge;
-use crate::knowledge::MixedRollback;
-use crate::plan::model::PinnedBinary;
-use crate::plan::model::ReleasePin;
-use crate::sim::Work;
-use crate::sim::faults::Fault;
-use crate::sim::faults::{self};
+use crate::knowledge::{Feature, KeySpace, Knowledge, MixedRollback};
+use crate::plan::model::{PinnedBinary, ReleasePin};
+use crate::sim::faults::{
+    Fault, {self},
+};
 use crate::sim::history::History;
 use crate::sim::invariants::Invariants;
 use crate::sim::member::Member as ModelMember;
-use crate::sim::member_list::Roster;
-use crate::sim::member_list::address;
+use crate::sim::member_list::{Roster, address};
 use crate::sim::raft::Data;
 use crate::sim::rng::Rng;
-use crate::sim::settings;
-use crate::sim::world::MAX_MEMBERS;
-use crate::sim::world::MemberNo;
-use crate::sim::world::Release;
-use crate::sim::world::ReleaseNo;
-use crate::sim::world::TICK;
-use crate::sim::world::World;
-use crate::spec::model::Availability;
-use crate::spec::model::BackupPolicy;
-use crate::spec::model::Become;
-use crate::spec::model::ClientAccess;
-use crate::spec::model::Cluster;
-use crate::spec::model::Connection;
-use crate::spec::model::HoldPoint;
-use crate::spec::model::Member;
-use crate::spec::model::OnFailure;
-use crate::spec::model::Ownership;
-use crate::spec::model::PreReleases;
-use crate::spec::model::Process;
-use crate::spec::model::ReleaseSource;
-use crate::spec::model::RollbackPoints;
-use crate::spec::model::Rollout;
-use crate::spec::model::Runtime;
-use crate::spec::model::SettingsPolicy;
-use crate::spec::model::Systemd;
-use crate::spec::model::Toggle;
-use crate::spec::model::Verify;
-use crate::units::Bytes;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::units::Sha256;
-use crate::units::Span;
-use crate::units::Version;
+use crate::sim::world::{MAX_MEMBERS, MemberNo, Release, ReleaseNo, TICK, World};
+use crate::sim::{Work, settings};
+use crate::spec::model::{
+    Availability, BackupPolicy, Become, ClientAccess, Cluster, Connection, HoldPoint, Member, OnFailure, Ownership,
+    PreReleases, Process, ReleaseSource, RollbackPoints, Rollout, Runtime, SettingsPolicy, Systemd, Toggle, Verify,
+};
+use crate::units::{Bytes, MemberName, Minor, Sha256, Span, Version};
 
 /// The size of every member's data directory.
 pub const DATA_SIZE: Bytes = Bytes::mebi(169);

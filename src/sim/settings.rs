@@ -2,30 +2,18 @@
 //! to it.
 
 use crate::facts::inventory::OptionFact;
-use crate::facts::settings::FileEdit;
-use crate::facts::settings::KeptSettings;
-use crate::facts::settings::SettingsChange;
-use crate::facts::settings::SettingsFile;
-use crate::facts::settings::SettingsKind;
-use crate::formats::config_file::Entry;
-use crate::formats::config_file::{self};
+use crate::facts::settings::{FileEdit, KeptSettings, SettingsChange, SettingsFile, SettingsKind};
+use crate::formats::config_file::{
+    Entry, {self},
+};
 use crate::formats::options::Sources;
-use crate::knowledge::FlagKind;
-use crate::knowledge::FlagState;
-use crate::knowledge::Replacement;
-use crate::knowledge::Rung;
-use crate::runtime::KeepSettings;
-use crate::runtime::Refusal;
-use crate::runtime::SettingsState;
+use crate::knowledge::{FlagKind, FlagState, Replacement, Rung};
+use crate::runtime::{KeepSettings, Refusal, SettingsState};
 use crate::settings::FEATURE_GATES;
 use crate::sim::rng::Rng;
 use crate::sim::scenario::KNOWLEDGE;
-use crate::sim::world::MemberNo;
-use crate::sim::world::Release;
-use crate::sim::world::ReleaseNo;
-use crate::sim::world::World;
-use crate::units::Minor;
-use crate::units::Version;
+use crate::sim::world::{MemberNo, Release, ReleaseNo, World};
+use crate::units::{Minor, Version};
 
 /// The path on every host.
 const FILE: &str = "/etc/etcd/args";

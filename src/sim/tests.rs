@@ -1,18 +1,10 @@
 //! Runs the simulation with fixed seeds, with fresh seeds as time allows, and with each mutation.
 
-use std::time::Duration;
-use std::time::Instant;
-use std::time::SystemTime;
-use std::time::UNIX_EPOCH;
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use crate::knowledge::Knowledge;
-use crate::knowledge::OldBinary;
-use crate::sim::Counts;
-use crate::sim::Mutation;
-use crate::sim::Trial;
-use crate::sim::Weather;
-use crate::sim::Work;
+use crate::knowledge::{Knowledge, OldBinary};
 use crate::sim::world::refuses_data;
+use crate::sim::{Counts, Mutation, Trial, Weather, Work};
 use crate::units::Minor;
 
 /// The number of seeds that always run.

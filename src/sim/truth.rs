@@ -3,9 +3,7 @@
 
 use crate::sim::invariants::Listed;
 use crate::sim::member_list::Roster;
-use crate::sim::world::MemberNo;
-use crate::sim::world::ReleaseNo;
-use crate::sim::world::World;
+use crate::sim::world::{MemberNo, ReleaseNo, World};
 use crate::units::Minor;
 
 #[derive(Debug, Clone)]

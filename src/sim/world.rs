@@ -6,20 +6,11 @@ use std::collections::VecDeque;
 use crate::sim::faults::Fault;
 use crate::sim::history::History;
 use crate::sim::invariants::Invariants;
-use crate::sim::member::Behavior;
-use crate::sim::member::Declared;
-use crate::sim::member::Member;
-use crate::sim::member::Process;
-use crate::sim::member::Publication;
-use crate::sim::member::State;
-use crate::sim::raft::Data;
-use crate::sim::raft::Node;
+use crate::sim::member::{Behavior, Declared, Member, Process, Publication, State};
+use crate::sim::raft::{Data, Node};
 use crate::sim::rng::Rng;
 use crate::sim::settings::accepts_cluster_version;
-use crate::units::Bytes;
-use crate::units::Minor;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::units::{Bytes, Minor, Sha256, Version};
 
 /// The length of a tick in milliseconds.
 pub const TICK: u64 = 100;

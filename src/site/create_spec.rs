@@ -2,18 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use super::KnownPaths;
-use super::Site;
-use super::SiteError;
-use super::layout;
+use super::{KnownPaths, Site, SiteError, layout};
 use crate::spec::model::Runtime;
-use crate::units::MemberName;
-use crate::units::Version;
-use crate::units::absolute;
 use crate::units::escape::escape;
+use crate::units::{MemberName, Version, absolute};
 
 /// The options that follow from the member's identity. A spec's settings cannot change them.
 const IDENTITY: &[&str] = &[

@@ -1,22 +1,10 @@
 //! Where each runtime keeps a member on its host.
 
-use super::ContainerSite;
-use super::ImageSite;
-use super::Service;
-use super::Site;
-use super::SiteError;
-use super::check_path;
-use super::check_unit;
-use crate::facts::inventory::ContainerFacts;
-use crate::facts::inventory::Engine;
+use super::{ContainerSite, ImageSite, Service, Site, SiteError, check_path, check_unit};
+use crate::facts::inventory::{ContainerFacts, Engine};
 use crate::facts::settings::SettingsKind;
 use crate::spec::capabilities::DEFAULT_DATA_DIR;
-use crate::spec::model::Container;
-use crate::spec::model::External;
-use crate::spec::model::Process;
-use crate::spec::model::Runtime;
-use crate::spec::model::StaticPod;
-use crate::spec::model::Systemd;
+use crate::spec::model::{Container, External, Process, Runtime, StaticPod, Systemd};
 use crate::units::MemberName;
 
 /// The paths of a member that were observed or declared. The runtime supplies defaults for the others.

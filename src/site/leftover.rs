@@ -1,7 +1,6 @@
 //! What quorate leaves on a host.
 
-use crate::units::Bytes;
-use crate::units::Version;
+use crate::units::{Bytes, Version};
 
 /// A file or directory that quorate has left on a host.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,8 +1,6 @@
 //! The manifest of a created static pod.
 
-use super::CreateSpec;
-use super::SiteError;
-use super::member_args;
+use super::{CreateSpec, SiteError, member_args};
 use crate::formats::manifest::Manifest;
 
 /// The manifest of a new member, made from that of an existing one. The image's name is still masked.

@@ -8,32 +8,18 @@ mod manifest;
 mod trial;
 mod unit;
 
-pub use create_spec::CopiedFile;
-pub use create_spec::CopiedService;
-pub use create_spec::CreateSpec;
-pub use create_spec::UnitTemplate;
 pub(crate) use create_spec::member_args;
-pub(crate) use layout::KnownPaths;
-pub(crate) use layout::Layout;
-pub(crate) use layout::layout;
-pub(crate) use layout::systemd_site;
-pub use leftover::Leftover;
-pub use leftover::LeftoverKind;
+pub use create_spec::{CopiedFile, CopiedService, CreateSpec, UnitTemplate};
+pub(crate) use layout::{KnownPaths, Layout, layout, systemd_site};
+pub use leftover::{Leftover, LeftoverKind};
 pub(crate) use manifest::render_manifest;
-pub use trial::Trial;
-pub use trial::TrialProgram;
+pub use trial::{Trial, TrialProgram};
 pub use unit::Templates;
-pub(crate) use unit::UNIT_TEMPLATE_FILE;
-pub(crate) use unit::check_user;
-pub(crate) use unit::render_unit;
-pub(crate) use unit::systemd_quote;
+pub(crate) use unit::{UNIT_TEMPLATE_FILE, check_user, render_unit, systemd_quote};
 
-use crate::facts::inventory::ContainerFacts;
-use crate::facts::inventory::Engine;
+use crate::facts::inventory::{ContainerFacts, Engine};
 use crate::facts::settings::SettingsKind;
-use crate::units::Bytes;
-use crate::units::Hinted;
-use crate::units::Version;
+use crate::units::{Bytes, Hinted, Version};
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum SiteError {
@@ -127,8 +113,7 @@ pub(crate) fn check_unit(unit: &str) -> Result<&str, SiteError> {
 mod tests {
     use super::*;
     use crate::runtime::store_dir;
-    use crate::spec::model::Process;
-    use crate::spec::model::Runtime;
+    use crate::spec::model::{Process, Runtime};
 
     #[test]
     fn paths_must_be_absolute_normalized_and_on_one_line() {

@@ -1,7 +1,6 @@
 //! How a trial start runs etcd.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// How to start etcd for a trial.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,18 +1,10 @@
 //! The unit file of a created member.
 
-use minijinja::AutoEscape;
-use minijinja::Environment;
-use minijinja::UndefinedBehavior;
-use minijinja::context;
+use minijinja::{AutoEscape, Environment, UndefinedBehavior, context};
 
-use crate::site::CreateSpec;
-use crate::site::SiteError;
-use crate::site::UnitTemplate;
-use crate::site::check_unit;
 use crate::site::create_spec::invalid;
-use crate::site::member_args;
-use crate::spec::model::Runtime;
-use crate::spec::model::Systemd;
+use crate::site::{CreateSpec, SiteError, UnitTemplate, check_unit, member_args};
+use crate::spec::model::{Runtime, Systemd};
 
 const UNIT_TEMPLATE: &str = include_str!("../../modules/runtime/systemd/etcd.service.j2");
 
@@ -137,8 +129,7 @@ mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::spec::model::Ownership;
-    use crate::spec::model::Process;
+    use crate::spec::model::{Ownership, Process};
     use crate::units::Version;
 
     fn spec() -> CreateSpec {

@@ -1,10 +1,8 @@
 //! The `auth` block, as plain data.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::model::Password;
 use crate::units::Permission;

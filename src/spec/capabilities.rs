@@ -3,10 +3,7 @@
 
 use std::path::Path;
 
-use super::model::Ownership;
-use super::model::Process;
-use super::model::Runtime;
-use super::model::store_dir;
+use super::model::{Ownership, Process, Runtime, store_dir};
 use crate::units::MemberName;
 
 /// The data directory of a new systemd member, unless the spec sets one.
@@ -141,8 +138,7 @@ impl Runtime {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::spec::model::Systemd;
-    use crate::spec::model::store_dir;
+    use crate::spec::model::{Systemd, store_dir};
 
     fn systemd(ownership: Ownership) -> Runtime {
         let unit = "etcd.service".to_owned();

@@ -3,24 +3,16 @@
 use std::collections::BTreeSet;
 
 use hcl_edit::Ident;
-use hcl_edit::expr::ForIntro;
-use hcl_edit::expr::FuncCall;
+use hcl_edit::expr::{Expression, ForIntro, FuncCall};
 use hcl_edit::template::ForTemplateExpr;
-use hcl_edit::visit::Visit;
-use hcl_edit::visit::visit_expr;
-use hcl_edit::visit::visit_for_intro;
-use hcl_edit::visit::visit_for_template_expr;
+use hcl_edit::visit::{Visit, visit_expr, visit_for_intro, visit_for_template_expr};
 
 use super::eval::site_of;
 use super::source::Shown;
-use hcl_edit::expr::Expression;
-use crate::spec::diagnostic::Failed;
-use crate::spec::diagnostic::Reports;
-use crate::spec::eval::Cx;
-use crate::spec::eval::Outcome;
+use crate::spec::diagnostic::{Failed, Reports};
+use crate::spec::eval::{Cx, EvalResult};
 use crate::spec::rule::SpecRule;
-use crate::spec::source::Site;
-use crate::spec::source::Sources;
+use crate::spec::source::{Site, Sources};
 use crate::spec::text;
 use crate::spec::value::Value;
 
@@ -29,7 +21,7 @@ const HIDDEN_REASON: &str = "Strings must be quoted, and references and function
      variable is sensitive.";
 
 /// Evaluates a variable's value. Errors never quote any part of a sensitive value.
-pub fn evaluate(expression: &Expression, site: Site, secret: bool, cx: &mut Cx) -> Outcome {
+pub fn evaluate(expression: &Expression, site: Site, secret: bool, cx: &mut Cx) -> EvalResult {
     let before = cx.reports.count();
     if is_constant(expression) {
         let outcome = cx.eval(site.file, expression);

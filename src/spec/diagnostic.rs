@@ -1,7 +1,6 @@
 //! Errors and warnings about a spec. They are collected during loading and shown together at the end.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::Range;
 
@@ -9,8 +8,7 @@ use serde::Serialize;
 
 use super::sensitive;
 use crate::spec::rule::SpecRule;
-use crate::spec::source::Site;
-use crate::spec::source::Sources;
+use crate::spec::source::{Site, Sources};
 use crate::spec::text;
 
 /// Errors beyond this limit are counted but not shown.

@@ -2,17 +2,15 @@
 //! trailing comments aligned across consecutive lines. It changes only the whitespace between tokens, and verifies that
 //! comments and meaning are preserved.
 
-use super::diagnostic::Diagnostic;
-use super::diagnostic::Reports;
-use super::diagnostic::Severity;
+use super::diagnostic::{Diagnostic, Reports, Severity};
 use super::parse;
 use super::rule::SpecRule;
-use super::scan::Token;
-use super::scan::TokenKind;
-use super::scan::{self};
-use super::source::Shown;
-use super::source::Sources;
-use super::source::{self};
+use super::scan::{
+    Token, TokenKind, {self},
+};
+use super::source::{
+    Shown, Sources, {self},
+};
 use super::text::graphemes;
 
 /// Decodes a file's contents as UTF-8. Error locations have no file name.

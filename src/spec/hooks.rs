@@ -1,7 +1,6 @@
 //! The user's commands that run around each member of a rolling pass.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::units::Span;
 

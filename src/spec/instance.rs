@@ -4,31 +4,28 @@
 
 use std::collections::BTreeMap;
 
-use hcl_edit::structure::Structure;
+use hcl_edit::structure::{Block, Structure};
 
-use super::blocks::DecodedCluster;
-use super::blocks::MAX_CLUSTERS;
-use super::blocks::for_each::Repeated;
-use super::blocks::for_each::{self};
-use super::blocks::output;
-use super::blocks::{self};
-use super::eval::Each;
-use super::eval::site_of;
-use super::load::Blocks;
-use super::load::Names;
-use super::locals::Node;
-use super::locals::{self};
+use super::blocks::for_each::{
+    Repeated, {self},
+};
+use super::blocks::{
+    DecodedCluster, MAX_CLUSTERS, output, {self},
+};
+use super::eval::{Each, site_of};
+use super::load::{Blocks, Names};
+use super::locals::{
+    Node, {self},
+};
 use super::model::ToolSettings;
 use super::module_files::call_site;
-use super::variables::Argument;
-use super::variables::Declaration;
-use super::variables::{self};
-use hcl_edit::structure::Block;
+use super::variables::{
+    Argument, Declaration, {self},
+};
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
 use crate::spec::section::Section;
-use crate::spec::source::FileId;
-use crate::spec::source::Site;
+use crate::spec::source::{FileId, Site};
 use crate::spec::value::Value;
 
 /// All other arguments of a `module` block set the module's variables.

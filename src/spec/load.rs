@@ -1,38 +1,34 @@
 //! Loads a directory into a [`Spec`], and defines the order of the loading stages.
 
 use std::collections::BTreeMap;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use hcl_edit::structure::Structure;
+use hcl_edit::structure::{Block, Structure};
 
+use super::blocks;
 use super::blocks::output::OutputValue;
-use super::blocks::{self};
-use super::diagnostic::Diagnostic;
-use super::diagnostic::Diagnostics;
-use super::diagnostic::Severity;
+use super::diagnostic::{Diagnostic, Diagnostics, Severity};
 use super::eval::site_of;
 use super::instance::Evaluation;
 use super::model::Spec;
-use super::module_files::Directory;
-use super::module_files::{self};
+use super::module_files::{
+    Directory, {self},
+};
 use super::parse;
-use super::source::Shown;
-use super::source::{self};
+use super::source::{
+    Shown, {self},
+};
 use super::takes::OptionName;
-use super::variables::Unset;
-use super::variables::{self};
-use hcl_edit::structure::Block;
+use super::variables::{
+    Unset, {self},
+};
 use crate::spec::diagnostic::Reports;
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
-use crate::spec::source::FileId;
-use crate::spec::source::Sources;
+use crate::spec::source::{FileId, Sources};
 use crate::spec::text;
 use crate::spec::value::Value;
-use crate::units::Minor;
-use crate::units::Version;
-use crate::units::has_extension;
+use crate::units::{Minor, Version, has_extension};
 
 /// The maximum number of spec files in one directory.
 pub const MAX_FILES: usize = 256;

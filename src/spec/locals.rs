@@ -1,23 +1,17 @@
 //! Orders `locals`, `module` blocks and the `quorate` block. They can refer to each other in any order, as long as
 //! there is no cycle.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use hcl_edit::expr::Traversal;
-use hcl_edit::expr::TraversalOperator;
-use hcl_edit::structure::Structure;
-use hcl_edit::visit::Visit;
-use hcl_edit::visit::visit_traversal;
+use hcl_edit::expr::{Expression, Traversal, TraversalOperator};
+use hcl_edit::structure::{Block, Structure};
+use hcl_edit::visit::{Visit, visit_traversal};
 
 use super::eval::site_of;
-use hcl_edit::expr::Expression;
-use hcl_edit::structure::Block;
 use crate::spec::diagnostic::Failed;
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
-use crate::spec::source::FileId;
-use crate::spec::source::Site;
+use crate::spec::source::{FileId, Site};
 use crate::spec::text;
 
 /// The maximum number of locals to start a cycle search from. Each search can visit all locals.

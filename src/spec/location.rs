@@ -1,7 +1,6 @@
 //! Places in an S3-compatible store.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::model::Cluster;
 use crate::units::Span;

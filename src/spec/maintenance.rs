@@ -1,8 +1,7 @@
 //! What `quorate maintain` may do, and when.
 
 use jiff::tz::TimeZone;
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 
 use crate::units::Bytes;

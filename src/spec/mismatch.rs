@@ -4,10 +4,10 @@
 use std::fmt;
 
 use hcl_edit::Ident;
+use hcl_edit::expr::Expression;
 
 use super::eval::site_of;
 use super::json;
-use hcl_edit::expr::Expression;
 use crate::spec::source::Site;
 use crate::spec::text;
 

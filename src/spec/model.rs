@@ -9,50 +9,20 @@ mod rollout;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-pub use backup::BackupPolicy;
-pub use backup::Retention;
-pub use backup::RollbackPoints;
-pub use backup::Verify;
-pub use certificates::Certificates;
-pub use certificates::DeclaredCa;
-pub use certificates::Pem;
-pub use certificates::TlsMode;
-pub use connection::Become;
-pub use connection::Connection;
-pub use connection::Ssh;
-pub use drift::DriftPolicy;
+pub use backup::{BackupPolicy, Retention, RollbackPoints, Verify};
+pub use certificates::{Certificates, DeclaredCa, Pem, TlsMode};
+pub use connection::{Become, Connection, Ssh};
 pub(crate) use drift::ExposurePolicy;
-pub use drift::NoticeUrl;
-pub use rollout::Availability;
-pub use rollout::HoldPoint;
-pub use rollout::OnFailure;
-pub use rollout::PreReleases;
-pub use rollout::Probe;
-pub use rollout::Rollout;
-pub use rollout::SettingsPolicy;
-pub use rollout::Toggle;
-pub use rollout::Users;
-pub use rollout::V2Content;
-use serde::Deserialize;
-use serde::Serialize;
+pub use drift::{DriftPolicy, NoticeUrl};
+pub use rollout::{
+    Availability, HoldPoint, OnFailure, PreReleases, Probe, Rollout, SettingsPolicy, Toggle, Users, V2Content,
+};
+use serde::{Deserialize, Serialize};
 
 pub use super::auth::Auth;
-pub use super::location::S3Location;
-pub use super::location::SharedState;
-pub use super::runtimes::Container;
-pub use super::runtimes::External;
-pub use super::runtimes::Ownership;
-pub use super::runtimes::Process;
-pub use super::runtimes::Runtime;
-pub use super::runtimes::StaticPod;
-pub use super::runtimes::Systemd;
-pub use super::runtimes::store_dir;
-use crate::units::ClusterIdentity;
-use crate::units::ClusterName;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::units::Sha256;
-use crate::units::Version;
+pub use super::location::{S3Location, SharedState};
+pub use super::runtimes::{Container, External, Ownership, Process, Runtime, StaticPod, Systemd, store_dir};
+use crate::units::{ClusterIdentity, ClusterName, MemberName, Minor, Sha256, Version};
 
 /// The spec of one directory, with all variables, locals and functions evaluated.
 #[derive(Debug, Clone, PartialEq)]

@@ -1,23 +1,19 @@
 //! Reads the directories that `module` blocks name. Each is parsed once, before anything is evaluated.
 
 use std::collections::BTreeMap;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use hcl_edit::structure::Body;
+use hcl_edit::structure::{Block, Body};
 
 use super::eval::site_of;
-use super::load::MAX_FILES;
-use super::load::spec_files;
+use super::load::{MAX_FILES, spec_files};
 use super::parse;
-use super::source::Shown;
-use super::source::{self};
-use hcl_edit::structure::Block;
+use super::source::{
+    Shown, {self},
+};
 use crate::spec::diagnostic::Reports;
 use crate::spec::rule::SpecRule;
-use crate::spec::source::FileId;
-use crate::spec::source::Site;
-use crate::spec::source::Sources;
+use crate::spec::source::{FileId, Site, Sources};
 use crate::spec::text;
 
 /// How deeply modules can call each other.

@@ -5,9 +5,7 @@
 use std::cmp::Ordering;
 use std::fmt;
 
-use num_bigint::BigInt;
-use num_bigint::BigUint;
-use num_bigint::Sign;
+use num_bigint::{BigInt, BigUint, Sign};
 
 use super::decimal::Decimal;
 

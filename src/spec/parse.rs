@@ -4,17 +4,14 @@ use std::ops::Range;
 
 use hcl_edit::structure::Body;
 
-use super::diagnostic::Diagnostic;
-use super::diagnostic::Severity;
-use super::scan::Token;
-use super::scan::TokenKind;
-use super::scan::{self};
+use super::diagnostic::{Diagnostic, Severity};
+use super::scan::{
+    Token, TokenKind, {self},
+};
 use super::source;
 use crate::spec::diagnostic::Reports;
 use crate::spec::rule::SpecRule;
-use crate::spec::source::FileId;
-use crate::spec::source::Site;
-use crate::spec::source::Sources;
+use crate::spec::source::{FileId, Site, Sources};
 use crate::spec::text;
 
 /// The stack size for parsing and evaluation. Both have a depth limit, and this is several times what they need.

@@ -1,8 +1,7 @@
 //! The rules for specs and variable values. Every diagnostic names one of them, and `quorate explain NAME` describes
 //! it.
 
-use crate::units::RuleKind;
-use crate::units::rules;
+use crate::units::{RuleKind, rules};
 
 rules! {
     /// The rule that an error or warning refers to.

@@ -1,7 +1,6 @@
 //! The `runtime` block, as plain data.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// How members are run on their hosts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

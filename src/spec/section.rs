@@ -5,21 +5,16 @@ use std::collections::BTreeMap;
 use std::str::FromStr;
 
 use hcl_edit::Span as _;
-use hcl_edit::structure::Body;
-use hcl_edit::structure::Structure;
+use hcl_edit::expr::Expression;
+use hcl_edit::structure::{Block, Body, Structure};
 
 use super::eval::site_of;
 use super::mismatch::name_of;
-use super::names::intended_name;
-use super::names::suggestion;
-use super::names::unknown_argument_hint;
-use hcl_edit::expr::Expression;
-use hcl_edit::structure::Block;
+use super::names::{intended_name, suggestion, unknown_argument_hint};
 use crate::spec::diagnostic::Failed;
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
-use crate::spec::source::FileId;
-use crate::spec::source::Site;
+use crate::spec::source::{FileId, Site};
 use crate::spec::text;
 use crate::spec::value::Value;
 

@@ -4,9 +4,9 @@
 
 use std::ops::Range;
 
-use super::scan::Token;
-use super::scan::TokenKind;
-use super::scan::{self};
+use super::scan::{
+    Token, TokenKind, {self},
+};
 
 /// Shorter fragments reveal nothing of a value.
 const MIN_FRAGMENT: usize = 3;

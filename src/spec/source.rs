@@ -1,7 +1,6 @@
 //! Source files and locations in them.
 
-use std::io::ErrorKind;
-use std::io::Read as _;
+use std::io::{ErrorKind, Read as _};
 use std::ops::Range;
 use std::os::unix::fs::FileTypeExt as _;
 use std::path::Path;

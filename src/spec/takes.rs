@@ -1,8 +1,6 @@
 //! The value types of etcd options, as far as etcd's flag parser enforces them.
 
-use crate::units::Bytes;
-use crate::units::GoDuration;
-use crate::units::Span;
+use crate::units::{Bytes, GoDuration, Span};
 
 /// An etcd option that `settings` can set.
 #[derive(Debug, Clone, PartialEq, Eq)]

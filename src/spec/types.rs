@@ -4,21 +4,16 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use hcl_edit::Span as _;
-use hcl_edit::expr::FuncCall;
-use hcl_edit::expr::Object;
+use hcl_edit::expr::{Expression, FuncCall, Object};
 
 use super::eval::site_of;
-use super::mismatch::Mismatch;
-use super::mismatch::Step;
-use super::mismatch::name_of;
+use super::mismatch::{Mismatch, Step, name_of};
 use super::unify::type_of;
 use super::value::Typing;
-use hcl_edit::expr::Expression;
 use crate::spec::diagnostic::Failed;
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
-use crate::spec::source::FileId;
-use crate::spec::source::Site;
+use crate::spec::source::{FileId, Site};
 use crate::spec::text;
 use crate::spec::value::Value;
 

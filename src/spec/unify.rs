@@ -2,10 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::types::Field;
-use super::types::Type;
-use super::value::Typing;
-use super::value::Value;
+use super::types::{Field, Type};
+use super::value::{Typing, Value};
 
 /// Returns the type of a value. Null and the elements of an empty collection have the type `any`.
 pub fn type_of(value: &Value) -> Type {

@@ -4,10 +4,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeMap;
 
 use super::diagnostic::REDACTED;
-use super::shared::Entries;
-use super::shared::HEAD;
-use super::shared::Items;
-use super::shared::Summary;
+use super::shared::{Entries, HEAD, Items, Summary};
 use crate::spec::number::Number;
 use crate::spec::text;
 

@@ -2,12 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::state::BASELINE;
-use crate::state::REHEARSALS;
-use crate::state::State;
-use crate::state::StateError;
-use crate::state::baseline_key;
 use crate::state::store::StateStore as _;
+use crate::state::{BASELINE, REHEARSALS, State, StateError, baseline_key};
 use crate::units::ClusterName;
 
 impl State {

@@ -1,11 +1,9 @@
 //! Exported items that only earlier releases need.
 
-use crate::state::State;
-use crate::state::StateError;
 use crate::state::holder::Holder;
 use crate::state::lock::LockSeen;
-use crate::units::ClusterName;
-use crate::units::renamed_methods;
+use crate::state::{State, StateError};
+use crate::units::{ClusterName, renamed_methods};
 
 renamed_methods! {
     impl Holder {

@@ -3,24 +3,15 @@
 //! Disk space for the whole run is reserved at the start. A full disk therefore stops a run before its first effect,
 //! rather than in the middle of a step with a member down.
 
-use std::fs::File;
-use std::fs::OpenOptions;
-use std::io::BufRead;
-use std::io::BufReader;
-use std::io::Read as _;
-use std::io::Write as _;
+use std::fs::{File, OpenOptions};
+use std::io::{BufRead, BufReader, Read as _, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use crate::journal::Entry;
-use crate::journal::JOURNAL_FORMAT;
-use crate::journal::Line;
-use crate::state::StateError;
+use crate::journal::{Entry, JOURNAL_FORMAT, Line};
 use crate::state::runs::ends_with_newline;
 use crate::state::s3::SharedJournal;
-use crate::state::sync_dir;
-use crate::state::timestamp;
+use crate::state::{StateError, sync_dir, timestamp};
 
 /// The maximum size of a journal that is read, far more than any run writes.
 pub(super) const MAX_BYTES: u64 = 256 * 1024 * 1024;
@@ -95,8 +86,7 @@ impl Drop for JournalFile {
 
 #[cfg(target_os = "linux")]
 fn reserve_space(file: &File) -> std::io::Result<()> {
-    use rustix::fs::FallocateFlags;
-    use rustix::fs::fallocate;
+    use rustix::fs::{FallocateFlags, fallocate};
     use rustix::io::Errno;
     match fallocate(file, FallocateFlags::KEEP_SIZE, 0, RESERVED_BYTES) {
         Err(errno @ (Errno::NOSPC | Errno::DQUOT | Errno::FBIG | Errno::IO | Errno::ROFS)) => Err(errno.into()),

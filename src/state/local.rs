@@ -2,40 +2,23 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::Read as _;
-use std::io::{self};
+use std::io::{
+    Read as _, {self},
+};
 use std::os::unix::fs::DirBuilderExt as _;
-use std::path::Path;
-use std::path::PathBuf;
-use std::sync::Arc;
-use std::sync::Mutex;
-use std::sync::PoisonError;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
 
-use crate::atomic_file::WriteMode;
-use crate::atomic_file::{self};
-use crate::state::Holder;
-use crate::state::LockSeen;
-use crate::state::MAX_CACHE_FILE_BYTES;
-use crate::state::Run;
-use crate::state::RunHead;
-use crate::state::StateError;
-use crate::state::StateLock;
-use crate::state::StoredRun;
-use crate::state::journal_file::ReadBack;
-use crate::state::journal_file::cut_torn_tail;
-use crate::state::journal_file::read_journal;
-use crate::state::lock;
-use crate::state::make_private_dir;
-use crate::state::private_dir;
-use crate::state::runs::JOURNAL;
-use crate::state::runs::PLAN;
-use crate::state::runs::RUNS;
-use crate::state::runs::is_id;
-use crate::state::runs::read_plan;
-use crate::state::runs::run_key;
+use crate::atomic_file::{
+    WriteMode, {self},
+};
+use crate::state::journal_file::{ReadBack, cut_torn_tail, read_journal};
+use crate::state::runs::{JOURNAL, PLAN, RUNS, is_id, read_plan, run_key};
 use crate::state::store::StateStore;
-use crate::state::sync_dir;
-use crate::state::write_private;
+use crate::state::{
+    Holder, LockSeen, MAX_CACHE_FILE_BYTES, Run, RunHead, StateError, StateLock, StoredRun, lock, make_private_dir,
+    private_dir, sync_dir, write_private,
+};
 use crate::units::ClusterName;
 
 /// The file in a run's directory that names its cluster, if that was renamed.

@@ -4,25 +4,20 @@
 //! A command locks either the whole directory, or one cluster. The latter holds the directory's flock in shared mode,
 //! so the two exclude each other.
 
-use std::fs::File;
-use std::fs::OpenOptions;
-use std::io::Read as _;
-use std::io::{self};
-use std::os::unix::fs::FileExt as _;
-use std::os::unix::fs::OpenOptionsExt as _;
-use std::path::Path;
-use std::path::PathBuf;
+use std::fs::{File, OpenOptions};
+use std::io::{
+    Read as _, {self},
+};
+use std::os::unix::fs::{FileExt as _, OpenOptionsExt as _};
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use rustix::fs::FlockOperation;
-use rustix::fs::flock;
+use rustix::fs::{FlockOperation, flock};
 use rustix::io::Errno;
 
-use crate::state::State;
-use crate::state::StateError;
 use crate::state::holder::Holder;
-use crate::state::make_private_dir;
 use crate::state::store::HeldLock;
+use crate::state::{State, StateError, make_private_dir};
 use crate::units::ClusterName;
 
 const NAME: &str = "lock";

@@ -2,16 +2,12 @@
 
 use std::io;
 
-use serde::Deserialize;
-use serde::Serialize;
 use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 
 use crate::facts::holds::Hold;
-use crate::state::State;
-use crate::state::StateError;
-use crate::units::ClusterName;
-use crate::units::MemberName;
-use crate::units::Timestamp;
+use crate::state::{State, StateError};
+use crate::units::{ClusterName, MemberName, Timestamp};
 
 const FORMAT: u32 = 1;
 const PAUSES: &str = "pauses";

@@ -1,15 +1,10 @@
 //! Copies the runs, markers and baselines of a local state into a shared one. The local state is not changed.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::journal::Entry;
-use crate::state::MAX_OBJECT_BYTES;
-use crate::state::State;
-use crate::state::StateError;
-use crate::state::baseline_key;
-use crate::state::runs::REPORT;
-use crate::state::runs::RUNS;
+use crate::state::runs::{REPORT, RUNS};
+use crate::state::{MAX_OBJECT_BYTES, State, StateError, baseline_key};
 use crate::units::ClusterName;
 
 impl State {

@@ -17,40 +17,30 @@ mod runs;
 mod s3;
 mod store;
 
-use std::fs;
-use std::io;
 use std::os::unix::fs::DirBuilderExt as _;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::{fs, io};
 
 pub use holder::Holder;
-pub use journal_file::JournalFile;
-pub use journal_file::ReadBack;
-pub use journal_file::read_journal;
-pub use lock::LockSeen;
-pub use lock::StateLock;
+pub use journal_file::{JournalFile, ReadBack, read_journal};
+pub use lock::{LockSeen, StateLock};
 pub(crate) use maintenance::MaintenanceRecord;
-pub use runs::RunHead;
-pub use runs::StoredRun;
-pub use runs::ids_in;
-use time::OffsetDateTime;
-use time::PrimitiveDateTime;
+pub use runs::{RunHead, StoredRun, ids_in};
 use time::format_description::BorrowedFormatItem;
 use time::macros::format_description;
+use time::{OffsetDateTime, PrimitiveDateTime};
 
 use self::local::LocalStore;
-use self::s3::S3Store;
-use self::s3::SharedJournal;
+use self::s3::{S3Store, SharedJournal};
 use self::store::StateStore;
-use crate::atomic_file::WriteMode;
-use crate::atomic_file::{self};
+use crate::atomic_file::{
+    WriteMode, {self},
+};
 use crate::plan::model::Plan;
 use crate::s3::S3Error;
-use crate::spec::model::SharedState;
-use crate::spec::model::ToolSettings;
-use crate::units::ClusterName;
-use crate::units::Hinted;
+use crate::spec::model::{SharedState, ToolSettings};
+use crate::units::{ClusterName, Hinted};
 
 /// The timestamp format of IDs and directory names.
 const ID_SECOND: &[BorrowedFormatItem<'_>] = format_description!("[year][month][day]T[hour][minute][second]Z");

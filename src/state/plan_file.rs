@@ -5,20 +5,18 @@
 
 use std::io::Read as _;
 use std::os::unix::fs::FileTypeExt as _;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
 
-use crate::atomic_file::WriteMode;
-use crate::atomic_file::{self};
+use crate::atomic_file::{
+    WriteMode, {self},
+};
 use crate::plan::fleet::FleetPlan;
-use crate::plan::model::PLAN_FORMAT;
-use crate::plan::model::Plan;
-use crate::units::Bytes;
-use crate::units::Sha256;
+use crate::plan::model::{PLAN_FORMAT, Plan};
+use crate::units::{Bytes, Sha256};
 
 /// The value of the `type` field.
 const FILE_TYPE: &str = "quorate-plan";

@@ -2,26 +2,19 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::Read as _;
-use std::io::Seek as _;
-use std::io::SeekFrom;
-use std::path::Path;
-use std::path::PathBuf;
+use std::io::{Read as _, Seek as _, SeekFrom};
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use crate::journal::Entry;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::StepId;
+use crate::plan::model::{Kind, Plan, StepId};
 use crate::plan::summary::pace::StepTook;
-use crate::state::State;
-use crate::state::StateError;
 use crate::state::journal_file::ReadBack;
 use crate::state::store::StateStore as _;
-use crate::state::write_private;
+use crate::state::{State, StateError, write_private};
 use crate::units::ClusterName;
 
 /// The maximum size of a plan that is read. A plan for a hundred members is under one megabyte.

@@ -5,13 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use crate::plan::model::Kind;
-use crate::state::Holder;
-use crate::state::LockSeen;
-use crate::state::Run;
-use crate::state::RunHead;
-use crate::state::StateError;
-use crate::state::StateLock;
-use crate::state::StoredRun;
+use crate::state::{Holder, LockSeen, Run, RunHead, StateError, StateLock, StoredRun};
 use crate::units::ClusterName;
 
 /// Stores objects, runs and locks: in a directory, or in an S3-compatible store. A key is a relative path, and is the

@@ -3,8 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -16,10 +15,10 @@ use crate::execute::event::UnexpectedLines;
 use crate::observe::FileCache;
 use crate::plan::model::Replacement;
 use crate::session::rehearse::Rehearsal;
-use crate::state::Holder;
-use crate::state::State;
-use crate::state::plan_file::is_subset;
-use crate::state::plan_file::{self};
+use crate::state::plan_file::{
+    is_subset, {self},
+};
+use crate::state::{Holder, State};
 use crate::view::Again;
 use crate::view::testing::schema::Schema;
 

@@ -1,7 +1,6 @@
 //! Exported items that only earlier releases need, and the macros that define such items in other modules.
 
-use super::Advised;
-use super::one_line;
+use super::{Advised, one_line};
 use crate::legacy::HINT_SEPARATOR;
 
 impl Advised {

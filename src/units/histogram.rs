@@ -47,7 +47,7 @@ impl Histogram {
             if count > 0 && rank <= count as f64 {
                 return Some(lower + upper.saturating_sub(lower).mul_f64(rank / count as f64));
             }
-            rank = rank - count as f64;
+            rank -= count as f64;
             lower = upper;
         }
         None

@@ -3,13 +3,9 @@
 use std::fmt;
 use std::str::FromStr;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use crate::units::ClusterId;
-use crate::units::MemberId;
-use crate::units::Sha256;
-use crate::units::stored_as_text;
+use crate::units::{ClusterId, MemberId, Sha256, stored_as_text};
 
 /// Written as `CLUSTERID-ANCHOR`. It is derived from the cluster when that is first observed, so `import` needs to write
 /// nothing on the hosts, and two checkouts arrive at the same one.

@@ -3,8 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 /// The maximum name length in characters. It allows long host names but must still fit in a file name.
 const MAX_NAME_LEN: usize = 200;

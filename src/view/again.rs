@@ -1,17 +1,13 @@
 //! Adds the user's options to suggested commands. Without them, the spec might not be found, or might declare a
 //! different version.
 
-use crate::health::causes::Action;
-use crate::health::causes::Step;
-use crate::units::shell_words;
-use crate::units::Version;
+use crate::health::causes::{CureAction, CureStep};
 use crate::units::escape::escape;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Tone;
-use crate::view::suggested::Needs;
-use crate::view::suggested::Part;
-use crate::view::suggested::SuggestedCommand;
-use crate::view::suggested::{self};
+use crate::units::{Version, shell_words};
+use crate::view::suggested::{
+    Needs, Part, SuggestedCommand, {self},
+};
+use crate::view::terminal::page::{Page, Tone};
 
 /// A suggested command.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -41,10 +37,10 @@ impl Again {
     /// Returns the variable and cluster options.
     fn spec_options(&self) -> Vec<String> {
         let mut options = Vec::new();
-        let mut hidden_options_note = self.parts().1.iter();
-        while let Some(word) = hidden_options_note.next() {
+        let mut words = self.parts().1.iter();
+        while let Some(word) = words.next() {
             if word == "-var" {
-                options.extend([word].into_iter().chain(hidden_options_note.next()).cloned());
+                options.extend([word].into_iter().chain(words.next()).cloned());
             } else if word.starts_with("-var-file=") || word.starts_with("-cluster=") {
                 options.push(word.clone());
             }
@@ -93,8 +89,8 @@ impl Again {
     }
 
     /// Adds this command's options to a step that runs quorate.
-    pub(crate) fn complete_step(&self, step: &mut Step) {
-        let Action::Command { args } = &step.action else { return };
+    pub(crate) fn complete_step(&self, step: &mut CureStep) {
+        let CureAction::Command { args } = &step.action else { return };
         let line = shell_words(&[self.parts().0, args, &self.spec_options()].concat());
         let note = Some(self.hidden_options_note().trim().to_owned()).filter(|note| !note.is_empty());
         step.set_command(line, note);

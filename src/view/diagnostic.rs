@@ -3,24 +3,13 @@
 
 use std::fmt::Write as _;
 
-use miette::Diagnostic;
-use miette::GraphicalReportHandler;
-use miette::GraphicalTheme;
-use miette::Severity;
+use miette::{Diagnostic, GraphicalReportHandler, GraphicalTheme, Severity};
 use serde_json::Value;
 
 use crate::units::escape::escape_lines;
-use crate::view::output::DiagnosticEntry;
-use crate::view::output::Label;
-use crate::view::output::Level;
-use crate::view::output::Output;
+use crate::view::output::{DiagnosticEntry, Label, Level, Output};
 use crate::view::plans::refusal::more_about;
-use crate::view::terminal::page::Color;
-use crate::view::terminal::page::NARROWEST;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::page::WIDEST;
-use crate::view::terminal::page::paint;
+use crate::view::terminal::page::{Color, NARROWEST, Style, Tone, WIDEST, paint};
 use crate::view::terminal::words::count;
 
 /// Renders all reports, followed by a count.

@@ -4,27 +4,14 @@ use serde::Serialize;
 use serde_json::Value;
 
 use crate::health::catalogue;
-use crate::drift;
-use crate::knowledge::Explanation;
-use crate::knowledge::Fact;
-use crate::knowledge::FactKind;
-use crate::knowledge::Flag;
-use crate::knowledge::Knowledge;
-use crate::knowledge::Replacement;
-use crate::knowledge::Rung;
-use crate::plan::grounds::Grounds;
-use crate::plan::grounds::{self};
-use crate::plan::rules;
-use crate::session;
-use crate::spec;
-use crate::units::Rule;
-use crate::units::RuleKind;
-use crate::view::output::NameEntry;
-use crate::view::output::Output;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::page::cell;
+use crate::knowledge::{Explanation, Fact, FactKind, Flag, Knowledge, Replacement, Rung};
+use crate::plan::grounds::{
+    Grounds, {self},
+};
+use crate::units::{Rule, RuleKind};
+use crate::view::output::{NameEntry, Output};
+use crate::view::terminal::page::{Page, Style, Tone, cell};
+use crate::{drift, session, spec};
 
 const LABEL: usize = 10;
 
@@ -53,7 +40,7 @@ pub fn explain_text(explained: Explained<'_>, style: Style) -> String {
                 RuleKind::Gate => "a gate that a run waits for, with a timeout",
                 RuleKind::Drift => "a rule checked by drift and status",
                 RuleKind::Doctor => "a rule checked by doctor",
-RuleKind::Spec => "a rule for specs and their variable values",
+                RuleKind::Spec => "a rule for specs and their variable values",
                 RuleKind::Command => "a rule for commands",
             };
             head(&mut page, rule.name, kind);
@@ -227,6 +214,7 @@ mod tests {
     use insta::assert_snapshot;
 
     use super::*;
+    use crate::plan::rules;
     use crate::plan::testing::KNOWLEDGE;
 
     fn style() -> Style {

@@ -8,12 +8,8 @@ use serde_json::Value;
 use crate::session::Imported;
 use crate::view::health::causes::write_causes;
 use crate::view::output::Output;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::page::cell;
-use crate::view::terminal::words::count;
-use crate::view::terminal::words::listed;
+use crate::view::terminal::page::{Page, Style, Tone, cell};
+use crate::view::terminal::words::{count, listed};
 
 /// How one host of an inventory is reached. A null is left to the SSH configuration.
 #[derive(serde::Serialize)]

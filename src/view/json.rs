@@ -4,8 +4,7 @@
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
+use crate::plan::model::{Plan, Refusal};
 use crate::units::escape::escape_json;
 use crate::view::output::Output;
 

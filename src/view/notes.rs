@@ -6,20 +6,15 @@ use std::time::Duration;
 use serde_json::Value;
 
 use crate::knowledge::Knowledge;
-use crate::plan::model::PLAN_FORMAT;
+use crate::plan::model::{PLAN_FORMAT, Plan};
 use crate::session::BackupSummary;
 use crate::state::StateError;
-use crate::units::escape::escape_lines;
-use crate::view::plans::plan::last_line;
-use crate::plan::model::Plan;
-use crate::units::escape::escape;
+use crate::units::escape::{escape, escape_lines};
 use crate::view::again::Again;
 use crate::view::output::Output;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::Tone;
+use crate::view::plans::plan::last_line;
 use crate::view::rehearsal::write_mention;
-use crate::view::terminal::page::paint;
+use crate::view::terminal::page::{Page, Style, Tone, paint};
 use crate::view::terminal::words::format_duration;
 
 /// Lines of context around each change in a diff.

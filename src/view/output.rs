@@ -3,42 +3,28 @@
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::health::causes::Cause;
-use crate::doctor::Report;
-use crate::drift::Drift;
-use crate::drift::Finding;
+use crate::doctor::DoctorReport;
 use crate::drift::status::Status;
 use crate::drift::sweep::Shards;
-use crate::facts::holds::Hold;
-use crate::facts::holds::Reservation;
+use crate::drift::{Drift, Finding};
+use crate::execute::event::Event;
+use crate::facts::holds::{Hold, Reservation};
+use crate::health::causes::Cause;
+use crate::journal::Line;
 use crate::plan::grounds::Grounds;
-use crate::plan::model::Refusal;
+use crate::plan::model::{Plan, Refusal};
 use crate::plan::rollback::PointSet;
-use crate::plan::unattended::Chore;
-use crate::plan::unattended::Owed;
+use crate::plan::unattended::{Chore, Owed};
 use crate::session::BackupSummary;
 use crate::session::rehearse::Rehearsal;
 use crate::state::Holder;
-use crate::units::ClusterName;
-use crate::units::Minor;
-use crate::units::Revision;
-use crate::units::Sha256;
+use crate::units::{ClusterName, MemberName, Minor, Revision, Sha256, Version};
 use crate::view::explain::Explained;
-use crate::view::fleet::FleetCommand;
-use crate::view::fleet::Outcome;
-use crate::view::fleet::Row;
+use crate::view::fleet::{ClusterOutcome, FleetCommand, Row};
 use crate::view::json::JSON_FORMAT;
-use crate::execute::event::Event;
-use crate::journal::Line;
-use crate::plan::model::Plan;
-use crate::units::MemberName;
-use crate::units::Version;
 use crate::view::progress::summary::RunSummary;
 use crate::view::records::history::RunRecord;
-use crate::view::records::maintenance::CleanReport;
-use crate::view::records::maintenance::KeptBackup;
-use crate::view::records::maintenance::PruneReport;
-use crate::view::records::maintenance::Verified;
+use crate::view::records::maintenance::{CleanReport, KeptBackup, PruneReport, Verified};
 
 #[derive(Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -79,7 +65,7 @@ pub(crate) enum Output<'a> {
         text: &'a str,
         /// Null if it is about the cluster as a whole.
         task: Option<Chore>,
-        outcome: Outcome,
+        outcome: ClusterOutcome,
     },
     /// No host asks for a reboot: `reboot -if-required`.
     NoReboot { cluster: &'a ClusterName },
@@ -95,7 +81,7 @@ pub(crate) enum Output<'a> {
     Doctor {
         /// Whether the cluster is healthy, and all findings are only advice.
         well: bool,
-        doctor: &'a Report,
+        doctor: &'a DoctorReport,
     },
     /// Differences from the spec, and health problems: `drift`.
     Drift {

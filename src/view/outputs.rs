@@ -6,8 +6,7 @@ use serde_json::Value;
 
 use crate::spec::OutputValue;
 use crate::units::escape::escape_json;
-use crate::view::output::Output;
-use crate::view::output::OutputEntry;
+use crate::view::output::{Output, OutputEntry};
 
 pub(crate) const NONE: &str = "The spec has no outputs. Add one: output \"NAME\" { value = … }\n";
 

@@ -4,25 +4,16 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use serde_json::Value;
-use serde_json::json;
+use serde_json::{Value, json};
 
-use crate::plan::model::PhaseKind;
-use crate::plan::model::RehearsalVerdict;
-use crate::plan::model::Unrehearsed;
-use crate::session::rehearse::Phase;
-use crate::session::rehearse::Rehearsal;
-use crate::plan::model::Plan;
-use crate::units::MemberName;
-use crate::units::Version;
+use crate::plan::model::{PhaseKind, Plan, RehearsalVerdict, Unrehearsed};
+use crate::session::rehearse::{Phase, Rehearsal};
+use crate::units::{MemberName, Version};
 use crate::view::again::Again;
 use crate::view::output::Output;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::Tone;
 use crate::view::report::render;
-use crate::view::terminal::words::listed;
-use crate::view::terminal::words::milliseconds;
+use crate::view::terminal::page::{Page, Style, Tone};
+use crate::view::terminal::words::{listed, milliseconds};
 
 const TEMPLATE: &str = include_str!("report/rehearsal.html.j2");
 /// The lines of a failed phase's output that a terminal shows. The report has more.

@@ -3,25 +3,19 @@
 mod drift;
 
 use std::io::Write;
-use std::sync::Arc;
-use std::sync::Mutex;
-use std::sync::atomic::AtomicU64;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use console::measure_text_width;
 use insta::assert_snapshot;
 use time::OffsetDateTime;
 
-use crate::execute::event::Event;
-use crate::execute::event::MemberStrip;
+use crate::execute::event::{Event, MemberStrip};
 use crate::journal::Ending;
 use crate::plan::model::Plan;
-use crate::units::Bytes;
-use crate::units::Revision;
-use crate::view::testing::fixtures;
-use crate::view::testing::refused;
-use crate::view::testing::runs;
+use crate::units::{Bytes, Revision};
+use crate::view::testing::{fixtures, refused, runs};
 use crate::view::*;
 
 const WIDTHS: [usize; 3] = [60, 100, 200];
@@ -32,13 +26,7 @@ fn at_all_widths(render: impl Fn(Style) -> String) -> String {
 }
 
 fn all_plans() -> [Plan; 7] {
-    use fixtures::creation;
-    use fixtures::mixed;
-    use fixtures::nothing_to_do;
-    use fixtures::paused_upgrade;
-    use fixtures::upgrade;
-    use fixtures::upgrade_with_settle;
-    use fixtures::whole_rollback;
+    use fixtures::{creation, mixed, nothing_to_do, paused_upgrade, upgrade, upgrade_with_settle, whole_rollback};
     [upgrade(), paused_upgrade(), upgrade_with_settle(), mixed(), creation(), whole_rollback(), nothing_to_do()]
 }
 
@@ -575,8 +563,7 @@ fn leftovers_are_listed_before_removal() {
 
 #[test]
 fn the_lock_holder_is_shown_escaped() {
-    use crate::state::Holder;
-    use crate::state::LockSeen;
+    use crate::state::{Holder, LockSeen};
     let holder = Holder {
         format: 1,
         who: "alice\u{1b}[2J".to_owned(),

@@ -2,30 +2,14 @@
 
 use serde_json::Value;
 
-use crate::facts::holds::Hold;
-use crate::facts::holds::OutOfService;
-use crate::facts::holds::Reservation;
-use crate::plan::unattended::Agenda;
-use crate::plan::unattended::Chore;
-use crate::plan::unattended::Delay;
-use crate::plan::unattended::DueChore;
-use crate::plan::unattended::Expiring;
-use crate::plan::unattended::Hindrance;
-use crate::plan::unattended::MAX_REPLACEMENTS;
-use crate::plan::unattended::Owed;
+use crate::facts::holds::{Hold, OutOfService, Reservation};
+use crate::plan::unattended::{Agenda, Chore, Delay, DueChore, Expiring, Hindrance, MAX_REPLACEMENTS, Owed};
 use crate::session::maintain::MaintenanceCheck;
-use crate::units::ClusterName;
-use crate::units::Timestamp;
-use crate::units::whole_second;
-use crate::view::fleet::Outcome;
-use crate::view::fleet::Row;
+use crate::units::{ClusterName, MemberName, Timestamp, whole_second};
+use crate::view::fleet::{ClusterOutcome, Row};
 use crate::view::output::Output;
-use crate::units::MemberName;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::words::listed;
-use crate::view::terminal::words::names;
+use crate::view::terminal::page::{Page, Style, Tone};
+use crate::view::terminal::words::{listed, names};
 
 fn line(tone: Tone, text: &str, style: Style) -> String {
     let mut page = Page::new(style.unwrapped());
@@ -99,20 +83,22 @@ pub(crate) fn maintenance_line(row: &Row, at: Option<Timestamp>, style: Style) -
 pub(crate) fn maintenance_row(cluster: &ClusterName, done: &[DueChore], left: &MaintenanceCheck) -> Row {
     let (outcome, detail) = match left {
         MaintenanceCheck::NotDeclared => {
-            (Outcome::NoChanges, "nothing is due, because it has no maintenance block".to_owned())
+            (ClusterOutcome::NoChanges, "nothing is due, because it has no maintenance block".to_owned())
         }
-        MaintenanceCheck::RunUnderWay { run, .. } => (Outcome::Skipped, format!("maintenance waits for run {run}")),
+        MaintenanceCheck::RunUnderWay { run, .. } => {
+            (ClusterOutcome::Skipped, format!("maintenance waits for run {run}"))
+        }
         MaintenanceCheck::Agenda(agenda) => describe_agenda(done, agenda),
     };
     Row::new(cluster, outcome, None, detail)
 }
 
-fn describe_agenda(done: &[DueChore], agenda: &Agenda) -> (Outcome, String) {
+fn describe_agenda(done: &[DueChore], agenda: &Agenda) -> (ClusterOutcome, String) {
     let describe_all = |chores: &[DueChore]| listed(&chores.iter().map(describe_chore).collect::<Vec<_>>());
-    let mut outcome = Outcome::NoChanges;
+    let mut outcome = ClusterOutcome::NoChanges;
     let mut parts = Vec::new();
     if !done.is_empty() {
-        outcome = Outcome::Applied;
+        outcome = ClusterOutcome::Applied;
         parts.push(format!("finished {}", describe_all(done)));
     }
     let mut delays: Vec<&Delay> = Vec::new();
@@ -135,11 +121,11 @@ fn describe_agenda(done: &[DueChore], agenda: &Agenda) -> (Outcome, String) {
         };
         let waiting = agenda.waiting.iter().filter(|(_, other)| other == delay);
         let chores: Vec<DueChore> = waiting.map(|(chore, _)| chore.clone()).collect();
-        outcome = Outcome::Paused;
+        outcome = ClusterOutcome::Paused;
         parts.push(format!("{} must wait{reason}", describe_all(&chores)));
     }
     if !agenda.hindrances.is_empty() {
-        outcome = Outcome::Blocked;
+        outcome = ClusterOutcome::Blocked;
         let reasons: Vec<String> = agenda.hindrances.iter().map(describe_hindrance).collect();
         parts.push(format!("left to a person: {}", reasons.join("; ")));
     }

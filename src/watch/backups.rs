@@ -2,26 +2,17 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::Arc;
-use std::sync::Mutex;
-use std::sync::MutexGuard;
-use std::sync::PoisonError;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use http::StatusCode;
 
-use super::WatchError;
-use super::serve::METRICS;
-use super::serve::PLAIN;
-use super::serve::text;
-use super::serve_at;
+use super::serve::{METRICS, PLAIN, text};
+use super::{WatchError, serve_at};
 use crate::session::BackupSummary;
-use crate::session::follow::ServiceEvent;
-use crate::session::follow::Task;
-use crate::units::ClusterName;
-use crate::units::Timestamp;
-use crate::view::health::metrics::BackupMetrics;
-use crate::view::health::metrics::backup_metrics;
+use crate::session::follow::{ServiceEvent, Task};
+use crate::units::{ClusterName, Timestamp};
+use crate::view::health::metrics::{BackupMetrics, backup_metrics};
 
 /// After a failed backup, as while another run has the lock.
 const RETRY_DELAY: Duration = Duration::from_secs(60);
@@ -110,7 +101,7 @@ impl Board {
             ServiceEvent::Problem { task, message, .. } => {
                 if *task == Task::Backup {
                     *failed_at = Some(now);
-                    metrics.failures = metrics.failures + 1;
+                    metrics.failures += 1;
                 } else {
                     metrics.log_errors += 1;
                 }

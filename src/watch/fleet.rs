@@ -2,29 +2,18 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::Duration;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use time::OffsetDateTime;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 
-use super::Counts;
-use super::Latest;
-use super::MaintenanceBoard;
-use super::Options;
-use super::Published;
-use super::Trouble;
-use super::WatchError;
 use super::change::NotificationState;
-use super::schedule;
 use super::send::Sender;
-use super::start_server;
-use crate::drift::sweep::Checked;
-use crate::drift::sweep::LastSweep;
+use super::{Counts, Latest, MaintenanceBoard, Options, Published, Trouble, WatchError, schedule, start_server};
+use crate::drift::sweep::{Checked, LastSweep};
 use crate::spec::model::DriftPolicy;
-use crate::units::ClusterName;
-use crate::units::Span;
+use crate::units::{ClusterName, Span};
 
 /// After this many failed notifications in a row, a receiver gets no more until the next sweep. Otherwise a receiver that
 /// is down would cost half a minute for each cluster.

@@ -1,23 +1,17 @@
 //! Notifies a cluster's receivers of what `maintain` has done, and of what it could not do.
 
-use std::collections::BTreeMap;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use serde_json::Value;
 
 use super::Trouble;
-use super::send::ALERTS;
-use super::send::Sender;
+use super::send::{ALERTS, Sender};
 use crate::plan::unattended::Chore;
 use crate::spec::model::DriftPolicy;
-use crate::units::ClusterName;
-use crate::units::Span;
-use crate::units::Timestamp;
-use crate::view::fleet::Outcome;
-use crate::view::health::notice::JobNotice;
-use crate::view::health::notice::job_alert_json;
-use crate::view::health::notice::job_json;
+use crate::units::{ClusterName, Span, Timestamp};
+use crate::view::fleet::ClusterOutcome;
+use crate::view::health::notice::{JobNotice, job_alert_json, job_json};
 
 /// While a webhook is down, this many of a cluster's notifications are kept for it.
 const MAX_UNDELIVERED: usize = 20;
@@ -58,7 +52,7 @@ impl JobNotifier {
             notified.undelivered.push_back(job_json(&notice, now));
             notified.undelivered.drain(..notified.undelivered.len().saturating_sub(MAX_UNDELIVERED));
         }
-        let is_finished = notice.outcome == Outcome::Applied;
+        let is_finished = notice.outcome == ClusterOutcome::Applied;
         let valid_for = if is_finished { FINISHED_ALERT } else { self.every.duration() + MAX_ROUND };
         let resolved = earlier.filter(|earlier| earlier.outcome != notice.outcome);
         let mut alerts = Vec::from_iter(resolved.map(|earlier| job_alert_json(&earlier, now)));

@@ -17,12 +17,8 @@ mod tests;
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
-use std::net::Ipv4Addr;
-use std::net::Ipv6Addr;
-use std::net::SocketAddr;
-use std::sync::Arc;
-use std::sync::Mutex;
-use std::sync::PoisonError;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant;
 
 use change::NotificationState;
@@ -36,17 +32,13 @@ use tokio::task::JoinHandle;
 use crate::drift::Drift;
 pub use crate::drift::change;
 use crate::drift::latest::CHECK_TIMEOUT;
-pub use crate::drift::latest::Counts;
-pub use crate::drift::latest::Last;
+pub use crate::drift::latest::{Counts, Last};
 use crate::drift::sweep::LastSweep;
-pub use crate::drift::trouble::RULES;
-pub use crate::drift::trouble::Trouble;
 #[cfg(test)]
 pub use crate::drift::trouble::WatchRule;
+pub use crate::drift::trouble::{RULES, Trouble};
 use crate::spec::model::DriftPolicy;
-use crate::units::ClusterName;
-use crate::units::Hinted;
-use crate::units::Span;
+use crate::units::{ClusterName, Hinted, Span};
 use crate::view::health::metrics::MaintenanceMetrics;
 
 /// The result of one check.

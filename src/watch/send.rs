@@ -6,25 +6,12 @@ use std::time::Duration;
 use serde_json::Value;
 use time::format_description::well_known::Rfc3339;
 
-use crate::drift::Drift;
-use crate::drift::Finding;
-use crate::spec::model::DriftPolicy;
-use crate::spec::model::NoticeUrl;
+use crate::drift::{Drift, Finding};
+use crate::spec::model::{DriftPolicy, NoticeUrl};
 use crate::units::Span;
-use crate::view::Alert;
-use crate::view::alerts_json;
-use crate::view::change_json;
-use crate::view::json_line;
-use crate::watch::Counts;
-use crate::watch::Last;
-use crate::watch::Trouble;
-use crate::watch::change::Key;
-use crate::watch::change::NotificationState;
-use crate::watch::change::Notified;
-use crate::watch::change::change;
-use crate::watch::change::heard;
-use crate::watch::change::known;
-use crate::watch::schedule;
+use crate::view::{Alert, alerts_json, change_json, json_line};
+use crate::watch::change::{Key, NotificationState, Notified, change, heard, known};
+use crate::watch::{Counts, Last, Trouble, schedule};
 
 /// The total timeout of one attempt.
 const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(10);

@@ -7,33 +7,21 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use http::HeaderValue;
-use http::Method;
-use http::Request;
-use http::Response;
-use http::StatusCode;
-use http::header::CONTENT_SECURITY_POLICY;
-use http::header::CONTENT_TYPE;
-use http::header::X_CONTENT_TYPE_OPTIONS;
+use http::header::{CONTENT_SECURITY_POLICY, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};
+use http::{HeaderValue, Method, Request, Response, StatusCode};
 use http_body_util::Full;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
-use hyper_util::rt::TokioIo;
-use hyper_util::rt::TokioTimer;
+use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::net::TcpListener;
-use tokio::task::AbortHandle;
-use tokio::task::JoinSet;
+use tokio::task::{AbortHandle, JoinSet};
 
 use crate::units::Span;
 use crate::view::health::drift_page::sweep_page_html;
-use crate::view::health::metrics::maintenance_metrics;
-use crate::view::health::metrics::sweep_service_metrics;
-use crate::view::page_html;
-use crate::view::watch_metrics;
-use crate::watch::Latest;
-use crate::watch::Published;
-use crate::watch::schedule;
+use crate::view::health::metrics::{maintenance_metrics, sweep_service_metrics};
+use crate::view::{page_html, watch_metrics};
+use crate::watch::{Latest, Published, schedule};
 
 /// At this limit, a new connection evicts the oldest one. Responses are immediate, so the oldest has not sent its
 /// request yet.

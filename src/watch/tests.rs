@@ -2,22 +2,17 @@
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
-use std::sync::Arc;
-use std::sync::Mutex;
-use std::time::Duration;
-use std::time::Instant;
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
 
 use serde_json::Value;
-use tokio::io::AsyncReadExt as _;
-use tokio::io::AsyncWriteExt as _;
-use tokio::net::TcpListener;
-use tokio::net::TcpStream;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 
 use super::*;
 use crate::drift::tests::scenario;
-use crate::plan::tests::builders::Situation;
-use crate::plan::tests::builders::healthy;
+use crate::plan::tests::builders::{Situation, healthy};
 use crate::spec::model::NoticeUrl;
 
 const TIMEOUT: Duration = Duration::from_secs(20);

@@ -8,9 +8,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 pub(crate) use edit::replace;
-use granit_parser::Event;
-use granit_parser::Parser;
-use granit_parser::ScalarStyle;
+use granit_parser::{Event, Parser, ScalarStyle};
 
 use crate::units::host_text::sanitize;
 

@@ -171,7 +171,11 @@ fn rules() -> String {
             "Drift rules",
             "Checked by `drift` and `status`, in addition to the plan rules that they share.",
         ),
-(RuleKind::Doctor, "Doctor rules", "Checked by `doctor`, in addition to those of `status` and three drift rules."),
+        (
+            RuleKind::Doctor,
+            "Doctor rules",
+            "Checked by `doctor`, in addition to those of `status` and three drift rules.",
+        ),
         (RuleKind::Spec, "Spec rules", "Errors and warnings about a spec and its variable values."),
         (RuleKind::Command, "Command rules", "Errors that end a command."),
     ] {

@@ -1,7 +1,6 @@
 //! Tests with malformed and malicious archives.
 
-use std::io::Seek;
-use std::io::Write;
+use std::io::{Seek, Write};
 
 use flate2::Compression;
 use flate2::write::GzEncoder;

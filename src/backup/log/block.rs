@@ -3,24 +3,20 @@
 //! Blocks stand alone. So segments are merged by concatenation, and checked, without a private key.
 
 use std::collections::BTreeMap;
-use std::io::Read;
-use std::io::Write as _;
-use std::io::{self};
+use std::io::{
+    Read, Write as _, {self},
+};
 
 use flate2::Compression;
 use flate2::read::DeflateDecoder;
 use flate2::write::DeflateEncoder;
 use prost::Message as _;
 
-use super::Extent;
-use super::TimelineId;
 use super::error::Flaw;
+use super::{Extent, TimelineId};
 use crate::backup::Identities;
-use crate::etcd::HashKv;
-use crate::etcd::Transaction;
-use crate::units::Revision;
-use crate::units::Sha256;
-use crate::units::Timestamp;
+use crate::etcd::{HashKv, Transaction};
+use crate::units::{Revision, Sha256, Timestamp};
 
 const MAGIC: &[u8; 8] = b"QRTLOG01";
 

@@ -1,23 +1,17 @@
 //! Turns the revisions that a recorder receives into blocks, and queues those until they are stored. No I/O and no clock.
 
-use std::collections::BTreeMap;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::time::Duration;
 
 use prost::Message as _;
 
-use super::Extent;
-use super::TimelineId;
-use super::block::Checkpoint;
-use super::block::Header;
-use super::block::Payload;
-use super::block::{self};
-use crate::etcd::HashKv;
-use crate::etcd::Transaction;
-use crate::units::Hasher;
-use crate::units::Revision;
-use crate::units::Timestamp;
+use super::block::{
+    Checkpoint, Header, Payload, {self},
+};
+use super::{Extent, TimelineId};
+use crate::etcd::{HashKv, Transaction};
+use crate::units::{Hasher, Revision, Timestamp};
 
 /// A block is sealed early at this size, before compression.
 const MAX_BLOCK_SIZE: usize = 1024 * 1024;
@@ -194,7 +188,7 @@ impl BlockQueue {
             }
             segment.bytes.extend(&block.bytes);
             segment.extent = segment.extent.joined(block.extent);
-            segment.blocks = segment.blocks + 1;
+            segment.blocks += 1;
         }
         Some(segment)
     }

@@ -1,14 +1,11 @@
 //! What a change log has stored, from a listing alone.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use super::Objects;
 use crate::backup::damage;
-use crate::units::ClusterId;
-use crate::units::Revision;
-use crate::units::Timestamp;
+use crate::units::{ClusterId, Revision, Timestamp};
 
 /// Later timelines sort after earlier ones.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -2,9 +2,7 @@
 
 use std::path::PathBuf;
 
-use crate::units::Hinted;
-use crate::units::Revision;
-use crate::units::Timestamp;
+use crate::units::{Hinted, Revision, Timestamp};
 
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]

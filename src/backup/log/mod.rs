@@ -24,46 +24,27 @@ mod upkeep;
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-pub(crate) use block_queue::BlockQueue;
-pub(crate) use block_queue::Position;
-pub(crate) use block_queue::Sealed;
-pub(crate) use block_queue::tail_digest;
-pub(crate) use catalog::Base;
-pub(crate) use catalog::Catalog;
-pub(crate) use catalog::Extent;
-pub(crate) use catalog::TimelineId;
+pub(crate) use block_queue::{BlockQueue, Position, Sealed, tail_digest};
+pub(crate) use catalog::{Base, Catalog, Extent, TimelineId};
 pub use error::LogError;
-pub(crate) use replay::LogCheck;
-pub(crate) use replay::ReplayedId;
-pub(crate) use replay::parse_replayed_id;
-pub(crate) use restorable::Restorable;
-pub(crate) use restorable::Route;
-pub(crate) use restorable::Target;
+pub(crate) use replay::{LogCheck, ReplayedId, parse_replayed_id};
+pub(crate) use restorable::{Restorable, Route, Target};
 pub(crate) use scrub::Upkeep;
-pub(crate) use search::Found;
-pub(crate) use search::Matches;
-pub(crate) use search::Recorded;
-pub(crate) use search::Search;
-pub(crate) use search::SearchResult;
-pub(crate) use undo::Accident;
-pub(crate) use undo::Undo;
-pub(crate) use undo::UndoObstacle;
+pub(crate) use search::{Found, Matches, Recorded, Search, SearchResult};
+pub(crate) use undo::{Accident, Undo, UndoObstacle};
 
-use super::BackupError;
-use super::BackupScope;
-use super::Repository;
-use super::damage::Stamp;
-use super::damage::{self};
-use super::directory;
+use super::damage::{
+    Stamp, {self},
+};
 use super::rename::Owner;
-use crate::atomic_file::WriteMode;
-use crate::atomic_file::{self};
+use super::{BackupError, BackupScope, Repository, directory};
+use crate::atomic_file::{
+    WriteMode, {self},
+};
 use crate::s3::Bucket;
-use crate::spec::model::Cluster;
-use crate::spec::model::Retention;
+use crate::spec::model::{Cluster, Retention};
 
 /// The folder of all logs. It cannot be the name of a backup.
 pub(super) const FOLDER: &str = "_log";

@@ -2,11 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::ChangeLog;
-use super::Objects;
-use super::TimelineId;
-use crate::backup::BackupError;
-use crate::backup::BackupScope;
+use super::{ChangeLog, Objects, TimelineId};
+use crate::backup::{BackupError, BackupScope};
 use crate::units::ClusterIdentity;
 
 const SUFFIX: &str = ".owner";

@@ -2,14 +2,11 @@
 
 use std::ops::ControlFlow;
 
-use super::ChangeLog;
-use super::Extent;
-use super::LogError;
-use super::Position;
-use super::TimelineId;
-use super::block::Block;
-use super::block::{self};
+use super::block::{
+    Block, {self},
+};
 use super::error::Flaw;
+use super::{ChangeLog, Extent, LogError, Position, TimelineId};
 use crate::backup::BackupError;
 use crate::units::Revision;
 

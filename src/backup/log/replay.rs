@@ -8,29 +8,14 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use super::ChangeLog;
-use super::LogError;
-use super::Route;
-use super::Target;
 use super::read::Failed;
-use crate::backup::BackupError;
-use crate::backup::Identities;
-use crate::backup::Manifest;
-use crate::backup::PlainCopy;
-use crate::backup::StoredBackup;
-use crate::backup::V3Content;
-use crate::backup::copy::Job;
-use crate::backup::copy::in_background;
+use super::{ChangeLog, LogError, Route, Target};
+use crate::backup::copy::{Job, in_background};
 use crate::backup::directory::PartDir;
-use crate::backup::open::Opened;
-use crate::backup::open::Origin;
-use crate::backup::rebuilt;
-use crate::backup::take;
-use crate::etcd::HashKv;
-use crate::etcd::History;
-use crate::units::Bytes;
-use crate::units::Revision;
-use crate::units::Timestamp;
+use crate::backup::open::{Opened, Origin};
+use crate::backup::{BackupError, Identities, Manifest, PlainCopy, StoredBackup, V3Content, rebuilt, take};
+use crate::etcd::{HashKv, History};
+use crate::units::{Bytes, Revision, Timestamp};
 
 /// Each one costs a pass over the data.
 const MAX_CHECKPOINTS: usize = 16;

@@ -6,18 +6,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::Base;
-use super::Catalog;
-use super::ChangeLog;
-use super::Extent;
-use super::LogError;
-use super::TimelineId;
+use super::{Base, Catalog, ChangeLog, Extent, LogError, TimelineId};
 use crate::backup::BackupError;
-use crate::facts::log_damage::DamagedPart;
-use crate::facts::log_damage::LogDamage;
-use crate::facts::log_damage::LostPeriod;
-use crate::units::Revision;
-use crate::units::Timestamp;
+use crate::facts::log_damage::{DamagedPart, LogDamage, LostPeriod};
+use crate::units::{Revision, Timestamp};
 
 /// Revisions that can all be restored.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -4,27 +4,14 @@
 //! others take turns within a budget, which finds damage that leaves no trace in a listing.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::sync::Mutex;
-use std::sync::PoisonError;
+use std::sync::{Arc, Mutex, PoisonError};
 
-use super::Catalog;
-use super::ChangeLog;
-use super::Extent;
-use super::Objects;
-use super::Restorable;
-use super::TimelineId;
-use super::block;
 use super::upkeep::expired;
-use crate::backup::BackupError;
-use crate::backup::Identities;
-use crate::backup::StoredBackup;
-use crate::backup::copy::Job;
-use crate::backup::copy::in_background;
+use super::{Catalog, ChangeLog, Extent, Objects, Restorable, TimelineId, block};
+use crate::backup::copy::{Job, in_background};
 use crate::backup::damage::Stamp;
-use crate::backup::retention;
-use crate::units::Bytes;
-use crate::units::Timestamp;
+use crate::backup::{BackupError, Identities, StoredBackup, retention};
+use crate::units::{Bytes, Timestamp};
 
 /// How much of the unchanged files is read again in each round. With rounds of five minutes, that is 4.8 GB a day.
 const BUDGET_PER_ROUND: Bytes = Bytes::mebi(16);

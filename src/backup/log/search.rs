@@ -4,21 +4,12 @@ use std::ops::ControlFlow;
 
 use serde::Serialize;
 
-use super::Catalog;
-use super::ChangeLog;
-use super::Extent;
-use super::TimelineId;
-use super::Undo;
-use super::block;
 use super::undo::Deletions;
-use crate::backup::BackupError;
-use crate::backup::Identities;
-use crate::etcd::KeyChange;
-use crate::etcd::Transaction;
-use crate::plan::model::KeyFilter;
-use crate::plan::model::key_name;
-use crate::units::Revision;
-use crate::units::Timestamp;
+use super::{Catalog, ChangeLog, Extent, TimelineId, Undo, block};
+use crate::backup::{BackupError, Identities};
+use crate::etcd::{KeyChange, Transaction};
+use crate::plan::model::{KeyFilter, key_name};
+use crate::units::{Revision, Timestamp};
 
 #[derive(Debug, Clone)]
 pub(crate) struct Search {

@@ -4,18 +4,13 @@ use std::collections::BTreeMap;
 
 use prost::Message as _;
 
-use super::Extent;
-use super::TimelineId;
-use super::block::Header;
-use super::block::Payload;
-use super::block::{self};
+use super::block::{
+    Header, Payload, {self},
+};
+use super::{Extent, TimelineId};
 use crate::backup::Identities;
-use crate::etcd::KeyChange;
-use crate::etcd::Record;
-use crate::etcd::Transaction;
-use crate::units::ClusterId;
-use crate::units::Revision;
-use crate::units::Timestamp;
+use crate::etcd::{KeyChange, Record, Transaction};
+use crate::units::{ClusterId, Revision, Timestamp};
 
 pub(super) const TIMELINE: TimelineId = TimelineId { number: 1, cluster_id: ClusterId(7), nonce: 0 };
 const EXTENT: Extent = Extent { after: Revision(1), last: Revision(3), until: Timestamp(9) };

@@ -7,18 +7,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::error::Flaw;
-use super::testing::TIMELINE;
-use super::testing::transaction;
+use super::testing::{TIMELINE, transaction};
 use super::*;
-use crate::backup::Identities;
-use crate::backup::Opened;
-use crate::backup::open_path;
-use crate::etcd::HashKv;
-use crate::etcd::SnapshotDb;
-use crate::etcd::empty_database;
+use crate::backup::{Identities, Opened, open_path};
+use crate::etcd::{HashKv, SnapshotDb, empty_database};
 use crate::plan::model::KeyFilter;
-use crate::units::Revision;
-use crate::units::Timestamp;
+use crate::units::{Revision, Timestamp};
 
 const SECOND: u64 = 1000;
 const DAY: u64 = 86_400 * SECOND;

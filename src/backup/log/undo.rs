@@ -3,8 +3,7 @@
 //! For ordinary keys, that is the revision before the deletion. A Kubernetes object may have had its `deletionTimestamp`
 //! long before, and so may its namespace. So their writes are traced back to the first one with that timestamp.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use serde::Serialize;
@@ -12,11 +11,11 @@ use serde::Serialize;
 use super::Target;
 use super::search::Moment;
 use crate::etcd::Transaction;
-use crate::formats::kubernetes::Lifecycle;
-use crate::formats::kubernetes::{self};
+use crate::formats::kubernetes::{
+    Lifecycle, {self},
+};
 use crate::plan::model::KeyFilter;
-use crate::units::Revision;
-use crate::units::Timestamp;
+use crate::units::{Revision, Timestamp};
 
 /// The log is read this far back from the earliest known sign of a deletion. An object's previous write may be months old,
 /// so there has to be a limit.
@@ -157,7 +156,7 @@ impl Deletions {
 
     pub fn trace(&mut self, transaction: &Transaction, moment: Moment) {
         let step = Step { age: self.age, moment };
-        self.age = self.age + 1;
+        self.age += 1;
         self.oldest = moment.at.or(self.oldest);
         for change in transaction.changes.iter().rev() {
             let key = &change.record.key;

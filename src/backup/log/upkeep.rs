@@ -5,18 +5,9 @@
 
 use std::time::Duration;
 
-use super::Base;
-use super::Catalog;
-use super::ChangeLog;
-use super::Extent;
-use super::Restorable;
-use super::TimelineId;
-use super::block;
 use super::catalog::Timeline;
-use crate::backup::BackupError;
-use crate::backup::StoredBackup;
-use crate::backup::damage;
-use crate::backup::retention;
+use super::{Base, Catalog, ChangeLog, Extent, Restorable, TimelineId, block};
+use crate::backup::{BackupError, StoredBackup, damage, retention};
 use crate::units::Timestamp;
 
 const MAX_MERGED_SIZE: u64 = 8 * 1024 * 1024;
@@ -37,7 +28,7 @@ impl ChangeLog {
                             && *total + size <= MAX_MERGED_SIZE =>
                     {
                         *all = all.joined(next);
-                        *total = *total + size;
+                        *total += size;
                         parts.push(next);
                     }
                     _ => groups.push((next, size, vec![next])),

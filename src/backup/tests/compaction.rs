@@ -1,16 +1,9 @@
 //! Tests comparisons while the live cluster compacts, and with a follower.
 
 use super::super::*;
-use super::Api;
-use super::Fixture;
-use super::write;
-use crate::etcd::Comparison;
-use crate::etcd::KeyMismatch;
-use crate::etcd::SnapshotDb;
-use crate::etcd::compare_copy;
-use crate::etcd::compare_members;
-use crate::etcd::testing::RealMember;
-use crate::etcd::testing::release;
+use super::{Api, Fixture, write};
+use crate::etcd::testing::{RealMember, release};
+use crate::etcd::{Comparison, KeyMismatch, SnapshotDb, compare_copy, compare_members};
 
 /// Overwrites one key and compacts to the result, so that no earlier revision can be read.
 async fn compact_all(client: &Client) {

@@ -1,29 +1,18 @@
 //! Tests that refused backups leave nothing behind.
 
 use std::os::unix::fs::PermissionsExt;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::Context;
-use std::task::Poll;
-use std::task::ready;
+use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
-use tokio::io::AsyncRead;
-use tokio::io::AsyncWrite;
-use tokio::io::ReadBuf;
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::super::*;
-use super::Api;
-use super::Fixture;
-use super::write;
-use crate::etcd::Client;
-use crate::etcd::Dialer;
-use crate::etcd::Endpoint;
-use crate::etcd::EtcdError;
-use crate::etcd::testing::dialer;
-use crate::etcd::testing::release;
+use super::{Api, Fixture, write};
+use crate::etcd::testing::{dialer, release};
+use crate::etcd::{Client, Dialer, Endpoint, EtcdError};
 use crate::host::ByteStream;
 use crate::units::Hinted;
 

@@ -2,24 +2,15 @@
 
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::AtomicU64;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use super::super::network::Network;
-use super::super::test_restore::Release;
-use super::super::test_restore::Start;
-use super::super::test_restore::TestRestore;
+use super::super::test_restore::{Release, Start, TestRestore};
 use super::super::*;
-use super::Api;
-use super::listens_on;
-use super::version_of;
-use super::write;
+use super::{Api, listens_on, version_of, write};
 use crate::etcd::Consistency;
-use crate::etcd::testing::RealMember;
-use crate::etcd::testing::eventually;
-use crate::etcd::testing::release;
-use crate::etcd::testing::serve;
+use crate::etcd::testing::{RealMember, eventually, release, serve};
 
 /// Returns the PIDs of all other processes that have this text in their arguments.
 fn processes_with(text: &str) -> Vec<u32> {

@@ -1,48 +1,37 @@
 //! `quorate apply`: plans and applies after approval, or applies a saved plan. Many clusters get one plan and one
 //! approval, and are then changed in waves.
 
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use crate::cli::approve::ApprovalRequest;
-use crate::cli::approve::{self};
-use crate::cli::args::parse_minor;
-use crate::cli::context::Given;
-use crate::cli::fleet::args::FleetOptions;
-use crate::cli::fleet::driver::Driver;
-use crate::cli::fleet::driver::RUNS;
-use crate::cli::fleet::report;
-use crate::cli::fleet::{self};
-use crate::cli::frontend::TerminalFrontend;
 use clap::Args;
-use crate::cli::again;
-use crate::cli::args::Json;
-use crate::cli::args::LockOptions;
-use crate::cli::args::SpecOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::example;
-use crate::cli::context::Context;
+
+use crate::cli::approve::{
+    ApprovalRequest, {self},
+};
+use crate::cli::args::{Json, LockOptions, SpecOptions, parse_minor};
+use crate::cli::command::{Command, Example, Invocation, example};
+use crate::cli::context::{Context, Given};
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
-use crate::cli::session;
+use crate::cli::fleet::args::FleetOptions;
+use crate::cli::fleet::driver::{Driver, RUNS};
+use crate::cli::fleet::{
+    report, {self},
+};
+use crate::cli::frontend::TerminalFrontend;
 use crate::cli::session::runtime;
+use crate::cli::{again, session};
 use crate::plan::fleet::FleetPlan;
 use crate::plan::model::Plan;
-use crate::session::Planned;
-use crate::session::Session;
 use crate::session::rehearse::latest_of_saved;
-use crate::state::plan_file::Saved;
-use crate::state::plan_file::{self};
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::view::applying_text;
-use crate::view::fleet::FleetCommand;
-use crate::view::fleet::Outcome;
-use crate::view::fleet::approval_scope;
+use crate::session::{Planned, Session};
+use crate::state::plan_file::{
+    Saved, {self},
+};
+use crate::units::{MemberName, Minor};
+use crate::view::fleet::{ClusterOutcome, FleetCommand, approval_scope};
 use crate::view::rehearsal::with_verdict;
-use crate::view::rehearsed_plan_json;
+use crate::view::{applying_text, rehearsed_plan_json};
 
 /// Create or update the cluster, or apply a saved plan.
 #[derive(Debug, Args)]
@@ -187,7 +176,7 @@ fn run_fleet(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
         driver.release_interrupts();
         approve::ask_about(&approval_scope(&plan.clusters, driver.parallelism(RUNS)), "apply", screen)?;
     }
-    rows.retain(|row| row.outcome != Outcome::Changes);
+    rows.retain(|row| row.outcome != ClusterOutcome::Changes);
     let open = |_: &mut Context, plan: &Plan| {
         let place = fleet.clusters.binary_search_by(|selected| selected.cluster.name.cmp(&plan.cluster));
         // Every plan was made from one of these clusters.

@@ -4,27 +4,19 @@ use std::fs::OpenOptions;
 use std::io::Write as _;
 use std::os::unix::fs::OpenOptionsExt as _;
 
+use clap::Args;
 use time::OffsetDateTime;
 
-use clap::Args;
 use crate::cli::args::SpecOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::Subcommands;
-use crate::cli::command::example;
-use crate::cli::command::subcommands;
+use crate::cli::command::{Command, Example, Invocation, Subcommands, example, subcommands};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::failure::session_failure;
+use crate::cli::failure::{Failure, session_failure};
 use crate::cli::screen::Screen;
 use crate::cli::session;
 use crate::cli::session::runtime;
-use crate::pki::KeyAndCertificate;
-use crate::pki::new_ca;
-use crate::session::ClientSubject;
-use crate::session::CommandRule;
+use crate::pki::{KeyAndCertificate, new_ca};
+use crate::session::{ClientSubject, CommandRule};
 use crate::units::Age;
 use crate::view::escape_lines;
 

@@ -1,31 +1,19 @@
 //! `quorate clean`: lists leftover files on the hosts and the controller, and removes the unneeded ones after approval.
 
-use crate::cli::approve;
 use clap::Args;
-use crate::cli::args::Json;
-use crate::cli::args::LockOptions;
-use crate::cli::args::SpecOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::example;
+
+use crate::cli::args::{Json, LockOptions, SpecOptions};
+use crate::cli::command::{Command, Example, Invocation, example};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::failure::failure_of;
+use crate::cli::failure::{Failure, failure_of};
 use crate::cli::screen::Format;
-use crate::cli::session;
 use crate::cli::session::runtime;
+use crate::cli::{approve, session};
 use crate::plan::leftovers::Extent;
-use crate::session::Cleaning;
-use crate::session::Place;
-use crate::session::Session;
+use crate::session::{Cleaning, Place, Session};
 use crate::units::Bytes;
-use crate::view::CleanReport;
-use crate::view::Left;
-use crate::view::clean_done_text;
-use crate::view::clean_json;
-use crate::view::clean_text;
+use crate::view::{CleanReport, Left, clean_done_text, clean_json, clean_text};
 
 /// Remove files that quorate no longer needs from the hosts.
 #[derive(Debug, Args)]

@@ -1,12 +1,9 @@
 //! `quorate completion`: prints a shell completion script.
 
-use crate::cli::completion::Shell;
-use crate::cli::completion::script;
 use clap::Args;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::example;
+
+use crate::cli::command::{Command, Example, Invocation, example};
+use crate::cli::completion::{Shell, script};
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 

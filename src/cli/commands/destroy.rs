@@ -1,18 +1,14 @@
 //! `quorate destroy`: removes a cluster that quorate created, after the user has typed its name.
 
-use crate::cli::approve::ApprovalRequest;
-use crate::cli::frontend::TerminalFrontend;
 use clap::Args;
+
+use crate::cli::approve::ApprovalRequest;
 use crate::cli::args::RunOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::Subcommands;
-use crate::cli::command::example;
+use crate::cli::command::{Command, Example, Invocation, example};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::failure::session_failure;
+use crate::cli::failure::{Failure, session_failure};
+use crate::cli::frontend::TerminalFrontend;
 use crate::cli::session;
 use crate::cli::session::runtime;
 use crate::session::frontend::Frontend as _;

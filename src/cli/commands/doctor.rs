@@ -3,26 +3,19 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use crate::cli::again;
-use crate::cli::args::Json;
-use crate::cli::args::SpecOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::example;
+
+use crate::cli::args::{Json, SpecOptions};
+use crate::cli::command::{Command, Example, Invocation, example};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::failure::session_failure;
-use crate::cli::session;
+use crate::cli::failure::{Failure, session_failure};
 use crate::cli::session::runtime;
-use crate::cli::specs;
+use crate::cli::{again, session, specs};
 use crate::session::CommandRule;
 use crate::state::plan_file as file;
 use crate::units::Span;
 use crate::view::ProgressFormat;
-use crate::view::health::doctor::doctor_json;
-use crate::view::health::doctor::doctor_text;
+use crate::view::health::doctor::{doctor_json, doctor_text};
 use crate::view::health::doctor_page::doctor_html;
 
 /// Measure the disks, links and keys of the cluster, without changing it.

@@ -3,80 +3,46 @@
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;
-use std::path::Path;
-use std::path::PathBuf;
-use std::time::Duration;
-use std::time::Instant;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
+use clap::Args;
 use time::OffsetDateTime;
 
-use crate::atomic_file::WriteMode;
-use crate::atomic_file::{self};
-use crate::cli::fleet::args::FleetOptions;
-use crate::cli::fleet::driver::Driver;
-use crate::cli::fleet::report::Report;
-use crate::cli::fleet::report::{self};
-use crate::cli::fleet::sweep::check;
-use crate::cli::fleet::sweep::render;
-use crate::cli::fleet::sweep::report_on;
-use crate::cli::fleet::sweep::show_troubles;
-use crate::cli::fleet::sweep::sweep;
-use crate::cli::fleet::sweep::sweep_quietly;
-use clap::Args;
-use crate::cli::again;
-use crate::cli::args::Json;
-use crate::cli::args::SpecOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::example;
+use crate::atomic_file::{
+    WriteMode, {self},
+};
+use crate::cli::args::{Json, SpecOptions};
+use crate::cli::command::{Command, Example, Invocation, example};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::failure::failure_of;
-use crate::cli::screen::Format;
-use crate::cli::screen::Screen;
-use crate::cli::session;
+use crate::cli::failure::{Failure, failure_of};
+use crate::cli::fleet::args::FleetOptions;
+use crate::cli::fleet::driver::Driver;
+use crate::cli::fleet::report::{
+    Report, {self},
+};
+use crate::cli::fleet::sweep::{check, render, report_on, show_troubles, sweep, sweep_quietly};
+use crate::cli::screen::{Format, Screen};
+use crate::cli::service::{log_style, parse_interval, parse_listen_address};
 use crate::cli::session::runtime;
-use crate::cli::service::log_style;
-use crate::cli::service::parse_interval;
-use crate::cli::service::parse_listen_address;
 use crate::cli::signals::Signals;
-use crate::drift::sweep::Checked;
-use crate::drift::sweep::LastSweep;
-use crate::drift::sweep::SHARD_FORMAT;
-use crate::drift::sweep::Shard;
-use crate::drift::sweep::ShardResult;
-use crate::drift::sweep::Shards;
+use crate::cli::{again, session};
+use crate::drift::sweep::{Checked, LastSweep, SHARD_FORMAT, Shard, ShardResult, Shards};
 use crate::session::CommandRule;
 use crate::session::fleet::Fleet;
 use crate::spec::cluster_names;
-use crate::units::ClusterName;
-use crate::units::Hinted;
-use crate::units::Span;
-use crate::view::Looked;
-use crate::view::check_log_text;
-use crate::view::drift_json;
-use crate::view::drift_junit;
-use crate::view::drift_junit_failed;
-use crate::view::drift_metrics;
-use crate::view::error_json;
-use crate::view::fleet::FleetCommand;
-use crate::view::fleet::Outcome;
-use crate::view::fleet::Row;
-use crate::view::fleet::fleet_json;
-use crate::view::fleet::fleet_markdown;
-use crate::view::fleet::shard_gap;
-use crate::view::health::drift::sweep_junit;
-use crate::view::health::drift::sweep_log_text;
-use crate::view::health::metrics::sweep_metrics;
-use crate::view::health::metrics::sweep_service_metrics;
-use crate::view::json_line;
-use crate::view::watch_metrics;
-use crate::watch::CheckResult;
-use crate::watch::Last;
-use crate::watch::Trouble;
-use crate::watch::{self};
+use crate::units::{ClusterName, Hinted, Span};
+use crate::view::fleet::{ClusterOutcome, FleetCommand, Row, fleet_json, fleet_markdown, shard_gap};
+use crate::view::health::drift::{sweep_junit, sweep_log_text};
+use crate::view::health::metrics::{sweep_metrics, sweep_service_metrics};
+use crate::view::{
+    Looked, check_log_text, drift_json, drift_junit, drift_junit_failed, drift_metrics, error_json, json_line,
+    watch_metrics,
+};
+use crate::watch::{
+    CheckResult, Last, Trouble, {self},
+};
 
 const DEFAULT_MAX_AGE: Duration = Duration::from_secs(3600);
 
@@ -261,8 +227,8 @@ fn run_fleet(args: &DriftArgs, context: &Context) -> Result<Exit, Failure> {
         let report = report_on(checked, args.markdown, screen);
         match (is_missing(checked), screen.format) {
             // The table explains each shard once.
-            (true, Format::Human) => Report::new(Row { outcome: Outcome::Missing, ..report.row }, String::new()),
-            (true, Format::Json) => Report::new(Row { outcome: Outcome::Missing, ..report.row }, report.out),
+            (true, Format::Human) => Report::new(Row { outcome: ClusterOutcome::Missing, ..report.row }, String::new()),
+            (true, Format::Json) => Report::new(Row { outcome: ClusterOutcome::Missing, ..report.row }, report.out),
             // A sweep has printed each cluster's JSON already.
             (false, Format::Json) if shards.is_none() => Report::new(report.row, String::new()),
             (false, _) => report,

@@ -1,38 +1,21 @@
 //! `quorate explain`: describes a name from a plan, an error or a journal.
 
 use std::collections::BTreeSet;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use crate::cli::context::environment;
 use clap::Args;
+
 use crate::cli::args::Json;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::PartialLine;
-use crate::cli::command::example;
+use crate::cli::command::{Command, Example, Invocation, PartialLine, example};
+use crate::cli::context::environment;
 use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::failure::failure_of;
-use crate::cli::screen::Format;
-use crate::cli::screen::Screen;
+use crate::cli::failure::{Failure, failure_of};
+use crate::cli::screen::{Format, Screen};
 use crate::knowledge::Knowledge;
-use crate::session::CommandRule;
-use crate::session::knowledge_of;
-use crate::spec::Inputs;
-use crate::spec::did_you_mean;
-use crate::spec::listed;
-use crate::spec::load;
-use crate::units::Minor;
-use crate::units::Version;
-use crate::view::Explained;
-use crate::view::all_rules;
-use crate::view::explain_json;
-use crate::view::explain_text;
-use crate::view::json_line;
-use crate::view::names_json;
-use crate::view::names_text;
+use crate::session::{CommandRule, knowledge_of};
+use crate::spec::{Inputs, did_you_mean, listed, load};
+use crate::units::{Minor, Version};
+use crate::view::{Explained, all_rules, explain_json, explain_text, json_line, names_json, names_text};
 
 /// Explain a rule, gate, etcd fact, option or rung.
 #[derive(Debug, Args)]
@@ -154,8 +137,7 @@ fn unknown(name: &str, knowledge: &Knowledge) -> Failure {
 mod tests {
     use super::*;
     use crate::spec::SpecRule;
-    use crate::view::Style;
-    use crate::view::names_json;
+    use crate::view::{Style, names_json};
     use crate::watch::WatchRule;
 
     #[test]

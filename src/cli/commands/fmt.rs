@@ -2,25 +2,21 @@
 
 use std::collections::BTreeSet;
 use std::io::Read as _;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use crate::atomic_file::WriteMode;
-use crate::atomic_file::{self};
 use clap::Args;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::example;
+
+use crate::atomic_file::{
+    WriteMode, {self},
+};
+use crate::cli::command::{Command, Example, Invocation, example};
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::screen::Screen;
 use crate::cli::specs;
 use crate::session::CommandRule;
-use crate::units::Bytes;
-use crate::units::has_extension;
-use crate::view::changed_file_text;
-use crate::view::diff_text;
+use crate::units::{Bytes, has_extension};
+use crate::view::{changed_file_text, diff_text};
 
 /// Reformat spec files in the standard style.
 #[derive(Debug, Args)]

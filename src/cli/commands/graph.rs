@@ -3,11 +3,9 @@
 use std::path::PathBuf;
 
 use clap::Args;
+
 use crate::cli::args::SpecOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::example;
+use crate::cli::command::{Command, Example, Invocation, example};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
@@ -16,8 +14,7 @@ use crate::cli::session::runtime;
 use crate::plan::model::Plan;
 use crate::session::Planned;
 use crate::state::plan_file as file;
-use crate::view::GraphKind;
-use crate::view::plan_graph;
+use crate::view::{GraphKind, plan_graph};
 
 /// Generate a graph of a plan's steps, rollbacks and point of no return.
 #[derive(Debug, Args)]

@@ -1,50 +1,33 @@
 //! `quorate import`: generates a spec from an existing cluster.
 
 use std::fs::OpenOptions;
-use std::io::ErrorKind;
-use std::io::Write as _;
-use std::path::Path;
-use std::path::PathBuf;
+use std::io::{ErrorKind, Write as _};
+use std::path::{Path, PathBuf};
 
-use crate::cli::context::environment;
-use crate::cli::etcdctl::Etcdctl;
-use crate::cli::etcdctl::EtcdctlOptions;
-use crate::cli::inventory::SshOptions;
-use crate::cli::inventory::{self};
 use clap::Args;
+
 use crate::cli::again;
 use crate::cli::args::Json;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::example;
+use crate::cli::command::{Command, Example, Invocation, example};
+use crate::cli::context::environment;
+use crate::cli::etcdctl::{Etcdctl, EtcdctlOptions};
 use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::failure::failure_of;
+use crate::cli::failure::{Failure, failure_of};
+use crate::cli::inventory::{
+    SshOptions, {self},
+};
 use crate::cli::screen::Screen;
 use crate::cli::session::runtime;
 use crate::cli::specs::absolute;
-use crate::import::BecomeSudo;
-use crate::import::ImportRequest;
-use crate::import::PASSWORD;
-use crate::import::Reach;
-use crate::import::RunBy;
-use crate::import::Target;
-use crate::session::CommandRule;
 use crate::import::fallback::Direct;
-use crate::session::import_any;
-use crate::spec::Inputs;
-use crate::spec::Severity;
-use crate::spec::cluster_names;
-use crate::spec::default_state_dir;
+use crate::import::{BecomeSudo, ImportRequest, PASSWORD, Reach, RunBy, Target};
+use crate::session::{CommandRule, import_any};
+use crate::spec::{Inputs, Severity, cluster_names, default_state_dir};
 use crate::state::State;
 use crate::units::ClusterName;
-use crate::view::Again;
 use crate::view::health::causes::causes_text;
-use crate::view::import::logins_json;
-use crate::view::import::logins_text;
-use crate::view::import_json;
-use crate::view::import_text;
+use crate::view::import::{logins_json, logins_text};
+use crate::view::{Again, import_json, import_text};
 
 /// Generate a spec from an existing cluster, without changing it.
 #[derive(Debug, Args)]

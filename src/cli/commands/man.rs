@@ -1,25 +1,19 @@
 //! `quorate man`: generates manual pages from the clap definition.
 
-use std::io::IsTerminal as _;
-use std::io::Write as _;
-use std::path::Path;
-use std::path::PathBuf;
+use std::io::{IsTerminal as _, Write as _};
+use std::path::{Path, PathBuf};
 
+use clap::Args;
 use clap_mangen::Man;
 
-use crate::atomic_file::WriteMode;
-use crate::atomic_file::{self};
-use crate::cli::exit::MEANINGS;
-use clap::Args;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::example;
-use crate::cli::exit::Exit;
+use crate::atomic_file::{
+    WriteMode, {self},
+};
+use crate::cli::command::{Command, Example, Invocation, example};
+use crate::cli::exit::{Exit, MEANINGS};
 use crate::cli::failure::Failure;
 use crate::session::CommandRule;
-use crate::spec::did_you_mean;
-use crate::spec::quoted;
+use crate::spec::{did_you_mean, quoted};
 use crate::view::changed_file_text;
 
 /// Show a command's manual page, or write all pages to a directory.

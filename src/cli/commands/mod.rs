@@ -33,13 +33,9 @@ mod unlock;
 mod validate;
 mod version;
 
-use crate::cli::failure::Failure;
+use crate::cli::command::{Command, Example, Invocation, subcommands};
 use crate::cli::exit::Exit;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::Command;
-use crate::cli::command::Subcommands;
-use crate::cli::command::subcommands;
+use crate::cli::failure::Failure;
 
 /// The headings of `quorate help`, each with its commands.
 pub(super) const GROUPS: &[(&str, &[&str])] = &[

@@ -1,28 +1,18 @@
 //! `quorate output`: prints the values of the spec's `output` blocks, without contacting any host.
 
 use clap::Args;
-use crate::cli::args::Json;
-use crate::cli::args::SpecOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::example;
+
+use crate::cli::args::{Json, SpecOptions};
+use crate::cli::command::{Command, Example, Invocation, example};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::screen::Format;
-use crate::cli::session;
-use crate::cli::specs;
-use crate::cli::values;
-use crate::spec::did_you_mean;
-use crate::spec::listed;
-use crate::spec::quoted;
-use crate::spec::{self};
-use crate::view::TerminalKind;
-use crate::view::escape_json;
-use crate::view::escape_lines;
-use crate::view::json_line;
-use crate::view::outputs;
+use crate::cli::{session, specs, values};
+use crate::spec::{
+    did_you_mean, listed, quoted, {self},
+};
+use crate::view::{TerminalKind, escape_json, escape_lines, json_line, outputs};
 
 /// Show the values of the spec's outputs, without contacting any host.
 #[derive(Debug, Args)]

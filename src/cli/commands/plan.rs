@@ -2,43 +2,31 @@
 
 use std::path::PathBuf;
 
-use super::rollback::RollbackOptions;
-use super::rollback::RollbackPlanning;
-use super::rollback::{self};
-use crate::cli::args::parse_minor;
+use clap::Args;
+
+use super::rollback::{
+    RollbackOptions, RollbackPlanning, {self},
+};
+use crate::cli::args::{Json, LockOptions, SpecOptions, parse_minor};
+use crate::cli::command::{Command, Example, Invocation, example};
+use crate::cli::context::Context;
+use crate::cli::exit::Exit;
+use crate::cli::failure::{Failure, failure_of};
 use crate::cli::fleet::args::FleetOptions;
 use crate::cli::fleet::driver::Driver;
 use crate::cli::fleet::plan::NO_SHARDS;
-use crate::cli::fleet::report;
-use crate::cli::fleet::{self};
-use clap::Args;
-use crate::cli::again;
-use crate::cli::args::Json;
-use crate::cli::args::LockOptions;
-use crate::cli::args::SpecOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::example;
-use crate::cli::context::Context;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::failure::failure_of;
+use crate::cli::fleet::{
+    report, {self},
+};
 use crate::cli::screen::Format;
-use crate::cli::session;
 use crate::cli::session::runtime;
-use crate::session::CommandRule;
-use crate::session::Planned;
-use crate::session::run_under_way;
+use crate::cli::{again, session};
 use crate::session::upgrade_path::stop_at;
+use crate::session::{CommandRule, Planned, run_under_way};
 use crate::state::plan_file as file;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::view::active_run_text;
-use crate::view::fleet::FleetCommand;
-use crate::view::fleet::Outcome;
-use crate::view::fleet::next_step_text;
-use crate::view::saved_text;
+use crate::units::{MemberName, Minor};
+use crate::view::fleet::{ClusterOutcome, FleetCommand, next_step_text};
+use crate::view::{active_run_text, saved_text};
 
 /// Show the changes required by the current spec.
 #[derive(Debug, Args)]
@@ -194,7 +182,7 @@ fn run_fleet(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
             screen.out.write(&next_step_text(None, &again, screen.style()));
         }
     }
-    let has_changes = rows.iter().any(|row| row.outcome == Outcome::Changes);
+    let has_changes = rows.iter().any(|row| row.outcome == ClusterOutcome::Changes);
     Ok(match report::exit_of(&rows) {
         Exit::Success if args.detailed_exitcode && has_changes => Exit::Changes,
         exit => exit,

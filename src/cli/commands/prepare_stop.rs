@@ -1,30 +1,20 @@
 //! `quorate prepare-stop`: answers whether another tool may stop a member now.
 
-use std::time::Duration;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use clap::Args;
-use crate::session::Session;
-use crate::view::upkeep::holds_json;
-use crate::view::upkeep::holds_text;
-use crate::cli::args::Json;
-use crate::cli::args::SpecOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::example;
+
+use crate::cli::args::{Json, SpecOptions};
+use crate::cli::command::{Command, Example, Invocation, example};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::failure::failure_of;
-use crate::cli::failure::session_failure;
+use crate::cli::failure::{Failure, failure_of, session_failure};
 use crate::cli::session;
 use crate::cli::session::runtime;
 use crate::execute::event::Event;
-use crate::units::MemberName;
-use crate::units::Span;
-use crate::view::upkeep::stop_prepared_json;
-use crate::view::upkeep::stop_prepared_text;
+use crate::session::Session;
+use crate::units::{MemberName, Span};
+use crate::view::upkeep::{holds_json, holds_text, stop_prepared_json, stop_prepared_text};
 
 const RETRY_DELAY: Duration = Duration::from_secs(2);
 const RELEASE_TIMEOUT: Duration = Duration::from_secs(60);

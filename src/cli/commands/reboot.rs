@@ -1,23 +1,19 @@
 //! `quorate reboot`: reboots the hosts in a rolling pass, after approval.
 
-use crate::cli::approve::ApprovalRequest;
-use crate::cli::frontend::TerminalFrontend;
 use clap::Args;
+
+use crate::cli::approve::ApprovalRequest;
 use crate::cli::args::RunOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::Subcommands;
-use crate::cli::command::example;
+use crate::cli::command::{Command, Example, Invocation, example};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
+use crate::cli::frontend::TerminalFrontend;
 use crate::cli::session;
 use crate::cli::session::runtime;
 use crate::session::RebootScope;
 use crate::session::frontend::Frontend as _;
-use crate::view::upkeep::no_reboot_json;
-use crate::view::upkeep::no_reboot_text;
+use crate::view::upkeep::{no_reboot_json, no_reboot_text};
 
 /// Reboot the members' hosts, one at a time.
 #[derive(Debug, Args)]

@@ -1,38 +1,24 @@
 //! `quorate rehearse`: applies the declared change to a throwaway clone of the cluster.
 
 use std::path::PathBuf;
-use std::sync::Mutex;
-use std::sync::PoisonError;
+use std::sync::{Mutex, PoisonError};
 
 use clap::Args;
-use crate::cli::again;
-use crate::cli::args::Json;
-use crate::cli::args::SpecOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::example;
+
+use crate::cli::args::{Json, SpecOptions};
+use crate::cli::command::{Command, Example, Invocation, example};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::failure::failure_of;
-use crate::cli::failure::session_failure;
+use crate::cli::failure::{Failure, failure_of, session_failure};
 use crate::cli::screen::Format;
-use crate::cli::session;
 use crate::cli::session::runtime;
-use crate::cli::specs;
 use crate::cli::signals::Signals;
+use crate::cli::{again, session, specs};
 use crate::journal::Ending;
-use crate::session::CommandRule;
-use crate::session::Planned;
-use crate::session::rehearse::Check;
-use crate::session::rehearse::Message;
-use crate::session::rehearse::RehearsalRequest;
-use crate::session::rehearse::RehearseError;
-use crate::units::Span;
-use crate::units::SpanError;
-use crate::view::Again;
-use crate::view::rehearsal as view;
+use crate::session::rehearse::{Check, Message, RehearsalRequest, RehearseError};
+use crate::session::{CommandRule, Planned};
+use crate::units::{Span, SpanError};
+use crate::view::{Again, rehearsal as view};
 
 /// Try the declared change on a throwaway clone of the cluster.
 #[derive(Debug, Args)]
@@ -114,7 +100,7 @@ fn run(args: &RehearseArgs, context: &Context) -> Result<Exit, Failure> {
                 _ => {}
             }
         };
-        let result = session.rehearse((&plan, live), &request, signals.stop(), &watcher).await;
+        let result = session.rehearse(&plan, live, &request, signals.stop(), &watcher).await;
         reporter.lock().unwrap_or_else(PoisonError::into_inner).close();
         Ok::<_, Failure>((plan, result))
     })?;

@@ -1,30 +1,19 @@
 //! `quorate report`: writes the report of a recorded run. Every run also writes one when it ends.
 
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use clap::Args;
-use crate::cli::args::Json;
-use crate::cli::args::SpecOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::PartialLine;
-use crate::cli::command::Subcommands;
-use crate::cli::command::example;
+
+use crate::cli::args::{Json, SpecOptions};
+use crate::cli::command::{Command, Example, Invocation, PartialLine, example};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
+use crate::cli::records::{find_run, html, resume_command, save_report};
 use crate::cli::session;
-use crate::cli::records::find_run;
-use crate::cli::records::html;
-use crate::cli::records::resume_command;
-use crate::cli::records::save_report;
-use crate::session::CommandRule;
-use crate::session::Recorded;
+use crate::session::{CommandRule, Recorded};
 use crate::state::plan_file as file;
-use crate::view::report_json;
-use crate::view::report_text;
+use crate::view::{report_json, report_text};
 
 /// Write a self-contained HTML report of a recorded run.
 #[derive(Debug, Args)]

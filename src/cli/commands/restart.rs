@@ -1,16 +1,13 @@
 //! `quorate restart`: restarts all members in a rolling pass, after approval.
 
-use crate::cli::approve::ApprovalRequest;
-use crate::cli::frontend::plan_and_run;
 use clap::Args;
+
+use crate::cli::approve::ApprovalRequest;
 use crate::cli::args::RunOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::Subcommands;
-use crate::cli::command::example;
+use crate::cli::command::{Command, Example, Invocation, example};
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
+use crate::cli::frontend::plan_and_run;
 use crate::plan::maintenance::Job;
 
 /// Restart all members, one at a time.

@@ -2,28 +2,21 @@
 
 use std::path::PathBuf;
 
-use crate::cli::approve::ApprovalRequest;
-use crate::cli::approve::{self};
-use crate::cli::frontend::TerminalFrontend;
-use crate::cli::keys::KeyOptions;
 use clap::Args;
-use crate::cli::again;
+
+use crate::cli::approve::{
+    ApprovalRequest, {self},
+};
 use crate::cli::args::RunOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::PartialLine;
-use crate::cli::command::Subcommands;
-use crate::cli::command::example;
+use crate::cli::command::{Command, Example, Invocation, PartialLine, example};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::failure::session_failure;
-use crate::cli::session;
+use crate::cli::failure::{Failure, session_failure};
+use crate::cli::frontend::TerminalFrontend;
+use crate::cli::keys::KeyOptions;
 use crate::cli::session::runtime;
-use crate::cli::specs;
-use crate::cli::source::SourceOptions;
-use crate::cli::source::parse_number;
+use crate::cli::source::{SourceOptions, parse_number};
+use crate::cli::{again, session, specs};
 use crate::plan::restore::Begin;
 use crate::session::restore_keys::KeyRequest;
 

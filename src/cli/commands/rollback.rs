@@ -1,31 +1,20 @@
 //! `quorate rollback`: rolls back to the previous version after approval, or lists the options and their costs.
 
-use crate::cli::approve::ApprovalRequest;
-use crate::cli::frontend::TerminalFrontend;
 use clap::Args;
-use crate::cli::again;
+
+use crate::cli::approve::ApprovalRequest;
 use crate::cli::args::RunOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::Subcommands;
-use crate::cli::command::example;
+use crate::cli::command::{Command, Example, Invocation, example};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::failure::session_failure;
-use crate::cli::session;
+use crate::cli::failure::{Failure, session_failure};
+use crate::cli::frontend::TerminalFrontend;
 use crate::cli::session::runtime;
-use crate::plan::rollback::RollbackMethod;
-use crate::plan::rollback::RollbackRequest;
-use crate::session::Planned;
-use crate::session::RollbackPlanned;
-use crate::session::Session;
+use crate::cli::{again, session};
+use crate::plan::rollback::{RollbackMethod, RollbackRequest};
+use crate::session::{Planned, RollbackPlanned, Session};
 use crate::units::Version;
-use crate::view::choices_json;
-use crate::view::choices_text;
-use crate::view::nothing_json;
-use crate::view::nothing_text;
+use crate::view::{choices_json, choices_text, nothing_json, nothing_text};
 
 /// Roll back to the previous version.
 #[derive(Debug, Args)]

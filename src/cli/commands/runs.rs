@@ -1,29 +1,16 @@
 //! `quorate runs`: lists recorded runs with their time, user and outcome.
 
 use clap::Args;
-use crate::cli::args::Json;
-use crate::cli::args::SpecOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::PartialLine;
-use crate::cli::command::Subcommands;
-use crate::cli::command::example;
-use crate::cli::command::subcommands;
+
+use crate::cli::args::{Json, SpecOptions};
+use crate::cli::command::{Command, Example, Invocation, PartialLine, Subcommands, example, subcommands};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::failure::failure_of;
+use crate::cli::failure::{Failure, failure_of};
+use crate::cli::records::{find_run, record, resume_command};
 use crate::cli::session;
-use crate::cli::records::find_run;
-use crate::cli::records::record;
-use crate::cli::records::resume_command;
 use crate::session::Recorded;
-use crate::view::RunRecord;
-use crate::view::history_json;
-use crate::view::history_text;
-use crate::view::runs_json;
-use crate::view::runs_text;
+use crate::view::{RunRecord, history_json, history_text, runs_json, runs_text};
 
 /// List recorded runs, or show the steps of one run.
 #[derive(Debug, Args)]

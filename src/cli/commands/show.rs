@@ -2,19 +2,18 @@
 
 use std::path::PathBuf;
 
-use crate::cli::fleet;
 use clap::Args;
+
 use crate::cli::args::Json;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::example;
+use crate::cli::command::{Command, Example, Invocation, example};
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
+use crate::cli::fleet;
 use crate::plan::model::Plan;
 use crate::session::rehearse::latest_of_saved;
-use crate::state::plan_file::Saved;
-use crate::state::plan_file::{self};
+use crate::state::plan_file::{
+    Saved, {self},
+};
 use crate::view::plans::markdown::rehearsed_plan_markdown;
 
 /// Show a saved plan.

@@ -3,36 +3,21 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use crate::cli::args::Json;
-use crate::cli::args::LockOptions;
-use crate::cli::args::SpecOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::Subcommands;
-use crate::cli::command::example;
-use crate::cli::command::subcommands;
+
+use crate::cli::args::{Json, LockOptions, SpecOptions};
+use crate::cli::command::{Command, Example, Invocation, Subcommands, example, subcommands};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::failure::failure_of;
-use crate::cli::failure::session_failure;
-use crate::cli::session;
+use crate::cli::failure::{Failure, failure_of, session_failure};
 use crate::cli::session::runtime;
-use crate::cli::specs;
-use crate::session::CommandRule;
-use crate::session::Records;
-use crate::session::Session;
+use crate::cli::{session, specs};
 use crate::session::identity::AcceptError;
 use crate::session::lock_wait::LockWait;
-use crate::session::state_clusters::ClusterError;
-use crate::session::state_clusters::MovedRecords;
-use crate::session::state_clusters::Patience;
-use crate::units::ClusterId;
-use crate::units::ClusterName;
-use crate::view::migrated_json;
-use crate::view::migrated_text;
+use crate::session::state_clusters::{ClusterError, MovedRecords, Patience};
+use crate::session::{CommandRule, Records, Session};
+use crate::units::{ClusterId, ClusterName};
 use crate::view::records::clusters;
+use crate::view::{migrated_json, migrated_text};
 
 /// Manage the state.
 #[derive(Debug, Args)]
@@ -159,7 +144,7 @@ impl Command for MoveArgs {
     const DOES_WORK: bool = true;
 
     fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
-        change(invocation, &self.declared, |records, patience| records.rename_cluster((&self.old, &self.new), patience))
+        change(invocation, &self.declared, |records, patience| records.rename_cluster(&self.old, &self.new, patience))
     }
 }
 

@@ -1,35 +1,25 @@
 //! `quorate status`: shows the current state of the cluster.
 
-use crate::cli::fleet::args::FleetOptions;
-use crate::cli::fleet::driver::Driver;
-use crate::cli::fleet::driver::READS;
-use crate::cli::fleet::report::Report;
-use crate::cli::fleet::report::{self};
 use clap::Args;
-use crate::cli::again;
-use crate::cli::args::Json;
-use crate::cli::args::SpecOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::Subcommands;
-use crate::cli::command::example;
+
+use crate::cli::args::{Json, SpecOptions};
+use crate::cli::command::{Command, Example, Invocation, example};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
-use crate::cli::screen::Format;
-use crate::cli::screen::Screen;
-use crate::cli::session;
+use crate::cli::fleet::args::FleetOptions;
+use crate::cli::fleet::driver::{Driver, READS};
+use crate::cli::fleet::report::{
+    Report, {self},
+};
+use crate::cli::screen::{Format, Screen};
 use crate::cli::session::runtime;
+use crate::cli::{again, session};
 use crate::drift::status::Status;
 use crate::session::Session;
 use crate::session::fleet::pool;
-use crate::view::active_run_text;
-use crate::view::fleet::FleetCommand;
-use crate::view::fleet::Row;
-use crate::view::status_json;
-use crate::view::status_text;
-use crate::view::verbose_status_text;
+use crate::view::fleet::{FleetCommand, Row};
+use crate::view::{active_run_text, status_json, status_text, verbose_status_text};
 
 /// Show the current status of the cluster and its members.
 #[derive(Debug, Args)]

@@ -1,27 +1,18 @@
 //! `quorate unlock`: removes a stale state lock record left by another machine.
 
+use clap::Args;
 use time::OffsetDateTime;
 
-use crate::cli::approve;
-use clap::Args;
-use crate::cli::args::Json;
-use crate::cli::args::SpecOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::example;
+use crate::cli::args::{Json, SpecOptions};
+use crate::cli::command::{Command, Example, Invocation, example};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::screen::Format;
-use crate::cli::session;
-use crate::session::CommandRule;
-use crate::session::is_here;
-use crate::state::Holder;
-use crate::state::LockSeen;
-use crate::state::State;
-use crate::view::unlock_json;
-use crate::view::unlock_text;
+use crate::cli::{approve, session};
+use crate::session::{CommandRule, is_here};
+use crate::state::{Holder, LockSeen, State};
+use crate::view::{unlock_json, unlock_text};
 
 /// Remove a stale lock left by another machine.
 #[derive(Debug, Args)]

@@ -1,20 +1,13 @@
 //! `quorate validate`: checks the spec without contacting any host.
 
-use crate::cli::failure::diagnostics;
-use crate::cli::failure::reports;
 use clap::Args;
-use crate::cli::args::Json;
-use crate::cli::args::SpecOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::example;
+
+use crate::cli::args::{Json, SpecOptions};
+use crate::cli::command::{Command, Example, Invocation, example};
 use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::session;
-use crate::cli::specs;
-use crate::view::diagnostics_json;
-use crate::view::diagnostics_text;
+use crate::cli::failure::{Failure, diagnostics, reports};
+use crate::cli::{session, specs};
+use crate::view::{diagnostics_json, diagnostics_text};
 
 /// Check whether the spec is valid, without contacting any host.
 #[derive(Debug, Args)]

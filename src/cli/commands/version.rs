@@ -1,18 +1,13 @@
 //! `quorate version`.
 
 use clap::Args;
+
 use crate::cli::args::Json;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::example;
+use crate::cli::command::{Command, Example, Invocation, example};
 use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::failure::failure_of;
+use crate::cli::failure::{Failure, failure_of};
 use crate::session::knowledge_of;
-use crate::view::facts_text;
-use crate::view::version_json;
-use crate::view::version_text;
+use crate::view::{facts_text, version_json, version_text};
 
 /// Show the quorate version, and how recent its facts about etcd are.
 #[derive(Debug, Args)]

@@ -1,8 +1,6 @@
 //! Completion for bash 3.2 and later.
 
-use super::places::Place;
-use super::places::Value;
-use super::places::names_of;
+use super::places::{Place, Value, names_of};
 
 pub fn script(places: &[Place]) -> String {
     include_str!("script.bash")

@@ -2,9 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::places::Place;
-use super::places::Value;
-use super::places::names_of;
+use super::places::{Place, Value, names_of};
 
 pub fn script(places: &[Place]) -> String {
     let paths = places.iter().filter(|place| !place.path.is_empty()).map(|place| quoted(&place.path));

@@ -28,13 +28,9 @@ pub(super) fn script(shell: Shell, definition: clap::Command) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::places::Value;
-    use super::places::is_switch;
-    use super::places::options_with_values;
-    use super::places::places;
+    use super::places::{Value, is_switch, options_with_values, places};
     use super::*;
-    use crate::cli::candidates;
-    use crate::cli::definition;
+    use crate::cli::{candidates, definition};
 
     #[test]
     fn an_option_takes_the_same_value_in_every_command() {

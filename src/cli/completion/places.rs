@@ -1,7 +1,6 @@
 //! What may follow at each position of a command line, according to the clap definition.
 
-use clap::Arg;
-use clap::Command;
+use clap::{Arg, Command};
 
 /// A position on the command line, such as after `quorate`, `quorate plan` or `quorate backup list`.
 pub(super) struct Place {

@@ -2,9 +2,7 @@
 
 use std::fmt::Write as _;
 
-use super::places::Choice;
-use super::places::Place;
-use super::places::Value;
+use super::places::{Choice, Place, Value};
 
 pub fn script(places: &[Place]) -> String {
     let functions: String = places.iter().map(|place| function(place, places)).collect();

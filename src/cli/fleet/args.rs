@@ -3,15 +3,11 @@
 use clap::Args;
 
 use crate::cli::context::Context;
-use crate::cli::failure::Failure;
-use crate::cli::failure::failure_of;
-use crate::cli::session;
-use crate::cli::specs;
+use crate::cli::failure::{Failure, failure_of};
+use crate::cli::{session, specs};
 use crate::drift::sweep::Shard;
 use crate::session::Records;
-use crate::session::fleet::Fleet;
-use crate::session::fleet::Selection;
-use crate::session::fleet::is_glob;
+use crate::session::fleet::{Fleet, Selection, is_glob};
 
 const MAX_PARALLELISM: i64 = 256;
 

@@ -1,30 +1,23 @@
 //! Runs one cluster's part of a command, beside the others and isolated from them.
 
-use std::panic::AssertUnwindSafe;
-use std::panic::catch_unwind;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use tokio::runtime::Runtime;
-use tokio::signal::unix::SignalKind;
-use tokio::signal::unix::signal;
+use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinHandle;
 
 use super::args::FleetOptions;
 use crate::cli::context::Context;
 use crate::cli::failure::Failure;
-use crate::cli::screen::Format;
-use crate::cli::screen::Screen;
+use crate::cli::screen::{Format, Screen};
 use crate::cli::session::runtime;
-use crate::cli::signals::Signals;
-use crate::cli::signals::exit_interrupted;
+use crate::cli::signals::{Signals, exit_interrupted};
 use crate::session::CommandRule;
-use crate::session::fleet::Fleet;
-use crate::session::fleet::max_parallelism;
+use crate::session::fleet::{Fleet, max_parallelism};
 use crate::spec::model::Cluster;
 use crate::units::ClusterName;
-use crate::view::ProgressFormat;
-use crate::view::Terminal;
-use crate::view::TerminalKind;
 use crate::view::fleet::FleetProgress;
+use crate::view::{ProgressFormat, Terminal, TerminalKind};
 
 /// The default parallelism of observations. sshd starts to drop logins at 10, which matters for a shared jump host.
 pub(in crate::cli) const READS: usize = 10;

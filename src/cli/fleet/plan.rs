@@ -1,32 +1,22 @@
 //! Plans many clusters, and shows such a plan.
 
 use super::args::FleetOptions;
-use super::driver::Driver;
-use super::driver::READS;
-use super::report::Report;
-use super::report::{self};
-use crate::cli::again;
+use super::driver::{Driver, READS};
+use super::report::{
+    Report, {self},
+};
 use crate::cli::context::Context;
-use crate::cli::failure::Failure;
-use crate::cli::failure::failure_of;
-use crate::cli::screen::Format;
-use crate::cli::screen::Screen;
-use crate::cli::session;
-use crate::plan::fleet::ClusterPlan;
-use crate::plan::fleet::FleetPlan;
-use crate::plan::fleet::Wave;
+use crate::cli::failure::{Failure, failure_of};
+use crate::cli::screen::{Format, Screen};
+use crate::cli::{again, session};
+use crate::plan::fleet::{ClusterPlan, FleetPlan, Wave};
 use crate::plan::model::Plan;
-use crate::session::Planned;
-use crate::session::Session;
-use crate::session::fleet::Fleet;
-use crate::session::fleet::pool;
-use crate::session::fleet::waves;
+use crate::session::fleet::{Fleet, pool, waves};
 use crate::session::rehearse::Rehearsal;
 use crate::session::upgrade_path::stop_at;
+use crate::session::{Planned, Session};
 use crate::units::Minor;
-use crate::view::fleet::FleetCommand;
-use crate::view::fleet::Row;
-use crate::view::fleet::fleet_markdown;
+use crate::view::fleet::{FleetCommand, Row, fleet_markdown};
 use crate::view::plans::markdown::rehearsed_plan_markdown;
 use crate::view::rehearsal::with_verdict;
 

@@ -4,21 +4,14 @@ use crate::cli::again;
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
-use crate::cli::screen::Format;
-use crate::cli::screen::Screen;
+use crate::cli::screen::{Format, Screen};
 use crate::drift::sweep::Shards;
 use crate::drift::trouble::Trouble;
 use crate::units::ClusterName;
-use crate::view::fleet::FleetCommand;
-use crate::view::fleet::FleetProgress;
-use crate::view::fleet::Outcome;
-use crate::view::fleet::Row;
-use crate::view::fleet::cluster_error_json;
-use crate::view::fleet::cluster_heading;
-use crate::view::fleet::fleet_json;
-use crate::view::fleet::fleet_text;
-use crate::view::json_line;
-use crate::view::ruled_error_text;
+use crate::view::fleet::{
+    ClusterOutcome, FleetCommand, FleetProgress, Row, cluster_error_json, cluster_heading, fleet_json, fleet_text,
+};
+use crate::view::{json_line, ruled_error_text};
 
 /// One cluster's row, and the text that the command would print for that cluster alone, if it is worth reading.
 pub(in crate::cli) struct Report {
@@ -42,9 +35,9 @@ impl Report {
         let failure = failure.with_options(&again::command(context, &["plan"], sensitive));
         let screen = &context.screen;
         if !matches!(failure, Failure::Refused { .. }) {
-            return Self::of_error(Row::of_error(cluster, Outcome::Failed, failure.summarize()), screen);
+            return Self::of_error(Row::of_error(cluster, ClusterOutcome::Failed, failure.summarize()), screen);
         }
-        let row = Row::of_error(cluster, Outcome::Refused, failure.summarize());
+        let row = Row::of_error(cluster, ClusterOutcome::Refused, failure.summarize());
         match screen.format {
             Format::Json => Self::new(row, json_line(&failure.json())),
             Format::Human => Self { row, out: String::new(), err: failure.text(screen) },
@@ -101,10 +94,15 @@ pub(in crate::cli) fn show_details(screen: &Screen, reports: Vec<Report>) -> Vec
 
 /// An error takes precedence over findings, because the findings are then incomplete.
 pub(in crate::cli) fn exit_of(rows: &[Row]) -> Exit {
-    let any = |outcomes: &[Outcome]| rows.iter().any(|row| outcomes.contains(&row.outcome));
-    if any(&[Outcome::Failed, Outcome::Refused, Outcome::Missing]) {
+    let any = |outcomes: &[ClusterOutcome]| rows.iter().any(|row| outcomes.contains(&row.outcome));
+    if any(&[ClusterOutcome::Failed, ClusterOutcome::Refused, ClusterOutcome::Missing]) {
         Exit::Error
-    } else if any(&[Outcome::Unhealthy, Outcome::Drifted, Outcome::Unknown, Outcome::Blocked]) {
+    } else if any(&[
+        ClusterOutcome::Unhealthy,
+        ClusterOutcome::Drifted,
+        ClusterOutcome::Unknown,
+        ClusterOutcome::Blocked,
+    ]) {
         Exit::Found
     } else {
         Exit::Success

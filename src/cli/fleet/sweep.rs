@@ -4,33 +4,23 @@ use std::time::Instant;
 
 use time::OffsetDateTime;
 
-use super::driver::Driver;
-use super::driver::READS;
+use super::driver::{Driver, READS};
 use super::report::Report;
-use crate::cli::again;
 use crate::cli::context::Context;
 use crate::cli::failure::Failure;
-use crate::cli::screen::Format;
-use crate::cli::screen::Screen;
+use crate::cli::screen::{Format, Screen};
 use crate::cli::service::log_style;
-use crate::cli::session;
+use crate::cli::{again, session};
 use crate::drift::Drift;
 use crate::drift::latest::CHECK_TIMEOUT;
 use crate::drift::sweep::Checked;
 use crate::execute::StopSignal;
 use crate::session::Session;
-use crate::session::fleet::Fleet;
-use crate::session::fleet::pool;
-use crate::view::Output;
-use crate::view::ProgressFormat;
-use crate::view::drift_json;
-use crate::view::drift_markdown;
-use crate::view::drift_text;
-use crate::view::error_json;
-use crate::view::fleet::FleetProgress;
-use crate::view::fleet::Row;
-use crate::view::json_line;
-use crate::view::ruled_error_text;
+use crate::session::fleet::{Fleet, pool};
+use crate::view::fleet::{FleetProgress, Row};
+use crate::view::{
+    Output, ProgressFormat, drift_json, drift_markdown, drift_text, error_json, json_line, ruled_error_text,
+};
 use crate::watch::Trouble;
 
 pub(in crate::cli) async fn check(context: &Context, session: &Session) -> Result<Drift, Failure> {

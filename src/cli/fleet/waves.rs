@@ -2,33 +2,26 @@
 
 use std::time::Instant;
 
-use super::driver::Driver;
-use super::driver::RUNS;
-use super::report::Report;
-use super::report::{self};
-use crate::cli::again;
+use super::driver::{Driver, RUNS};
+use super::report::{
+    Report, {self},
+};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::frontend::TerminalFrontend;
 use crate::cli::screen::Format;
-use crate::cli::session;
 use crate::cli::signals::Signals;
+use crate::cli::{again, session};
 use crate::drift::status::Role;
 use crate::journal::Ending;
-use crate::plan::fleet::ClusterPlan;
-use crate::plan::fleet::FleetPlan;
-use crate::plan::fleet::Wave;
+use crate::plan::fleet::{ClusterPlan, FleetPlan, Wave};
 use crate::plan::model::Plan;
-use crate::session::CommandRule;
-use crate::session::Planned;
-use crate::session::Session;
-use crate::session::fleet::waves::Verdict;
-use crate::session::fleet::waves::{self};
-use crate::view::fleet::FleetCommand;
-use crate::view::fleet::Outcome;
-use crate::view::fleet::Row;
-use crate::view::fleet::resume_text;
+use crate::session::fleet::waves::{
+    WaveVerdict, {self},
+};
+use crate::session::{CommandRule, Planned, Session};
+use crate::view::fleet::{ClusterOutcome, FleetCommand, Row, resume_text};
 
 /// Runs the waves, and prints the table with `others`, the clusters that the plan does not change.
 pub(in crate::cli) fn apply(
@@ -51,7 +44,7 @@ pub(in crate::cli) fn apply(
             Err(failure) => {
                 // The spec could not be read, so any value may be a secret.
                 let context = Context { inputs: Vec::new(), ..context };
-                (Verdict::Unfinished, Report::of_failure(name, failure, &context, &[]))
+                (WaveVerdict::Unfinished, Report::of_failure(name, failure, &context, &[]))
             }
         };
         report.row.wave = cluster.wave.0;
@@ -67,8 +60,9 @@ pub(in crate::cli) fn apply(
     blank_line();
     let rows = report::show(screen, FleetCommand::Apply, reports, None);
     // A cluster that still has `Changes` differs in a way that no apply removes.
-    let is_done =
-        rows.iter().all(|row| matches!(row.outcome, Outcome::Applied | Outcome::NoChanges | Outcome::Changes));
+    let is_done = rows.iter().all(|row| {
+        matches!(row.outcome, ClusterOutcome::Applied | ClusterOutcome::NoChanges | ClusterOutcome::Changes)
+    });
     if !is_done && screen.format == Format::Human {
         let mut again = again::program(driver.context.chdir.as_deref());
         again.words.extend(["apply".to_owned()].into_iter().chain(plan.given.iter().cloned()));
@@ -85,7 +79,7 @@ fn run_one(
     mut session: Session,
     plan: &Plan,
     signals: &Signals,
-) -> (Verdict, Report) {
+) -> (WaveVerdict, Report) {
     let started = Instant::now();
     let mut has_begun = false;
     session.lock_wait.stop = Some(signals.stop());
@@ -98,11 +92,11 @@ fn run_one(
         session.apply_approved(Planned { plan: plan.clone(), live }, &terminal).await
     });
     let verdict = match &ending {
-        Ok(Ending::Succeeded) if !plan.leaves_changes() => Verdict::Done,
+        Ok(Ending::Succeeded) if !plan.leaves_changes() => WaveVerdict::Done,
         Ok(Ending::Failed { .. }) | Err(_) if has_begun && !plan.kind.creates_cluster() && !is_up(driver, &session) => {
-            Verdict::Disrupted
+            WaveVerdict::Disrupted
         }
-        _ => Verdict::Unfinished,
+        _ => WaveVerdict::Unfinished,
     };
     let report = match ending {
         Ok(ending) => Report::new(Row::of_run(plan, &ending, started.elapsed()), String::new()),

@@ -4,8 +4,7 @@ mod process;
 mod static_pod;
 mod systemd;
 
-use crate::drift::Check;
-use crate::drift::Input;
+use crate::drift::{Check, Input};
 use crate::facts::survey::SurveyedMember;
 use crate::health::Judged;
 use crate::spec::model::Runtime;

@@ -1,13 +1,9 @@
 //! Drift checks of a member that runs as a plain process.
 
 use crate::drift::Check;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::SurveyedMember;
-use crate::health::Judged;
-use crate::health::Problem;
-use crate::health::one;
-use crate::health::member::facts;
-use crate::health::member::no_response;
+use crate::facts::survey::{MemberState, SurveyedMember};
+use crate::health::member::{facts, no_response};
+use crate::health::{Judged, Problem, one};
 
 pub(super) fn checks(member: &SurveyedMember<'_>) -> Vec<(Check, Judged)> {
     vec![(Check::MemberInFolder, in_folder(member))]

@@ -1,17 +1,12 @@
 //! Drift checks of a static pod's manifest, and of kubeadm's CA.
 
-use crate::drift::baseline;
 use crate::drift::host::require_usable_baseline;
-use crate::drift::Check;
-use crate::drift::Input;
-use crate::facts::survey::SurveyedMember;
-use crate::health::Judged;
-use crate::health::NotMade;
-use crate::health::Problem;
-use crate::health::one;
+use crate::drift::{Check, Input, baseline};
 use crate::facts::inventory::CaKeyState;
 use crate::facts::kubeadm::KubeadmPaths;
+use crate::facts::survey::SurveyedMember;
 use crate::health::member::host;
+use crate::health::{Judged, NotMade, Problem, one};
 use crate::units::whole_second;
 
 pub(super) fn checks(input: &Input<'_>, member: &SurveyedMember<'_>) -> Vec<(Check, Judged)> {

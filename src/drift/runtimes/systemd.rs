@@ -1,18 +1,11 @@
 //! Drift checks of a member's systemd unit.
 
-use crate::drift::baseline;
 use crate::drift::host::require_usable_baseline;
-use crate::drift::Check;
-use crate::drift::Input;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::SurveyedMember;
-use crate::health::Judged;
-use crate::health::NotMade;
-use crate::health::Problem;
-use crate::health::one;
+use crate::drift::{Check, Input, baseline};
 use crate::facts::inventory::UnitFacts;
-use crate::health::member::host;
-use crate::health::member::no_response;
+use crate::facts::survey::{MemberState, SurveyedMember};
+use crate::health::member::{host, no_response};
+use crate::health::{Judged, NotMade, Problem, one};
 use crate::spec::model::Systemd;
 use crate::units::whole_second;
 

@@ -2,8 +2,7 @@
 
 use super::scenario;
 use crate::drift::Check;
-use crate::health::exposure::ApplicableFlaw;
-use crate::health::exposure::Exposure;
+use crate::health::exposure::{ApplicableFlaw, Exposure};
 use crate::knowledge::FlawKind;
 use crate::plan::tests::builders::*;
 use crate::spec::model::ExposurePolicy;

@@ -1,19 +1,12 @@
 //! Tests with members that serve another cluster. The cluster checks leave them out.
 
-use crate::drift::Check;
-use crate::drift::Outcome;
-use crate::drift::status::Quorum;
-use crate::drift::status::Role;
-use crate::drift::status::Status;
-use crate::drift::tests::scenario;
-use crate::drift::tests::status_of;
+use crate::drift::status::{Quorum, Role, Status};
+use crate::drift::tests::{scenario, status_of};
+use crate::drift::{Check, Outcome};
 use crate::facts::inventory::Alarm;
 use crate::plan::tests::builders::*;
-use crate::units::ClusterId;
-use crate::units::MemberId;
-use crate::units::Revision;
-use crate::view::Style;
-use crate::view::status_text;
+use crate::units::{ClusterId, MemberId, Revision};
+use crate::view::{Style, status_text};
 
 const DECLARED: ClusterId = ClusterId(0xc0ff_ee00);
 

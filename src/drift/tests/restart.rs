@@ -1,13 +1,8 @@
 //! Drift reports what makes the planner refuse to restart a member.
 
-use crate::drift::Check;
-use crate::drift::Outcome;
-use crate::drift::tests::DriftScenario;
-use crate::drift::tests::scenario;
-use crate::facts::inventory::DeniedFile;
-use crate::facts::inventory::NextStart;
-use crate::facts::inventory::OptionSource;
-use crate::facts::inventory::Permission;
+use crate::drift::tests::{DriftScenario, scenario};
+use crate::drift::{Check, Outcome};
+use crate::facts::inventory::{DeniedFile, NextStart, OptionSource, Permission};
 use crate::plan::tests::builders::*;
 use crate::units::Bytes;
 

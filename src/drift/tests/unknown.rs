@@ -1,8 +1,7 @@
 //! A check whose source is cut off is unknown, and never disappears.
 
 use super::*;
-use crate::view::Style;
-use crate::view::drift_text;
+use crate::view::{Style, drift_text};
 
 fn names(drift: &Drift) -> Vec<(Check, Option<String>)> {
     drift.checks.iter().map(|result| (result.check, result.member.as_ref().map(ToString::to_string))).collect()

@@ -2,15 +2,11 @@
 
 use std::time::Duration;
 
-use tokio::io::AsyncReadExt;
-use tokio::io::AsyncWriteExt;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
-use crate::etcd::Client;
-use crate::etcd::Consistency;
-use crate::etcd::EtcdError;
-use crate::etcd::testing::client;
-use crate::etcd::testing::serve;
+use crate::etcd::testing::{client, serve};
+use crate::etcd::{Client, Consistency, EtcdError};
 use crate::units::Revision;
 
 const SHORT: Duration = Duration::from_millis(300);
@@ -188,8 +184,7 @@ async fn grpc_to_a_server_without_http2() {
 /// Returns a client for an HTTP/2 server that responds to every call with this status and body.
 async fn http2_server(status: u16, kind: &'static str, body: &'static [u8]) -> Client {
     use http_body_util::Full;
-    use hyper_util::rt::TokioExecutor;
-    use hyper_util::rt::TokioIo;
+    use hyper_util::rt::{TokioExecutor, TokioIo};
     let port = serve(move |stream: TcpStream| async move {
         let service = hyper::service::service_fn(move |_| async move {
             http::Response::builder()

@@ -1,31 +1,20 @@
 //! Tests logins against a mock member: what it receives, how often, and which errors its refusals become.
 
-use std::sync::Arc;
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use base64::Engine as _;
 use bytes::Bytes;
-use http::HeaderMap;
-use http::Request;
-use http::Response;
-use http_body_util::BodyExt;
-use http_body_util::Full;
+use http::{HeaderMap, Request, Response};
+use http_body_util::{BodyExt, Full};
 use hyper::body::Incoming;
-use hyper_util::rt::TokioExecutor;
-use hyper_util::rt::TokioIo;
+use hyper_util::rt::{TokioExecutor, TokioIo};
 use prost::Message as _;
 use tokio::net::TcpStream;
 
-use crate::etcd::AuthState;
-use crate::etcd::Client;
-use crate::etcd::Denial;
-use crate::etcd::Endpoint;
-use crate::etcd::EtcdError;
-use crate::etcd::Login;
 use crate::etcd::grpc::pb;
-use crate::etcd::testing::dialer;
-use crate::etcd::testing::serve;
+use crate::etcd::testing::{dialer, serve};
+use crate::etcd::{AuthState, Client, Denial, Endpoint, EtcdError, Login};
 use crate::units::Hinted;
 
 const PASSWORD: &str = "correct horse battery";

@@ -3,16 +3,8 @@
 
 use std::time::Duration;
 
-use crate::etcd::AuthState;
-use crate::etcd::Client;
-use crate::etcd::Consistency;
-use crate::etcd::Denial;
-use crate::etcd::Endpoint;
-use crate::etcd::EtcdError;
-use crate::etcd::Login;
-use crate::etcd::testing::RealMember;
-use crate::etcd::testing::eventually;
-use crate::etcd::testing::release;
+use crate::etcd::testing::{RealMember, eventually, release};
+use crate::etcd::{AuthState, Client, Consistency, Denial, Endpoint, EtcdError, Login};
 
 /// Runs the release's `etcdctl` with `stdin`.
 fn etcdctl(release: &std::path::Path, port: u16, args: &[&str], stdin: &str) {

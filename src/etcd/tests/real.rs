@@ -2,22 +2,10 @@
 
 use std::time::Duration;
 
-use crate::etcd::AuthState;
-use crate::etcd::Client;
-use crate::etcd::Consistency;
-use crate::etcd::EtcdError;
-use crate::etcd::Health;
-use crate::etcd::TlsAccess;
-use crate::etcd::snapshot::SnapshotFileError;
-use crate::etcd::snapshot::verify;
-use crate::etcd::testing::RealMember;
-use crate::etcd::testing::client;
-use crate::etcd::testing::eventually;
-use crate::etcd::testing::release;
-use crate::units::Bytes;
-use crate::units::MemberId;
-use crate::units::Revision;
-use crate::units::Version;
+use crate::etcd::snapshot::{SnapshotFileError, verify};
+use crate::etcd::testing::{RealMember, client, eventually, release};
+use crate::etcd::{AuthState, Client, Consistency, EtcdError, Health, TlsAccess};
+use crate::units::{Bytes, MemberId, Revision, Version};
 
 async fn put_v2(client: &Client, count: usize) {
     for number in 0..count {

@@ -3,19 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use rustls_pki_types::CertificateDer;
-use rustls_pki_types::PrivateKeyDer;
 use rustls_pki_types::pem::PemObject;
-use tokio::io::AsyncReadExt;
-use tokio::io::AsyncWriteExt;
+use rustls_pki_types::{CertificateDer, PrivateKeyDer};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
 
-use crate::etcd::Client;
-use crate::etcd::EtcdError;
-use crate::etcd::TlsAccess;
-use crate::etcd::testing::client;
-use crate::etcd::testing::serve;
+use crate::etcd::testing::{client, serve};
+use crate::etcd::{Client, EtcdError, TlsAccess};
 use crate::units::Hinted;
 
 macro_rules! pem {

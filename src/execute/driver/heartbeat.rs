@@ -1,21 +1,15 @@
 //! Reports what a long effect waits for, and ends one that only waits if it cannot succeed.
 
-use std::sync::atomic::AtomicU64;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use crate::execute::interfaces::environment::Events;
-use crate::execute::effects::log_watch::LogWatch;
-use crate::execute::effects::log_watch::READ_INTERVAL;
-use crate::execute::interfaces::environment::Environment;
-use crate::execute::interfaces::event::Event;
-use crate::journal::EffectResult;
-use crate::plan::model::StepId;
-use crate::units::MemberName;
+use crate::execute::effects::log_watch::{LogWatch, READ_INTERVAL};
 use crate::execute::interfaces::clock::millis;
-use crate::journal::Effect;
-use crate::plan::model::MembershipOperation;
-use crate::plan::model::Operation;
+use crate::execute::interfaces::environment::{Environment, Events};
+use crate::execute::interfaces::event::Event;
+use crate::journal::{Effect, EffectResult};
+use crate::plan::model::{MembershipOperation, Operation, StepId};
+use crate::units::MemberName;
 
 /// Counts the events that report progress, so that only an effect without any gets a heartbeat.
 #[derive(Default)]

@@ -7,51 +7,27 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
-use crate::execute::interfaces::environment::FinalStats;
-use crate::execute::interfaces::clock::Clock;
-use crate::execute::interfaces::clock::Stopwatch;
-use crate::execute::engine::Directive;
-use crate::execute::engine::Engine;
-use crate::execute::interfaces::environment::AvailabilityProbe;
-use crate::execute::interfaces::environment::Events;
-use crate::execute::interfaces::environment::JournalWriter;
-use crate::execute::interfaces::environment::TurnMoment;
-use crate::execute::gates::Judgement;
-use crate::execute::gates::judge;
-use crate::execute::driver::heartbeat::Activity;
-use crate::execute::driver::heartbeat::AwaitedMember;
-use crate::execute::driver::heartbeat::Heartbeat;
-use crate::execute::effects::log_watch::LogWatch;
-use crate::execute::effects::log_watch::READ_INTERVAL;
+use crate::execute::driver::heartbeat::{Activity, AwaitedMember, Heartbeat};
+use crate::execute::effects::log_watch::{LogWatch, READ_INTERVAL};
 use crate::execute::effects::logs::Logs;
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::effects::Performer;
-use crate::execute::interfaces::environment::Environment;
-use crate::execute::interfaces::event::Event;
-use crate::execute::gates::GateObservation;
+use crate::execute::effects::stale_voters::{
+    Cleared, NotCleared, {self},
+};
+use crate::execute::effects::{Performer, rollback_point};
+use crate::execute::engine::{Directive, Engine};
 use crate::execute::gates::observer::Observer;
-use crate::journal::EffectResult;
-use crate::plan::model::Gate;
-use crate::plan::model::Plan;
-use crate::plan::model::Step;
-use crate::plan::model::StepId;
-use crate::units::MemberName;
-use crate::execute::effects::rollback_point;
-use crate::execute::effects::stale_voters::Cleared;
-use crate::execute::effects::stale_voters::NotCleared;
-use crate::execute::effects::stale_voters::{self};
-use crate::execute::gates::wait::Verdict;
-use crate::execute::gates::wait::Wait;
-use crate::execute::gates::wait::gates_failed_entry;
-use crate::execute::gates::wait::gates_passed_entry;
-use crate::execute::gates::wait::is_stale;
-use crate::execute::interfaces::clock::millis;
-use crate::journal::Effect;
-use crate::journal::Ending;
-use crate::journal::Entry;
-use crate::journal::GateStage;
+use crate::execute::gates::wait::{Verdict, Wait, gates_failed_entry, gates_passed_entry, is_stale};
+use crate::execute::gates::{GateObservation, Judgement, judge};
+use crate::execute::interfaces::clock::{Clock, Stopwatch, millis};
+use crate::execute::interfaces::environment::{
+    AvailabilityProbe, Environment, Events, FinalStats, JournalWriter, TurnMoment,
+};
+use crate::execute::interfaces::error::ExecuteError;
+use crate::execute::interfaces::event::Event;
+use crate::journal::{Effect, EffectResult, Ending, Entry, GateStage};
+use crate::plan::model::{Gate, Plan, Step, StepId};
 use crate::spec::hooks::HookPoint;
-use crate::units::Span;
+use crate::units::{MemberName, Span};
 
 /// If an observation takes longer than this, the driver reports what it is waiting for.
 const SLOW_OBSERVATION: Duration = Duration::from_secs(1);

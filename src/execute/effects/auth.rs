@@ -1,17 +1,10 @@
 //! Changes users and roles.
 
-use crate::etcd::AuthRequest;
-use crate::etcd::EtcdAdmin;
-use crate::etcd::EtcdError;
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::Performer;
-use crate::execute::effects::done;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
-use crate::plan::model::Action;
-use crate::plan::model::Step;
-use crate::plan::model::AuthChange;
+use crate::etcd::{AuthRequest, EtcdAdmin, EtcdError};
+use crate::execute::effects::{Performer, done};
+use crate::execute::interfaces::error::{ExecuteError, Performed};
+use crate::journal::{Detail, EffectResult};
+use crate::plan::model::{Action, AuthChange, Step};
 use crate::spec::auth::ROOT;
 use crate::spec::model::Cluster;
 
@@ -30,7 +23,7 @@ pub(super) async fn change(performer: &Performer<'_>, step: &Step) -> Performed 
             AuthChange::GrantPermission { role, permission } => AuthRequest::GrantPermission { role, permission },
             AuthChange::AddUser { user, .. } => AuthRequest::AddUser { user, password: cluster.password_of(user) },
             AuthChange::SetPassword { user, roles } => {
-                set_password((cluster, client), (user, roles), accounts.is_enabled).await?;
+                set_password(cluster, client, user, roles, accounts.is_enabled).await?;
                 continue;
             }
             AuthChange::GrantRole { user, role } => AuthRequest::GrantRole { user, role },
@@ -53,8 +46,10 @@ pub(super) async fn change(performer: &Performer<'_>, step: &Step) -> Performed 
 /// etcd accepts a new password for a user that was created without one, and then ignores it. Only a login shows that, so the user is
 /// always created again while authentication is disabled.
 async fn set_password(
-    (cluster, client): (&Cluster, &dyn EtcdAdmin),
-    (user, roles): (&str, &std::collections::BTreeSet<String>),
+    cluster: &Cluster,
+    client: &dyn EtcdAdmin,
+    user: &str,
+    roles: &std::collections::BTreeSet<String>,
     is_enabled: bool,
 ) -> Result<(), ExecuteError> {
     let unusable = || ExecuteError::NoPassword { user: user.to_owned() };

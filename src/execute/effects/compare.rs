@@ -5,25 +5,17 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::etcd::Consistency;
-use crate::execute::effects::compare_keys;
+use crate::etcd::{Consistency, EtcdError};
 use crate::execute::effects::pending::PendingResponses;
-use crate::etcd::EtcdError;
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::done;
-use crate::execute::effects::skipped;
+use crate::execute::effects::{compare_keys, done, skipped};
 use crate::execute::interfaces::environment::Environment;
+use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
-use crate::plan::model::Plan;
-use crate::plan::model::StepId;
-use crate::units::MemberName;
 use crate::facts::inventory::HashKv;
+use crate::journal::{Detail, EffectResult};
 use crate::knowledge::Feature;
-use crate::plan::model::Kind;
-use crate::units::Revision;
+use crate::plan::model::{Kind, Plan, StepId};
+use crate::units::{MemberName, Revision};
 
 /// The sink for progress events, and the step that they belong to.
 pub type ProgressSink<'a> = (&'a (dyn Fn(Event) + Send + Sync), StepId);

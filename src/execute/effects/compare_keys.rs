@@ -5,26 +5,15 @@
 use futures_util::future::join_all;
 
 use crate::backup::v2_compare;
-use crate::etcd::Comparison;
-use crate::etcd::Consistency;
-use crate::etcd::EtcdAdmin;
-use crate::etcd::KeyDigest;
-use crate::etcd::V2Tree;
+use crate::etcd::{Comparison, Consistency, EtcdAdmin, EtcdError, KeyDigest, V2Tree};
 use crate::execute::effects::compare::ProgressSink;
-use crate::etcd::EtcdError;
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::done;
-use crate::execute::effects::skipped;
+use crate::execute::effects::{done, skipped};
 use crate::execute::interfaces::environment::Environment;
+use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
-use crate::units::Bytes;
-use crate::units::MemberName;
-use crate::units::Version;
-use crate::journal::KeysCompared;
+use crate::journal::{Detail, EffectResult, KeysCompared};
 use crate::knowledge::Feature;
+use crate::units::{Bytes, MemberName, Version};
 
 /// The result of comparing one key space.
 enum Compared {

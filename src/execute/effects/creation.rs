@@ -5,27 +5,15 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use super::NONE_CAME_UP;
+use crate::execute::effects::{Performer, done, member, stale_voters};
+use crate::execute::gates::observer::Observer;
 use crate::execute::interfaces::clock::Clock;
 use crate::execute::interfaces::environment::MemberHandle;
-use crate::execute::effects::member;
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::Performer;
-use crate::execute::effects::done;
-use crate::execute::gates::observer::Observer;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
-use crate::plan::model::Action;
-use crate::plan::model::Step;
-use crate::units::MemberName;
-use crate::execute::effects::stale_voters;
-use crate::journal::FailureCause;
-use crate::plan::model::CreateAction;
-use crate::runtime::Room;
-use crate::runtime::StartOutcome;
-use crate::runtime::StopOutcome;
-use crate::runtime::Templates;
-use crate::units::one_line;
+use crate::execute::interfaces::error::{ExecuteError, Performed};
+use crate::journal::{Detail, EffectResult, FailureCause};
+use crate::plan::model::{Action, CreateAction, Step};
+use crate::runtime::{Room, StartOutcome, StopOutcome, Templates};
+use crate::units::{MemberName, one_line};
 
 /// How long newly created members are watched before the gates take over.
 const CREATED_START_WATCH: Duration = Duration::from_millis(300);

@@ -6,38 +6,16 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use crate::execute::effects::member::copy_timeout;
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::Performer;
-use crate::execute::effects::done;
-use crate::execute::effects::skipped;
+use crate::execute::effects::{Performer, done, settings, skipped};
 use crate::execute::gates::observer::Observer;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::Plan;
-use crate::plan::model::Step;
-use crate::plan::model::StepId;
-use crate::units::Bytes;
-use crate::units::Hinted;
-use crate::units::MemberName;
-use crate::execute::effects::settings;
-use crate::plan::model::MemberReplacement;
-use crate::plan::model::ReplaceAction;
-use crate::plan::model::Replacement;
-use crate::plan::model::ReplacementPhase;
+use crate::execute::interfaces::error::{ExecuteError, Performed};
+use crate::journal::{Detail, EffectResult};
+use crate::plan::model::{
+    Action, Gate, MemberReplacement, Plan, ReplaceAction, Replacement, ReplacementPhase, Step, StepId,
+};
 use crate::plan::rules::PlanRule;
-use crate::runtime::DataPaths;
-use crate::runtime::Digest;
-use crate::runtime::MemberNow;
-use crate::runtime::Room;
-use crate::runtime::START_WATCH;
-use crate::runtime::StagedCopy;
-use crate::runtime::StopOutcome;
-use crate::runtime::Swap;
-use crate::runtime::SwapState;
-use crate::units::Span;
+use crate::runtime::{DataPaths, Digest, MemberNow, Room, START_WATCH, StagedCopy, StopOutcome, Swap, SwapState};
+use crate::units::{Bytes, Hinted, MemberName, Span};
 
 /// Stages copies of the rollback points on all hosts in parallel, while the members are running.
 pub async fn stage_all_data(performer: &Performer<'_>, step: &Step) -> Performed {

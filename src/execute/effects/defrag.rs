@@ -1,18 +1,13 @@
 //! Reclaims database space: compaction, defragmentation, and disarming NOSPACE.
 
-use crate::etcd::Alarm;
-use crate::etcd::EtcdError;
-use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::Performer;
-use crate::execute::effects::done;
-use crate::execute::effects::skipped;
-use crate::execute::interfaces::event::Event;
+use crate::etcd::{Alarm, EtcdError};
+use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::gates::observer::Observer;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
-use crate::plan::model::Action;
-use crate::plan::model::Step;
+use crate::execute::interfaces::error::Performed;
+use crate::execute::interfaces::event::Event;
 use crate::health::capacity::has_room;
+use crate::journal::{Detail, EffectResult};
+use crate::plan::model::{Action, Step};
 
 /// Compacts through every member in turn. The first request compacts the whole cluster, but each member frees its pages
 /// in the background, and only its own response shows that it is done.

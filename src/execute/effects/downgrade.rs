@@ -9,24 +9,13 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::etcd::EtcdAdmin;
-use crate::etcd::EtcdError;
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::Performer;
-use crate::execute::effects::done;
-use crate::execute::effects::skipped;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
-use crate::plan::model::Action;
-use crate::plan::model::Step;
-use crate::units::Hinted;
-use crate::units::MemberName;
-use crate::units::Version;
+use crate::etcd::{EtcdAdmin, EtcdError};
+use crate::execute::effects::{Performer, done, skipped};
+use crate::execute::interfaces::error::{ExecuteError, Performed};
+use crate::journal::{Detail, EffectResult};
 use crate::knowledge::Feature;
-use crate::plan::model::DowngradeOrder;
-use crate::units::Advised;
-use crate::units::Minor;
+use crate::plan::model::{Action, DowngradeOrder, Step};
+use crate::units::{Advised, Hinted, MemberName, Minor, Version};
 
 /// The interval between polls of the members' status.
 const RETRY_DELAY: Duration = Duration::from_millis(100);

@@ -4,16 +4,11 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::Performer;
-use crate::execute::effects::done;
+use crate::execute::effects::{Performer, done};
+use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::journal::Detail;
-use crate::plan::model::Action;
-use crate::plan::model::Step;
-use crate::units::MemberName;
-use crate::plan::model::FIRST_KEY;
-use crate::units::Revision;
+use crate::plan::model::{Action, FIRST_KEY, Step};
+use crate::units::{MemberName, Revision};
 
 /// The delay between attempts, each of which goes through the next member.
 const RETRY_DELAY: Duration = Duration::from_millis(500);

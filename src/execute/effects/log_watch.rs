@@ -6,11 +6,9 @@ use std::time::Duration;
 use futures_util::future::join_all;
 
 use crate::execute::interfaces::environment::Environment;
-use crate::units::MemberName;
-use crate::knowledge::Knowledge;
-use crate::knowledge::Stall;
-use crate::knowledge::last_warning;
+use crate::knowledge::{Knowledge, Stall, last_warning};
 use crate::runtime::LogCursor;
+use crate::units::MemberName;
 
 /// A member retries its peers every five seconds, so each read sees at least one attempt.
 pub(in crate::execute) const READ_INTERVAL: Duration = Duration::from_secs(6);

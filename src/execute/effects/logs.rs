@@ -1,25 +1,17 @@
 //! Reads the members' logs for the duration of a run, and reports the lines that are not expected.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join_all;
 
-use crate::execute::interfaces::event::KnownCause;
-use crate::execute::interfaces::event::LogLine;
-use crate::execute::interfaces::event::UnexpectedLines;
-use crate::execute::interfaces::environment::Environment;
-use crate::execute::interfaces::event::Event;
 use crate::execute::gates::GateObservation;
-use crate::plan::model::Plan;
-use crate::plan::model::StepId;
+use crate::execute::interfaces::environment::Environment;
+use crate::execute::interfaces::event::{Event, KnownCause, LogLine, UnexpectedLines};
+use crate::facts::inventory::{ListedMember, Observed};
+use crate::knowledge::{Knowledge, LogVerdict};
+use crate::plan::model::{Plan, StepId};
+use crate::runtime::{LOG_DEADLINE, LogCursor};
 use crate::units::MemberName;
-use crate::facts::inventory::ListedMember;
-use crate::facts::inventory::Observed;
-use crate::knowledge::Knowledge;
-use crate::knowledge::LogVerdict;
-use crate::runtime::LOG_DEADLINE;
-use crate::runtime::LogCursor;
 
 /// The maximum number of lines that are read from each member at the end of a run.
 const MAX_LINES_READ: u32 = 2000;
@@ -50,7 +42,7 @@ impl Logs {
     }
 
     /// Returns the positions that are known.
-    pub(super) fn cursors(&self) -> BTreeMap<MemberName, LogCursor> {
+    pub(in crate::execute) fn cursors(&self) -> BTreeMap<MemberName, LogCursor> {
         let known =
             |(name, cursor): (&MemberName, &Result<LogCursor, String>)| Some((name.clone(), cursor.clone().ok()?));
         self.cursors.iter().flatten().filter_map(known).collect()

@@ -6,47 +6,20 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::execute::interfaces::environment::MemberHandle;
-use crate::execute::gates::QUORUM_LAG;
-use crate::execute::gates::is_healthy;
-use crate::execute::gates::runs_older;
 use crate::execute::effects::pending::PendingResponses;
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::effects::Performer;
-use crate::execute::effects::done;
-use crate::execute::effects::skipped;
-use crate::execute::interfaces::environment::Environment;
-use crate::execute::gates::GateObservation;
+use crate::execute::effects::{Performer, done, settings, skipped, stale_voters};
 use crate::execute::gates::observer::Observer;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
-use crate::plan::model::Action;
-use crate::plan::model::MemberAction;
-use crate::plan::model::Step;
-use crate::units::Bytes;
-use crate::units::MemberId;
-use crate::units::MemberName;
-use crate::units::Version;
-use crate::execute::effects::settings;
-use crate::execute::effects::stale_voters;
+use crate::execute::gates::{GateObservation, QUORUM_LAG, is_healthy, runs_older};
+use crate::execute::interfaces::environment::{Environment, MemberHandle};
+use crate::execute::interfaces::error::ExecuteError;
 use crate::facts::settings::SettingsChange;
+use crate::journal::{Detail, EffectResult};
 use crate::knowledge::fatal_message;
-use crate::plan::model::BinaryChange;
-use crate::plan::model::HandOver;
-use crate::plan::model::Operation;
-use crate::runtime::COPY_DEADLINE;
-use crate::runtime::Death;
-use crate::runtime::Digest;
-use crate::runtime::Exit;
-use crate::runtime::Keep;
-use crate::runtime::MemberNow;
-use crate::runtime::PreparedSwap;
-use crate::runtime::Room;
-use crate::runtime::StartOutcome;
-use crate::runtime::StopOutcome;
-use crate::runtime::Swap;
-use crate::runtime::SwapState;
-use crate::units::Span;
+use crate::plan::model::{Action, BinaryChange, HandOver, MemberAction, Operation, Step};
+use crate::runtime::{
+    COPY_DEADLINE, Death, Digest, Exit, Keep, MemberNow, PreparedSwap, Room, StartOutcome, StopOutcome, Swap, SwapState,
+};
+use crate::units::{Bytes, MemberId, MemberName, Span, Version};
 
 /// The timeout for a leadership transfer.
 pub const LEADER_TRANSFER_TIMEOUT: Duration = Duration::from_secs(10);
@@ -61,7 +34,10 @@ pub fn copy_timeout(size: Bytes) -> Duration {
 }
 
 /// Saves the old binaries and stages the new ones next to them, on all members in parallel.
-pub(in crate::execute) async fn prepare(performer: &mut Performer<'_>, step: &Step) -> Result<EffectResult, ExecuteError> {
+pub(in crate::execute) async fn prepare(
+    performer: &mut Performer<'_>,
+    step: &Step,
+) -> Result<EffectResult, ExecuteError> {
     let Action::Prepare { members } = &step.action else {
         return Err(step.mismatch());
     };
@@ -371,7 +347,9 @@ pub(in crate::execute) async fn start_member(
     let start = member.runtime.start(watch);
     // Only a member that has been down for a while is far enough behind to get a snapshot.
     let outcome = match action.only_starts() {
-        true => crate::execute::effects::nudge::while_starting(performer.world, (&action.member, &action.to), start).await,
+        true => {
+            crate::execute::effects::nudge::while_starting(performer.world, &action.member, &action.to, start).await
+        }
         false => start.await,
     };
     match outcome? {

@@ -3,14 +3,15 @@
 mod auth;
 mod compare;
 mod compare_keys;
+mod creation;
 pub(crate) mod data_swap;
 mod defrag;
 mod downgrade;
 mod first_write;
 pub(super) mod log_watch;
-mod logs;
+pub(super) mod logs;
 pub mod member;
-mod membership;
+pub(super) mod membership;
 mod nudge;
 mod peer_ports;
 mod pending;
@@ -21,12 +22,11 @@ pub(crate) mod restore_keys;
 mod rollback;
 pub(super) mod rollback_point;
 mod settings;
+mod staging;
 pub(super) mod stale_voters;
 mod take_backup;
 mod tools;
 mod v2_keys;
-mod creation;
-mod staging;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -35,40 +35,22 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use tokio::sync::Mutex;
 
-use crate::execute::interfaces::error::Performed;
-use crate::execute::interfaces::clock::TaskHandle;
-use crate::execute::engine::can_roll_back;
-use crate::execute::interfaces::environment::Turn;
 use crate::execute::effects::log_watch::LogWatch;
 use crate::execute::effects::logs::Logs;
 use crate::execute::effects::membership::peer_urls;
 use crate::execute::effects::membership::readd::Readd;
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::environment::Environment;
-use crate::execute::interfaces::event::Event;
-use crate::execute::gates::observer::Observer;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
-use crate::plan::model::Action;
-use crate::plan::model::MemberAction;
-use crate::plan::model::Plan;
-use crate::plan::model::Step;
-use crate::plan::model::StepId;
-use crate::units::Bytes;
-use crate::units::Hinted;
-use crate::units::MemberName;
-use crate::units::Version;
 use crate::execute::effects::rollback::roll_back;
-use crate::execute::interfaces::clock::millis;
-use crate::journal::Effect;
-use crate::plan::model::HandOver;
-use crate::plan::model::Operation;
-use crate::runtime::FLUSH_DEADLINE;
-use crate::runtime::PreflightOutcome;
-use crate::runtime::PreparedSwap;
-use crate::runtime::RollbackPoint;
+use crate::execute::engine::can_roll_back;
+use crate::execute::gates::observer::Observer;
+use crate::execute::interfaces::clock::{TaskHandle, millis};
+use crate::execute::interfaces::environment::{Environment, Turn};
+use crate::execute::interfaces::error::Performed;
+use crate::execute::interfaces::event::Event;
+use crate::journal::{Detail, Effect, EffectResult};
+use crate::plan::model::{Action, HandOver, MemberAction, Operation, Plan, Step, StepId};
+use crate::runtime::{FLUSH_DEADLINE, PreflightOutcome, PreparedSwap, RollbackPoint};
 use crate::state::stamp_of;
-use crate::units::one_line;
+use crate::units::{Bytes, Hinted, MemberName, Version, one_line};
 
 /// The prefix of the error when all members exited as they were started, so that none has served.
 pub const NONE_CAME_UP: &str = "no member came up: ";
@@ -345,7 +327,7 @@ impl<'a> Performer<'a> {
             Operation::CopyDataDir { size, .. } => rollback_point::take(self, step.id, action, *size, observer).await,
             Operation::SwapBinary => member::swap(self, action, observer).await,
             Operation::UpdatePeerUrls(change) => {
-                peer_urls::update(self, (step.id, &action.member), change, observer).await
+                peer_urls::update(self, step.id, &action.member, change, observer).await
             }
             Operation::CheckPeerUrls { urls } => peer_urls::check_after_restart(self, &action.member, urls).await,
             Operation::RewriteSettings => settings::rewrite(self, action).await,
@@ -360,7 +342,6 @@ impl<'a> Performer<'a> {
         }
     }
 }
-
 
 pub(super) fn done(detail: Detail) -> EffectResult {
     EffectResult::Done { detail }

@@ -7,13 +7,11 @@ use std::convert::Infallible;
 use std::pin::pin;
 use std::time::Duration;
 
-use futures_util::future::Either;
-use futures_util::future::select;
+use futures_util::future::{Either, select};
 
 use crate::execute::interfaces::environment::Environment;
-use crate::units::MemberName;
-use crate::units::Version;
 use crate::knowledge::Feature;
+use crate::units::{MemberName, Version};
 
 /// Most starts are over before the first interval ends.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -21,7 +19,8 @@ const INTERVAL: Duration = Duration::from_secs(1);
 /// Awaits `start`, and meanwhile has the other members propose entries that change nothing, if `version` needs that.
 pub(super) async fn while_starting<T>(
     world: &Environment<'_>,
-    (name, version): (&MemberName, &Version),
+    name: &MemberName,
+    version: &Version,
     start: impl Future<Output = T>,
 ) -> T {
     if !world.knowledge.features(version).has(Feature::PublishWaitsForEntry) {

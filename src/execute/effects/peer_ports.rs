@@ -1,19 +1,14 @@
 //! Checks that a joining member and the others can reach each other's peer ports, before the member list changes.
 
-use futures_util::future::join;
-use futures_util::future::join_all;
+use futures_util::future::{join, join_all};
 
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::Performer;
-use crate::execute::effects::done;
-use crate::execute::effects::skipped;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
-use crate::units::MemberName;
+use crate::execute::effects::{Performer, done, skipped};
+use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::facts::urls::host_of;
+use crate::journal::{Detail, EffectResult};
 use crate::plan::layout;
 use crate::runtime::PortState;
+use crate::units::MemberName;
 
 const MAX_ROUNDS: u32 = 3;
 
@@ -27,8 +22,9 @@ pub(super) async fn check(
     peers: &[MemberName],
 ) -> Performed {
     let listed = performer.plan.basis.member_list.iter();
-    let urls =
-        listed.filter(|listed| peers.iter().any(|peer| listed.name == peer.as_str())).flat_map(|it| &it.peer_urls);
+    let urls = listed
+        .filter(|listed| peers.iter().any(|peer| listed.name == peer.as_str()))
+        .flat_map(|listed| &listed.peer_urls);
     let outbound = join_all(urls.map(|url| attempt(performer, name, url)));
     let inbound = join_all(own_urls.iter().map(|url| repeated_attempts(performer, name, url, peers)));
     let (outbound, inbound) = join(outbound, inbound).await;

@@ -3,8 +3,7 @@
 
 use std::collections::BTreeSet;
 use std::future::Future;
-use std::sync::Mutex;
-use std::sync::PoisonError;
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use crate::execute::interfaces::event::Event;

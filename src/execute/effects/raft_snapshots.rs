@@ -3,36 +3,22 @@
 
 use std::time::Duration;
 
-use futures_util::future::join_all;
-use futures_util::future::try_join_all;
+use futures_util::future::{join_all, try_join_all};
 
-use crate::execute::interfaces::clock::Stopwatch;
-use crate::execute::interfaces::environment::Events;
 use crate::etcd::EtcdError;
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::Performer;
-use crate::execute::effects::done;
-use crate::execute::effects::skipped;
-use crate::execute::interfaces::environment::Environment;
+use crate::execute::effects::{Performer, done, skipped};
+use crate::execute::interfaces::clock::{Stopwatch, millis};
+use crate::execute::interfaces::environment::{Environment, Events};
+use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
-use crate::plan::model::Action;
-use crate::plan::model::Step;
-use crate::plan::model::StepId;
-use crate::units::Bytes;
-use crate::units::MemberName;
-use crate::execute::interfaces::clock::millis;
 use crate::facts::inventory::V2Entries;
+use crate::journal::{Detail, EffectResult};
 use crate::observe::wal::WalTail;
 use crate::plan::checks::advice;
-use crate::plan::model::RaftSnapshots;
-use crate::plan::model::V2KeysInSnapshot;
-use crate::plan::preparation::raft_snapshots::MAX_NO_OPS;
-use crate::plan::preparation::raft_snapshots::until_next;
+use crate::plan::model::{Action, RaftSnapshots, Step, StepId, V2KeysInSnapshot};
+use crate::plan::preparation::raft_snapshots::{MAX_NO_OPS, until_next};
 use crate::spec::model::Cluster;
-use crate::units::RaftIndex;
+use crate::units::{Bytes, MemberName, RaftIndex};
 
 /// The number of no-ops that are sent between two checks of the members.
 const BATCH: u64 = 1_000;

@@ -1,21 +1,11 @@
 //! Replaces the older binary that a package has installed.
 
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::Performer;
-use crate::execute::effects::done;
-use crate::execute::effects::skipped;
+use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::gates::observer::Observer;
+use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::journal::Detail;
-use crate::plan::model::Action;
-use crate::plan::model::Step;
-use crate::plan::model::BinaryRepair;
-use crate::runtime::Digest;
-use crate::runtime::MemberNow;
-use crate::runtime::Room;
-use crate::runtime::StopOutcome;
-use crate::runtime::Swap;
-use crate::runtime::SwapState;
+use crate::plan::model::{Action, BinaryRepair, Step};
+use crate::runtime::{Digest, MemberNow, Room, StopOutcome, Swap, SwapState};
 
 pub async fn repair_binary(performer: &Performer<'_>, step: &Step, observer: &mut Observer<'_>) -> Performed {
     let Action::RepairBinary(repair) = &step.action else {

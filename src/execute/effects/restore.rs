@@ -5,41 +5,19 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 
-use crate::backup::Assembled;
-use crate::backup::BackupError;
-use crate::backup::BackupFile;
-use crate::backup::ExaminedV3;
-use crate::backup::v2_compare;
-use crate::etcd::Consistency;
-use crate::etcd::EtcdAdmin;
-use crate::etcd::KeyDigest;
-use crate::etcd::SnapshotDb;
+use crate::backup::{Assembled, BackupError, BackupFile, ExaminedV3, v2_compare};
+use crate::etcd::{Consistency, EtcdAdmin, EtcdError, KeyDigest, SnapshotDb};
+use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::interfaces::environment::OpenBackup;
-use crate::etcd::EtcdError;
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::Performer;
-use crate::execute::effects::done;
-use crate::execute::effects::skipped;
+use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
-use crate::plan::model::Action;
-use crate::plan::model::Step;
-use crate::units::Bytes;
-use crate::units::MemberName;
 use crate::host::TRANSFER_STALL;
-use crate::journal::KeysCompared;
+use crate::journal::{Detail, EffectResult, KeysCompared};
 use crate::knowledge::RestoreMeans;
 use crate::plan::layout;
-use crate::plan::model::RestoreAction;
-use crate::plan::model::RestoreMember;
-use crate::runtime::Identity;
-use crate::runtime::RestoreFrom;
-use crate::runtime::RestoreRequest;
-use crate::runtime::Site;
-use crate::runtime::StagedRestore;
-use crate::units::Revision;
+use crate::plan::model::{Action, RestoreAction, RestoreMember, Step};
+use crate::runtime::{Identity, RestoreFrom, RestoreRequest, Site, StagedRestore};
+use crate::units::{Bytes, MemberName, Revision};
 
 /// How often to compare the members with each other when the backup has no reference digest. Clients may write in
 /// between.

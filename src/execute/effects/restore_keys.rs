@@ -1,18 +1,11 @@
 //! Writes the keys of a restore, each only if it is still as the plan saw it.
 
-use crate::execute::interfaces::environment::KeyWrites;
-use crate::etcd::Client;
-use crate::etcd::ConditionalPut;
 use crate::etcd::PutOutcome;
+use crate::execute::effects::{Performer, done};
+use crate::execute::interfaces::environment::KeyWrites;
 use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::Performer;
-use crate::execute::effects::done;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
-use crate::plan::model::Action;
-use crate::plan::model::Step;
-use crate::plan::model::KeyCount;
-
+use crate::journal::{Detail, EffectResult};
+use crate::plan::model::{Action, KeyCount, Step};
 
 pub(super) async fn write(performer: &Performer<'_>, step: &Step) -> Performed {
     let (Action::RestoreKeys(_), Some(KeyWrites { client, puts, .. })) = (&step.action, performer.world.key_writes)

@@ -2,29 +2,20 @@
 
 use std::time::Duration;
 
-use crate::execute::gates::rollback_blocker;
-use crate::execute::effects::member::refuse_if_unexpected_version;
-use crate::execute::effects::member::start_member;
-use crate::execute::effects::membership::readd::Readd;
-use crate::execute::effects::membership::readd::{self};
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::Performer;
-use crate::execute::effects::skipped;
+use crate::execute::effects::member::{refuse_if_unexpected_version, start_member};
+use crate::execute::effects::membership::readd::{
+    Readd, {self},
+};
+use crate::execute::effects::{Performer, settings, skipped};
 use crate::execute::gates::observer::Observer;
-use crate::journal::EffectResult;
-use crate::plan::model::MemberAction;
-use crate::units::Hinted;
-use crate::units::MemberName;
-use crate::execute::effects::settings;
+use crate::execute::gates::rollback_blocker;
+use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::facts::inventory::OptionSource;
+use crate::journal::EffectResult;
 use crate::knowledge::FlagState;
-use crate::plan::model::Operation;
-use crate::runtime::Digest;
-use crate::runtime::MemberNow;
-use crate::runtime::Room;
-use crate::runtime::StopOutcome;
-use crate::runtime::SwapBack;
+use crate::plan::model::{MemberAction, Operation};
+use crate::runtime::{Digest, MemberNow, Room, StopOutcome, SwapBack};
+use crate::units::{Hinted, MemberName};
 
 /// Restores the old binary and starts it, whatever state the failed attempt left.
 pub async fn roll_back(performer: &mut Performer<'_>, action: &MemberAction, observer: &mut Observer<'_>) -> Performed {

@@ -1,24 +1,14 @@
 //! Takes a member's rollback point. A large one is copied while the member still runs, and brought up to date after its stop.
 
 use crate::execute::effects::member::copy_timeout;
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::Performer;
-use crate::execute::effects::done;
-use crate::execute::interfaces::event::Event;
+use crate::execute::effects::{Performer, done};
 use crate::execute::gates::observer::Observer;
+use crate::execute::interfaces::error::{ExecuteError, Performed};
+use crate::execute::interfaces::event::Event;
 use crate::journal::Detail;
-use crate::plan::model::Action;
-use crate::plan::model::MemberAction;
-use crate::plan::model::Plan;
-use crate::plan::model::Step;
-use crate::plan::model::StepId;
-use crate::units::Bytes;
-use crate::units::Hinted;
-use crate::units::MemberName;
-use crate::plan::model::Operation;
-use crate::runtime::CopyRequest;
-use crate::runtime::FLUSH_DEADLINE;
+use crate::plan::model::{Action, MemberAction, Operation, Plan, Step, StepId};
+use crate::runtime::{CopyRequest, FLUSH_DEADLINE};
+use crate::units::{Bytes, Hinted, MemberName};
 
 /// A smaller database is copied in about the time that comparing it takes.
 const MIN_SIZE_AHEAD: Bytes = Bytes(128 << 20);

@@ -1,25 +1,14 @@
 //! Changes the files that set a member's options. They are staged before it is stopped, installed while it is down, and
 //! restored on rollback.
 
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::Performer;
-use crate::execute::effects::done;
-use crate::execute::effects::skipped;
+use crate::execute::effects::{Performer, done, skipped};
+use crate::execute::interfaces::error::{ExecuteError, Performed};
+use crate::facts::settings::{FileEdit, KEPT_SETTINGS_FORMAT, KeptSettings, SettingsChange};
 use crate::journal::Detail;
-use crate::plan::model::Action;
-use crate::plan::model::MemberAction;
-use crate::plan::model::Plan;
-use crate::units::MemberName;
-use crate::units::Version;
-use crate::facts::settings::FileEdit;
-use crate::facts::settings::KEPT_SETTINGS_FORMAT;
-use crate::facts::settings::KeptSettings;
-use crate::facts::settings::SettingsChange;
-use crate::plan::kept_settings_name;
-use crate::plan::layout;
-use crate::runtime::KeepSettings;
-use crate::runtime::SettingsState;
+use crate::plan::model::{Action, MemberAction, Plan};
+use crate::plan::{kept_settings_name, layout};
+use crate::runtime::{KeepSettings, SettingsState};
+use crate::units::{MemberName, Version};
 
 /// Stages the files while the member is running, so that errors are found before it is stopped.
 pub async fn stage(

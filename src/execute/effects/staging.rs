@@ -1,35 +1,21 @@
 //! Copies a release to the hosts, and has its binary check the options of each member.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use futures_util::future::join_all;
 
 use crate::execute::effects::pending::PendingResponses;
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::Performer;
-use crate::execute::effects::done;
-use crate::execute::interfaces::event::Event;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
-use crate::plan::model::Action;
-use crate::plan::model::Step;
-use crate::units::Bytes;
-use crate::units::MemberName;
-use crate::units::Version;
-use crate::execute::effects::settings;
+use crate::execute::effects::{Performer, done, settings};
 use crate::execute::interfaces::environment::pin;
-use crate::facts::inventory::OptionFact;
-use crate::facts::inventory::OptionSource;
-use crate::host::Sent;
-use crate::host::TRANSFER_STALL;
+use crate::execute::interfaces::error::{ExecuteError, Performed};
+use crate::execute::interfaces::event::Event;
+use crate::facts::inventory::{OptionFact, OptionSource};
+use crate::host::{Sent, TRANSFER_STALL};
+use crate::journal::{Detail, EffectResult};
 use crate::knowledge::Knowledge;
-use crate::runtime::PREFLIGHT_DEADLINE;
-use crate::runtime::Preflight;
-use crate::runtime::PreflightOutcome;
-use crate::runtime::Program;
-use crate::runtime::Staged;
+use crate::plan::model::{Action, Step};
+use crate::runtime::{PREFLIGHT_DEADLINE, Preflight, PreflightOutcome, Program, Staged};
+use crate::units::{Bytes, MemberName, Version};
 
 /// When the digest of a binary was verified before its preflight check. A binary from an earlier run may have changed
 /// since, and is not run if it has.

@@ -4,31 +4,21 @@
 //! point in the log. The next start rejects the membership changes in between. So a running member takes a snapshot past such
 //! changes before it is stopped, and a stopped member's snapshot is corrected before it is started.
 
-use crate::execute::interfaces::environment::Events;
-use crate::execute::interfaces::error::ExecuteError;
 use crate::execute::effects::Performer;
-use crate::execute::interfaces::environment::Environment;
+use crate::execute::effects::raft_snapshots::{
+    Request, {self},
+};
 use crate::execute::gates::GateObservation;
 use crate::execute::gates::observer::Observer;
-use crate::journal::EffectResult;
-use crate::plan::model::Action;
-use crate::plan::model::Plan;
-use crate::plan::model::Step;
-use crate::plan::model::StepId;
-use crate::units::Hinted;
-use crate::units::MemberName;
-use crate::units::Version;
-use crate::execute::effects::raft_snapshots::Request;
-use crate::execute::effects::raft_snapshots::{self};
+use crate::execute::interfaces::environment::{Environment, Events};
+use crate::execute::interfaces::error::ExecuteError;
 use crate::facts::inventory::V2Entries;
+use crate::journal::EffectResult;
 use crate::knowledge::Feature;
-use crate::plan::model::MembershipChange;
-use crate::plan::model::RaftSnapshots;
-use crate::plan::model::V2KeysInSnapshot;
-use crate::plan::preparation::raft_snapshots::SNAPSHOT_COUNT;
-use crate::plan::preparation::raft_snapshots::effective_count;
-use crate::plan::preparation::raft_snapshots::timeout;
+use crate::plan::model::{Action, MembershipChange, Plan, RaftSnapshots, Step, StepId, V2KeysInSnapshot};
+use crate::plan::preparation::raft_snapshots::{SNAPSHOT_COUNT, effective_count, timeout};
 use crate::spec::listed;
+use crate::units::{Hinted, MemberName, Version};
 
 /// Whether a log was cleared.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -133,7 +123,10 @@ fn highest_snapshot_count(world: &Environment<'_>, version: &Version) -> u64 {
 }
 
 /// Corrects the raft snapshot of a stopped member, if it had stale voters when the plan was made.
-pub(in crate::execute) async fn correct_snapshot(performer: &Performer<'_>, name: &MemberName) -> Result<(), ExecuteError> {
+pub(in crate::execute) async fn correct_snapshot(
+    performer: &Performer<'_>,
+    name: &MemberName,
+) -> Result<(), ExecuteError> {
     let member = performer.world.member(name)?;
     if member.facts.is_some_and(|facts| facts.data_dir.stale_snapshot().is_some())
         && let Some(kept) = member.host.correct_raft_snapshot(member.site, performer.run).await?

@@ -4,22 +4,15 @@ use std::path::Path;
 use std::sync::Mutex;
 
 use crate::backup::Progress;
-use crate::execute::interfaces::environment::Events;
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::Performer;
-use crate::execute::effects::done;
-use crate::execute::interfaces::environment::Environment;
+use crate::execute::effects::{Performer, done};
+use crate::execute::interfaces::clock::millis;
+use crate::execute::interfaces::environment::{Environment, Events};
+use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
 use crate::journal::EffectResult;
-use crate::plan::model::Action;
-use crate::plan::model::Step;
-use crate::units::Bytes;
-use crate::units::MemberId;
-use crate::units::Version;
-use crate::execute::interfaces::clock::millis;
 use crate::knowledge::Feature;
-use crate::plan::model::BackupAction;
+use crate::plan::model::{Action, BackupAction, Step};
+use crate::units::{Bytes, MemberId, Version};
 
 /// The number of bytes between progress reports.
 const PROGRESS_INTERVAL: u64 = 1 << 20;

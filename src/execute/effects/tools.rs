@@ -1,12 +1,9 @@
 //! Replaces the `etcdctl` and `etcdutl` beside the members' binaries.
 
+use crate::execute::effects::{Performer, done};
 use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::Performer;
-use crate::execute::effects::done;
 use crate::journal::Detail;
-use crate::plan::model::Action;
-use crate::plan::model::Step;
-use crate::plan::model::ToolSource;
+use crate::plan::model::{Action, Step, ToolSource};
 
 /// Takes one file at a time, because members may share a directory.
 pub(super) async fn replace(performer: &Performer<'_>, step: &Step) -> Performed {

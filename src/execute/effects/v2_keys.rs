@@ -1,12 +1,9 @@
 //! Deletes the v2 store's content, after it has been backed up and before the members stop serving it.
 
+use crate::execute::effects::{Performer, done};
 use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::Performer;
-use crate::execute::effects::done;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
-use crate::plan::model::Action;
-use crate::plan::model::Step;
+use crate::journal::{Detail, EffectResult};
+use crate::plan::model::{Action, Step};
 
 /// How many times to repeat the deletion if clients write new keys in the meantime.
 const MAX_ROUNDS: u32 = 3;

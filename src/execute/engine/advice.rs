@@ -1,17 +1,9 @@
 //! The hints that accompany a failure when a run ends early.
 
-use super::Engine;
-use super::Failure;
-use super::can_roll_back;
+use super::{Engine, Failure, can_roll_back};
 use crate::execute::engine::manual_recovery;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::Kind;
-use crate::plan::model::ReplacementKind;
-use crate::plan::model::Step;
-use crate::plan::model::StepId;
-use crate::units::MemberName;
-use crate::units::Span;
+use crate::plan::model::{Action, Gate, Kind, ReplacementKind, Step, StepId};
+use crate::units::{MemberName, Span};
 
 impl Engine<'_> {
     /// Describes a stall that exceeded the limit. The stall may still be ongoing, so its final length is only in the

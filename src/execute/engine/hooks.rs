@@ -1,18 +1,9 @@
 //! The engine's decisions about hooks and reboots, which surround a member's change without being part of it.
 
-use super::Engine;
-use super::Failure;
-use super::Phase;
-use super::effects;
+use super::{Engine, Failure, Phase, effects};
 use crate::execute::interfaces::environment::TurnMoment;
-use crate::journal::Effect;
-use crate::journal::EffectResult;
-use crate::journal::Ending;
-use crate::plan::model::Action;
-use crate::plan::model::CertificateChange;
-use crate::plan::model::Operation;
-use crate::plan::model::Step;
-use crate::plan::model::StepId;
+use crate::journal::{Effect, EffectResult, Ending};
+use crate::plan::model::{Action, CertificateChange, Operation, Step, StepId};
 use crate::spec::hooks::HookPoint;
 
 impl Engine<'_> {

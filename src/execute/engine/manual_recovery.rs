@@ -3,8 +3,7 @@
 
 use std::cmp::Ordering;
 
-use crate::plan::model::MemberAction;
-use crate::plan::model::Replacement;
+use crate::plan::model::{MemberAction, Replacement};
 use crate::units::Version;
 
 /// Returns the steps for a member that was started on the binary already on disk, so its previous binary is unknown.

@@ -1,31 +1,18 @@
 //! The engine decides which directive comes next, without I/O or a clock. Its state is the fold of the journal's
 //! entries, so starting and resuming are the same.
 
-mod manual_recovery;
 mod advice;
 mod hooks;
+mod manual_recovery;
 
 use std::collections::BTreeSet;
 
-use crate::journal::Effect;
-use crate::journal::EffectResult;
-use crate::journal::Ending;
-use crate::journal::Entry;
-use crate::journal::GateStage;
+use crate::journal::{Effect, EffectResult, Ending, Entry, GateStage};
 use crate::knowledge::RestoreMeans;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::HookCall;
-use crate::plan::model::MemberAction;
-use crate::plan::model::MembershipChange;
-use crate::plan::model::Operation;
-use crate::plan::model::Plan;
-use crate::plan::model::Step;
-use crate::plan::model::StepId;
+use crate::plan::model::{Action, Gate, HookCall, MemberAction, MembershipChange, Operation, Plan, Step, StepId};
 use crate::spec::hooks::HookPoint;
 use crate::spec::model::OnFailure;
-use crate::units::MemberName;
-use crate::units::Minor;
+use crate::units::{MemberName, Minor};
 
 /// What the driver must do next.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -4,26 +4,15 @@ pub(super) mod observer;
 mod votes;
 pub mod wait;
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::execute::interfaces::error::ExecuteError;
-use crate::plan::model::Gate;
-use crate::plan::model::MemberAction;
-use crate::units::MemberId;
-use crate::units::MemberName;
-use crate::units::Version;
-use crate::facts::inventory::Alarm;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::ListedMember;
-use crate::facts::inventory::Observed;
+use crate::facts::inventory::{Alarm, EtcdFacts, ListedMember, Observed};
 use crate::facts::raft::Progress;
 use crate::plan::checks::quorum::MIN_VOTERS;
-use crate::units::Minor;
-use crate::units::RaftIndex;
-use crate::units::RaftTerm;
-use crate::units::Sha256;
+use crate::plan::model::{Gate, MemberAction};
+use crate::units::{MemberId, MemberName, Minor, RaftIndex, RaftTerm, Sha256, Version};
 
 /// How far a voter may lag behind the leader and still count as caught up when another member is about to be stopped.
 pub const QUORUM_LAG: RaftIndex = RaftIndex(1000);

@@ -2,30 +2,18 @@
 //! the members being changed.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
-use std::sync::Mutex;
-use std::sync::PoisonError;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use crate::execute::gates::{GateObservation, judge, votes};
 use crate::execute::interfaces::clock::Stopwatch;
-use crate::execute::interfaces::environment::MemberHandle;
-use crate::execute::gates::judge;
-use crate::execute::interfaces::environment::Environment;
-use crate::execute::gates::GateObservation;
-use crate::plan::model::Gate;
-use crate::units::Hinted;
-use crate::units::MemberName;
-use crate::units::Version;
-use crate::execute::gates::votes;
-use crate::facts::inventory::Alarm;
-use crate::facts::inventory::Observed;
+use crate::execute::interfaces::environment::{Environment, MemberHandle};
+use crate::facts::inventory::{Alarm, Observed};
 use crate::observe::QuickOptions;
-use crate::runtime::Digest;
-use crate::runtime::MemberNow;
-use crate::runtime::Started;
+use crate::plan::model::Gate;
+use crate::runtime::{Digest, MemberNow, Started};
 use crate::spec::model::Toggle;
-use crate::units::RaftIndex;
-use crate::units::Sha256;
+use crate::units::{MemberName, RaftIndex, Sha256, Version};
 
 /// The timeout for one member's responses in one observation.
 const OBSERVATION_TIMEOUT: Duration = Duration::from_secs(3);

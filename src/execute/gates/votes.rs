@@ -3,21 +3,16 @@
 
 use std::collections::BTreeSet;
 
-use crate::execute::gates::Judgement;
-use crate::execute::gates::QUORUM_LAG;
-use crate::execute::gates::applied;
-use crate::execute::gates::is_healthy;
+use crate::execute::gates::{GateObservation, Judgement, QUORUM_LAG, applied, is_healthy};
 use crate::execute::interfaces::environment::Environment;
-use crate::execute::gates::GateObservation;
-use crate::plan::model::Gate;
-use crate::units::MemberId;
-use crate::units::MemberName;
 use crate::facts::inventory::EtcdFacts;
 use crate::facts::raft::current_leader;
-use crate::health::raft_voters;
-use crate::health::replication;
-use crate::observe::progress::Awaited;
-use crate::observe::progress::{self};
+use crate::health::{raft_voters, replication};
+use crate::observe::progress::{
+    Awaited, {self},
+};
+use crate::plan::model::Gate;
+use crate::units::{MemberId, MemberName};
 
 /// Adds what `gates` need besides the members' own responses.
 pub(super) async fn gather(world: &Environment<'_>, gates: &[Gate], observation: &mut GateObservation) {

@@ -3,17 +3,11 @@
 
 use std::time::Duration;
 
+use crate::execute::gates::{GateObservation, Judgement};
 pub use crate::execute::interfaces::clock::millis;
-use crate::execute::gates::GateObservation;
-use crate::execute::gates::Judgement;
-use crate::journal::Entry;
-use crate::journal::GateStage;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::Step;
-use crate::plan::model::StepId;
-use crate::units::MemberName;
-use crate::units::RaftTerm;
+use crate::journal::{Entry, GateStage};
+use crate::plan::model::{Action, Gate, Step, StepId};
+use crate::units::{MemberName, RaftTerm};
 
 /// The initial interval between polls. It grows up to [`MAX_POLL_INTERVAL`].
 const MIN_POLL_INTERVAL: Duration = Duration::from_millis(15);
@@ -293,7 +287,6 @@ pub fn gates_failed_entry(stage: GateStage, step: StepId, judgement: Judgement, 
         waited_ms: millis(waited),
     }
 }
-
 
 /// How long the observation before a stop stays valid. After that, the gates are checked again. The controller may be
 /// paused between the two, for example if a laptop is closed or the process is suspended.

@@ -1,8 +1,6 @@
 //! Time and background work during a run, behind an interface so that the simulator can supply virtual time.
 
-use std::time::Duration;
-use std::time::Instant;
-use std::time::SystemTime;
+use std::time::{Duration, Instant, SystemTime};
 
 use futures_util::future::BoxFuture;
 use tokio::task::JoinError;
@@ -83,7 +81,6 @@ impl Clock for SystemClock {
         Box::pin(tokio::spawn(task))
     }
 }
-
 
 pub fn millis(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)

@@ -2,59 +2,30 @@
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use futures_util::future::LocalBoxFuture;
 use tonic::async_trait;
 
-use crate::etcd::Client;
-use crate::etcd::ConditionalPut;
-use crate::backup::Assembled;
-use crate::backup::BackupFile;
-use crate::backup::Examined;
-use crate::backup::Progress;
-use crate::etcd::Comparison;
-use crate::etcd::EtcdAdmin;
-use crate::etcd::KeyDigest;
-use crate::etcd::PageMismatch;
-use crate::execute::interfaces::availability::Answers;
-use crate::execute::interfaces::availability::Away;
-use crate::execute::interfaces::availability::Quiet;
-use crate::execute::interfaces::availability::Stalled;
+use crate::backup::{Assembled, BackupFile, Examined, Progress};
+use crate::etcd::{Client, Comparison, ConditionalPut, EtcdAdmin, KeyDigest, PageMismatch};
+use crate::execute::interfaces::availability::{Answers, Away, Quiet, Stalled};
 use crate::execute::interfaces::clock::Clock;
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
+use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
-use crate::journal::Detail;
-use crate::plan::model::Plan;
-use crate::plan::model::Step;
-use crate::plan::model::StepId;
-use crate::units::MemberId;
-use crate::units::MemberName;
-use crate::units::Version;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::Observed;
-use crate::journal::Entry;
-use crate::journal::Line;
+use crate::facts::inventory::{EtcdFacts, MemberFacts, Observed};
+use crate::journal::{Detail, Entry, Line};
 use crate::knowledge::Knowledge;
 use crate::observe::QuickOptions;
-use crate::plan::model::BackupAction;
-use crate::plan::model::CertificateAction;
-use crate::plan::model::Certification;
-use crate::plan::model::CreateAction;
-use crate::plan::model::HookCall;
-use crate::plan::model::Neighbor;
-use crate::plan::model::Reboot;
-use crate::plan::model::ReleasePin;
-use crate::plan::model::RestoreAction;
-use crate::runtime::MemberHost;
-use crate::runtime::MemberRuntime;
-use crate::runtime::Site;
+use crate::plan::model::{
+    BackupAction, CertificateAction, Certification, CreateAction, HookCall, Neighbor, Plan, Reboot, ReleasePin,
+    RestoreAction, Step, StepId,
+};
+use crate::runtime::{MemberHost, MemberRuntime, Site};
 use crate::spec::model::Cluster;
 use crate::state::StateError;
+use crate::units::{MemberId, MemberName, Version};
 
 /// What the effects act on.
 pub(crate) struct Environment<'a> {
@@ -243,7 +214,6 @@ pub fn pin<'p>(plan: &'p Plan, version: &Version, arch: &str) -> Result<&'p Rele
         .ok_or_else(|| ExecuteError::NoRelease { version: version.clone(), arch: arch.to_owned() })
 }
 
-
 /// The values of a restore of keys, which are kept out of its plan.
 pub(crate) struct KeyWrites {
     pub client: Client,
@@ -251,7 +221,6 @@ pub(crate) struct KeyWrites {
     /// The stored backup that they come from, which the run's own backup must not displace.
     pub source: Option<String>,
 }
-
 
 /// The statistics that were not yet journaled when a run ended.
 #[derive(Debug, Default)]

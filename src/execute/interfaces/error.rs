@@ -4,13 +4,11 @@ use std::time::Duration;
 
 use crate::backup::BackupError;
 use crate::etcd::EtcdError;
+use crate::journal::EffectResult;
 use crate::plan::model::StepId;
-use crate::units::Hinted;
-use crate::units::MemberName;
-use crate::units::Version;
 use crate::runtime::RuntimeError;
 use crate::state::StateError;
-use crate::units::Minor;
+use crate::units::{Hinted, MemberName, Minor, Version};
 
 #[derive(Debug, thiserror::Error)]
 pub enum ExecuteError {
@@ -132,4 +130,3 @@ impl crate::plan::model::Step {
 
 /// The result of an effect. An error becomes a failed result in the journal.
 pub(crate) type Performed = Result<EffectResult, ExecuteError>;
-

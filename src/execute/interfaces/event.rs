@@ -3,14 +3,12 @@
 
 use std::time::Duration;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use crate::plan::model::StepId;
-use crate::units::Bytes;
-use crate::units::MemberName;
 use crate::execute::interfaces::clock::millis;
 use crate::journal::Line;
+use crate::plan::model::StepId;
+use crate::units::{Bytes, MemberName};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]

@@ -8,40 +8,20 @@ use futures_util::stream::FuturesUnordered;
 use time::OffsetDateTime;
 use tonic::async_trait;
 
-use crate::backup::Assembled;
-use crate::backup::Assembly;
-use crate::backup::LiveMember;
-use crate::backup::Progress;
-use crate::backup::Repository;
-use crate::backup::Request;
-use crate::backup::Source;
-use crate::backup::Tools;
-use crate::backup::TrialListens;
-use crate::backup::V2Part;
-use crate::backup::V3Compare;
-use crate::backup::V3Part;
-use crate::backup::assemble;
-use crate::backup::packed_set;
-use crate::backup::removed_members;
-use crate::execute::interfaces::environment::Backups;
-use crate::execute::interfaces::environment::OpenBackup;
-use crate::execute::interfaces::environment::StoredBackup;
+use crate::backup::{
+    Assembled, Assembly, LiveMember, Progress, Repository, Request, Source, Tools, TrialListens, V2Part, V3Compare,
+    V3Part, assemble, packed_set, removed_members,
+};
+use crate::execute::interfaces::environment::{Backups, OpenBackup, StoredBackup};
 use crate::execute::interfaces::error::ExecuteError;
+use crate::execute::live::world::{RestoreWorld, World};
 use crate::journal::Detail;
-use crate::plan::model::Plan;
-use crate::units::Hinted;
-use crate::units::MemberId;
-use crate::units::MemberName;
-use crate::units::Version;
-use crate::execute::live::world::RestoreWorld;
-use crate::execute::live::world::World;
 use crate::knowledge::Feature;
 use crate::observe::declared_login;
 use crate::plan::layout;
-use crate::plan::model::BackupAction;
-use crate::plan::model::RestoreAction;
+use crate::plan::model::{BackupAction, Plan, RestoreAction};
 use crate::spec::model::Verify;
-use crate::units::ClusterId;
+use crate::units::{ClusterId, Hinted, MemberId, MemberName, Version};
 
 /// For finding a follower to compare a backup with. After that, the backup's source is used.
 const FOLLOWER_DEADLINE: Duration = Duration::from_secs(2);

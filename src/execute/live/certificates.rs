@@ -6,29 +6,15 @@ use time::OffsetDateTime;
 use tonic::async_trait;
 
 use super::issuing::Issued;
-use crate::etcd::Handshake;
-use crate::etcd::TlsAccess;
-use crate::etcd::handshake;
-use crate::execute::interfaces::error::ExecuteError;
+use crate::etcd::{Handshake, TlsAccess, handshake};
 use crate::execute::interfaces::environment::Certificates;
-use crate::execute::live::world::MemberWorld;
-use crate::execute::live::world::World;
-use crate::facts::tls_files::Purpose;
-use crate::facts::tls_files::Side;
-use crate::facts::tls_files::TLS_OPTIONS;
+use crate::execute::interfaces::error::ExecuteError;
+use crate::execute::live::world::{MemberWorld, World};
+use crate::facts::tls_files::{Purpose, Side, TLS_OPTIONS};
 use crate::observe::tls_files;
-use crate::pki::Authority;
-use crate::pki::Certificate;
-use crate::pki::to_pem;
-use crate::plan::model::CertificateAction;
-use crate::plan::model::CertificateChange;
-use crate::plan::model::CertificateFile;
-use crate::plan::model::Certification;
-use crate::plan::model::CreateAction;
-use crate::runtime::PemTarget;
-use crate::runtime::read_certificates;
-use crate::runtime::write_certificates;
-use crate::runtime::write_key;
+use crate::pki::{Authority, Certificate, to_pem};
+use crate::plan::model::{CertificateAction, CertificateChange, CertificateFile, Certification, CreateAction};
+use crate::runtime::{PemTarget, read_certificates, write_certificates, write_key};
 use crate::units::MemberName;
 
 /// How often a port that does not complete a handshake is tried, and the pause between the attempts.
@@ -38,7 +24,7 @@ const HANDSHAKE_PAUSE: Duration = Duration::from_millis(500);
 #[async_trait]
 impl Certificates for World {
     async fn apply(&self, run: &str, action: &CertificateAction) -> Result<(), ExecuteError> {
-        let authorities = self.authority.as_ref().filter(|it| it.digest() == action.authority);
+        let authorities = self.authority.as_ref().filter(|authorities| authorities.digest() == action.authority);
         let authorities = authorities.ok_or(ExecuteError::CaChanged)?;
         for file in &action.files {
             let MemberWorld { host, client, .. } = self.member(&file.member)?;
@@ -52,7 +38,7 @@ impl Certificates for World {
                 }
                 CertificateChange::CheckTrust => {
                     let bundle = self.bundle(authority, file).await?;
-                    let has_loaded = |it: &Handshake| it.has_loaded(&bundle) != Some(false);
+                    let has_loaded = |handshake: &Handshake| handshake.has_loaded(&bundle) != Some(false);
                     self.check_listeners(file, identity.as_ref(), &has_loaded).await?;
                 }
                 CertificateChange::InstallKey => {
@@ -63,11 +49,17 @@ impl Certificates for World {
                     let new = self.renewed(authority, side, file).await?.certificate;
                     write_certificates(host, target, &new).await?;
                     let new = Certificate::all_in(&new);
-                    self.check_listeners(file, identity.as_ref(), &|it| it.presented.first() == new.first()).await?;
+                    self.check_listeners(file, identity.as_ref(), &|handshake| {
+                        handshake.presented.first() == new.first()
+                    })
+                    .await?;
                 }
                 CertificateChange::CheckServed => {
                     let own = self.read_certificate(&file.member, &file.path).await?;
-                    self.check_listeners(file, identity.as_ref(), &|it| it.presented.first() == own.as_ref()).await?;
+                    self.check_listeners(file, identity.as_ref(), &|handshake| {
+                        handshake.presented.first() == own.as_ref()
+                    })
+                    .await?;
                 }
             }
         }
@@ -75,11 +67,11 @@ impl Certificates for World {
     }
 
     async fn certify(&self, run: &str, name: &MemberName, wanted: &Certification) -> Result<(), ExecuteError> {
-        self.issue(run, (name, &self.member(name)?.site.data_dir), wanted).await
+        self.issue(run, name, &self.member(name)?.site.data_dir, wanted).await
     }
 
     async fn provision(&self, run: &str, action: &CreateAction) -> Result<(), ExecuteError> {
-        self.issue(run, (&action.member, &action.data_dir), &self.certification_of(action)).await
+        self.issue(run, &action.member, &action.data_dir, &self.certification_of(action)).await
     }
 }
 
@@ -88,7 +80,8 @@ impl World {
     async fn issue(
         &self,
         run: &str,
-        (name, home): (&MemberName, &str),
+        name: &MemberName,
+        home: &str,
         wanted: &Certification,
     ) -> Result<(), ExecuteError> {
         let Some(authorities) = &self.authority else { return Ok(()) };
@@ -121,7 +114,7 @@ impl World {
             return Ok(Side::Client);
         }
         let mut files = self.member(&file.member)?.facts.iter().flat_map(tls_files);
-        let side = files.find(|it| it.path == file.path).map(|it| it.side);
+        let side = files.find(|other| other.path == file.path).map(|other| other.side);
         side.ok_or_else(|| failure(&file.member, &file.path, "no option of the member names it any more"))
     }
 
@@ -146,7 +139,7 @@ impl World {
     async fn new_bundle(&self, authority: &Authority, option: &str) -> Vec<Certificate> {
         let mut files = Vec::new();
         for (name, member) in self.members.iter().filter(|_| authority.has_issuers()) {
-            if let Some(file) = member.facts.iter().flat_map(tls_files).find(|it| it.option == option) {
+            if let Some(file) = member.facts.iter().flat_map(tls_files).find(|file| file.option == option) {
                 files.extend(self.read_all(name, &file.path).await.ok().filter(|content| !content.is_empty()));
             }
         }

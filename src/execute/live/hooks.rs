@@ -2,35 +2,22 @@
 
 use std::collections::BTreeSet;
 
-use crate::execute::interfaces::environment::Turn;
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
 use crate::execute::effects::done;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
-use crate::units::MemberName;
+use crate::execute::interfaces::environment::Turn;
+use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::live::world::World;
 use crate::facts::holds::OutOfService;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::MemberFacts;
-use crate::host::Host;
-use crate::host::HostError;
-use crate::journal::FailureCause;
+use crate::facts::inventory::{HostFacts, MemberFacts};
+use crate::host::{Host, HostError};
+use crate::journal::{Detail, EffectResult, FailureCause};
 use crate::plan::model::HookCall;
-use crate::runtime::RuntimeError;
-use crate::runtime::Swap;
-use crate::runtime::hook::HookCommand;
-use crate::runtime::hook::HookOutcome;
-use crate::runtime::hook::{self};
-use crate::runtime::member_runtime;
-use crate::spec::hooks::HookPlace;
-use crate::spec::hooks::HookPoint;
-use crate::spec::hooks::RollingOperation;
-use crate::spec::model::Become;
-use crate::spec::model::Connection;
-use crate::units::Advised;
-use crate::units::Span;
-use crate::units::one_line;
+use crate::runtime::hook::{
+    HookCommand, HookOutcome, {self},
+};
+use crate::runtime::{RuntimeError, Swap, member_runtime};
+use crate::spec::hooks::{HookPlace, HookPoint, RollingOperation};
+use crate::spec::model::{Become, Connection};
+use crate::units::{Advised, MemberName, Span, one_line};
 
 pub(super) async fn run(world: &World, turn: &Turn<'_>, call: &HookCall) -> Performed {
     let before = match world.cluster.runtime.is_external() {

@@ -6,31 +6,17 @@ use super::certificates::failure;
 use super::signing::sign;
 use crate::diff::certificates::tls_hosts;
 use crate::execute::interfaces::error::ExecuteError;
-use crate::plan::model::Action;
-use crate::plan::model::Plan;
-use crate::units::MemberName;
 use crate::execute::live::world::World;
-use crate::facts::tls_files::Purpose;
-use crate::facts::tls_files::Side;
-use crate::facts::tls_files::TLS_OPTIONS;
+use crate::facts::tls_files::{Purpose, Side, TLS_OPTIONS};
 use crate::facts::urls::host_of;
 use crate::observe::addresses::source_addresses;
 use crate::observe::tls_files;
-use crate::pki::Authorities;
-use crate::pki::Authority;
-use crate::pki::Certificate;
-use crate::pki::KeyAndCertificate;
-use crate::pki::PkiError;
-use crate::pki::SigningRequest;
-use crate::pki::Usage;
-use crate::plan::model::CertificateChange;
-use crate::plan::model::CertificateFile;
-use crate::plan::model::Certification;
-use crate::plan::model::CreateAction;
-use crate::plan::model::MembershipChange;
-use crate::runtime::layout;
-use crate::runtime::read_key;
-use crate::units::absolute;
+use crate::pki::{Authorities, Authority, Certificate, KeyAndCertificate, PkiError, SigningRequest, Usage};
+use crate::plan::model::{
+    Action, CertificateChange, CertificateFile, Certification, CreateAction, MembershipChange, Plan,
+};
+use crate::runtime::{layout, read_key};
+use crate::units::{MemberName, absolute};
 
 /// Local tools and etcd's own gRPC gateway connect by these.
 const LOOPBACK: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
@@ -260,7 +246,7 @@ impl World {
     /// may then depend on it.
     async fn shared_certificate(&self, new: &MemberName, option: &str) -> Result<Option<Certificate>, ExecuteError> {
         let others = self.members.iter().filter(|(name, _)| *name != new).filter_map(|(name, member)| {
-            Some((name, member.facts.as_ref()?.certificates.iter().find(|it| it.option == option)?))
+            Some((name, member.facts.as_ref()?.certificates.iter().find(|certificate| certificate.option == option)?))
         });
         let others: Vec<_> = others.collect();
         match others.as_slice() {

@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use futures_util::future::join_all;
 
-use crate::units::MemberName;
 use crate::execute::live::world::World;
-use crate::facts::inventory::Dial;
-use crate::facts::inventory::EtcdFacts;
+use crate::facts::inventory::{Dial, EtcdFacts};
 use crate::health::links::are_disconnected;
-use crate::observe::links::Peer;
-use crate::observe::links::{self};
+use crate::observe::links::{
+    Peer, {self},
+};
 use crate::state::new_id;
+use crate::units::MemberName;
 
 /// A dial gives up after two seconds.
 const DIAL_DEADLINE: Duration = Duration::from_secs(8);

@@ -5,9 +5,7 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 use tokio::sync::Mutex;
 
-use crate::host::Host;
-use crate::host::HostLock;
-use crate::host::LockError;
+use crate::host::{Host, HostLock, LockError};
 
 /// One lock for each host and path. All are released when the last clone is dropped.
 #[derive(Debug, Clone, Default)]

@@ -1,19 +1,19 @@
 //! Connects the driver to real hosts, etcd members, files and time.
 
-pub mod world;
-pub mod locks;
-pub mod probe;
 mod backups;
 mod certificates;
 mod hooks;
 pub(super) mod issuing;
 mod links;
+pub mod locks;
 mod objections;
 mod peers;
 pub(crate) mod prepare_stop;
+pub mod probe;
 mod reboot;
 pub(crate) mod signing;
 pub(crate) mod veto;
+pub mod world;
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -21,59 +21,25 @@ use std::time::Duration;
 use futures_util::future::LocalBoxFuture;
 use tonic::async_trait;
 
-use crate::etcd::Comparison;
-use crate::etcd::KeyDigest;
-use crate::etcd::PageMismatch;
-use crate::etcd::compare_members;
-use crate::execute::driver::StopSignal;
-use crate::execute::interfaces::availability::Answers;
-use crate::execute::interfaces::availability::Stalled;
-use crate::execute::live::probe::Watcher;
-use crate::execute::interfaces::clock::Clock;
-use crate::execute::interfaces::clock::SystemClock;
-use crate::execute::driver::RunRecords;
-use crate::execute::driver::drive;
-use crate::execute::interfaces::environment::AvailabilityProbe;
-use crate::execute::interfaces::environment::Events;
-use crate::execute::interfaces::environment::HostWork;
-use crate::execute::interfaces::environment::JournalWriter;
-use crate::execute::interfaces::environment::MemberHandle;
-use crate::execute::interfaces::environment::Observer;
-use crate::execute::interfaces::environment::Turn;
-use crate::execute::interfaces::environment::TurnMoment;
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
-use crate::execute::interfaces::environment::Environment;
+use crate::etcd::{Comparison, KeyDigest, PageMismatch, compare_members};
+use crate::execute::driver::{RunRecords, StopSignal, drive};
+use crate::execute::interfaces::availability::{Answers, Stalled};
+use crate::execute::interfaces::clock::{Clock, SystemClock, millis};
+use crate::execute::interfaces::environment::{
+    AvailabilityProbe, Environment, Events, HostWork, JournalWriter, MemberHandle, Observer, Turn, TurnMoment,
+};
+use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
-use crate::plan::model::Plan;
-use crate::plan::model::Step;
-use crate::plan::model::StepId;
-use crate::units::Hinted;
-use crate::units::MemberName;
-use crate::execute::interfaces::clock::millis;
-use crate::execute::live::world::MemberWorld;
-use crate::execute::live::world::World;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::Observed;
-use crate::journal::Ending;
-use crate::journal::Entry;
-use crate::journal::Line;
-use crate::observe::FileCache;
-use crate::observe::ObserveOptions;
-use crate::observe::Purpose;
-use crate::observe::QuickOptions;
-use crate::observe::observe_member_for;
-use crate::observe::quick;
-use crate::plan::model::HookCall;
-use crate::plan::model::Neighbor;
-use crate::plan::model::Reboot;
+use crate::execute::live::probe::Watcher;
+use crate::execute::live::world::{MemberWorld, World};
+use crate::facts::inventory::{EtcdFacts, HostFacts, Observed};
+use crate::journal::{Ending, Entry, Line};
+use crate::observe::{FileCache, ObserveOptions, Purpose, QuickOptions, observe_member_for, quick};
+use crate::plan::model::{HookCall, Neighbor, Plan, Reboot, Step, StepId};
 use crate::runtime::member_runtime;
 use crate::spec::model::Toggle;
-use crate::state::JournalFile;
-use crate::state::Run;
-use crate::state::StateError;
-use crate::state::new_id;
+use crate::state::{JournalFile, Run, StateError, new_id};
+use crate::units::{Hinted, MemberName};
 
 /// The user and host that execute the run, for the journal.
 #[derive(Debug, Clone)]

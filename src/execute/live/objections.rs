@@ -3,13 +3,11 @@
 use super::hooks::is_edited;
 use crate::execute::interfaces::environment::TurnMoment;
 use crate::execute::interfaces::error::ExecuteError;
-use crate::plan::model::Action;
-use crate::plan::model::Plan;
-use crate::plan::model::Step;
-use crate::units::MemberName;
 use crate::execute::live::world::World;
 use crate::facts::inventory::HostFacts;
+use crate::plan::model::{Action, Plan, Step};
 use crate::runtime::activity;
+use crate::units::MemberName;
 
 /// Returns why the step must not go on now.
 pub(super) async fn find(

@@ -2,20 +2,12 @@
 
 use std::sync::Arc;
 
-use crate::etcd::Client;
-use crate::etcd::Dialer;
-use crate::etcd::Endpoint;
-use crate::etcd::TlsAccess;
+use crate::etcd::{Client, Dialer, Endpoint, TlsAccess};
 use crate::execute::interfaces::error::ExecuteError;
-use crate::units::MemberName;
-use crate::execute::live::world::MemberWorld;
-use crate::execute::live::world::World;
-use crate::facts::urls::host_of;
-use crate::facts::urls::scheme_and_port;
-use crate::runtime::layout;
-use crate::runtime::read_certificates;
-use crate::runtime::read_key;
-use crate::units::absolute;
+use crate::execute::live::world::{MemberWorld, World};
+use crate::facts::urls::{host_of, scheme_and_port};
+use crate::runtime::{layout, read_certificates, read_key};
+use crate::units::{MemberName, absolute};
 
 /// Succeeds without a request if the URL has no TCP port, or the member has no CA to verify it with. Without forwarding, no
 /// request can come from the host, and etcd would reject the certificate from any other address.

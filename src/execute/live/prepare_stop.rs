@@ -1,22 +1,18 @@
 //! Prepares a member for a stop that is no step of a run of its own cluster.
 
-use std::time::Duration;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use super::environment;
-use crate::execute::gates::judge;
 use crate::execute::effects::member::transfer_leadership;
-use crate::execute::interfaces::error::ExecuteError;
+use crate::execute::effects::stale_voters::{
+    Cleared, NotCleared, {self},
+};
+use crate::execute::gates::judge;
 use crate::execute::gates::observer::Observer;
-use crate::plan::model::Gate;
-use crate::plan::model::StepId;
-use crate::units::MemberName;
-use crate::execute::effects::stale_voters::Cleared;
-use crate::execute::effects::stale_voters::NotCleared;
-use crate::execute::effects::stale_voters::{self};
+use crate::execute::interfaces::error::ExecuteError;
 use crate::execute::live::world::World;
-use crate::plan::model::HandOver;
-use crate::plan::model::StopConditions;
+use crate::plan::model::{Gate, HandOver, StepId, StopConditions};
+use crate::units::MemberName;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 

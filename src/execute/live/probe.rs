@@ -2,41 +2,23 @@
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
-use std::sync::Arc;
-use std::sync::Mutex;
-use std::sync::MutexGuard;
-use std::sync::PoisonError;
-use std::time::Duration;
-use std::time::Instant;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::MissedTickBehavior;
-use tokio::time::interval_at;
-use tokio::time::timeout;
+use tokio::time::{MissedTickBehavior, interval_at, timeout};
 
-use crate::etcd::Client;
-use crate::execute::interfaces::availability::Answers;
-use crate::execute::interfaces::availability::Cause;
-use crate::execute::interfaces::availability::Record;
-use crate::execute::interfaces::availability::Stalled;
-use crate::execute::interfaces::availability::Outcome;
-use crate::execute::interfaces::availability::LIVE_CELL;
+use crate::etcd::{Client, EtcdError};
+use crate::execute::interfaces::availability::{Answers, Cause, LIVE_CELL, Record, RequestOutcome, Stalled};
 pub use crate::execute::interfaces::environment::FinalStats;
-use crate::etcd::EtcdError;
 use crate::execute::interfaces::event::Event;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::Plan;
-use crate::plan::model::StepId;
-use crate::units::Hinted;
-use crate::units::MemberName;
 use crate::execute::live::world::World;
-use crate::knowledge::ClientApi;
-use crate::knowledge::Knowledge;
+use crate::knowledge::{ClientApi, Knowledge};
 use crate::observe::served_as;
-use crate::spec::model::Availability;
-use crate::spec::model::Probe;
+use crate::plan::model::{Action, Gate, Plan, StepId};
+use crate::spec::model::{Availability, Probe};
+use crate::units::{Hinted, MemberName};
 
 /// The key that is read, or written if the spec asks for that. It need not exist.
 pub const KEY: &str = "quorate-availability";
@@ -228,7 +210,6 @@ impl Watcher {
     }
 }
 
-
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Cleanup {
     Clean,
@@ -347,8 +328,8 @@ impl MemberProbe {
             };
             let took = started.elapsed();
             let outcome = match &result {
-                Ok(()) => Outcome::Answered,
-                Err(failure) => Outcome::Failed(failure.cause()),
+                Ok(()) => RequestOutcome::Answered,
+                Err(failure) => RequestOutcome::Failed(failure.cause()),
             };
             self.shared.update(|record, now| record.record_attempt(&self.name, outcome, took, now));
             failures = if result.is_ok() { 0 } else { failures + 1 };

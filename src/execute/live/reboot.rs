@@ -1,25 +1,18 @@
 //! Reboots the host of a stopped member, and looks after the other clusters on it.
 
-use std::time::Duration;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use super::prepare_stop::await_gates;
-use super::prepare_stop::prepare_stop;
-use crate::execute::interfaces::environment::Turn;
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
+use super::prepare_stop::{await_gates, prepare_stop};
 use crate::execute::effects::done;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
-use crate::units::MemberName;
+use crate::execute::interfaces::environment::Turn;
+use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::live::world::World;
 use crate::facts::boot::BootObstacle;
 use crate::host::Host;
-use crate::journal::FailureCause;
-use crate::plan::model::Neighbor;
-use crate::plan::model::Reboot;
-use crate::runtime::RuntimeError;
-use crate::runtime::boot;
+use crate::journal::{Detail, EffectResult, FailureCause};
+use crate::plan::model::{Neighbor, Reboot};
+use crate::runtime::{RuntimeError, boot};
+use crate::units::MemberName;
 
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 

@@ -6,10 +6,7 @@ use std::time::Duration;
 use time::OffsetDateTime;
 use tokio::io::AsyncWriteExt as _;
 
-use crate::pki::Authority;
-use crate::pki::KeyAndCertificate;
-use crate::pki::PkiError;
-use crate::pki::SigningRequest;
+use crate::pki::{Authority, KeyAndCertificate, PkiError, SigningRequest};
 use crate::units::one_line;
 
 const TIMEOUT: Duration = Duration::from_secs(120);

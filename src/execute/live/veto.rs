@@ -1,14 +1,13 @@
 //! Runs the `before_job` hooks, which may keep a job from starting.
 
-use super::hooks::describe_failure;
-use super::hooks::launch;
-use crate::execute::interfaces::environment::Events;
-use crate::execute::interfaces::environment::Turn;
+use super::hooks::{describe_failure, launch};
+use crate::execute::interfaces::environment::{Events, Turn};
 use crate::execute::interfaces::error::ExecuteError;
-use crate::plan::model::Plan;
 use crate::execute::live::world::World;
-use crate::plan::hooks::Veto;
-use crate::plan::hooks::{self};
+use crate::plan::hooks::{
+    Veto, {self},
+};
+use crate::plan::model::Plan;
 use crate::runtime::hook::HookOutcome;
 
 /// The status with which a hook says "not now". Any other failure means that the hook is broken.

@@ -3,27 +3,19 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-pub use crate::execute::interfaces::environment::pin;
-use crate::backup::Examined;
-use crate::backup::Opened;
+use crate::backup::{Examined, Opened};
 use crate::etcd::Client;
-use crate::execute::interfaces::availability::Away;
-use crate::execute::interfaces::availability::Quiet;
-use crate::execute::live::locks::Locks;
+use crate::execute::interfaces::availability::{Away, Quiet};
+pub use crate::execute::interfaces::environment::pin;
 use crate::execute::interfaces::error::ExecuteError;
-use crate::plan::model::Plan;
-use crate::units::MemberName;
-use crate::units::Version;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::MemberFacts;
+use crate::execute::live::locks::Locks;
+use crate::facts::inventory::{Inventory, MemberFacts};
 use crate::host::Host;
 use crate::knowledge::Knowledge;
 use crate::plan::model::ReleasePin;
-use crate::runtime::KnownPaths;
-use crate::runtime::RuntimeError;
-use crate::runtime::Site;
-use crate::runtime::layout;
+use crate::runtime::{KnownPaths, RuntimeError, Site, layout};
 use crate::spec::model::Cluster;
+use crate::units::{MemberName, Version};
 
 /// Everything that the driver acts on.
 pub struct World {
@@ -103,7 +95,6 @@ impl World {
             .ok_or_else(|| ExecuteError::NoRelease { version: pin.version.clone(), arch: pin.arch.clone() })
     }
 }
-
 
 /// Returns a member's location on its host: the observed one, or the planned one for a member that is to be created.
 pub fn site(cluster: &Cluster, name: &MemberName, facts: Option<&MemberFacts>) -> Result<Site, ExecuteError> {

@@ -2,34 +2,14 @@
 
 use std::time::Duration;
 
-use crate::execute::gates::GateObservation;
-use crate::execute::gates::Judgement;
-use crate::execute::gates::judge;
-use crate::execute::gates::rollback_blocker;
 use crate::execute::effects::membership::readd::is_cluster_version_pinned;
-use crate::facts::inventory::Alarm;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::ListedMember;
-use crate::facts::inventory::ListedMembers;
-use crate::facts::inventory::Observed;
-use crate::plan::model::BinaryChange;
-use crate::plan::model::Gate;
-use crate::plan::model::MemberAction;
-use crate::plan::model::REPLACEMENT_FORMAT;
-use crate::plan::model::Replacement;
-use crate::plan::model::ReplacementKind;
-use crate::plan::model::ReplacementPhase;
-use crate::plan::model::Role;
+use crate::execute::gates::{GateObservation, Judgement, judge, rollback_blocker};
+use crate::facts::inventory::{Alarm, EtcdFacts, ListedMember, ListedMembers, Observed};
+use crate::plan::model::{
+    BinaryChange, Gate, MemberAction, REPLACEMENT_FORMAT, Replacement, ReplacementKind, ReplacementPhase, Role,
+};
 use crate::spec::model::OnFailure;
-use crate::units::ClusterId;
-use crate::units::MemberId;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::units::RaftIndex;
-use crate::units::RaftTerm;
-use crate::units::Sha256;
-use crate::units::Span;
-use crate::units::Version;
+use crate::units::{ClusterId, MemberId, MemberName, Minor, RaftIndex, RaftTerm, Sha256, Span, Version};
 
 fn name(text: &str) -> MemberName {
     text.parse().unwrap()
@@ -454,9 +434,7 @@ fn leader_of_others_ignores_the_member_itself() {
 
 #[test]
 fn a_stop_needs_voters_that_replicate_and_reach_each_other() {
-    use crate::facts::raft::Progress;
-    use crate::facts::raft::RaftMembers;
-    use crate::facts::raft::Roles;
+    use crate::facts::raft::{Progress, RaftMembers, Roles};
 
     let [m1, m2, m3]: [MemberName; 3] = ["m1", "m2", "m3"].map(|name| name.parse().unwrap());
     let gates = [Gate::QuorumWithout { member: m1, within: Span::from_secs(1) }];
@@ -487,7 +465,8 @@ fn a_stop_needs_voters_that_replicate_and_reach_each_other() {
 
 #[test]
 fn a_transfer_that_ends_without_a_leader_is_reported_as_that() {
-    let message = |leads| crate::execute::effects::member::transfer_failure(&"m1".parse().unwrap(), true, leads).to_string();
+    let message =
+        |leads| crate::execute::effects::member::transfer_failure(&"m1".parse().unwrap(), true, leads).to_string();
     assert!(message(true).contains("still the leader"));
     assert!(message(false).contains("agree on no leader"));
 }

@@ -3,14 +3,9 @@
 use std::time::Duration;
 
 use crate::execute::gates::Judgement;
-use crate::execute::gates::wait::Verdict;
-use crate::execute::gates::wait::Wait;
+use crate::execute::gates::wait::{Verdict, Wait};
 use crate::plan::model::Gate;
-use crate::units::MemberName;
-use crate::units::RaftTerm;
-use crate::units::Sha256;
-use crate::units::Span;
-use crate::units::Version;
+use crate::units::{MemberName, RaftTerm, Sha256, Span, Version};
 
 const START: usize = 0;
 const HEALTHY: usize = 1;

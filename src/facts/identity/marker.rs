@@ -1,11 +1,9 @@
 //! The marker file beside a member's data directory, which says whose member it is.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::IdentityRecord;
-use crate::units::MemberName;
-use crate::units::Timestamp;
+use crate::units::{MemberName, Timestamp};
 
 /// What the marker file's path has after that of the data directory.
 pub(crate) const MARKER_SUFFIX: &str = ".quorate.json";

@@ -7,25 +7,11 @@ mod sample;
 
 use std::collections::BTreeSet;
 
-pub(crate) use marker::Declaration;
-pub(crate) use marker::HostMarker;
-pub(crate) use marker::MARKER_SUFFIX;
-pub(crate) use marker::RunNote;
-pub(crate) use marker::Topic;
-pub(crate) use record::IdentityRecord;
-pub(crate) use record::KnownBackup;
-pub(crate) use record::KnownMember;
-pub(crate) use record::Loss;
-pub(crate) use record::Ownership;
-pub(crate) use record::Position;
-pub(crate) use sample::KeySample;
-pub(crate) use sample::Likeness;
+pub(crate) use marker::{Declaration, HostMarker, MARKER_SUFFIX, RunNote, Topic};
+pub(crate) use record::{IdentityRecord, KnownBackup, KnownMember, Loss, Ownership, Position};
+pub(crate) use sample::{KeySample, Likeness};
 
-use crate::units::Advised;
-use crate::units::ClusterId;
-use crate::units::ClusterIdentity;
-use crate::units::ClusterName;
-use crate::units::MemberName;
+use crate::units::{Advised, ClusterId, ClusterIdentity, ClusterName, MemberName};
 
 /// Whose cluster is at the declared addresses, and whether it still has its data.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -2,17 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::KeySample;
 use crate::facts::urls::is_same_place;
-use crate::units::ClusterId;
-use crate::units::ClusterIdentity;
-use crate::units::ClusterName;
-use crate::units::RaftIndex;
-use crate::units::Revision;
-use crate::units::Timestamp;
+use crate::units::{ClusterId, ClusterIdentity, ClusterName, RaftIndex, Revision, Timestamp};
 
 /// The number of earlier peer URLs that a record keeps.
 const MAX_FORMER_URLS: usize = 32;

@@ -1,10 +1,8 @@
 //! Digests of a few keys, by which a cluster's data is recognized after its cluster ID has changed.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use crate::units::Hasher;
-use crate::units::Revision;
+use crate::units::{Hasher, Revision};
 
 /// One key. The digests are short, so that they cannot confirm a guess of a secret.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

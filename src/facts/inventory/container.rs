@@ -1,11 +1,9 @@
 //! The facts of a member that runs from an image.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::facts::settings::SettingsKind;
-use crate::units::Sha256;
-use crate::units::is_below;
+use crate::units::{Sha256, is_below};
 
 /// What holds a host's images and runs its containers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

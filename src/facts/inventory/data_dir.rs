@@ -3,22 +3,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use super::Device;
-use super::FreeSpace;
+use super::{Device, FreeSpace};
 use crate::facts::identity::HostMarker;
 use crate::facts::inventory::Observed;
 use crate::facts::raft::RaftMembers;
-use crate::units::Bytes;
-use crate::units::ClusterId;
-use crate::units::MemberId;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::units::RaftIndex;
-use crate::units::Version;
-use crate::units::is_below;
+use crate::units::{Bytes, ClusterId, MemberId, MemberName, Minor, RaftIndex, Version, is_below};
 
 /// The placeholder for a file system's type if its free space could not be observed.
 pub const UNKNOWN_FILE_SYSTEM: &str = "unknown";

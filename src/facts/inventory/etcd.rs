@@ -1,25 +1,12 @@
 //! What a member reports through etcd's API.
 
-use std::ops::Deref;
-use std::ops::DerefMut;
+use std::ops::{Deref, DerefMut};
 use std::sync::Arc;
 
-use serde::Deserialize;
-use serde::Serialize;
-use serde::Serializer;
+use serde::{Deserialize, Serialize, Serializer};
 
-use super::Alarm;
-use super::HashKv;
-use super::ListedMember;
-use super::Metrics;
-use crate::units::Bytes;
-use crate::units::ClusterId;
-use crate::units::MemberId;
-use crate::units::Minor;
-use crate::units::RaftIndex;
-use crate::units::RaftTerm;
-use crate::units::Revision;
-use crate::units::Version;
+use super::{Alarm, HashKv, ListedMember, Metrics};
+use crate::units::{Bytes, ClusterId, MemberId, Minor, RaftIndex, RaftTerm, Revision, Version};
 
 /// What a member reports about itself.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

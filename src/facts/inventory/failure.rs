@@ -1,10 +1,8 @@
 //! Why a host or a member could not be observed, in a form that decisions can use.
 
-use super::NOT_ASKED;
-use super::NOT_LET_IN;
+use super::{NOT_ASKED, NOT_LET_IN};
 use crate::etcd::EtcdError;
-use crate::units::Advised;
-use crate::units::Hinted;
+use crate::units::{Advised, Hinted};
 
 /// Accompanies the message in [`Seen::Unknown`](super::Seen::Unknown). It has no meaning for a member that answered.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

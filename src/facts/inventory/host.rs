@@ -1,23 +1,13 @@
 //! What was observed of a host: its disks, units and processes.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use super::BinaryFacts;
-use super::CertificateFacts;
-use super::DataDirFacts;
-use super::LaunchFacts;
-use super::MemberFacts;
-use super::PodFacts;
-use super::Vitals;
+use super::{BinaryFacts, CertificateFacts, DataDirFacts, LaunchFacts, MemberFacts, PodFacts, Vitals};
 use crate::facts::settings::KeptSettings;
 use crate::knowledge::Crash;
-use crate::units::Bytes;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::units::{Bytes, Sha256, Version};
 
 /// The device number of a file system. Paths with the same number on one host share its space.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

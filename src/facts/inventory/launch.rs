@@ -1,7 +1,6 @@
 //! How Docker or podman starts a member.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::Engine;
 use crate::facts::settings::SettingsFile;

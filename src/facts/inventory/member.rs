@@ -2,17 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use super::ContainerFacts;
-use super::DataDirFacts;
-use super::Device;
+use super::{ContainerFacts, DataDirFacts, Device};
 use crate::facts::settings::SettingsFile;
-use crate::units::Bytes;
-use crate::units::MemberName;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::units::{Bytes, MemberName, Sha256, Version};
 
 /// The declared member on its host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

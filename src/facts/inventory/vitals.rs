@@ -4,8 +4,7 @@ use std::fmt;
 
 use crate::knowledge::Stall;
 use crate::pki::Certificate;
-use crate::units::Bytes;
-use crate::units::MemberName;
+use crate::units::{Bytes, MemberName};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Vitals {

@@ -40,8 +40,6 @@ impl Check {
         self.definition().rule.name
     }
 
-
-
     /// Returns the names of the checks that a spec may ignore. Critical findings are always reported.
     pub fn ignorable_names() -> impl Iterator<Item = &'static str> {
         Self::ALL.iter().filter(|check| check.severity() == Severity::Warning).map(|check| check.name())
@@ -54,11 +52,15 @@ impl Check {
             || matches!(self, Self::MemberReplicates | Self::RaftVoters)
     }
 
-/// Returns what a finding of this check shows, if a cause may explain it.
-pub(crate) fn symptom(self) -> Option<Symptom> { self.definition().symptom }
+    /// Returns what a finding of this check shows, if a cause may explain it.
+    pub(crate) fn symptom(self) -> Option<Symptom> {
+        self.definition().symptom
+    }
 
-/// Returns the rule that `explain` shows for this check.
-pub fn rule(self) -> &'static Rule { &self.definition().rule }
+    /// Returns the rule that `explain` shows for this check.
+    pub fn rule(self) -> &'static Rule {
+        &self.definition().rule
+    }
 }
 
 impl Serialize for Check {
@@ -74,4 +76,3 @@ impl<'de> Deserialize<'de> for Check {
         found.ok_or_else(|| serde::de::Error::custom(format!("this version of quorate has no check {name:?}")))
     }
 }
-

@@ -4,9 +4,8 @@ mod define;
 mod drift;
 mod table;
 
-use serde::Serialize;
-
 pub use drift::{Nature, Severity};
+use serde::Serialize;
 use table::DEFINITIONS;
 pub(crate) use table::DoctorCheck;
 pub use table::{Check, PlanRule};
@@ -53,7 +52,12 @@ impl Definition {
     }
 
     /// Returns `None` unless the entry has a test of each member.
-    pub fn judge_member(&self, survey: &Survey<'_>, member: &SurveyedMember<'_>, knowledge: &Knowledge) -> Option<Judged> {
+    pub fn judge_member(
+        &self,
+        survey: &Survey<'_>,
+        member: &SurveyedMember<'_>,
+        knowledge: &Knowledge,
+    ) -> Option<Judged> {
         match self.test? {
             Test::Cluster(_) => None,
             Test::Member(test) => Some(test(member)),

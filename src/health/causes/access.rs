@@ -2,17 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use super::Cause;
-use super::CauseKind;
-use super::Cure;
-use super::HostAction;
-use super::Step;
+use super::{Cause, CauseKind, Cure, CureStep, HostAction};
 use crate::facts::inventory::FailureKind;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::health::links;
-use crate::health::member;
-use crate::health::member_list;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::health::{links, member, member_list};
 
 /// `explained` are the other causes, which may already account for a failed handshake.
 pub(super) fn causes(survey: &Survey<'_>, explained: &[Cause]) -> Vec<Cause> {
@@ -43,7 +36,7 @@ fn cause(survey: &Survey<'_>, kind: CauseKind, group: &[&SurveyedMember<'_>]) ->
             .or_default()
             .push(&member.view.name);
     }
-    let steps = by_hint.into_iter().map(|(hint, names)| Step::on_hosts(HostAction::GrantAccess, names, hint));
+    let steps = by_hint.into_iter().map(|(hint, names)| CureStep::on_hosts(HostAction::GrantAccess, names, hint));
     let error = |member: &&SurveyedMember<'_>| {
         member.denial().map(|(error, _)| error).or(member.view.etcd.why()).map(str::to_owned)
     };

@@ -1,19 +1,12 @@
 //! Members whose hosts have other addresses than the member list.
 
-use super::Cause;
-use super::CauseKind;
-use super::Cure;
-use super::HostAction;
-use super::Input;
-use super::Step;
-use super::names;
+use super::{Cause, CauseKind, Cure, CureStep, DiagnosisInput, HostAction, names};
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::address::Locator;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
 use crate::units::MemberName;
 
 /// Finds members whose declared address differs from the member list.
-pub(super) fn moved(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
+pub(super) fn moved(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let locator = Locator { cluster: input.cluster, inventory: input.inventory };
     let has_quorum = survey.infer_quorum() == Some(true);
     let evidence = |member: &SurveyedMember<'_>| {
@@ -32,15 +25,15 @@ pub(super) fn moved(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let cures = match members.len() {
         0 => return None,
         1 if !is_stranded => return None,
-        count if has_quorum || count == 1 => vec![Cure::of([Step::apply([])])],
+        count if has_quorum || count == 1 => vec![Cure::of([CureStep::apply([])])],
         _ => {
             let text = format!("give the hosts of {} their old addresses as well", names(&members));
             let risk =
                 "That rebuilds the cluster at the new addresses from the newest log. The last writes may be lost.";
             vec![
-                Cure::of([Step::on_hosts(HostAction::RestoreAddress, &members, text), Step::apply([])])
+                Cure::of([CureStep::on_hosts(HostAction::RestoreAddress, &members, text), CureStep::apply([])])
                     .when("to lose nothing"),
-                Cure::of([Step::recover([])]).risk(risk).when("if the old addresses are gone for good"),
+                Cure::of([CureStep::recover([])]).risk(risk).when("if the old addresses are gone for good"),
             ]
         }
     };

@@ -1,21 +1,13 @@
 //! Why one declared member does not serve, judged by its own host.
 
-use super::CauseKind;
-use super::Input;
-use super::access;
-use super::repair::Repair;
-use super::repair::{self};
-use super::silence;
-use crate::facts::inventory::FailureKind;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::ListedMember;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use super::repair::{
+    Repair, {self},
+};
+use super::{CauseKind, DiagnosisInput, access, silence};
+use crate::facts::inventory::{FailureKind, HostFacts, ListedMember, MemberFacts};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::health::capacity::is_disk_full;
-use crate::health::traces::conflicts;
-use crate::health::traces::other_data_dir;
+use crate::health::traces::{conflicts, other_data_dir};
 use crate::knowledge::Crash;
 use crate::units::MemberName;
 
@@ -55,7 +47,7 @@ pub(super) enum Listing<'a> {
 
 /// Returns `None` if the member serves, or if the spec may be why it cannot be found or queried.
 pub(super) fn of<'a>(
-    input: &Input<'_>,
+    input: &DiagnosisInput<'_>,
     survey: &Survey<'a>,
     member: &SurveyedMember<'a>,
     listing: Listing<'_>,

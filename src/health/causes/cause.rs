@@ -1,15 +1,10 @@
 //! The root causes that a diagnosis can name.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use super::Cure;
-use super::Input;
-use super::data;
+use super::{Cure, DiagnosisInput, data, names};
 use crate::facts::survey::Survey;
-use super::names;
-use crate::units::MemberName;
-use crate::units::one_line;
+use crate::units::{MemberName, one_line};
 
 /// Why a cluster is unhealthy, and what to do about it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -68,7 +63,7 @@ macro_rules! kinds {
             $($kind,)+
         }
 
-        pub(super) fn independent_causes(input: &Input<'_>, survey: &Survey<'_>) -> Vec<Cause> {
+        pub(super) fn independent_causes(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Vec<Cause> {
             let mut causes = Vec::new();
             $($(causes.extend($find(input, survey));)?)+
             causes
@@ -218,11 +213,7 @@ impl Cause {
 
     /// Whether it only keeps quorate from seeing the members, which may be healthy.
     pub(crate) fn is_about_access(&self) -> bool {
-        use CauseKind::ClientFilesUnusable;
-        use CauseKind::ForwardingRefused;
-        use CauseKind::HandshakeFailed;
-        use CauseKind::HostInaccessible;
-        use CauseKind::LoginDenied;
+        use CauseKind::{ClientFilesUnusable, ForwardingRefused, HandshakeFailed, HostInaccessible, LoginDenied};
         matches!(self.kind, ClientFilesUnusable | ForwardingRefused | HandshakeFailed | HostInaccessible | LoginDenied)
     }
 
@@ -234,9 +225,7 @@ impl Cause {
 
     /// Whether a failed run cannot succeed when it is repeated, whatever is done on the hosts.
     pub(crate) fn needs_other_command(&self) -> bool {
-        use CauseKind::DataDiffers;
-        use CauseKind::DatabaseDamaged;
-        use CauseKind::WalDamaged;
+        use CauseKind::{DataDiffers, DatabaseDamaged, WalDamaged};
         matches!(self.kind, DatabaseDamaged | WalDamaged | DataDiffers)
     }
 

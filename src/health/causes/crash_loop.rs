@@ -4,11 +4,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::MemberView;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::inventory::{Inventory, MemberView};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::knowledge::Crash;
 use crate::units::MemberName;
 

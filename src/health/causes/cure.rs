@@ -2,11 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use crate::units::MemberName;
-use crate::units::shell_words;
+use crate::units::{MemberName, shell_words};
 
 /// Steps to take in order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -14,16 +12,16 @@ use crate::units::shell_words;
 pub(crate) struct Cure {
     /// The condition under which it applies, which only the user can judge.
     pub when: Option<String>,
-    pub steps: Vec<Step>,
+    pub steps: Vec<CureStep>,
     /// What may be lost.
     pub risk: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "CureStep"))]
-pub(crate) struct Step {
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct CureStep {
     #[serde(flatten)]
-    pub action: Action,
+    pub action: CureAction,
     /// The step for people. A command in it has the options that select the spec.
     pub text: String,
     /// The command line in `text`, if there is one to paste: on this machine for a `command`, and on each member's host
@@ -36,9 +34,9 @@ pub(crate) struct Step {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "CureAction"))]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "type", rename_all = "kebab-case")]
-pub(crate) enum Action {
+pub(crate) enum CureAction {
     /// Run quorate with these arguments, and the options that select the spec.
     Command { args: Vec<String> },
     /// Edit the spec.
@@ -103,7 +101,7 @@ pub(crate) enum HostAction {
 }
 
 impl Cure {
-    pub fn of(steps: impl IntoIterator<Item = Step>) -> Self {
+    pub fn of(steps: impl IntoIterator<Item = CureStep>) -> Self {
         Self { when: None, steps: steps.into_iter().collect(), risk: None }
     }
 
@@ -127,7 +125,7 @@ impl Cure {
     }
 }
 
-impl Step {
+impl CureStep {
     pub fn command(words: &[&str]) -> Self {
         Self::with_members(words, "", [])
     }
@@ -145,12 +143,12 @@ impl Step {
         let options = members.into_iter().map(|name| format!("{option}={name}"));
         let args: Vec<String> = words.iter().map(|word| (*word).to_owned()).chain(options).collect();
         let line = format!("quorate {}", shell_words(&args));
-        let mut step = Self::new(Action::Command { args }, String::new());
+        let mut step = Self::new(CureAction::Command { args }, String::new());
         step.set_command(line, None);
         step
     }
 
-    fn new(action: Action, text: String) -> Self {
+    fn new(action: CureAction, text: String) -> Self {
         Self { action, text, command: None, note: None }
     }
 
@@ -166,12 +164,12 @@ impl Step {
         members: impl IntoIterator<Item = &'a MemberName>,
         text: impl Into<String>,
     ) -> Self {
-        Self::new(Action::Host { action, members: members.into_iter().cloned().collect() }, text.into())
+        Self::new(CureAction::Host { action, members: members.into_iter().cloned().collect() }, text.into())
     }
 
     pub fn edit(edit: SpecEdit, member: Option<&MemberName>, attributes: &[(&str, &str)], text: String) -> Self {
         let attributes = attributes.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-        Self::new(Action::Edit { edit, member: member.cloned(), attributes }, text)
+        Self::new(CureAction::Edit { edit, member: member.cloned(), attributes }, text)
     }
 
     /// Declares options, and the policy that lets `apply` change them if the spec lacks that.

@@ -2,37 +2,25 @@
 
 use std::collections::BTreeMap;
 
-use super::Cause;
-use super::CauseKind;
-use super::Cure;
-use super::HostAction;
-use super::Input;
-use super::SpecEdit;
-use super::Step;
-use super::names;
+use super::{Cause, CauseKind, Cure, CureStep, DiagnosisInput, HostAction, SpecEdit, names};
 use crate::facts::inventory::Alarm;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::facts::urls::host_of;
 use crate::health::capacity;
-use crate::health::cluster::alarms;
-use crate::health::cluster::describe_hashes;
-use crate::health::cluster::is_stale;
-use crate::health::traces::conflicts;
-use crate::health::traces::other_data_dir;
+use crate::health::cluster::{alarms, describe_hashes, is_stale};
+use crate::health::traces::{conflicts, other_data_dir};
 use crate::units::MemberName;
 
 /// The condition of a cure for missing data.
 pub(super) const UNLESS_UNMOUNTED: &str = "if a disk is not mounted, mount it. Otherwise";
 
 pub(super) fn restore() -> Cure {
-    let steps = [Step::command(&["backup", "list"]), Step::command(&["restore", "BACKUP"])];
+    let steps = [CureStep::command(&["backup", "list"]), CureStep::command(&["restore", "BACKUP"])];
     Cure::of(steps).risk("Writes after that backup are lost.")
 }
 
 /// Every host was reached, and none has data.
-pub(super) fn nowhere(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
+pub(super) fn nowhere(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let is_empty = |member: &SurveyedMember<'_>| match member.status {
         MemberState::Absent { host } => conflicts(input.cluster, host).is_empty(),
         MemberState::NeverStarted { facts } => {
@@ -46,9 +34,9 @@ pub(super) fn nowhere(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
     if let Some(first) = input.inventory.running_absent.first() {
         let keep = |name| {
             let text = format!("set state = \"present\" for {name}");
-            Step::edit(SpecEdit::SetState, Some(name), &[("state", "present")], text)
+            CureStep::edit(SpecEdit::SetState, Some(name), &[("state", "present")], text)
         };
-        let cure = Cure::of([keep(first), Step::apply([])])
+        let cure = Cure::of([keep(first), CureStep::apply([])])
             .when("to move its data to the new members, which copy it from one that stays");
         return Some(Cause::new(CauseKind::OnlyAbsentRun, input.inventory.running_absent.clone()).cure(cure));
     }
@@ -69,13 +57,12 @@ pub(super) fn nowhere(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
             Cause::new(CauseKind::AllDataLost, members).evidence(evidence).cure(restore().when(UNLESS_UNMOUNTED));
         return Some(match input.cluster.identity {
             Some(_) => cause,
-            None => {
-                cause.cure(Cure::of([Step::command(&["apply", "-new-cluster"])]).when("to create a new, empty cluster"))
-            }
+            None => cause
+                .cure(Cure::of([CureStep::command(&["apply", "-new-cluster"])]).when("to create a new, empty cluster")),
         });
     }
     if old_hosts.is_empty() {
-        let create = Cure::of([Step::apply([])]).when("to create a new cluster");
+        let create = Cure::of([CureStep::apply([])]).when("to create a new cluster");
         return Some(Cause::new(CauseKind::NotCreated, members).cure(create).cure(restore().when("if it had data")));
     }
     if old_hosts.iter().any(|(_, host)| is_declared(host)) {
@@ -84,9 +71,9 @@ pub(super) fn nowhere(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let declare = |(name, host): &(&MemberName, &str)| {
         let is_declared = survey.member(name).is_some();
         let edit = if is_declared { SpecEdit::SetAddress } else { SpecEdit::AddMember };
-        Step::edit(edit, Some(name), &[("address", *host)], format!("declare {name} at {host}"))
+        CureStep::edit(edit, Some(name), &[("address", *host)], format!("declare {name} at {host}"))
     };
-    let back = Cure::of(old_hosts.iter().map(declare).chain([Step::command(&["status"])]));
+    let back = Cure::of(old_hosts.iter().map(declare).chain([CureStep::command(&["status"])]));
     let cause = Cause::new(CauseKind::WrongHosts, members)
         .cure(back.when("the old members may still be serving: to move them a few at a time"))
         .cure(restore().when("if the old hosts are gone"));
@@ -94,7 +81,7 @@ pub(super) fn nowhere(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
 }
 
 /// The hosts and the backups may know of a later move than the baseline.
-fn last_seen(input: &Input<'_>) -> Vec<(MemberName, String)> {
+fn last_seen(input: &DiagnosisInput<'_>) -> Vec<(MemberName, String)> {
     let record = input.inventory.identity.as_ref().and_then(|found| found.record.as_ref());
     let members = record.iter().flat_map(|record| &record.members);
     let known: Vec<_> =
@@ -104,7 +91,7 @@ fn last_seen(input: &Input<'_>) -> Vec<(MemberName, String)> {
 
 /// Most members serve another cluster than the one on record, whose data a minority still has. Replacing that minority, as
 /// for any other foreign data, would discard the last copy.
-pub(super) fn outvoted(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
+pub(super) fn outvoted(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let (recorded, served) =
         input.last_cluster_id.zip(survey.cluster_id()).filter(|(recorded, served)| recorded != served)?;
     let has_recorded = |member: &&SurveyedMember<'_>| {
@@ -117,13 +104,13 @@ pub(super) fn outvoted(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> 
     let kept = names(keepers.iter().copied());
     let them = names(&others);
     let text = format!("stop {them}, and correct their addresses or give them back their own data");
-    let stop = Step::on_hosts(HostAction::Stop, keepers.iter().copied(), format!("stop {kept}"));
-    let accept = Cure::of([stop, Step::apply(keepers.iter().copied())])
+    let stop = CureStep::on_hosts(HostAction::Stop, keepers.iter().copied(), format!("stop {kept}"));
+    let accept = Cure::of([stop, CureStep::apply(keepers.iter().copied())])
         .when("only if the cluster was restored or rebuilt on purpose")
         .risk(format!("That moves the last data of cluster {recorded} aside."));
     let cause = Cause::new(CauseKind::ForeignData, others.clone())
         .evidence([format!("they serve cluster {served}, but the state records {recorded}, whose data is on {kept}")])
-        .cure(Cure::of([Step::on_hosts(HostAction::Stop, &others, text)]))
+        .cure(Cure::of([CureStep::on_hosts(HostAction::Stop, &others, text)]))
         .cure(accept);
     Some(cause.affecting_others(true))
 }
@@ -134,7 +121,7 @@ fn current_alarms<'a>(survey: &Survey<'a>, kind: &str) -> Vec<&'a Alarm> {
 }
 
 /// Whatever raised such an alarm has left with its member, so no data has to be touched.
-pub(super) fn stale_alarms(_: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
+pub(super) fn stale_alarms(_: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let stale: Vec<&Alarm> = alarms(survey).into_iter().filter(|alarm| is_stale(survey, alarm)).collect();
     let cause = match stale.as_slice() {
         [] => return None,
@@ -144,13 +131,13 @@ pub(super) fn stale_alarms(_: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> 
     let evidence =
         stale.iter().map(|alarm| format!("{} on {}, which the member list does not have", alarm.kind, alarm.member));
     // That also disarms the alarms of the other members, whose causes have to be cured first.
-    let cure = Cure::of([Step::on_hosts(HostAction::DisarmAlarm, [], "run `etcdctl alarm disarm`")]);
+    let cure = Cure::of([CureStep::on_hosts(HostAction::DisarmAlarm, [], "run `etcdctl alarm disarm`")]);
     let cure = if stale.len() < alarms(survey).len() { cure.when("once the other alarms are cured") } else { cure };
     Some(cause.evidence(evidence).cure(cure).affecting_others(true))
 }
 
 /// The members' hashes differ, or etcd has raised a CORRUPT alarm.
-pub(super) fn inconsistency(_: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
+pub(super) fn inconsistency(_: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let alarms = current_alarms(survey, Alarm::CORRUPT).into_iter();
     let mut accused: Vec<Option<&MemberName>> = alarms.map(|alarm| survey.name_of(alarm.member)).collect();
     accused.sort();
@@ -179,17 +166,19 @@ pub(super) fn inconsistency(_: &Input<'_>, survey: &Survey<'_>) -> Option<Cause>
     if culprits.is_empty() || (groups.len() > 1 && majority.is_none()) {
         let members: Vec<MemberName> = survey.serving_in_cluster().map(|(view, _)| view.name.clone()).collect();
         let text = "find the members that are wrong with `etcdctl endpoint hashkv --cluster` and their logs";
-        let replace =
-            Cure::of([Step::on_hosts(HostAction::ReadLog, &members, text), Step::command(&["apply", "-replace=NAME"])]);
+        let replace = Cure::of([
+            CureStep::on_hosts(HostAction::ReadLog, &members, text),
+            CureStep::command(&["apply", "-replace=NAME"]),
+        ]);
         return Some(cause(members).cure(replace).cure(restore().when("if no member can be trusted")));
     }
     // A leader with damaged data accuses its followers, and a replacement disarms only the alarm of its own member.
     let mut steps = Vec::new();
     if accused.iter().flatten().any(|name| !culprits.contains(name)) {
-        steps.push(Step::on_hosts(HostAction::Stop, &culprits, format!("stop {}", names(&culprits))));
-        steps.push(Step::on_hosts(HostAction::DisarmAlarm, [], "run `etcdctl alarm disarm`"));
+        steps.push(CureStep::on_hosts(HostAction::Stop, &culprits, format!("stop {}", names(&culprits))));
+        steps.push(CureStep::on_hosts(HostAction::DisarmAlarm, [], "run `etcdctl alarm disarm`"));
     }
-    steps.push(Step::apply(&culprits));
+    steps.push(CureStep::apply(&culprits));
     let mut cause = cause(culprits).cure(Cure::of(steps));
     if let (Some(majority), [culprit], 2..) = (majority, cause.members.as_slice(), groups.len()) {
         cause.summary = format!("{culprit} has different data from {}", names(majority.iter().copied()));
@@ -197,7 +186,7 @@ pub(super) fn inconsistency(_: &Input<'_>, survey: &Survey<'_>) -> Option<Cause>
     Some(cause)
 }
 
-pub(super) fn quota(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
+pub(super) fn quota(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let alarms = current_alarms(survey, Alarm::NO_SPACE);
     let mut full = BTreeMap::new();
     for member in &survey.members {
@@ -210,10 +199,10 @@ pub(super) fn quota(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let (size, quota) = full.values().max().copied()?;
     let alarm = if alarms.is_empty() { "" } else { ", and etcd has raised a NOSPACE alarm" };
     let raised = (size.max(quota).0.saturating_mul(2)).to_string();
-    let raise = [Step::settings(input.cluster, &[("quota-backend-bytes", raised.as_str())]), Step::apply([])];
+    let raise = [CureStep::settings(input.cluster, &[("quota-backend-bytes", raised.as_str())]), CureStep::apply([])];
     let cause = Cause::new(CauseKind::QuotaReached, full.into_keys().collect())
         .evidence([format!("{size} of {quota} are used{alarm}")])
-        .cure(Cure::of([Step::command(&["defrag", "-compact"])]).risk("That discards the history of all keys."))
+        .cure(Cure::of([CureStep::command(&["defrag", "-compact"])]).risk("That discards the history of all keys."))
         .cure(Cure::of(raise).when("if the live keys need the space"));
     Some(cause)
 }

@@ -1,25 +1,14 @@
 //! The causes of a cluster that another tool runs. Its hosts are unknown, and that tool has to make most repairs.
 
-use super::Cause;
-use super::CauseKind;
-use super::Cure;
-use super::HostAction;
-use super::Input;
-use super::SpecEdit;
-use super::Step;
-use super::cure::Action;
-use super::cure::assignments;
-use super::data;
-use super::member_list;
-use super::names;
-use super::network;
-use super::replication;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use super::cure::{CureAction, assignments};
+use super::{
+    Cause, CauseKind, Cure, CureStep, DiagnosisInput, HostAction, SpecEdit, data, member_list, names, network,
+    replication,
+};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::health::links;
 
-pub(super) fn causes(input: &Input<'_>, survey: &Survey<'_>) -> Vec<Cause> {
+pub(super) fn causes(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Vec<Cause> {
     let mut causes = Vec::from_iter(unreachable(survey));
     causes.extend(network::broken_links(survey));
     causes.extend(replication::stale_voters(input, survey));
@@ -49,7 +38,7 @@ fn unreachable(survey: &Survey<'_>) -> Option<Cause> {
     members.first()?;
     let text =
         format!("check {} with the tool that runs the cluster, and the route to the client URLs", names(&members));
-    let cure = Cure::of([Step::on_hosts(HostAction::UseOwnTool, &members, text)]);
+    let cure = Cure::of([CureStep::on_hosts(HostAction::UseOwnTool, &members, text)]);
     let has_quorum = survey.infer_quorum() == Some(true);
     Some(Cause::new(CauseKind::Unreachable, members).evidence(evidence).cure(cure).affecting_others(!has_quorum))
 }
@@ -57,24 +46,25 @@ fn unreachable(survey: &Survey<'_>) -> Option<Cause> {
 /// Rewords the steps that quorate would refuse.
 pub(crate) fn leave_to_own_tool(cures: &mut [Cure]) {
     for cure in cures {
-        cure.steps.retain(|step| !matches!(&step.action, Action::Command { args } if args[..] == ["apply"]));
+        cure.steps.retain(|step| !matches!(&step.action, CureAction::Command { args } if args[..] == ["apply"]));
         for step in &mut cure.steps {
             let what = match &step.action {
-                Action::Command { args } if args[0] == "apply" => {
+                CureAction::Command { args } if args[0] == "apply" => {
                     format!(
                         "replace {}",
                         crate::spec::listed(args.iter().filter_map(|it| it.strip_prefix("-replace=")))
                     )
                 }
-                Action::Command { args } if args[0] == "restore" => "restore a backup".to_owned(),
-                Action::Edit { edit: SpecEdit::SetSettings | SpecEdit::SetVersion, attributes, .. } => {
+                CureAction::Command { args } if args[0] == "restore" => "restore a backup".to_owned(),
+                CureAction::Edit { edit: SpecEdit::SetSettings | SpecEdit::SetVersion, attributes, .. } => {
                     let pairs: Vec<_> =
                         attributes.iter().map(|(name, value)| (name.as_str(), value.as_str())).collect();
                     format!("set {}", assignments(&pairs))
                 }
                 _ => continue,
             };
-            *step = Step::on_hosts(HostAction::UseOwnTool, [], format!("{what} with the tool that runs the cluster"));
+            *step =
+                CureStep::on_hosts(HostAction::UseOwnTool, [], format!("{what} with the tool that runs the cluster"));
         }
     }
 }

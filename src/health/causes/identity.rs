@@ -1,31 +1,16 @@
 //! The spec leads to another cluster or to old addresses, or the cluster has lost data.
 
-use super::Cause;
-use super::CauseKind;
-use super::Cure;
-use super::HostAction;
-use super::Input;
-use super::SpecEdit;
-use super::Step;
-use super::names;
-use crate::facts::identity::Conflict;
-use crate::facts::identity::ForeignMember;
-use crate::facts::identity::ForeignOwner;
-use crate::facts::identity::Identification;
-use crate::facts::identity::KnownBackup;
+use super::{Cause, CauseKind, Cure, CureStep, DiagnosisInput, HostAction, SpecEdit, names};
+use crate::facts::identity::{Conflict, ForeignMember, ForeignOwner, Identification, KnownBackup};
 use crate::facts::inventory::ListedMember;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::urls::host_of;
-use crate::health::identity::checks::describe_conflict;
-use crate::health::identity::checks::describe_loss;
+use crate::health::identity::checks::{describe_conflict, describe_loss};
 use crate::health::member_list::newest;
-use crate::units::ClusterId;
-use crate::units::MemberName;
-use crate::units::whole_second;
+use crate::units::{ClusterId, MemberName, whole_second};
 
 /// It is the only cause, because all else that was observed is about the wrong cluster.
-pub(super) fn wrong_cluster(input: &Input<'_>) -> Option<Cause> {
+pub(super) fn wrong_cluster(input: &DiagnosisInput<'_>) -> Option<Cause> {
     let found = input.inventory.identity.as_deref()?;
     let conflict = found.conflict()?;
     let (members, cures) = match conflict {
@@ -33,7 +18,7 @@ pub(super) fn wrong_cluster(input: &Input<'_>) -> Option<Cause> {
             (foreign.iter().map(|one| one.member.clone()).collect(), cures_for_members(input, found, foreign))
         }
         Conflict::State { .. } => {
-            let correct = Step::edit(SpecEdit::SetIdentity, None, &[], "correct `identity` in the spec".to_owned());
+            let correct = CureStep::edit(SpecEdit::SetIdentity, None, &[], "correct `identity` in the spec".to_owned());
             let id = Survey::from_inventory(input.inventory).cluster_id();
             let accept = id.map(|id| Cure::of([accept(id)]).when("if the pin was changed for a rebuilt cluster"));
             (Vec::new(), [Cure::of([correct])].into_iter().chain(accept).collect())
@@ -43,7 +28,7 @@ pub(super) fn wrong_cluster(input: &Input<'_>) -> Option<Cause> {
     Some(Cause { summary, cures, ..Cause::new(CauseKind::WrongCluster, members) }.affecting_others(true))
 }
 
-fn cures_for_members(input: &Input<'_>, found: &Identification, foreign: &[ForeignMember]) -> Vec<Cure> {
+fn cures_for_members(input: &DiagnosisInput<'_>, found: &Identification, foreign: &[ForeignMember]) -> Vec<Cure> {
     let name = &input.cluster.name;
     let own = found.record.as_ref().filter(|own| own.names.contains(name));
     let correct = |one: &ForeignMember| {
@@ -54,7 +39,7 @@ fn cures_for_members(input: &Input<'_>, found: &Identification, foreign: &[Forei
         let last_seen =
             recorded.map(|known| format!(", which was last seen at {}", known.peer_url)).unwrap_or_default();
         let text = format!("correct the address of {}{last_seen}", one.member);
-        Step::edit(SpecEdit::SetAddress, Some(&one.member), &[], text)
+        CureStep::edit(SpecEdit::SetAddress, Some(&one.member), &[], text)
     };
     let mut cures = vec![Cure::of(foreign.iter().map(correct))];
     let is_whole = input.inventory.members.iter().all(|view| {
@@ -76,13 +61,13 @@ fn cures_for_members(input: &Input<'_>, found: &Identification, foreign: &[Forei
         (Some(_), Some(record)) if own.is_none() => {
             let identity = record.identity.to_string();
             let text = format!("set identity = \"{identity}\" in the cluster block");
-            let pin = Step::edit(SpecEdit::SetIdentity, None, &[("identity", &identity)], text);
+            let pin = CureStep::edit(SpecEdit::SetIdentity, None, &[("identity", &identity)], text);
             cures.push(Cure::of([pin]).when(format!("only if {name} is another name for that cluster")));
         }
         _ if foreign.iter().all(|one| !one.is_running) => {
             let members = foreign.iter().map(|one| &one.member);
             let text = "remove its etcd, its data directory and the .quorate.json file beside that";
-            let remove = Step::on_hosts(HostAction::RemoveMember, members, text);
+            let remove = CureStep::on_hosts(HostAction::RemoveMember, members, text);
             cures.push(Cure::of([remove]).when("if that cluster no longer needs the host"));
         }
         _ => {}
@@ -90,30 +75,30 @@ fn cures_for_members(input: &Input<'_>, found: &Identification, foreign: &[Forei
     cures
 }
 
-pub(super) fn accept(id: ClusterId) -> Step {
-    Step::command(&["state", "accept", &id.to_string()])
+pub(super) fn accept(id: ClusterId) -> CureStep {
+    CureStep::command(&["state", "accept", &id.to_string()])
 }
 
 /// Restores the best backup if one is known, and otherwise lets the user choose.
-pub(super) fn restore(input: &Input<'_>) -> Cure {
+pub(super) fn restore(input: &DiagnosisInput<'_>) -> Cure {
     let backup = input.inventory.identity.as_deref().and_then(Identification::best_backup);
     match backup {
         Some(KnownBackup { id, taken_at, .. }) => {
             let risk = format!("Writes after {} are lost.", whole_second(&taken_at.to_string()));
-            Cure::of([Step::command(&["restore", id])]).risk(risk)
+            Cure::of([CureStep::command(&["restore", id])]).risk(risk)
         }
         None => super::data::restore(),
     }
 }
 
-pub(super) fn lost_data(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
+pub(super) fn lost_data(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let found = input.inventory.identity.as_deref()?;
     let (recorded, loss) = found.loss()?;
     let restore = if input.cluster.runtime.is_external() {
         let backup = found.best_backup().map_or("BACKUP", |backup| &backup.id);
-        let export = Step::command(&["backup", "export", "-out=snapshot.db", backup]);
+        let export = CureStep::command(&["backup", "export", "-out=snapshot.db", backup]);
         let own_tool =
-            Step::on_hosts(HostAction::UseOwnTool, [], "restore that file with the tool that runs the cluster");
+            CureStep::on_hosts(HostAction::UseOwnTool, [], "restore that file with the tool that runs the cluster");
         Cure::of([export, own_tool])
     } else {
         restore(input).when("if a disk is not mounted, stop the members and mount it. Otherwise")
@@ -131,15 +116,15 @@ fn recover_from_stopped(survey: &Survey<'_>) -> Option<Cure> {
     let has_served = |member: &SurveyedMember<'_>| member.view.data_dir().is_some_and(|data| data.has_served);
     let survivor = &survey.stopped().find(has_served).filter(|_| survey.any_serving())?.view.name;
     let serving = survey.serving().map(|(view, _)| &view.name);
-    let stop = Step::on_hosts(HostAction::Stop, serving, "stop etcd");
-    let recover = Step::command(&["recover", &format!("-from={survivor}")]);
+    let stop = CureStep::on_hosts(HostAction::Stop, serving, "stop etcd");
+    let recover = CureStep::command(&["recover", &format!("-from={survivor}")]);
     let cure = Cure::of([stop, recover]).when(format!("if {survivor}, which is stopped, still has the data"));
     Some(cure.risk("Writes since the loss are lost."))
 }
 
 /// Returns a member's entry, if the member list has it at another address than the spec.
 pub(super) fn entry_elsewhere<'a>(
-    input: &Input<'_>,
+    input: &DiagnosisInput<'_>,
     survey: &Survey<'a>,
     name: &MemberName,
 ) -> Option<&'a ListedMember> {
@@ -149,7 +134,7 @@ pub(super) fn entry_elsewhere<'a>(
 
 /// One member at a new address is an ordinary replacement. The spec is outdated if it has addresses that the members have
 /// left, and may be if the cluster serves although most of its declared members do not.
-pub(super) fn outdated_spec(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
+pub(super) fn outdated_spec(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let moved: Vec<_> = input
         .cluster
         .members
@@ -173,11 +158,12 @@ pub(super) fn outdated_spec(input: &Input<'_>, survey: &Survey<'_>) -> Option<Ca
         evidence.push(format!("{name}: the spec has {}, but the member list has {urls}", declared.address));
         let address = entry.peer_urls.first().and_then(|url| host_of(url)).unwrap_or_default();
         let text = format!("declare {name} at {address}");
-        edits.push(Step::edit(SpecEdit::SetAddress, Some(name), &[("address", address)], text));
+        edits.push(CureStep::edit(SpecEdit::SetAddress, Some(name), &[("address", address)], text));
     }
     let update = Cure::of(edits).when("to bring the spec up to date");
     let replaced = members.iter().filter(|_| !input.cluster.rollout.removes_unlisted);
-    let replace = Cure::of([Step::apply(replaced)]).when(format!("to move {} to the declared hosts", names(&members)));
+    let replace =
+        Cure::of([CureStep::apply(replaced)]).when(format!("to move {} to the declared hosts", names(&members)));
     let mut cause = Cause::new(CauseKind::SpecOutdated, members).evidence(evidence).cure(update).cure(replace);
     if has_left {
         cause.summary = format!("the spec is outdated: {}", cause.summary);

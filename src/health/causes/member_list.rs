@@ -1,18 +1,11 @@
 //! Compares the cluster's member list with the spec.
 
-use super::Cause;
-use super::CauseKind;
-use super::Cure;
-use super::HostAction;
-use super::SpecEdit;
-use super::Step;
 use super::cure::assignments;
+use super::{Cause, CauseKind, Cure, CureStep, HostAction, SpecEdit};
 use crate::facts::inventory::ListedMember;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::urls::host_of;
-use crate::spec::model::Cluster;
-use crate::spec::model::Member;
+use crate::spec::model::{Cluster, Member};
 use crate::units::MemberName;
 
 /// Returns the entry of a declared member.
@@ -76,18 +69,18 @@ impl Stray<'_> {
     }
 
     /// Returns the edit that declares it, if it needs one and can have one.
-    pub fn declaration(&self, as_absent: bool) -> Option<Step> {
+    pub fn declaration(&self, as_absent: bool) -> Option<CureStep> {
         let label = self.label.as_ref().filter(|_| !self.is_absent)?;
         let url = self.entry.peer_urls.first()?;
         let mut attributes = vec![("address", host_of(url)?), ("peer_url", url.as_str())];
         attributes.extend(as_absent.then_some(("state", "absent")));
         let text = format!("add a block member \"{label}\" with {}", assignments(&attributes));
-        Some(Step::edit(SpecEdit::AddMember, Some(label), &attributes, text))
+        Some(CureStep::edit(SpecEdit::AddMember, Some(label), &attributes, text))
     }
 
     /// `apply` is the command that removes it while the cluster has quorum. It needs a block for each of `all` that
     /// never started.
-    pub fn cures(&self, all: &[Self], apply: &Step) -> Vec<Cure> {
+    pub fn cures(&self, all: &[Self], apply: &CureStep) -> Vec<Cure> {
         let unstarted = all.iter().filter(|other| !other.has_started() && other.entry.id != self.entry.id);
         let declarations = [self].into_iter().chain(unstarted).filter_map(|stray| stray.declaration(true));
         let removal = Cure::of(declarations.chain([apply.clone()]));
@@ -104,7 +97,7 @@ pub(super) fn learners(survey: &Survey<'_>) -> Vec<Cause> {
     let cause = |(view, etcd): (&crate::facts::inventory::MemberView, &crate::facts::inventory::EtcdFacts)| {
         let text = format!("promote it with `etcdctl member promote {}`", etcd.member_id);
         Cause::new(CauseKind::LearnerNotPromoted, vec![view.name.clone()])
-            .cure(Cure::of([Step::on_hosts(HostAction::Promote, [&view.name], text)]).when("once it has caught up"))
+            .cure(Cure::of([CureStep::on_hosts(HostAction::Promote, [&view.name], text)]).when("once it has caught up"))
     };
     learners.map(cause).collect()
 }

@@ -23,14 +23,8 @@ mod symptom;
 pub(crate) mod tests;
 mod unfinished;
 
-pub(crate) use cause::Cause;
-pub(crate) use cause::CauseKind;
-pub(crate) use cure::Action;
-pub(crate) use cure::Cure;
-pub(crate) use cure::HostAction;
-pub(crate) use cure::SpecEdit;
-pub(crate) use cure::Step;
-pub(crate) use cause::Symptom;
+pub(crate) use cause::{Cause, CauseKind, Symptom};
+pub(crate) use cure::{Cure, CureAction, CureStep, HostAction, SpecEdit};
 pub(crate) use symptom::cause_of;
 use time::OffsetDateTime;
 
@@ -38,11 +32,10 @@ use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
 use crate::knowledge::Knowledge;
 use crate::spec::model::Cluster;
-use crate::units::ClusterId;
-use crate::units::MemberName;
+use crate::units::{ClusterId, MemberName};
 
 #[derive(Clone, Copy)]
-pub(crate) struct Input<'a> {
+pub(crate) struct DiagnosisInput<'a> {
     pub cluster: &'a Cluster,
     /// The members that are declared present.
     pub inventory: &'a Inventory,
@@ -55,7 +48,7 @@ pub(crate) struct Input<'a> {
 }
 
 /// Returns the causes in the order in which to cure them.
-pub(crate) fn diagnose(input: &Input<'_>) -> Vec<Cause> {
+pub(crate) fn diagnose(input: &DiagnosisInput<'_>) -> Vec<Cause> {
     if let Some(cause) = identity::wrong_cluster(input) {
         return vec![cause];
     }
@@ -77,7 +70,7 @@ pub(crate) fn diagnose(input: &Input<'_>) -> Vec<Cause> {
     access::causes(&survey, &faults).into_iter().chain(faults).collect()
 }
 
-fn faults(input: &Input<'_>, survey: &Survey<'_>) -> Vec<Cause> {
+fn faults(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Vec<Cause> {
     if let Some(cause) = data::nowhere(input, survey).or_else(|| data::outvoted(input, survey)) {
         return vec![cause];
     }

@@ -3,25 +3,17 @@
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use super::Cause;
-use super::CauseKind;
-use super::Cure;
-use super::HostAction;
-use super::Input;
-use super::SpecEdit;
-use super::Step;
-use super::names;
+use super::{Cause, CauseKind, Cure, CureStep, DiagnosisInput, HostAction, SpecEdit, names};
 use crate::facts::inventory::CertificateFacts;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::health::certificates::Mismatch;
-use crate::health::certificates::{self};
-use crate::health::elections;
-use crate::health::links;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::health::certificates::{
+    Mismatch, {self},
+};
+use crate::health::{elections, links};
 use crate::knowledge::Crash;
 use crate::units::MemberName;
 
-pub(super) fn expired_certificates(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
+pub(super) fn expired_certificates(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let has_expired = |it: &&CertificateFacts| {
         let is_past = OffsetDateTime::parse(&it.not_after, &Rfc3339).is_ok_and(|end| end < input.now);
         !it.valid_now && is_past && it.option.ends_with("cert-file")
@@ -35,18 +27,19 @@ pub(super) fn expired_certificates(input: &Input<'_>, survey: &Survey<'_>) -> Op
     if members.is_empty() {
         return None;
     }
-    let by_hand = Step::on_hosts(HostAction::FixCertificates, &members, "renew those files the way they were issued");
+    let by_hand =
+        CureStep::on_hosts(HostAction::FixCertificates, &members, "renew those files the way they were issued");
     let cause = Cause::new(CauseKind::CertificateExpired, members).evidence(evidence).affecting_others(true);
     if input.cluster.certificates.is_some() {
-        return Some(cause.cure(Cure::of([Step::apply([])])));
+        return Some(cause.cure(Cure::of([CureStep::apply([])])));
     }
-    let block = Step::edit(
+    let block = CureStep::edit(
         SpecEdit::AddCertificates,
         None,
         &[],
         "add a `certificates` block with the CA and its key".to_owned(),
     );
-    Some(cause.cure(Cure::of([block, Step::apply([])])).cure(Cure::of([by_hand]).when("without the CA's key")))
+    Some(cause.cure(Cure::of([block, CureStep::apply([])])).cure(Cure::of([by_hand]).when("without the CA's key")))
 }
 
 /// Finds the members that are out of touch with their peers, and whose files show why.
@@ -66,7 +59,7 @@ pub(super) fn mismatched_certificates(survey: &Survey<'_>) -> Option<Cause> {
         let (observed, repair) = describe_mismatch(&mismatch);
         members.push(name.clone());
         evidence.push(format!("{name}: {observed}"));
-        steps.push(Step::on_hosts(HostAction::FixCertificates, [name], format!("on {name}, {repair}")));
+        steps.push(CureStep::on_hosts(HostAction::FixCertificates, [name], format!("on {name}, {repair}")));
     }
     members.first()?;
     Some(
@@ -112,7 +105,7 @@ pub(super) fn removed_source_addresses(survey: &Survey<'_>) -> Option<Cause> {
         return None;
     }
     let text = format!("restart etcd on {}, so that it connects from the new address", names(&members));
-    let cure = Cure::of([Step::on_hosts(HostAction::Restart, &members, text)]);
+    let cure = Cure::of([CureStep::on_hosts(HostAction::Restart, &members, text)]);
     Some(Cause::new(CauseKind::SourceAddressRemoved, members).evidence(evidence).cure(cure).affecting_others(true))
 }
 
@@ -126,7 +119,7 @@ pub(super) fn broken_links(survey: &Survey<'_>) -> Vec<Cause> {
         ends.sort();
         ends.dedup();
         let text = format!("check the routes, firewalls and peer certificates between {}", names(&ends));
-        let cure = Cure::of([Step::on_hosts(HostAction::RepairNetwork, &ends, text)]);
+        let cure = Cure::of([CureStep::on_hosts(HostAction::RepairNetwork, &ends, text)]);
         let evidence = own.iter().flat_map(|link| links::evidence(survey, *link));
         let members = if own.len() == 1 { ends } else { vec![culprit.clone()] };
         causes.push(Cause::new(CauseKind::LinkBroken, members).evidence(evidence).cure(cure).affecting_others(true));
@@ -136,14 +129,14 @@ pub(super) fn broken_links(survey: &Survey<'_>) -> Vec<Cause> {
 
 pub(super) fn repeated_elections(survey: &Survey<'_>, now: OffsetDateTime) -> Option<Cause> {
     let evidence = elections::leader_stable(survey, now).ok()?.pop()?.observed;
-    let doctor = Cure::of([Step::command(&["doctor", "-for=1m"])]).when("to measure the disks and links");
+    let doctor = Cure::of([CureStep::command(&["doctor", "-for=1m"])]).when("to measure the disks and links");
     let Some(elections::SlowMember { name: culprit, evidence: why }) =
         elections::slow_member(&elections::voters_metrics(survey).ok()?)
     else {
         return Some(Cause::new(CauseKind::RepeatedElections, Vec::new()).evidence([evidence]).cure(doctor));
     };
     let text = format!("give {culprit} a faster disk or more CPU, or move other load off its host");
-    let cure = Cure::of([Step::on_hosts(HostAction::SpeedUp, [culprit], text)]);
+    let cure = Cure::of([CureStep::on_hosts(HostAction::SpeedUp, [culprit], text)]);
     Some(
         Cause::new(CauseKind::RepeatedElections, vec![culprit.clone()])
             .evidence([evidence, why])

@@ -2,25 +2,17 @@
 
 use std::collections::BTreeMap;
 
-use super::Cause;
-use super::CauseKind;
-use super::Cure;
-use super::HostAction;
-use super::Input;
-use super::SpecEdit;
-use super::Step;
-use super::ailment::Ailment;
-use super::ailment::Listing;
-use super::ailment::Outlook;
-use super::ailment::{self};
+use super::ailment::{
+    Ailment, Listing, Outlook, {self},
+};
 use super::data::UNLESS_UNMOUNTED;
-use super::member_list::Stray;
-use super::member_list::{self};
-use super::names;
+use super::member_list::{
+    Stray, {self},
+};
 use super::repair::Repair;
+use super::{Cause, CauseKind, Cure, CureStep, DiagnosisInput, HostAction, SpecEdit, names};
 use crate::facts::inventory::ListedMember;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::links;
 use crate::health::member_list::newest;
 use crate::units::MemberName;
@@ -45,7 +37,7 @@ struct Outage<'a> {
 }
 
 /// `is_cut_off` says that another cause already keeps members from reaching each other.
-pub(super) fn causes<'a>(input: &Input<'_>, survey: &'a Survey<'a>, is_cut_off: bool) -> Vec<Cause> {
+pub(super) fn causes<'a>(input: &DiagnosisInput<'_>, survey: &'a Survey<'a>, is_cut_off: bool) -> Vec<Cause> {
     let outage = Outage::new(input, survey);
     // Members at the same limit need different cures if it has ended some of them.
     let mut by_kind: BTreeMap<(CauseKind, bool), Vec<&Ailment<'_>>> = BTreeMap::new();
@@ -65,7 +57,7 @@ pub(super) fn causes<'a>(input: &Input<'_>, survey: &'a Survey<'a>, is_cut_off: 
 }
 
 impl<'a> Outage<'a> {
-    fn new(input: &Input<'_>, survey: &'a Survey<'a>) -> Self {
+    fn new(input: &DiagnosisInput<'_>, survey: &'a Survey<'a>) -> Self {
         let list = newest(survey);
         let mut ailments = Vec::new();
         let mut survivors = Vec::new();
@@ -143,7 +135,7 @@ impl<'a> Outage<'a> {
                 declare.into_iter().chain([self.recovery()]).collect()
             }
             Quorum::Lost => vec![self.recovery_unless("unless that member can still be started")],
-            _ => stray.cures(&self.strays, &Step::apply(self.with(Outlook::Lost))),
+            _ => stray.cures(&self.strays, &CureStep::apply(self.with(Outlook::Lost))),
         };
         Cause { cures, ..stray.cause() }.affecting_others(self.quorum != Quorum::Held && !stray.entry.is_learner)
     }
@@ -161,18 +153,18 @@ impl<'a> Outage<'a> {
             && !self.survey.members.iter().any(is_hidden)
             && links::broken(self.survey).is_empty();
         let start = match kind {
-            CauseKind::Unresponsive => Some(Step::on_hosts(
+            CauseKind::Unresponsive => Some(CureStep::on_hosts(
                 HostAction::Restart,
                 members,
                 format!("restart {them}, unless the log shows progress"),
             )),
             _ if group[0].outlook == Outlook::Running => None,
             _ if self.quorum == Quorum::Lost && self.with(Outlook::Unknown).next().is_none() => None,
-            _ if can_apply => Some(Step::apply([])),
-            _ => Some(Step::on_hosts(HostAction::Start, members, format!("start {them} by hand"))),
+            _ if can_apply => Some(CureStep::apply([])),
+            _ => Some(CureStep::on_hosts(HostAction::Start, members, format!("start {them} by hand"))),
         };
         let mut cures = vec![Cure::of(repairs(group).chain(start))];
-        let replace = || Step::apply(members.iter().chain(self.with(Outlook::Lost)));
+        let replace = || CureStep::apply(members.iter().chain(self.with(Outlook::Lost)));
         match (kind, self.quorum) {
             (CauseKind::DiskFailing, Quorum::Held) => {
                 cures.push(Cure::of([replace()]).when("if the errors have damaged its data"));
@@ -183,10 +175,13 @@ impl<'a> Outage<'a> {
             (CauseKind::AddressChanged, _) => {
                 let edit = |name| {
                     let text = format!("set the new `address` and `peer_url` of {name}");
-                    Step::edit(SpecEdit::SetAddress, Some(name), &[], text)
+                    CureStep::edit(SpecEdit::SetAddress, Some(name), &[], text)
                 };
-                let then =
-                    if self.quorum == Quorum::Held || members.len() == 1 { Step::apply([]) } else { Step::recover([]) };
+                let then = if self.quorum == Quorum::Held || members.len() == 1 {
+                    CureStep::apply([])
+                } else {
+                    CureStep::recover([])
+                };
                 cures.push(Cure::of(members.iter().map(edit).chain([then])).when("to keep the new address"));
             }
             _ => {}
@@ -195,7 +190,7 @@ impl<'a> Outage<'a> {
     }
 
     fn replacement(&self, kind: CauseKind, group: &[&Ailment<'a>]) -> Cure {
-        let cure = Cure::of(repairs(group).chain([Step::apply(self.with(Outlook::Lost))]));
+        let cure = Cure::of(repairs(group).chain([CureStep::apply(self.with(Outlook::Lost))]));
         let are_others_up = self.ailments.iter().all(|it| matches!(it.outlook, Outlook::Lost | Outlook::New));
         match kind {
             _ if !are_others_up => cure.when("once the other members are up"),
@@ -206,12 +201,12 @@ impl<'a> Outage<'a> {
         }
     }
 
-    fn reach(&self, members: &[MemberName]) -> Step {
+    fn reach(&self, members: &[MemberName]) -> CureStep {
         // Hosts that fail together have much the same hints.
         let hints = self.survey.failure_hints_of(&members[..1]);
         let how = if hints.is_empty() { String::new() } else { format!(" ({})", hints.join("; ")) };
         let hosts = if members.len() == 1 { "host" } else { "hosts" };
-        Step::on_hosts(HostAction::MakeReachable, members, format!("make the {hosts} reachable{how}"))
+        CureStep::on_hosts(HostAction::MakeReachable, members, format!("make the {hosts} reachable{how}"))
     }
 
     fn for_hosts(&self, members: &[MemberName]) -> Vec<Cure> {
@@ -223,9 +218,9 @@ impl<'a> Outage<'a> {
             return vec![reach, self.recovery()];
         }
         let new_address = |name: &MemberName| {
-            Step::edit(SpecEdit::SetAddress, Some(name), &[], format!("set the address of a new host for {name}"))
+            CureStep::edit(SpecEdit::SetAddress, Some(name), &[], format!("set the address of a new host for {name}"))
         };
-        let replace = Step::apply(members.iter().chain(self.with(Outlook::Lost)));
+        let replace = CureStep::apply(members.iter().chain(self.with(Outlook::Lost)));
         let replace = Cure::of(members.iter().map(new_address).chain([replace]));
         if self.list.is_none() || members.iter().any(|name| entry(name).is_some()) {
             let later = if self.quorum == Quorum::Held { "" } else { " and the others are up" };
@@ -234,7 +229,7 @@ impl<'a> Outage<'a> {
         // After a recovery, the old hosts have the old cluster's data.
         let absent = |name: &MemberName| {
             let text = format!("set state = \"absent\" for {name}");
-            Step::edit(SpecEdit::SetState, Some(name), &[("state", "absent")], text)
+            CureStep::edit(SpecEdit::SetState, Some(name), &[("state", "absent")], text)
         };
         vec![
             replace.when(format!("to add {them} to the cluster")),
@@ -273,7 +268,7 @@ impl<'a> Outage<'a> {
             let revision = self.survey.serving_voters().filter_map(|(_, etcd)| etcd.revision).max();
             let which =
                 revision.map_or_else(|| "The last writes".to_owned(), |it| format!("Writes after revision {it}"));
-            Cure::of(repairs(&stops).chain([Step::recover(lost.iter().copied())]))
+            Cure::of(repairs(&stops).chain([CureStep::recover(lost.iter().copied())]))
                 .risk(format!("That rebuilds the cluster from the newest intact log. {which} may be lost."))
         };
         match lost.len() {
@@ -292,7 +287,7 @@ impl<'a> Outage<'a> {
         }
         let members: Vec<MemberName> = self.survivors.iter().copied().cloned().collect();
         let text = "check that the members reach each other at their peer URLs, and accept each other's certificates";
-        let network = Cure::of([Step::on_hosts(HostAction::RepairNetwork, &members, text)]);
+        let network = Cure::of([CureStep::on_hosts(HostAction::RepairNetwork, &members, text)]);
         let evidence = self.ailments.iter().filter_map(|it| Some(format!("{}: {}", it.member, it.evidence.as_ref()?)));
         let logged = self.survey.members.iter().filter(|member| member.etcd().is_some()).filter_map(|member| {
             let (_, message) = member.host()?.vitals.log.as_ref()?.stall.as_ref()?;
@@ -308,7 +303,7 @@ impl<'a> Outage<'a> {
 }
 
 /// Returns a step for each distinct repair.
-fn repairs(group: &[&Ailment<'_>]) -> impl Iterator<Item = Step> + use<> {
+fn repairs(group: &[&Ailment<'_>]) -> impl Iterator<Item = CureStep> + use<> {
     let mut distinct: Vec<(&Repair, Vec<&MemberName>)> = Vec::new();
     for ailment in group {
         let Some(repair) = &ailment.repair else { continue };
@@ -317,6 +312,6 @@ fn repairs(group: &[&Ailment<'_>]) -> impl Iterator<Item = Step> + use<> {
             None => distinct.push((repair, vec![ailment.member])),
         }
     }
-    let steps: Vec<Step> = distinct.iter().map(|(repair, members)| repair.step(members)).collect();
+    let steps: Vec<CureStep> = distinct.iter().map(|(repair, members)| repair.step(members)).collect();
     steps.into_iter()
 }

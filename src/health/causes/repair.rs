@@ -1,26 +1,15 @@
 //! What has to be done on the host of a member, with the file, the account and the value.
 
-use super::CauseKind;
-use super::HostAction;
-use super::Step;
-use super::names;
+use super::{CauseKind, CureStep, HostAction, names};
+use crate::facts::inventory::{DataDirFacts, Limit, MemberFacts, Permission};
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::url_list;
-use crate::facts::url_list::LISTEN_CLIENT;
-use crate::facts::url_list::LISTEN_PEER;
-use crate::facts::inventory::DataDirFacts;
-use crate::facts::inventory::Limit;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::Permission;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::facts::urls::address_of;
-use crate::facts::urls::host_of;
+use crate::facts::url_list::{LISTEN_CLIENT, LISTEN_PEER};
+use crate::facts::urls::{address_of, host_of};
 use crate::health::capacity::DISK_HEADROOM;
 use crate::health::certificates;
 use crate::spec::listed;
-use crate::units::MemberName;
-use crate::units::shell_word;
-use crate::units::shell_words;
+use crate::units::{MemberName, shell_word, shell_words};
 
 /// More than the 40,000 that etcd's own unit sets.
 const ENOUGH_FILES: u64 = 65_536;
@@ -43,12 +32,12 @@ impl Repair {
         Self { command: Some(shell_words(&words)), ..self }
     }
 
-    pub fn step(&self, members: &[&MemberName]) -> Step {
+    pub fn step(&self, members: &[&MemberName]) -> CureStep {
         let hosts = names(members.iter().copied());
         let text = &self.text;
         let command = self.command.as_ref().map(|command| format!(" with `{command}`")).unwrap_or_default();
-        let step = Step::on_hosts(self.action, members.iter().copied(), format!("on {hosts}, {text}{command}"));
-        Step { command: self.command.clone(), ..step }
+        let step = CureStep::on_hosts(self.action, members.iter().copied(), format!("on {hosts}, {text}{command}"));
+        CureStep { command: self.command.clone(), ..step }
     }
 }
 

@@ -1,25 +1,17 @@
 //! Why voters that respond do not count toward quorum.
 
-use super::Cause;
-use super::CauseKind;
-use super::Cure;
-use super::HostAction;
-use super::Input;
-use super::SpecEdit;
-use super::Step;
-use super::data;
-use super::names;
-use super::silence;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use super::{Cause, CauseKind, Cure, CureStep, DiagnosisInput, HostAction, SpecEdit, data, names, silence};
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::cluster::display_name;
-use crate::health::raft_voters::Precautions;
-use crate::health::raft_voters::{self};
-use crate::health::replication::Shortfall;
-use crate::health::replication::{self};
+use crate::health::raft_voters::{
+    Precautions, {self},
+};
+use crate::health::replication::{
+    Shortfall, {self},
+};
 use crate::units::MemberName;
 
-pub(super) fn stale_voters(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
+pub(super) fn stale_voters(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let stale = raft_voters::stale(survey);
     let members: Vec<MemberName> = stale.iter().map(|(member, _)| member.view.name.clone()).collect();
     members.first()?;
@@ -32,22 +24,22 @@ pub(super) fn stale_voters(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cau
     Some(cause.affecting_others(is_leader_stale || survey.is_outvoted()))
 }
 
-fn cure_of_stale_voters(input: &Input<'_>, survey: &Survey<'_>, stale: Vec<&SurveyedMember<'_>>) -> Cure {
-    let correct = Cure::of([Step::command(&["restart", "-correct-voters"])]);
+fn cure_of_stale_voters(input: &DiagnosisInput<'_>, survey: &Survey<'_>, stale: Vec<&SurveyedMember<'_>>) -> Cure {
+    let correct = Cure::of([CureStep::command(&["restart", "-correct-voters"])]);
     if input.cluster.runtime.is_external() {
-        let upgrade = Step::edit(SpecEdit::SetVersion, None, &[("version", "3.7")], String::new());
+        let upgrade = CureStep::edit(SpecEdit::SetVersion, None, &[("version", "3.7")], String::new());
         Cure::of([upgrade]).risk("Writes may stop at each restart until then.")
     } else if stale.iter().all(|member| member.stale_snapshot().is_none()) {
         // Quorate cannot read the snapshot, or the voters have another origin.
         data::restore().when("once the clients are stopped and a backup is taken")
     } else if !stale.iter().any(|member| member.has_process()) {
-        Cure::of([Step::apply([])]).when("to start the members, and correct them where that is safe")
+        Cure::of([CureStep::apply([])]).when("to start the members, and correct them where that is safe")
     } else if let Some(precautions) = raft_voters::precautions(survey).filter(|_| survey.infer_quorum() == Some(true)) {
         cure_without_left_out(survey, &precautions)
     } else if survey.infer_quorum() == Some(true) {
         correct.risk("No write is lost, but writes may stop for some seconds at each restart.")
     } else if survey.members.iter().all(SurveyedMember::has_process) {
-        Cure::of([Step::recover([])]).risk("That rebuilds the cluster from the newest log.")
+        Cure::of([CureStep::recover([])]).risk("That rebuilds the cluster from the newest log.")
     } else {
         correct.when("once the cluster has a quorum again")
     }
@@ -58,14 +50,14 @@ fn cure_without_left_out(survey: &Survey<'_>, precautions: &Precautions<'_>) -> 
         let may_run = members.iter().filter(|member| member.has_process() || member.host().is_none());
         let may_run: Vec<&MemberName> = may_run.map(|member| &member.view.name).collect();
         let text = format!("stop etcd on {}{why}", names(may_run.iter().copied()));
-        (!may_run.is_empty()).then(|| Step::on_hosts(HostAction::Stop, may_run, text))
+        (!may_run.is_empty()).then(|| CureStep::on_hosts(HostAction::Stop, may_run, text))
     };
     if precautions.can_do_without {
         let stop = stop(&precautions.left_out, ", which lack the newest writes and must not vote meanwhile");
-        Cure::of(stop.into_iter().chain([Step::command(&["restart", "-correct-voters"]), Step::apply([])]))
+        Cure::of(stop.into_iter().chain([CureStep::command(&["restart", "-correct-voters"]), CureStep::apply([])]))
             .risk("No write is lost, but writes may stop for some seconds at each restart.")
     } else {
-        Cure::of(stop(&survey.members, "").into_iter().chain([Step::recover([])]))
+        Cure::of(stop(&survey.members, "").into_iter().chain([CureStep::recover([])]))
             .risk("The cluster is down until it is rebuilt from the newest log.")
     }
 }
@@ -91,10 +83,11 @@ pub(super) fn not_replicating(survey: &Survey<'_>, known: &[Cause]) -> Vec<Cause
              the MTU of the hosts with that of the path, for example with `ping -M do -s 1472`",
             names(others)
         );
-        cause = cause.cure(Cure::of([Step::on_hosts(HostAction::RepairNetwork, [name], text)]));
+        cause = cause.cure(Cure::of([CureStep::on_hosts(HostAction::RepairNetwork, [name], text)]));
         let wait = format!("wait if it is catching up, or else give {name} a faster disk or more CPU");
-        causes
-            .push(cause.cure(Cure::of([Step::on_hosts(HostAction::SpeedUp, [name], wait)]).when("if the links work")));
+        causes.push(
+            cause.cure(Cure::of([CureStep::on_hosts(HostAction::SpeedUp, [name], wait)]).when("if the links work")),
+        );
     }
     causes
 }

@@ -1,11 +1,8 @@
 //! Why a member runs but does not respond, by what its host and its log show.
 
-use super::CauseKind;
-use super::access;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::Limit;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use super::{CauseKind, access};
+use crate::facts::inventory::{HostFacts, Limit};
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::knowledge::Stall;
 
 /// Returns the kind and its evidence. `why` is the error of the request. A limit comes first, because it also makes the

@@ -1,10 +1,7 @@
 //! Links the findings of checks to the causes that explain them.
 
-use super::Symptom;
-use super::Cause;
-use super::CauseKind;
+use super::{Cause, Symptom};
 use crate::units::MemberName;
-
 
 /// Returns the cause of a symptom of one member, or of the whole cluster.
 pub(crate) fn cause_of<'c>(causes: &'c [Cause], symptom: Symptom, member: Option<&MemberName>) -> Option<&'c Cause> {
@@ -16,6 +13,3 @@ pub(crate) fn cause_of<'c>(causes: &'c [Cause], symptom: Symptom, member: Option
     let follows = matches!(symptom, Symptom::NoQuorum | Symptom::Down);
     causes.iter().find(is_own).or_else(|| causes.iter().find(|cause| follows && cause.affects_others))
 }
-
-
-

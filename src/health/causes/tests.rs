@@ -9,26 +9,16 @@ use std::sync::Arc;
 use time::OffsetDateTime;
 use time::macros::datetime;
 
-use super::Cause;
-use super::CauseKind as Kind;
-use super::Input;
-use super::advise_refusals;
-use super::cure::Action;
-use super::diagnose;
-use crate::drift::status::Status;
-use crate::drift::status::from_inventory;
-use crate::facts::inventory::HashKv;
-use crate::facts::inventory::Metrics;
-use crate::facts::inventory::Observed;
+use super::cure::CureAction;
+use super::{Cause, CauseKind as Kind, DiagnosisInput, diagnose};
+use crate::drift::status::{Status, from_inventory};
+use crate::facts::inventory::{HashKv, Metrics, Observed};
 use crate::knowledge::Crash;
+use crate::plan::cures::advise_refusals;
 use crate::plan::model::ReplacementPhase;
 use crate::plan::tests::builders::*;
-use crate::units::Bytes;
-use crate::units::Histogram;
-use crate::units::MemberId;
-use crate::units::Revision;
-use crate::view::Style;
-use crate::view::status_text;
+use crate::units::{Bytes, Histogram, MemberId, Revision};
+use crate::view::{Style, status_text};
 
 pub(crate) const NOW: OffsetDateTime = datetime!(2026-01-02 03:04:05 UTC);
 
@@ -90,10 +80,10 @@ impl Situation {
 
 /// Each cure as its steps: the arguments of a command, or the name of an edit or of an action on a host.
 fn cures(cause: &Cause) -> String {
-    let step = |step: &super::Step| match &step.action {
-        Action::Command { args } => args.join(" "),
-        Action::Edit { edit, .. } => format!("{edit:?}"),
-        Action::Host { action, .. } => format!("{action:?}"),
+    let step = |step: &super::CureStep| match &step.action {
+        CureAction::Command { args } => args.join(" "),
+        CureAction::Edit { edit, .. } => format!("{edit:?}"),
+        CureAction::Host { action, .. } => format!("{action:?}"),
     };
     let each = cause.cures.iter().map(|cure| cure.steps.iter().map(step).collect::<Vec<_>>().join(", "));
     each.collect::<Vec<_>>().join(" | ")
@@ -304,7 +294,7 @@ fn empty_hosts_are_judged_by_where_the_cluster_was_last_seen() {
         let last_seen = Vec::from_iter(url.map(|url| ("m1".parse().unwrap(), url.to_owned())));
         let cluster = &situation.cluster;
         let inventory = &situation.inventory;
-        let cause = diagnose(&Input {
+        let cause = diagnose(&DiagnosisInput {
             cluster,
             inventory,
             knowledge: &KNOWLEDGE,
@@ -332,8 +322,14 @@ fn the_cluster_on_record_is_not_outvoted() {
     let blamed = |last_cluster_id| {
         let cluster = &situation.cluster;
         let inventory = &situation.inventory;
-        let causes =
-            diagnose(&Input { cluster, inventory, knowledge: &KNOWLEDGE, last_seen: &[], last_cluster_id, now: NOW });
+        let causes = diagnose(&DiagnosisInput {
+            cluster,
+            inventory,
+            knowledge: &KNOWLEDGE,
+            last_seen: &[],
+            last_cluster_id,
+            now: NOW,
+        });
         (super::names(&causes[0].members), cures(&causes[0]))
     };
     assert_eq!(blamed(None), ("m1".to_owned(), "Stop, apply -replace=m1".to_owned()));

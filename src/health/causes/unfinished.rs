@@ -1,34 +1,27 @@
 //! Changes that have begun, and that a command finishes.
 
-use super::Cause;
-use super::CauseKind;
-use super::Cure;
-use super::Input;
-use super::SpecEdit;
-use super::Step;
 use super::data::UNLESS_UNMOUNTED;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use super::{Cause, CauseKind, Cure, CureStep, DiagnosisInput, SpecEdit};
+use crate::facts::data_swap::{Replacement, ReplacementKind, ReplacementPhase};
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::facts::swap_markers::{
+    Notes, {self},
+};
 use crate::knowledge::Rung;
-use crate::facts::swap_markers::Notes;
-use crate::facts::swap_markers::{self};
-use crate::facts::data_swap::Replacement;
-use crate::facts::data_swap::ReplacementKind;
-use crate::facts::data_swap::ReplacementPhase;
 use crate::units::Version;
 
 const NO_START_BY_HAND: &str = "Until then, do not start any member by hand.";
 
 /// Returns `None` if no host has the marker file of a restore, a rollback or a re-add.
-pub(super) fn data_swap(input: &Input<'_>, survey: &Survey<'_>) -> Option<Vec<Cause>> {
+pub(super) fn data_swap(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<Vec<Cause>> {
     let note = match swap_markers::notes(input.inventory) {
         Notes::None => return None,
         Notes::Wrong(_) => return Some(Vec::new()),
         Notes::One(note) => note,
     };
     let cure = match note.kind {
-        ReplacementKind::Rollback => Cure::of([Step::command(&["rollback"])]).risk(NO_START_BY_HAND),
-        ReplacementKind::Readd => Cure::of([Step::apply([])]).risk(NO_START_BY_HAND),
+        ReplacementKind::Rollback => Cure::of([CureStep::command(&["rollback"])]).risk(NO_START_BY_HAND),
+        ReplacementKind::Readd => Cure::of([CureStep::apply([])]).risk(NO_START_BY_HAND),
         ReplacementKind::Restore => finish_restore(input, survey, &note),
     };
     let cause = Cause::new(CauseKind::UnfinishedRun, Vec::new())
@@ -38,31 +31,31 @@ pub(super) fn data_swap(input: &Input<'_>, survey: &Survey<'_>) -> Option<Vec<Ca
 }
 
 /// A restore continues only with the version that it began with, and only while each member has the data that it got.
-fn finish_restore(input: &Input<'_>, survey: &Survey<'_>, note: &Replacement) -> Cure {
+fn finish_restore(input: &DiagnosisInput<'_>, survey: &Survey<'_>, note: &Replacement) -> Cure {
     let mut steps = Vec::new();
     if input.cluster.version != note.to {
         steps.push(set_version(&note.to));
     }
     let mut facts = survey.members.iter().filter_map(SurveyedMember::facts);
     if note.phase == ReplacementPhase::Replacing || facts.all(|facts| facts.data_dir.has_member) {
-        steps.push(Step::command(&["restore", note.backup()]));
+        steps.push(CureStep::command(&["restore", note.backup()]));
         return Cure::of(steps).risk(NO_START_BY_HAND);
     }
     let bump = note.bump_revision.map(|bump| format!("-bump-revision={bump}"));
     let mut words = vec!["restore", "-from-scratch"];
     words.extend(bump.as_deref());
     words.push(note.backup());
-    steps.push(Step::command(&words));
+    steps.push(CureStep::command(&words));
     let risk = "A member has lost its restored data, so all get it again. Writes since the first attempt are lost.";
     Cure::of(steps).when(UNLESS_UNMOUNTED).risk(risk)
 }
 
-fn set_version(version: &Version) -> Step {
+fn set_version(version: &Version) -> CureStep {
     let version = version.to_string();
-    Step::edit(SpecEdit::SetVersion, None, &[("version", &version)], format!("set version = \"{version}\""))
+    CureStep::edit(SpecEdit::SetVersion, None, &[("version", &version)], format!("set version = \"{version}\""))
 }
 
-pub(super) fn upgrade(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
+pub(super) fn upgrade(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let versions = || survey.serving_in_cluster().map(|(_, etcd)| &etcd.server_version);
     let (oldest, newest) = versions().min().zip(versions().max()).filter(|(oldest, newest)| oldest != newest)?;
     let each = survey.serving_in_cluster().map(|(view, etcd)| format!("{} runs {}", view.name, etcd.server_version));
@@ -75,7 +68,7 @@ pub(super) fn upgrade(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
     if !can_roll_back && declared.minor() < newest.minor() {
         finish.push(set_version(newest));
     }
-    finish.push(Step::apply([]));
+    finish.push(CureStep::apply([]));
     let purpose = if can_roll_back && declared == oldest {
         format!("to bring all members to the declared {declared}")
     } else {
@@ -83,7 +76,7 @@ pub(super) fn upgrade(input: &Input<'_>, survey: &Survey<'_>) -> Option<Cause> {
     };
     let cause = cause.cure(Cure::of(finish).when(purpose));
     Some(if can_roll_back {
-        cause.cure(Cure::of([Step::command(&["rollback"])]).when("to see how to undo it"))
+        cause.cure(Cure::of([CureStep::command(&["rollback"])]).when("to see how to undo it"))
     } else {
         cause
     })

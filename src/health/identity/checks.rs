@@ -2,26 +2,16 @@
 
 use std::collections::BTreeSet;
 
-use crate::facts::identity::Conflict;
-use crate::facts::identity::DataDoubt;
-use crate::facts::identity::DataVerdict;
-use crate::facts::identity::ForeignMember;
-use crate::facts::identity::ForeignOwner;
-use crate::facts::identity::Identification;
-use crate::facts::identity::IdentityRecord;
-use crate::facts::identity::IdentityVerdict;
-use crate::facts::identity::Loss;
-use crate::facts::identity::Position;
+use crate::facts::identity::{
+    Conflict, DataDoubt, DataVerdict, ForeignMember, ForeignOwner, Identification, IdentityRecord, IdentityVerdict,
+    Loss, Position,
+};
 use crate::facts::survey::Survey;
-use crate::health::Judged;
-use crate::health::NotMade;
-use crate::health::Problem;
 use crate::health::cluster::is_without_data;
-use crate::health::one;
+use crate::health::{Judged, NotMade, Problem, one};
 use crate::spec::listed;
 use crate::spec::model::Cluster;
-use crate::units::ClusterName;
-use crate::units::whole_second;
+use crate::units::{ClusterName, whole_second};
 
 pub(crate) fn identity(cluster: &Cluster, survey: &Survey<'_>, found: &Identification) -> Judged {
     match &found.identity {

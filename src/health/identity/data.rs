@@ -1,19 +1,10 @@
 //! Compares the cluster's position with the recorded one, and brings the record up to date.
 
-use super::Case;
-use super::Need;
-use super::Reading;
-use super::Rewind;
-use crate::facts::identity::DataDoubt;
-use crate::facts::identity::DataVerdict;
-use crate::facts::identity::IdentityRecord;
-use crate::facts::identity::KeySample;
-use crate::facts::identity::KnownMember;
-use crate::facts::identity::Likeness;
-use crate::facts::identity::Loss;
-use crate::facts::identity::Position;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::ListedMember;
+use super::{Case, Need, Reading, Rewind};
+use crate::facts::identity::{
+    DataDoubt, DataVerdict, IdentityRecord, KeySample, KnownMember, Likeness, Loss, Position,
+};
+use crate::facts::inventory::{EtcdFacts, ListedMember};
 use crate::health::member_list::newest;
 use crate::units::Bytes;
 
@@ -22,18 +13,18 @@ use crate::units::Bytes;
 const MAX_CHEAP_KEYS: u64 = 20_000;
 const MAX_CHEAP_SIZE: Bytes = Bytes::mebi(64);
 
-pub(super) enum Outcome {
+pub(super) enum DataOutcome {
     Judged(DataVerdict),
     /// What serves at the cluster's old addresses has a history of its own.
     OtherCluster,
 }
 
-pub(super) fn judge(case: &Case<'_>, own: &mut IdentityRecord) -> Result<Outcome, Need> {
+pub(super) fn judge(case: &Case<'_>, own: &mut IdentityRecord) -> Result<DataOutcome, Need> {
     let unknown = |own: &IdentityRecord, doubt| {
-        Ok(Outcome::Judged(if own.loss.is_some() { DataVerdict::Lost } else { DataVerdict::Unknown(doubt) }))
+        Ok(DataOutcome::Judged(if own.loss.is_some() { DataVerdict::Lost } else { DataVerdict::Unknown(doubt) }))
     };
     if case.sightings.iter().any(|sighting| sighting.is_being_replaced) {
-        return Ok(Outcome::Judged(DataVerdict::Unknown(DataDoubt::RunUnderWay)));
+        return Ok(DataOutcome::Judged(DataVerdict::Unknown(DataDoubt::RunUnderWay)));
     }
     let Some(observed) = live_position(case) else {
         if own.loss.is_some() && unrecorded_rewind(case, own)?.is_some() {
@@ -54,7 +45,7 @@ pub(super) fn judge(case: &Case<'_>, own: &mut IdentityRecord) -> Result<Outcome
                 case.evidence.reading.or_need(Need::Reading)?;
             }
             record_observation(case, own);
-            return Ok(Outcome::Judged(DataVerdict::Kept));
+            return Ok(DataOutcome::Judged(DataVerdict::Kept));
         }
     };
     // Another source may know of a restore. And a member may lag, or a record be newer than the observation.
@@ -70,7 +61,7 @@ pub(super) fn judge(case: &Case<'_>, own: &mut IdentityRecord) -> Result<Outcome
 }
 
 /// The cluster is not where its recorded history leads, and no run of quorate explains that.
-fn judge_break(case: &Case<'_>, own: &mut IdentityRecord, recorded: &Position, observed: &Position) -> Outcome {
+fn judge_break(case: &Case<'_>, own: &mut IdentityRecord, recorded: &Position, observed: &Position) -> DataOutcome {
     let likeness = likeness(case, recorded);
     let has_new_id = observed.cluster_id != recorded.cluster_id;
     let is_behind = recorded.is_ahead_of(observed);
@@ -96,11 +87,11 @@ fn judge_break(case: &Case<'_>, own: &mut IdentityRecord, recorded: &Position, o
     if is_explained {
         own.begin_history(case.evidence.now);
         record_observation(case, own);
-        return Outcome::Judged(DataVerdict::Kept);
+        return DataOutcome::Judged(DataVerdict::Kept);
     }
     // Without a marker, the address may have been given to another cluster. A restore must not replace that one's data.
     if !own.cluster_ids.contains(&observed.cluster_id) && !has_own_marker && observed.has_data() {
-        return Outcome::OtherCluster;
+        return DataOutcome::OtherCluster;
     }
     own.cluster_ids.insert(observed.cluster_id);
     let loss = own.loss.get_or_insert(Loss {
@@ -110,7 +101,7 @@ fn judge_break(case: &Case<'_>, own: &mut IdentityRecord, recorded: &Position, o
         had_own_data: false,
     });
     loss.had_own_data |= likeness == Some(Likeness::Same);
-    Outcome::Judged(DataVerdict::Lost)
+    DataOutcome::Judged(DataVerdict::Lost)
 }
 
 fn continues(recorded: &Position, observed: &Position) -> bool {

@@ -1,23 +1,15 @@
 //! Gathers what is known of the declared cluster into one record.
 
-use super::Case;
-use super::Evidence;
-use super::Need;
-use super::data;
-use super::sighting::Sighting;
-use super::sighting::{self};
-use crate::facts::identity::Conflict;
-use crate::facts::identity::HostMarker;
-use crate::facts::identity::IdentityRecord;
-use crate::facts::identity::KnownBackup;
-use crate::facts::identity::Ownership;
+use super::sighting::{
+    Sighting, {self},
+};
+use super::{Case, Evidence, Need, data};
+use crate::facts::identity::{Conflict, HostMarker, IdentityRecord, KnownBackup, Ownership};
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
 use crate::health::cluster::is_without_data;
 use crate::spec::model::Cluster;
-use crate::units::ClusterId;
-use crate::units::ClusterIdentity;
-use crate::units::ClusterName;
+use crate::units::{ClusterId, ClusterIdentity, ClusterName};
 
 /// The pin decides which cluster is meant, or else the state. Without either, it is the one at the declared addresses.
 pub(super) fn own_record(case: &Case<'_>) -> Result<Option<IdentityRecord>, Need> {

@@ -1,21 +1,13 @@
 //! Decides whose each declared member is.
 
-use super::Case;
-use super::Need;
-use super::data;
-use super::known;
 use super::sighting::Sighting;
-use crate::facts::identity::Conflict;
-use crate::facts::identity::ForeignMember;
-use crate::facts::identity::ForeignOwner;
-use crate::facts::identity::IdentityRecord;
-use crate::facts::identity::IdentityVerdict;
+use super::{Case, Need, data, known};
+use crate::facts::identity::{Conflict, ForeignMember, ForeignOwner, IdentityRecord, IdentityVerdict};
 use crate::facts::inventory::ListedMember;
 use crate::facts::urls::is_same_place;
 use crate::health::member_list::newest;
 use crate::spec::model::Member;
-use crate::units::ClusterId;
-use crate::units::ClusterName;
+use crate::units::{ClusterId, ClusterName};
 
 pub(super) fn judge(case: &Case<'_>, own: Option<&IdentityRecord>) -> Result<IdentityVerdict, Need> {
     let has_data = case.sightings.iter().any(|sighting| sighting.has_data);

@@ -16,19 +16,13 @@ pub(crate) mod tests;
 pub(crate) use known::accepted_record;
 use sighting::Sighting;
 
-use crate::facts::identity::Conflict;
-use crate::facts::identity::DataVerdict;
-use crate::facts::identity::Identification;
-use crate::facts::identity::IdentityRecord;
-use crate::facts::identity::IdentityVerdict;
-use crate::facts::identity::KeySample;
-use crate::facts::identity::KnownBackup;
+use crate::facts::identity::{
+    Conflict, DataVerdict, Identification, IdentityRecord, IdentityVerdict, KeySample, KnownBackup,
+};
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
 use crate::spec::model::Cluster;
-use crate::units::Advised;
-use crate::units::Revision;
-use crate::units::Timestamp;
+use crate::units::{Advised, Revision, Timestamp};
 
 /// What is known besides the observation.
 #[derive(Debug, Clone, Default)]
@@ -122,8 +116,8 @@ pub(crate) fn identify(cluster: &Cluster, inventory: &Inventory, evidence: &Evid
         && matches!(identity, IdentityVerdict::Own | IdentityVerdict::OtherName(_))
     {
         match data::judge(&case, record)? {
-            data::Outcome::Judged(verdict) => data = verdict,
-            data::Outcome::OtherCluster => identity = IdentityVerdict::Conflict(members::all_unknown(&case)),
+            data::DataOutcome::Judged(verdict) => data = verdict,
+            data::DataOutcome::OtherCluster => identity = IdentityVerdict::Conflict(members::all_unknown(&case)),
         }
     }
     // The cure names a backup.

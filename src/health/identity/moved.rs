@@ -2,13 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use crate::facts::identity::IdentityRecord;
-use crate::facts::identity::KnownMember;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::ListedMember;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::identity::{IdentityRecord, KnownMember};
+use crate::facts::inventory::{EtcdFacts, Inventory, ListedMember};
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::urls::is_same_place;
 use crate::health::member_list::newest;
 use crate::spec::model::Cluster;

@@ -3,14 +3,10 @@
 use std::borrow::Cow;
 
 use crate::facts::identity::HostMarker;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::MemberView;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::inventory::{Inventory, MemberView};
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::spec::model::Cluster;
-use crate::units::Anchor;
-use crate::units::ClusterId;
-use crate::units::ClusterName;
+use crate::units::{Anchor, ClusterId, ClusterName};
 
 /// A declared member that exists at its address.
 pub(super) struct Sighting<'a> {

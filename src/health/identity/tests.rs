@@ -3,22 +3,11 @@
 use std::sync::Arc;
 
 use super::*;
-use crate::facts::identity::DataDoubt;
-use crate::facts::identity::ForeignOwner;
-use crate::facts::identity::HostMarker;
-use crate::facts::identity::RunNote;
-use crate::plan::identity::Intent;
-use crate::plan::identity::declared;
-use crate::plan::identity::require;
-use crate::plan::tests::builders::Situation;
-use crate::plan::tests::builders::empty_hosts;
-use crate::plan::tests::builders::healthy;
-use crate::plan::tests::builders::member_id;
-use crate::plan::tests::builders::name;
-use crate::spec::model::External;
-use crate::spec::model::Runtime;
-use crate::units::ClusterId;
-use crate::units::RaftIndex;
+use crate::facts::identity::{DataDoubt, ForeignOwner, HostMarker, RunNote};
+use crate::plan::identity::{Intent, declared, require};
+use crate::plan::tests::builders::{Situation, empty_hosts, healthy, member_id, name};
+use crate::spec::model::{External, Runtime};
+use crate::units::{ClusterId, RaftIndex};
 
 const PROD: ClusterId = ClusterId(0xc0ff_ee00);
 const OTHER: ClusterId = ClusterId(0xbad);

@@ -1,15 +1,9 @@
 //! Tests locks locally and through a real sshd, and the lock script under every installed shell.
 
-use std::io::BufRead;
-use std::io::BufReader;
-use std::io::Write;
+use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
-use std::process::Child;
-use std::process::ChildStdin;
-use std::process::Command as Process;
-use std::process::Stdio;
-use std::time::Duration;
-use std::time::Instant;
+use std::process::{Child, ChildStdin, Command as Process, Stdio};
+use std::time::{Duration, Instant};
 
 use crate::host::tests::sshd::Sshd;
 use crate::host::*;

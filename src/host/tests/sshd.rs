@@ -1,23 +1,15 @@
 //! A dedicated real sshd on loopback for one test, with its own host key, port and known_hosts. It does not need root.
 
 use std::io::Read;
-use std::net::TcpListener;
-use std::net::TcpStream;
-use std::path::Path;
-use std::path::PathBuf;
-use std::process::Child;
-use std::process::Command;
-use std::process::Stdio;
-use std::time::Duration;
-use std::time::Instant;
+use std::net::{TcpListener, TcpStream};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
-use crate::host::Host;
-use crate::host::HostError;
-use crate::spec::model::Become;
-use crate::spec::model::Connection;
-use crate::spec::model::Ssh;
+use crate::host::{Host, HostError};
+use crate::spec::model::{Become, Connection, Ssh};
 use crate::units::Span;
 
 const SSHD: &str = "/usr/sbin/sshd";

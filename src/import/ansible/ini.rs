@@ -2,12 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::ALL;
-use super::AnsibleInventory;
-use super::InventoryError;
-use super::UNGROUPED;
-use super::Variable;
-use super::Variables;
+use super::{ALL, AnsibleInventory, InventoryError, UNGROUPED, Variable, Variables};
 use crate::spec::quoted;
 
 #[derive(Clone, Copy, PartialEq, Eq)]

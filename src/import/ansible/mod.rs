@@ -10,16 +10,12 @@ mod yaml;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-pub(crate) use ssh::Overrides;
-pub(crate) use ssh::SshHost;
+pub(crate) use ssh::{Overrides, SshHost};
 pub(crate) use yaml::variable_file;
 
-use crate::spec::did_you_mean;
-use crate::spec::listed;
-use crate::spec::quoted;
+use crate::spec::{did_you_mean, listed, quoted};
 
 /// The group that contains every host.
 const ALL: &str = "all";

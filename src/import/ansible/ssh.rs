@@ -1,9 +1,6 @@
 //! Turns a host's Ansible variables into the settings of an SSH connection.
 
-use super::InventoryError;
-use super::Variable;
-use super::Variables;
-use super::ini;
+use super::{InventoryError, Variable, Variables, ini};
 use crate::import::Target;
 use crate::spec::quoted;
 

@@ -1,15 +1,9 @@
 //! Inventories and variable files in YAML, and the JSON that `ansible-inventory --list` prints.
 
-use super::AnsibleInventory;
-use super::EXPORT_HINT;
-use super::InventoryError;
-use super::Variable;
-use super::Variables;
-use crate::yaml::Node;
-use crate::yaml::NodeKind;
-use crate::yaml::Scalar;
-use crate::yaml::Tag;
-use crate::yaml::{self};
+use super::{AnsibleInventory, EXPORT_HINT, InventoryError, Variable, Variables};
+use crate::yaml::{
+    Node, NodeKind, Scalar, Tag, {self},
+};
 
 impl From<yaml::Error> for InventoryError {
     fn from(error: yaml::Error) -> Self {

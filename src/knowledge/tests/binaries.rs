@@ -1,13 +1,10 @@
 //! Checks the options of each version against the flag parser of the real etcd binary.
 
 use std::collections::BTreeSet;
-use std::path::Path;
-use std::path::PathBuf;
-use std::process::Command;
-use std::process::Stdio;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
 
-use super::super::FlagKind;
-use super::super::FlagState;
+use super::super::{FlagKind, FlagState};
 use super::knowledge;
 use crate::etcd::testing;
 

@@ -2,18 +2,10 @@
 
 use std::time::Duration;
 
-use super::super::ConfigRule;
-use super::super::ConfigRuleKind;
-use super::super::Effect;
-use super::super::LooksAt;
-use super::knowledge;
-use super::version;
-use crate::etcd::Client;
-use crate::etcd::Health;
-use crate::etcd::testing::RealMember;
-use crate::etcd::testing::client;
-use crate::etcd::testing::free_port;
-use crate::etcd::testing::release;
+use super::super::{ConfigRule, ConfigRuleKind, Effect, LooksAt};
+use super::{knowledge, version};
+use crate::etcd::testing::{RealMember, client, free_port, release};
+use crate::etcd::{Client, Health};
 
 const STARTUP_TIMEOUT: Duration = Duration::from_secs(30);
 

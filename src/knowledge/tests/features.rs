@@ -2,18 +2,14 @@
 
 use std::time::Duration;
 
-use tokio::io::AsyncReadExt as _;
-use tokio::io::AsyncWriteExt as _;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
 use super::super::Feature;
-use super::knowledge;
-use super::version;
+use super::{knowledge, version};
 use crate::etcd::EtcdError;
-use crate::etcd::testing::RealMember;
-use crate::etcd::testing::release;
-use crate::units::MemberId;
-use crate::units::Revision;
+use crate::etcd::testing::{RealMember, release};
+use crate::units::{MemberId, Revision};
 
 /// The timeout for one request.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);

@@ -1,8 +1,6 @@
 //! Checks that each kind of gap in the data is found, and that the message gives its location.
 
-use super::super::Knowledge;
-use super::super::KnowledgeError;
-use super::super::ReleaseStatus;
+use super::super::{Knowledge, KnowledgeError, ReleaseStatus};
 use super::version;
 use crate::units::Minor;
 

@@ -3,12 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use super::super::Knowledge;
-use super::super::LogLevel;
-use super::super::LogMoment;
-use super::super::LogVerdict;
-use super::knowledge;
-use super::version;
+use super::super::{Knowledge, LogLevel, LogMoment, LogVerdict};
+use super::{knowledge, version};
 
 const ROLLS: [(&str, &str); 3] = [
     ("2.1.1 to 2.2.5", include_str!("../testdata/roll-2.1-2.2.log")),

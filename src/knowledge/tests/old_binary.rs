@@ -3,11 +3,8 @@
 use std::time::Duration;
 
 use super::super::OldBinary;
-use super::knowledge;
-use super::version;
-use crate::etcd::testing::RealMember;
-use crate::etcd::testing::eventually;
-use crate::etcd::testing::release;
+use super::{knowledge, version};
+use crate::etcd::testing::{RealMember, eventually, release};
 
 const CLUSTER_VERSION_TIMEOUT: Duration = Duration::from_secs(30);
 const EXIT_TIMEOUT: Duration = Duration::from_secs(30);

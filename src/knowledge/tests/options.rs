@@ -2,15 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::super::ConfigRuleKind;
-use super::super::FlagState;
-use super::super::Knowledge;
-use super::super::OptionChangeKind;
-use super::super::Replacement;
-use super::knowledge;
-use super::version;
-use crate::units::Minor;
-use crate::units::Version;
+use super::super::{ConfigRuleKind, FlagState, Knowledge, OptionChangeKind, Replacement};
+use super::{knowledge, version};
+use crate::units::{Minor, Version};
 
 /// The entry of one `testdata/flags.txt` line for one minor version, such as `P@3.3.23=300`.
 struct Cell {

@@ -2,24 +2,12 @@
 
 use std::time::Duration;
 
-use super::super::Check;
-use super::super::ClientApi;
-use super::super::Cure;
-use super::super::Feature;
-use super::super::HazardKind;
-use super::super::KeySpace;
-use super::super::MixedRollback;
-use super::super::OldBinary;
-use super::super::ReleaseStatus;
-use super::super::RestoreMeans;
-use super::super::RollbackMethod;
-use super::super::SourceKind;
-use super::super::Support;
-use super::knowledge;
-use super::version;
-use crate::units::Bytes;
-use crate::units::Minor;
-use crate::units::Span;
+use super::super::{
+    Check, ClientApi, Feature, HazardCure, HazardKind, KeySpace, MixedRollback, OldBinary, ReleaseStatus, RestoreMeans,
+    RollbackMethod, SourceKind, Support,
+};
+use super::{knowledge, version};
+use crate::units::{Bytes, Minor, Span};
 
 #[test]
 fn leads_from_2_0_to_3_8_without_a_gap() {
@@ -84,7 +72,7 @@ fn hazards_of_a_quick_multi_version_upgrade_are_known() {
     for (from, to) in [(5, 6), (6, 7)] {
         let rung = knowledge.rung(Minor::new(3, from), Minor::new(3, to)).unwrap();
         let hazard = rung.hazards.iter().find(|item| matches!(item.hazard, HazardKind::V2EntriesInWal { .. })).unwrap();
-        assert!(matches!(hazard.cure, Cure::RaftSnapshotByNoOps { .. }));
+        assert!(matches!(hazard.cure, HazardCure::RaftSnapshotByNoOps { .. }));
     }
     let rung = knowledge.rung(Minor::new(3, 0), Minor::new(3, 1)).unwrap();
     assert_eq!(rung.hazards_for(&version("3.1.16")).count(), 0);
@@ -138,8 +126,7 @@ fn an_entry_is_written_only_where_every_version_in_the_cluster_applies_it() {
     let apply = |feature, server: &str, cluster: Option<&str>| {
         knowledge.all_apply(feature, &version(server), cluster.map(version).as_ref())
     };
-    use Feature::AppliesAlarmEntries as Alarm;
-    use Feature::AppliesV2Entries as V2;
+    use Feature::{AppliesAlarmEntries as Alarm, AppliesV2Entries as V2};
     for (server, cluster) in
         [("2.0.13", None), ("2.1.3", Some("2.1.0")), ("3.4.45", Some("3.4.0")), ("3.5.33", Some("3.4.0"))]
     {

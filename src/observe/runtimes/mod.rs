@@ -11,13 +11,11 @@ pub(super) use static_pod::records::PodRecords;
 pub(super) use systemd::records::Unit;
 
 use crate::facts::inventory::HostFacts;
-use crate::facts::settings::SettingsFile;
-use crate::facts::settings::SettingsKind;
+use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::observe::member::Setup;
 use crate::observe::probe_output::ProbeOutput;
+use crate::spec::model::{External, Runtime};
 use crate::units::MemberName;
-use crate::spec::model::External;
-use crate::spec::model::Runtime;
 
 /// Asks the probe about a member and interprets its answer.
 pub(super) trait RuntimeObserver {

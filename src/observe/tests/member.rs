@@ -10,19 +10,12 @@ use time::macros::datetime;
 
 use crate::facts::inventory::HostFacts;
 use crate::knowledge::Knowledge;
-use crate::observe::facts;
-use crate::observe::member::Declared;
-use crate::observe::member::PathKind;
-use crate::observe::member::{self};
+use crate::observe::member::{
+    Declared, PathKind, {self},
+};
 use crate::observe::probe_output::ProbeOutput;
-use crate::observe::records;
-use crate::spec::model::Become;
-use crate::spec::model::Connection;
-use crate::spec::model::Member;
-use crate::spec::model::Ownership;
-use crate::spec::model::Process;
-use crate::spec::model::Runtime;
-use crate::spec::model::Systemd;
+use crate::observe::{facts, records};
+use crate::spec::model::{Become, Connection, Member, Ownership, Process, Runtime, Systemd};
 
 /// Builds probe output.
 struct ProbeBuilder(String);

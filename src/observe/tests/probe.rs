@@ -1,11 +1,8 @@
 //! Runs the probe script in every installed shell, against real processes and files.
 
 use std::io::Write as _;
-use std::path::Path;
-use std::path::PathBuf;
-use std::process::Child;
-use std::process::Command;
-use std::process::Stdio;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
 
 use crate::facts::inventory::Device;
 use crate::formats::environment_file;
@@ -364,8 +361,7 @@ fn environment_on(version: u32, text: &str) -> Vec<(String, String)> {
 
 #[test]
 fn parses_an_environment_file_as_the_systemd_of_the_host_does() {
-    use environment_file::tests::EXPECTED;
-    use environment_file::tests::SAMPLE;
+    use environment_file::tests::{EXPECTED, SAMPLE};
     assert_eq!(environment_on(252, SAMPLE), EXPECTED.map(|(name, value)| (name.to_owned(), value.to_owned())));
     let values = |version| -> Vec<String> {
         let text = "ETCD_A='a\\b'\nETCD_B=\"a\\b\"\n# continued \\\nETCD_C=c\n";

@@ -1,49 +1,24 @@
 //! Observes real clusters of plain processes on this machine. Needs `QUORATE_TEST_ETCD`.
 
 use std::collections::BTreeMap;
-use std::path::Path;
-use std::path::PathBuf;
-use std::process::Child;
-use std::process::Command;
-use std::process::Stdio;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use time::OffsetDateTime;
 
-use crate::etcd::testing::eventually;
-use crate::etcd::testing::free_port;
-use crate::etcd::testing::release;
-use crate::facts::inventory::Observed;
-use crate::facts::inventory::OptionSource;
+use crate::etcd::testing::{eventually, free_port, release};
+use crate::facts::inventory::{Observed, OptionSource};
 use crate::host::Host;
 use crate::knowledge::Knowledge;
-use crate::observe::FileCache;
-use crate::observe::Observation;
-use crate::observe::ObserveOptions;
-use crate::observe::QuickOptions;
-use crate::observe::combine_observations;
-use crate::observe::observe_member;
-use crate::observe::quick;
-use crate::spec::model::Availability;
-use crate::spec::model::BackupPolicy;
-use crate::spec::model::Become;
-use crate::spec::model::ClientAccess;
-use crate::spec::model::Cluster;
-use crate::spec::model::Connection;
-use crate::spec::model::Member;
-use crate::spec::model::OnFailure;
-use crate::spec::model::PreReleases;
-use crate::spec::model::Process;
-use crate::spec::model::RollbackPoints;
-use crate::spec::model::Rollout;
-use crate::spec::model::Runtime;
-use crate::spec::model::SettingsPolicy;
-use crate::spec::model::Toggle;
-use crate::spec::model::Verify;
-use crate::units::Bytes;
-use crate::units::MemberName;
-use crate::units::Span;
-use crate::units::Version;
+use crate::observe::{
+    FileCache, Observation, ObserveOptions, QuickOptions, combine_observations, observe_member, quick,
+};
+use crate::spec::model::{
+    Availability, BackupPolicy, Become, ClientAccess, Cluster, Connection, Member, OnFailure, PreReleases, Process,
+    RollbackPoints, Rollout, Runtime, SettingsPolicy, Toggle, Verify,
+};
+use crate::units::{Bytes, MemberName, Span, Version};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 

@@ -4,21 +4,12 @@ use std::collections::BTreeMap;
 
 use futures_util::future::join_all;
 
-use super::BLOCK_SIZE;
-use super::MAX_BLOCKS_PER_READ;
-use super::MAX_RECORD_SIZE;
-use super::files_from;
-use super::format::EndScan;
-use super::format::Progress;
-use super::list;
-use super::read_blocks;
-use crate::facts::inventory::DataDirFacts;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::Unobserved;
+use super::format::{EndScan, Progress};
+use super::{BLOCK_SIZE, MAX_BLOCKS_PER_READ, MAX_RECORD_SIZE, files_from, list, read_blocks};
+use crate::facts::inventory::{DataDirFacts, Inventory, Unobserved};
 use crate::facts::log_end::LogEnd;
 use crate::host::Host;
-use crate::units::MemberName;
-use crate::units::RaftIndex;
+use crate::units::{MemberName, RaftIndex};
 
 /// etcd starts a new file after 64 MB, and the last batch of entries may exceed that.
 const MAX_BLOCKS: u64 = 4096;
@@ -48,7 +39,7 @@ async fn log_end(host: &Host, data: &DataDirFacts) -> Option<LogEnd> {
         if scan.feed(&chunk) == Progress::FileDone || (chunk.len() as u64) < count * BLOCK_SIZE {
             return scan.result();
         }
-        skip = skip + count;
+        skip += count;
         count = (count * 4).min(MAX_BLOCKS_PER_READ);
     }
     None

@@ -6,9 +6,7 @@ use prost::Message as _;
 
 use crate::facts::inventory::V2Entries;
 use crate::facts::log_end::LogEnd;
-use crate::units::ClusterId;
-use crate::units::MemberId;
-use crate::units::RaftIndex;
+use crate::units::{ClusterId, MemberId, RaftIndex};
 
 const METADATA_RECORD: i64 = 1;
 const ENTRY_RECORD: i64 = 2;

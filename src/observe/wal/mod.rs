@@ -10,17 +10,11 @@ use std::collections::BTreeMap;
 use futures_util::future::join_all;
 
 pub(crate) use self::end::log_ends;
-use self::format::Progress;
-use self::format::Scan;
-use crate::facts::inventory::Observed;
-use crate::facts::inventory::Unobserved;
-use crate::facts::inventory::V2Entries;
-use crate::host::Command;
-use crate::host::Host;
+use self::format::{Progress, Scan};
+use crate::facts::inventory::{Observed, Unobserved, V2Entries};
+use crate::host::{Command, Host};
 use crate::observe::observation::Observation;
-use crate::units::Bytes;
-use crate::units::MemberName;
-use crate::units::RaftIndex;
+use crate::units::{Bytes, MemberName, RaftIndex};
 
 /// A plan must be quick, so it reads less than a run does. Its estimate then assumes that the log needs clearing.
 const MAX_READ_FOR_PLAN: Bytes = Bytes::mebi(64);
@@ -77,7 +71,7 @@ pub(crate) async fn v2_entries(host: &Host, tail: &WalTail<'_>, limit: Bytes) ->
                 break;
             }
             remaining = remaining.checked_sub(size).filter(|_| scan.pending() <= MAX_RECORD_SIZE)?;
-            skip = skip + count;
+            skip += count;
             count = (count * 4).min(MAX_BLOCKS_PER_READ);
         }
     }

@@ -2,46 +2,27 @@
 
 use std::borrow::Cow;
 
-use super::StageRole;
-use super::ApplyRequest;
-use super::Stage;
-use crate::diff::Aspect;
-use crate::diff::Diff;
-use crate::health::address::can_change_urls;
+use super::{ApplyRequest, Stage, StageRole};
 use crate::diff::certificates::Observed;
-use crate::diff::tls;
+use crate::diff::{Aspect, Diff, tls};
 use crate::facts::auth::AuthFacts;
 use crate::facts::inventory;
-use crate::plan::auth;
-use crate::plan::certificates;
-use crate::plan::checks::runtimes::check_untried_starts;
-use crate::plan::external;
-use crate::plan::hooks;
-use crate::plan::maintenance;
-use crate::plan::membership;
-use crate::plan::model::StageSubject;
-use crate::plan::needs::FOR_BACKUP;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::NoPlan;
-use crate::plan::needs::Outcome;
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
+use crate::health::address::can_change_urls;
+use crate::plan::checks::runtimes::check_untried_starts;
 use crate::plan::draft::Projected;
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::model::Step;
+use crate::plan::model::{Action, Plan, Refusal, StageSubject, Step};
+use crate::plan::needs::{FOR_BACKUP, Gathered, NoPlan, PlanResult};
+use crate::plan::rollback::{
+    RollbackMethod, RollbackRequest, {self},
+};
 use crate::plan::rules::PlanRule;
+use crate::plan::{
+    auth, certificates, external, hooks, maintenance, membership, projection, stopped, tools, urls, versions,
+};
 use crate::units::MemberName;
-use crate::plan::projection;
-use crate::plan::rollback::RollbackMethod;
-use crate::plan::rollback::RollbackRequest;
-use crate::plan::rollback::{self};
-use crate::plan::stopped;
-use crate::plan::tools;
-use crate::plan::urls;
-use crate::plan::versions;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum ChangeKind {
@@ -178,7 +159,7 @@ pub(super) struct Planner<'p, 'a> {
 
 impl<'a> Planner<'_, 'a> {
     /// Plans the first kind of change that is due.
-    pub fn next(&self, diff: &Diff) -> Outcome<Next<'a>> {
+    pub fn next(&self, diff: &Diff) -> PlanResult<Next<'a>> {
         let present = self.facts.inventory.without_absent(self.input.cluster);
         let input = &Input { inventory: &present, ..*self.input };
         let mut checked = None;
@@ -194,7 +175,9 @@ impl<'a> Planner<'_, 'a> {
                     check_untried_starts(&planned.stage.plan, input.inventory)?;
                     // A version change that has begun is finished in any case. One that only makes way for TLS is not.
                     let is_unfinished = |refusal: &Refusal| refusal.is(PlanRule::OneRelease);
-                    if postponed.is_some_and(|refusals| !refusals.iter().any(is_unfinished)) { planned.stage.role = StageRole::Dependent; }
+                    if postponed.is_some_and(|refusals| !refusals.iter().any(is_unfinished)) {
+                        planned.stage.role = StageRole::Dependent;
+                    }
                     return Ok(Next::Stage(Box::new(Planned { checked, ..planned })));
                 }
                 Err(NoPlan::Refused(refusals)) if waits_for_version(kind, &refusals, diff, input) => {
@@ -249,7 +232,7 @@ impl<'a> Planner<'_, 'a> {
     }
 
     /// `input` has the members that are declared present.
-    fn plan(&self, kind: ChangeKind, input: &Input<'_>) -> Outcome<Option<Planned<'a>>> {
+    fn plan(&self, kind: ChangeKind, input: &Input<'_>) -> PlanResult<Option<Planned<'a>>> {
         match kind {
             ChangeKind::ExpiredCertificates | ChangeKind::Certificates => self.certificates(kind, input),
             ChangeKind::Members => self.members(input),
@@ -264,7 +247,7 @@ impl<'a> Planner<'_, 'a> {
         }
     }
 
-    fn members(&self, present: &Input<'_>) -> Outcome<Option<Planned<'a>>> {
+    fn members(&self, present: &Input<'_>) -> PlanResult<Option<Planned<'a>>> {
         let replace = &self.facts.replace;
         let cluster = &membership::unlisted::with_sources(self.input.cluster, &self.facts.inventory);
         let input = Input {
@@ -286,7 +269,7 @@ impl<'a> Planner<'_, 'a> {
         Ok(Some(Planned::new(ChangeKind::Members, plan, StageRole::independent_if(goes_ahead), after)))
     }
 
-    fn certificates(&self, kind: ChangeKind, input: &Input<'_>) -> Outcome<Option<Planned<'a>>> {
+    fn certificates(&self, kind: ChangeKind, input: &Input<'_>) -> PlanResult<Option<Planned<'a>>> {
         let Some(observed) = self.facts.certificates else { return Ok(None) };
         let wanted = maintenance::wanted_releases(input.inventory);
         let plan = self.gathered.plan(input, &wanted, FOR_BACKUP, |input| certificates::plan(input, observed))?;
@@ -302,10 +285,15 @@ impl<'a> Planner<'_, 'a> {
         // New files alone leave a stopped cluster as it was observed, so the stage that starts it can follow.
         let after = self.facts.with(after).or_else(|| started.is_empty().then(|| self.facts.clone()));
         let after = after.filter(|_| kind == ChangeKind::Certificates);
-        Ok(Some(Planned::new(kind, plan, StageRole::independent_if(goes_ahead), after.map(|after| Facts { certificates: None, ..after }))))
+        Ok(Some(Planned::new(
+            kind,
+            plan,
+            StageRole::independent_if(goes_ahead),
+            after.map(|after| Facts { certificates: None, ..after }),
+        )))
     }
 
-    fn urls(&self, input: &Input<'_>) -> Outcome<Option<Planned<'a>>> {
+    fn urls(&self, input: &Input<'_>) -> PlanResult<Option<Planned<'a>>> {
         let Some(urls::Planned { plan, mut after, is_repair }) = urls::decide(input, self.gathered)? else {
             return Ok(None);
         };
@@ -313,7 +301,7 @@ impl<'a> Planner<'_, 'a> {
         Ok(Some(Planned::new(ChangeKind::Urls, plan, StageRole::independent_if(is_repair), self.facts.with(after))))
     }
 
-    fn versions(&self, input: &Input<'_>) -> Outcome<Planned<'a>> {
+    fn versions(&self, input: &Input<'_>) -> PlanResult<Planned<'a>> {
         let planned = |plan, role, after| Planned::new(ChangeKind::Versions, plan, role, after);
         if input.cluster.runtime.is_external() {
             return Ok(planned(external::plan(input, &self.facts.replace)?, StageRole::Independent, None));
@@ -347,7 +335,7 @@ impl<'a> Planner<'_, 'a> {
     }
 
     /// Plans a rollback, if the members are split between the declared version and another and no data would be lost.
-    fn rollback_to_declared(&self, input: &Input<'_>) -> Outcome<Option<Plan>> {
+    fn rollback_to_declared(&self, input: &Input<'_>) -> PlanResult<Option<Plan>> {
         if !rollback::is_declared(input) {
             return Ok(None);
         }
@@ -371,7 +359,7 @@ impl<'a> Planner<'_, 'a> {
         refusals
     }
 
-    fn users(&self, input: &Input<'_>) -> Outcome<Option<Planned<'a>>> {
+    fn users(&self, input: &Input<'_>) -> PlanResult<Option<Planned<'a>>> {
         let Some(Projected { plan, after: users }) = auth::decide(input, self.gathered)? else { return Ok(None) };
         let inventory = Inventory { auth: Some(inventory::Observed::Known(users)), ..input.inventory.clone() };
         let after = Facts { inventory: Cow::Owned(inventory), replace: Vec::new(), ..*self.facts };

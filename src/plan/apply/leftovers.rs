@@ -1,18 +1,13 @@
 //! Reports the differences that a plan leaves, so that it never passes for complete.
 
 use super::End;
-use crate::diff::Aspect;
-use crate::diff::Diff;
-use crate::diff::Difference;
-use crate::diff::{self};
-use crate::plan::model::StageSubject;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::diff::{
+    Aspect, Diff, Difference, {self},
+};
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
+use crate::plan::model::{Plan, Refusal, StageSubject};
 use crate::plan::rules::PlanRule;
-use crate::plan::rules;
 
 fn rule(aspect: Aspect) -> PlanRule {
     match aspect {
@@ -137,7 +132,9 @@ pub(super) fn conflict<'d>(cycle: impl Iterator<Item = &'d Diff>) -> Vec<Refusal
         let text = format!("{} (for the {})", difference.problem.expected, noun(difference.aspect));
         // Every member has much the same ones.
         let is_repeated = wanted.len() >= 4 || wanted.contains(&text);
-        if !is_repeated { wanted.push(text); }
+        if !is_repeated {
+            wanted.push(text);
+        }
     }
     let mut findings = Findings::default();
     findings.rule(PlanRule::StagesConverge).refuse(Finding {

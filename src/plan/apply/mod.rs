@@ -7,38 +7,20 @@ mod past;
 
 use std::borrow::Cow;
 
-use kinds::ChangeKind;
-use kinds::Facts;
-use kinds::Next;
-use kinds::Planned;
-use kinds::Planner;
-pub(crate) use past::FormerName;
-pub(crate) use past::Past;
+use kinds::{ChangeKind, Facts, Next, Planned, Planner};
+pub(crate) use past::{FormerName, Past};
 
 use crate::diff::Diff;
 use crate::diff::certificates::Observed;
-use crate::plan::certificates;
 use crate::plan::checks::min_members;
-use crate::plan::membership::History;
-use crate::plan::membership::Replacements;
-use crate::plan::model::Note;
-use crate::plan::model::StageSubject;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::Lookup;
-use crate::plan::needs::Need;
-use crate::plan::needs::NoPlan;
-use crate::plan::needs::Outcome;
 use crate::plan::draft::Projected;
 use crate::plan::input::Input;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::model::Step;
+use crate::plan::membership::{History, Replacements};
+use crate::plan::model::{Note, Plan, Refusal, StageSubject, Step};
+use crate::plan::needs::{Gathered, Lookup, Need, NoPlan, PlanResult};
 use crate::plan::rules::PlanRule;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::plan::stages;
-use crate::plan::urls;
-use crate::plan::versions;
+use crate::plan::{certificates, stages, urls, versions};
+use crate::units::{MemberName, Minor};
 
 /// Every kind of change fits twice. All the legs of an upgrade count as one.
 const MAX_STAGES: usize = 20;
@@ -56,7 +38,7 @@ pub(crate) struct ApplyRequest<'a> {
 }
 
 /// Returns the plan, what it needs first, or every reason to refuse. `input.inventory` includes the absent members.
-pub(crate) fn plan(input: &Input<'_>, request: &ApplyRequest<'_>, gathered: &Gathered) -> Outcome {
+pub(crate) fn plan(input: &Input<'_>, request: &ApplyRequest<'_>, gathered: &Gathered) -> PlanResult {
     min_members::check(input.cluster)?;
     request.past.applied_to(input, plan_and_project(input, request, gathered)?.plan)
 }
@@ -66,7 +48,7 @@ pub(super) fn plan_and_project(
     input: &Input<'_>,
     request: &ApplyRequest<'_>,
     gathered: &Gathered,
-) -> Outcome<Projected<Diff>> {
+) -> PlanResult<Projected<Diff>> {
     gathered.require(input.cluster.auth.iter().map(|_| Need::Lookup(Lookup::Auth)))?;
     if let Some(observed) = request.certificates {
         certificates::check_block(input.cluster, observed)?;
@@ -173,15 +155,15 @@ fn plan_stages(
     request: &ApplyRequest<'_>,
     gathered: &Gathered,
     observed: Facts<'_>,
-) -> Outcome<Course> {
+) -> PlanResult<Course> {
     let mut facts = observed;
     let mut stages: Vec<Stage> = Vec::new();
     let mut earlier: Vec<Backlog> = Vec::new();
     for _ in 0..MAX_STAGES {
         let diff = facts.diff(input);
         let backlog = Backlog { diff: diff.clone(), replacements: facts.replace.len() };
-check_progress(&earlier, &backlog)?;
-earlier.push(backlog);
+        check_progress(&earlier, &backlog)?;
+        earlier.push(backlog);
 
         let is_unchecked = only_start_members(&stages) || facts.has_member_down(input);
         let planner = Planner { input, request, gathered, facts: &facts, is_unchecked };
@@ -192,8 +174,15 @@ earlier.push(backlog);
                 return Ok(Course { stages, remaining: diff, end: End::Complete });
             }
             // Starting the stopped members may remove the reason for the refusal.
-Err(NoPlan::Refused(_)) if stages.is_empty() && let Some(start) = planner.start_stopped() => start,
-Err(NoPlan::Refused(refusals)) => { return cut_short(stages, &earlier, refusals, planner.are_members_as_declared(&diff)); }
+            Err(NoPlan::Refused(_))
+                if stages.is_empty()
+                    && let Some(start) = planner.start_stopped() =>
+            {
+                start
+            }
+            Err(NoPlan::Refused(refusals)) => {
+                return cut_short(stages, &earlier, refusals, planner.are_members_as_declared(&diff));
+            }
             Err(needs) => return Err(needs),
         };
         if !stages.is_empty() && leaves_minor(&planned, input.until) {
@@ -203,8 +192,10 @@ Err(NoPlan::Refused(refusals)) => { return cut_short(stages, &earlier, refusals,
         let remaining = diff.without(|aspect, member| planned.removes(aspect, member));
         stages.extend(planned.checked.map(Stage::of_checks));
         stages.push(planned.stage);
-        if is_last { return Ok(Course::stopped(stages)); }
-match planned.after {
+        if is_last {
+            return Ok(Course::stopped(stages));
+        }
+        match planned.after {
             Some(after) => facts = after,
             None => return Ok(Course { stages, remaining, end: End::Unforeseeable }),
         }
@@ -214,14 +205,14 @@ match planned.after {
 
 /// Refuses if the stages have come back to where they once were.
 fn check_progress(earlier: &[Backlog], current: &Backlog) -> Result<(), Vec<Refusal>> {
-let Some(first) = earlier.iter().position(|before| before == current) else { return Ok(()) };
-let cycle = earlier[first..].iter().map(|backlog| &backlog.diff);
-Err(leftovers::conflict(cycle))
+    let Some(first) = earlier.iter().position(|before| before == current) else { return Ok(()) };
+    let cycle = earlier[first..].iter().map(|backlog| &backlog.diff);
+    Err(leftovers::conflict(cycle))
 }
 
 /// Whether `-until` has ended a change of version before the declared one.
 fn stops_short(plan: &Plan, input: &Input<'_>) -> bool {
-input.until.is_some() && plan.subject() == StageSubject::Version && *plan.goal() != input.cluster.version
+    input.until.is_some() && plan.subject() == StageSubject::Version && *plan.goal() != input.cluster.version
 }
 
 /// Whether the stage is part of a change of version away from `until`, where the cluster already is.
@@ -238,7 +229,7 @@ fn cut_short(
     backlogs: &[Backlog],
     refusals: Vec<Refusal>,
     are_members_as_declared: bool,
-) -> Outcome<Course> {
+) -> PlanResult<Course> {
     let creates = stages.iter().any(|stage| stage.plan.kind.creates_cluster());
     if !are_members_as_declared || creates {
         stages.truncate(stages.iter().take_while(|stage| stage.role != StageRole::Dependent).count());

@@ -1,13 +1,11 @@
 //! Keeps an earlier life of the cluster from being forgotten: its other name, or its destruction.
 
 use crate::plan::destroy::Begun;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::identity;
-use crate::plan::model::Note;
-use crate::plan::needs::Outcome;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
 use crate::plan::input::Input;
-use crate::plan::model::Plan;
+use crate::plan::model::{Note, Plan};
+use crate::plan::needs::PlanResult;
 use crate::plan::rules::PlanRule;
 use crate::units::ClusterName;
 
@@ -31,7 +29,7 @@ pub(crate) struct FormerName {
 }
 
 impl Past {
-    pub(super) fn applied_to(&self, input: &Input<'_>, mut plan: Plan) -> Outcome {
+    pub(super) fn applied_to(&self, input: &Input<'_>, mut plan: Plan) -> PlanResult {
         let name = &plan.cluster;
         if self.must_exist && plan.kind.creates_cluster() {
             let mut findings = Findings::default();

@@ -3,41 +3,22 @@
 #[cfg(test)]
 mod tests;
 
-use crate::diff::auth as diff;
-use crate::diff::tls;
+use crate::diff::{auth as diff, tls};
 use crate::facts::auth::AuthFacts;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::NotMade;
-use crate::plan::checks::disk_space;
-use crate::plan::checks::gateway;
-use crate::plan::checks::health;
-use crate::plan::maintenance::wanted_releases;
-use crate::plan::model::AuthAction;
-use crate::plan::model::AuthChange;
-use crate::plan::needs::FOR_BACKUP;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::Outcome;
-use crate::plan::needs::needs;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::plan::draft::Draft;
-use crate::plan::draft::Projected;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::checks::{disk_space, gateway, health};
+use crate::plan::draft::{Draft, Projected};
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::Kind;
-use crate::plan::model::Refusal;
-use crate::plan::model::Step;
-use crate::plan::model::Undo;
+use crate::plan::maintenance::wanted_releases;
+use crate::plan::model::{Action, AuthAction, AuthChange, Gate, Kind, Refusal, Step, Undo};
+use crate::plan::needs::{FOR_BACKUP, Gathered, PlanResult, needs};
 use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::units::Version;
 use crate::plan::steps::backup;
-use crate::spec::auth::Auth;
-use crate::spec::auth::ROOT;
+use crate::spec::auth::{Auth, ROOT};
+use crate::spec::model::Cluster;
+use crate::units::{MemberName, Minor, Version};
 
 /// Whether users can be without a password, which the user root may need.
 pub(crate) fn is_supported(version: &Version) -> bool {
@@ -45,7 +26,7 @@ pub(crate) fn is_supported(version: &Version) -> bool {
 }
 
 /// Returns the plan and the users that it leaves, or `None` if they are as declared.
-pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<Option<Projected<AuthFacts>>> {
+pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> PlanResult<Option<Projected<AuthFacts>>> {
     let Some(auth) = &input.cluster.auth else { return Ok(None) };
     let mut findings = Findings::default();
     let live = match diff::live(input.inventory) {
@@ -104,7 +85,7 @@ fn project(change: AuthChange, users: &mut AuthFacts) {
     }
 }
 
-fn with_backup(input: &Input<'_>, changes: Vec<Step>, findings: Findings, gathered: &Gathered) -> Outcome {
+fn with_backup(input: &Input<'_>, changes: Vec<Step>, findings: Findings, gathered: &Gathered) -> PlanResult {
     let cluster = input.cluster;
     let wanted = wanted_releases(input.inventory);
     gathered.require(needs(&wanted, if cluster.runtime.is_external() { &[] } else { FOR_BACKUP }))?;

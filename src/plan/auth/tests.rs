@@ -1,14 +1,10 @@
 use std::collections::BTreeSet;
 
-use super::check;
-use super::diff;
-use crate::facts::auth::Accounts;
-use crate::facts::auth::AuthFacts;
+use super::{check, diff};
+use crate::facts::auth::{Accounts, AuthFacts};
 use crate::plan::findings::Findings;
 use crate::spec::model::Cluster;
-use crate::units::Access;
-use crate::units::KeyRange;
-use crate::units::Permission;
+use crate::units::{Access, KeyRange, Permission};
 
 fn cluster(body: &str) -> Cluster {
     let dir = tempfile::tempdir().unwrap();

@@ -2,11 +2,9 @@
 
 use super::Observed;
 use crate::diff::certificates::Needs;
-use crate::facts::tls_files::Side;
-use crate::facts::tls_files::TlsFile;
+use crate::facts::tls_files::{Side, TlsFile};
 use crate::pki::Certificate;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::rules::PlanRule;
 
 /// Checks that a member has files that can be renewed.

@@ -1,14 +1,10 @@
 //! Keeps kubeadm's CA key and etcd client certificates in step with the declared CA, or warns that they are not.
 
-use super::Observed;
-use super::step;
-use crate::diff::certificates::KubeadmFiles;
-use crate::diff::certificates::Needs;
+use super::{Observed, step};
+use crate::diff::certificates::{KubeadmFiles, Needs};
 use crate::facts::inventory::CaKeyState;
-use crate::plan::model::CertificateChange;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
-use crate::plan::model::Step;
+use crate::plan::findings::{Finding, Findings};
+use crate::plan::model::{CertificateChange, Step};
 use crate::plan::rules::PlanRule;
 
 pub fn install_key<'a>(observed: &Observed, members: impl Iterator<Item = &'a Needs<'a>>) -> Option<Step> {

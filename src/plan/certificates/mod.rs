@@ -11,29 +11,20 @@ mod separation;
 #[cfg(test)]
 mod tests;
 
-use crate::diff::certificates::Needs;
-use crate::diff::certificates::Observed;
-use crate::facts::tls_files::Side;
-use crate::pki::Authorities;
-use crate::pki::Authority;
-use crate::plan::checks::health;
-use crate::plan::maintenance::Job;
-use crate::plan::maintenance::{self};
-use crate::plan::model::CertificateAction;
-use crate::plan::model::CertificateChange;
-use crate::plan::model::CertificateFile;
-use crate::plan::model::Note;
+use crate::diff::certificates::{Needs, Observed};
 use crate::facts::survey::Survey;
+use crate::facts::tls_files::Side;
+use crate::pki::{Authorities, Authority};
+use crate::plan::checks::health;
 use crate::plan::draft::Draft;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::model::Step;
+use crate::plan::maintenance::{
+    Job, {self},
+};
+use crate::plan::model::{
+    Action, CertificateAction, CertificateChange, CertificateFile, Gate, Kind, Note, Plan, Refusal, Step,
+};
 use crate::plan::rules::PlanRule;
 use crate::spec::model::Cluster;
 

@@ -1,28 +1,14 @@
 //! Replaces expired certificates. The members may not respond, so no gate comes before the files are written.
 
-use super::Observed;
-use super::check_served;
-use super::checks;
-use super::distrusts_ca;
-use super::kubeadm;
-use super::renew;
-use super::write_trust;
+use super::{Observed, check_served, checks, distrusts_ca, kubeadm, renew, write_trust};
 use crate::diff::certificates::Needs;
-use crate::plan::checks::health;
-use crate::plan::checks::own_data;
-use crate::plan::checks::safe_start;
-use crate::plan::data_swap;
-use crate::plan::findings::names_with_verb;
 use crate::facts::survey::Survey;
-use crate::plan::estimate;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::checks::{health, own_data, safe_start};
+use crate::plan::findings::{Finding, Findings, names_with_verb};
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::Step;
-use crate::plan::model::Undo;
+use crate::plan::model::{Action, Gate, Step, Undo};
 use crate::plan::rules::PlanRule;
+use crate::plan::{data_swap, estimate};
 use crate::units::MemberName;
 
 pub fn steps(

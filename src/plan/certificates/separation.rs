@@ -4,13 +4,9 @@
 use std::slice::from_ref;
 
 use super::Observed;
-use crate::facts::tls_files::Purpose;
-use crate::facts::tls_files::Side;
-use crate::facts::tls_files::TLS_OPTIONS;
-use crate::facts::tls_files::TlsFile;
+use crate::facts::tls_files::{Purpose, Side, TLS_OPTIONS, TlsFile};
 use crate::pki::Certificate;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::rules::PlanRule;
 use crate::spec::model::Cluster;
 

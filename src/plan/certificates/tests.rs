@@ -7,21 +7,13 @@ use std::time::Duration;
 use time::OffsetDateTime;
 use time::macros::datetime;
 
-use super::Observed;
-use super::separation;
+use super::{Observed, separation};
 use crate::etcd::Handshake;
-use crate::facts::tls_files::TLS_OPTIONS;
-use crate::facts::tls_files::TlsFile;
-use crate::pki::Authorities;
-use crate::pki::Authority;
-use crate::pki::Certificate;
-use crate::pki::KeyAndCertificate;
-use crate::pki::Usage;
-use crate::pki::new_ca;
+use crate::facts::tls_files::{TLS_OPTIONS, TlsFile};
+use crate::pki::{Authorities, Authority, Certificate, KeyAndCertificate, Usage, new_ca};
 use crate::plan::findings::Findings;
 use crate::plan::tests::builders::healthy;
-use crate::spec::model::Certificates;
-use crate::spec::model::Pem;
+use crate::spec::model::{Certificates, Pem};
 use crate::units::Age;
 
 const NOW: OffsetDateTime = datetime!(2030-01-01 0:00 UTC);

@@ -1,10 +1,8 @@
 //! Advice that depends on what the spec already sets, and on the account that quorate uses.
 
 use crate::facts::survey::Survey;
-use crate::spec::model::Cluster;
-use crate::spec::model::SettingsPolicy;
 use crate::plan::preparation::v2_content;
-use crate::spec::model::V2Content;
+use crate::spec::model::{Cluster, SettingsPolicy, V2Content};
 
 const REWRITE: &str = "settings = \"rewrite\"";
 

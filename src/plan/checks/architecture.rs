@@ -3,18 +3,15 @@
 
 use crate::facts::survey::SurveyedMember;
 use crate::knowledge::Knowledge;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
+use crate::plan::preparation::architecture::{ARCH_VARIABLE, arch_override, missing_arch};
+use crate::plan::preparation::settings::{
+    at_start, {self},
+};
 use crate::plan::rules::PlanRule;
 use crate::plan::transition::Transition;
-use crate::spec::model::Cluster;
-use crate::spec::model::SettingsPolicy;
+use crate::spec::model::{Cluster, SettingsPolicy};
 use crate::units::Version;
-use crate::plan::preparation::architecture::ARCH_VARIABLE;
-use crate::plan::preparation::architecture::arch_override;
-use crate::plan::preparation::architecture::missing_arch;
-use crate::plan::preparation::settings::at_start;
-use crate::plan::preparation::settings::{self};
 
 /// Refuses to upgrade or downgrade a member that would not start, after any rewrite that the spec allows.
 pub fn check_rung(

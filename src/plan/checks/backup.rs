@@ -1,19 +1,15 @@
 //! Checks that a backup can be taken, has all the data, and can be verified.
 
-use crate::knowledge::KeySpace;
 use crate::facts::inventory::EtcdFacts;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::knowledge::Knowledge;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::knowledge::{KeySpace, Knowledge};
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::rules::PlanRule;
-use crate::plan::transition::Transition;
-use crate::spec::model::Cluster;
 use crate::plan::preparation::backup;
 use crate::plan::releases::why_missing;
-use crate::spec::model::Verify;
+use crate::plan::rules::PlanRule;
+use crate::plan::transition::Transition;
+use crate::spec::model::{Cluster, Verify};
 
 /// Checks that the backup is possible. Refuses if the cluster has v2 keys that quorate cannot back up.
 pub fn check(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {

@@ -1,20 +1,15 @@
 //! Checks config file keys that one version reads and the other does not. etcd silently ignores unknown keys, because
 //! the file does not go through the flag parser.
 
-use crate::facts::inventory::OptionFact;
-use crate::facts::inventory::OptionSource;
-use crate::knowledge::ConfigRuleKind;
-use crate::plan::checks::options::describe_source;
-use crate::facts::inventory::MemberFacts;
+use crate::facts::inventory::{MemberFacts, OptionFact, OptionSource};
 use crate::facts::survey::SurveyedMember;
-use crate::knowledge::Knowledge;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::knowledge::{ConfigRuleKind, Knowledge};
+use crate::plan::checks::options::describe_source;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::rules::PlanRule;
+use crate::settings::{line_to_write, type_wanted};
 use crate::spec::model::Cluster;
 use crate::units::Version;
-use crate::settings::line_to_write;
-use crate::settings::type_wanted;
 
 /// Warns about config file entries that have no effect, lose their effect, or gain one. The last two are refused if the
 /// entry controls access. `facts` describes the member as it will start on `to`.

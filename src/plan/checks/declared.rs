@@ -4,21 +4,12 @@
 use std::collections::BTreeMap;
 
 use crate::facts::urls::host_of;
-use crate::knowledge::ConfigRuleKind;
-use crate::knowledge::Effect;
-use crate::knowledge::FlagState;
-use crate::knowledge::Replacement;
-use crate::knowledge::Knowledge;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
-use crate::plan::rules::PlanRule;
-use crate::units::Span;
-use crate::units::Version;
-use crate::plan::rules::RuleName;
-use crate::settings::FEATURE_GATES;
-use crate::settings::gates;
-use crate::settings::older_form;
+use crate::knowledge::{ConfigRuleKind, Effect, FlagState, Knowledge, Replacement};
+use crate::plan::findings::{Finding, Findings};
+use crate::plan::rules::{PlanRule, RuleName};
+use crate::settings::{FEATURE_GATES, gates, older_form};
 use crate::spec::Takes;
+use crate::units::{Span, Version};
 
 /// A declared option that would keep a version from starting.
 #[derive(Debug, Clone, PartialEq, Eq)]

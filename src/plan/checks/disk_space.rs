@@ -1,32 +1,22 @@
 //! Checks that each host has disk space for everything that the plan writes, totaled by file system.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::facts::inventory::Device;
-use crate::facts::inventory::FreeSpace;
-use crate::facts::inventory::Holds;
-use crate::facts::inventory::PlaceHere;
+use crate::facts::inventory::{Device, FreeSpace, Holds, PlaceHere};
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::capacity::DISK_HEADROOM;
-use crate::plan::checks::hosts::rollback_point_size;
-use crate::plan::checks::hosts::takes_rollback_points;
+use crate::plan::checks::hosts::{rollback_point_size, takes_rollback_points};
 use crate::plan::checks::runtimes::planner;
-use crate::plan::model::BackupAction;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::BinaryChange;
+use crate::plan::model::{BackupAction, BinaryChange};
+use crate::plan::preparation::backup;
 use crate::plan::rules::PlanRule;
 use crate::plan::transition;
 use crate::plan::transition::Transition;
-use crate::spec::model::Toggle;
-use crate::units::Bytes;
-use crate::units::MemberName;
-use crate::plan::preparation::backup;
 use crate::site::FIRST_LOG;
-use crate::spec::model::Verify;
+use crate::spec::model::{Toggle, Verify};
+use crate::units::{Bytes, MemberName};
 
 /// Disk space that the plan needs on a host.
 struct Claim<'a> {

@@ -1,8 +1,7 @@
 //! Refuses whatever would stop a member that another tool runs, or change its host.
 
 use crate::facts::survey::SurveyedMember;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::model::Refusal;
 use crate::plan::rules::PlanRule;
 use crate::spec::model::Cluster;

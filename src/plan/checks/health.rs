@@ -1,23 +1,13 @@
 //! Refuses unless the cluster is healthy enough to change. The checks themselves are those of [`crate::health`]. This module
 //! says why a plan needs each, and defers those that pass once the plan has started the stopped members.
 
-use crate::health::capacity;
-use crate::health::links;
-use crate::health::member;
-use crate::health::raft_voters;
-use crate::health::replication;
-use crate::health::traces;
-use crate::health::{self};
-use crate::plan::checks::external;
-use crate::plan::checks::member_list;
-use crate::plan::checks::own_data;
-use crate::plan::findings::names_with_verb;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::health::{
+    links, member, raft_voters, replication, traces, {self},
+};
 use crate::knowledge::Knowledge;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::checks::{external, member_list, own_data};
+use crate::plan::findings::{Finding, Findings, names_with_verb};
 use crate::plan::rules::PlanRule;
 use crate::spec::model::Cluster;
 use crate::units::MemberName;
@@ -48,20 +38,24 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, find
     }
     check_raft_voters(survey, knowledge, findings);
     suggest_recovery(survey, findings);
-check_required(survey, knowledge, findings);
-equal_data(survey, findings);
+    check_required(survey, knowledge, findings);
+    equal_data(survey, findings);
 }
 
 /// Makes the checks that the catalogue requires of every change, whatever the others have found.
 fn check_required(survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
-for &rule in PlanRule::ALL {
-let definition = rule.definition();
-let Some(expected) = definition.requirement() else { continue };
-if let Some(judged) = definition.judge_cluster(survey) { findings.require(rule, None, judged, &expected); }
-for member in &survey.members {
-if let Some(judged) = definition.judge_member(survey, member, knowledge) { findings.require(rule, Some(member.view), judged, &expected); }
-}
-}
+    for &rule in PlanRule::ALL {
+        let definition = rule.definition();
+        let Some(expected) = definition.requirement() else { continue };
+        if let Some(judged) = definition.judge_cluster(survey) {
+            findings.require(rule, None, judged, &expected);
+        }
+        for member in &survey.members {
+            if let Some(judged) = definition.judge_member(survey, member, knowledge) {
+                findings.require(rule, Some(member.view), judged, &expected);
+            }
+        }
+    }
 }
 
 fn check_raft_voters(survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
@@ -85,10 +79,7 @@ fn check_raft_voters(survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut 
 
 /// Adds the hint to the refusals that a lost quorum causes, if too few members have their data to restore it.
 fn suggest_recovery(survey: &Survey<'_>, findings: &mut Findings) {
-    use PlanRule::HostReachable;
-    use PlanRule::MemberFound;
-    use PlanRule::MemberHasData;
-    use PlanRule::OneLeader;
+    use PlanRule::{HostReachable, MemberFound, MemberHasData, OneLeader};
 
     use crate::facts::inventory::FailureKind;
     let has_data = |member: &&SurveyedMember<'_>| member.facts().is_some_and(|facts| facts.data_dir.has_member);

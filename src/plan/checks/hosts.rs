@@ -5,37 +5,23 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::diff::options;
-use crate::facts::inventory::CertificateFacts;
+use crate::facts::inventory::{CertificateFacts, MemberFacts, MemberView};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::health;
-use crate::health::traces::other_data_dir;
-use crate::health::traces::{self};
-use crate::knowledge::FlagState;
-use crate::plan::checks::architecture;
-use crate::plan::checks::declared;
-use crate::plan::checks::packages;
-use crate::plan::checks::restart;
+use crate::health::traces::{
+    other_data_dir, {self},
+};
+use crate::knowledge::{FlagState, Knowledge};
 use crate::plan::checks::runtimes::planner;
-use crate::plan::findings::names_with_verb;
+use crate::plan::checks::{architecture, declared, packages, restart};
+use crate::plan::findings::{Finding, Findings, names_with_verb};
 use crate::plan::layout;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::MemberView;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::knowledge::Knowledge;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::preparation::settings;
 use crate::plan::rules::PlanRule;
 use crate::plan::transition::Transition;
-use crate::spec::model::Cluster;
-use crate::spec::model::SettingsPolicy;
-use crate::spec::model::Toggle;
-use crate::units::Bytes;
-use crate::units::MemberName;
-use crate::plan::preparation::settings;
-use crate::settings::line_to_write;
-use crate::settings::live;
-use crate::spec::model::ToolPolicy;
+use crate::settings::{line_to_write, live};
+use crate::spec::model::{Cluster, SettingsPolicy, Toggle, ToolPolicy};
+use crate::units::{Bytes, MemberName};
 
 /// Checks all hosts.
 pub fn check(

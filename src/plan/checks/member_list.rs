@@ -2,9 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use crate::facts::survey::{MemberState, Survey};
 use crate::health::member_list;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
 use crate::plan::findings::Findings;
 use crate::plan::rules::PlanRule;
 

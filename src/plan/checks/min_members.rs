@@ -1,7 +1,6 @@
 //! Guards against a generated member list that has come back incomplete.
 
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::model::Refusal;
 use crate::plan::rules::PlanRule;
 use crate::spec::model::Cluster;

@@ -1,15 +1,11 @@
 //! Checks that each stopped member would start on its own data.
 
-use crate::facts::inventory::RollbackPointFacts;
+use crate::facts::inventory::{MemberView, RollbackPointFacts};
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::member::FOREIGN_DATA_HINT;
-use crate::facts::inventory::MemberView;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::rules::PlanRule;
-use crate::units::ClusterId;
-use crate::units::MemberId;
+use crate::units::{ClusterId, MemberId};
 
 /// Checks that each stopped member has its own data, not another member's or a copy of it.
 pub fn check_own_data(survey: &Survey<'_>, findings: &mut Findings) {

@@ -2,11 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::facts::inventory::OwningPackage;
-use crate::facts::inventory::PackageManager;
-use crate::plan::findings::names_with_verb;
+use crate::facts::inventory::{OwningPackage, PackageManager};
 use crate::facts::survey::SurveyedMember;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Findings, names_with_verb};
 use crate::plan::rules::PlanRule;
 use crate::units::MemberName;
 

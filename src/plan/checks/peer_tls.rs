@@ -4,11 +4,9 @@
 use crate::diff::tls::Usage;
 use crate::facts::inventory::MemberFacts;
 use crate::facts::survey::SurveyedMember;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
-use crate::spec::model::Member;
+use crate::spec::model::{Cluster, Member};
 
 /// With either of these options, a member can dial a peer that uses TLS.
 const PEER_CERTIFICATE: [&str; 2] = ["peer-cert-file", "peer-auto-tls"];

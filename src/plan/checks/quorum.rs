@@ -2,17 +2,14 @@
 
 use std::time::Duration;
 
-use crate::plan::checks::readd;
 use crate::facts::survey::Survey;
-use crate::plan::estimate;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::checks::readd;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Step;
+use crate::plan::model::{Action, Step};
 use crate::plan::rules::PlanRule;
-use crate::plan::transition;
 use crate::plan::transition::Transition;
+use crate::plan::{estimate, transition};
 use crate::spec::model::Cluster;
 use crate::units::Span;
 

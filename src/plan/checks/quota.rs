@@ -2,24 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use crate::facts::inventory::Alarm;
-use crate::health::capacity::QUOTA_OPTION;
-use crate::health::capacity::configured_quota;
-use crate::health::capacity::effective_quota;
-use crate::health::capacity::has_room;
-use crate::health::capacity::running_quota;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::inventory::{Alarm, MemberFacts};
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::health::capacity::{QUOTA_OPTION, configured_quota, effective_quota, has_room, running_quota};
 use crate::knowledge::Knowledge;
 use crate::plan::findings::Findings;
+use crate::plan::preparation::settings::at_start;
 use crate::plan::rules::PlanRule;
 use crate::plan::transition::Transition;
 use crate::spec::model::Cluster;
-use crate::units::Bytes;
-use crate::units::MemberName;
-use crate::units::Version;
-use crate::plan::preparation::settings::at_start;
+use crate::units::{Bytes, MemberName, Version};
 
 /// Returns the quota of a member that has only the declared settings.
 pub fn declared(cluster: &Cluster, knowledge: &Knowledge) -> Option<Bytes> {

@@ -1,17 +1,10 @@
 //! Checks that members can leave the cluster and join it again, for the rungs that are rolled back that way.
 
-use crate::knowledge::MixedRollback;
-use crate::knowledge::Rung;
-use crate::plan::findings::names_with_verb;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::knowledge::Knowledge;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::knowledge::{Knowledge, MixedRollback, Rung};
+use crate::plan::findings::{Finding, Findings, names_with_verb};
 use crate::plan::rules::PlanRule;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::units::Version;
+use crate::units::{MemberName, Minor, Version};
 
 /// The discovery options for bootstrapping a cluster. etcd reads them only when it has no data, and allows one
 /// bootstrap method at a time, so they would conflict with the member list given to a rejoining member.

@@ -1,33 +1,17 @@
 //! Checks the observed cluster against the rung's requirements in `modules/etcd`.
 
 use crate::diff::obsolete::v2_api_option;
-use crate::knowledge::Affected;
-use crate::knowledge::Change;
-use crate::knowledge::Check;
-use crate::knowledge::Cure;
-use crate::knowledge::Downgrade;
-use crate::knowledge::Hazard;
-use crate::knowledge::HazardKind;
-use crate::knowledge::Requirement;
-use crate::knowledge::Rung;
-use crate::knowledge::Severity;
-use crate::knowledge::When;
-use crate::plan::checks::advice;
-use crate::plan::model::Note;
 use crate::facts::inventory::MemberFacts;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::knowledge::Knowledge;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::knowledge::{
+    Affected, Change, Check, Downgrade, Hazard, HazardCure, HazardKind, Knowledge, Requirement, Rung, Severity, When,
+};
+use crate::plan::checks::advice;
+use crate::plan::findings::{Finding, Findings};
+use crate::plan::model::Note;
+use crate::plan::preparation::{first_write, raft_snapshots, settings, v2_content};
 use crate::plan::transition::Transition;
-use crate::spec::model::Cluster;
-use crate::spec::model::SettingsPolicy;
-use crate::plan::preparation::first_write;
-use crate::plan::preparation::raft_snapshots;
-use crate::plan::preparation::settings;
-use crate::plan::preparation::v2_content;
-use crate::spec::model::Users;
+use crate::spec::model::{Cluster, SettingsPolicy, Users};
 
 /// Checks every requirement, hazard and silent change of a rung against the cluster.
 pub fn check(
@@ -314,7 +298,7 @@ fn check_hazard(
     match &hazard.hazard {
         // A dedicated step writes a v3 key first.
         HazardKind::SnapshotAheadOfDatabase { .. } | HazardKind::LogReplayedIntoDatabase
-            if matches!(hazard.cure, Cure::V3WriteOnOldVersion) => {}
+            if matches!(hazard.cure, HazardCure::V3WriteOnOldVersion) => {}
         HazardKind::SnapshotAheadOfDatabase { .. } | HazardKind::LogReplayedIntoDatabase => {
             let names = first_write::affected(&hazard.hazard, path, survey);
             if !names.is_empty() {
@@ -329,10 +313,10 @@ fn check_hazard(
         }
         HazardKind::V2EntriesInWal { .. } | HazardKind::LogBeginsIn { .. } => match &hazard.cure {
             // A dedicated step finds and clears these entries.
-            Cure::RaftSnapshotByNoOps { snapshot_count_option } => {
+            HazardCure::RaftSnapshotByNoOps { snapshot_count_option } => {
                 raft_snapshots::check(hazard, snapshot_count_option, (knowledge, path), survey, findings);
             }
-            Cure::V3WriteOnOldVersion | Cure::PatchFirst { .. } | Cure::Abstain => {
+            HazardCure::V3WriteOnOldVersion | HazardCure::PatchFirst { .. } | HazardCure::Abstain => {
                 findings.rule(fact).source(source.as_deref()).refuse(Finding {
                     observed: "quorate cannot determine whether the members' WALs contain entries that the new version \
                                cannot read",

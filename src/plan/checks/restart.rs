@@ -1,13 +1,9 @@
 //! Checks that a member would restart with its current data and configuration, whichever binary it gets.
 
-use crate::facts::inventory::DeniedFile;
-use crate::facts::inventory::OptionFact;
-use crate::facts::inventory::Permission;
+use crate::facts::inventory::{DeniedFile, MemberFacts, OptionFact, Permission};
 use crate::facts::settings::SettingsKind;
-use crate::facts::inventory::MemberFacts;
 use crate::facts::survey::SurveyedMember;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::rules::PlanRule;
 
 /// Checks a member that will be stopped and started.

@@ -1,22 +1,15 @@
 //! Checks that starting a member would not lose its data, form a new cluster, or upgrade the cluster by accident.
 
-use crate::knowledge::Rung;
-use crate::plan::checks::runtimes::static_pod;
-use crate::plan::model::Replacement;
 use crate::facts::inventory::MemberFacts;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::knowledge::Feature;
-use crate::knowledge::Knowledge;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
-use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
-use crate::spec::model::Toggle;
-use crate::units::Minor;
-use crate::units::Version;
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::knowledge::{Feature, Knowledge, Rung};
+use crate::plan::checks::runtimes::static_pod;
+use crate::plan::findings::{Finding, Findings};
+use crate::plan::model::Replacement;
 use crate::plan::preparation::settings::at_start;
+use crate::plan::rules::PlanRule;
+use crate::spec::model::{Cluster, Toggle};
+use crate::units::{Minor, Version};
 
 /// The option for a single start during recovery. It makes the member form a new cluster without the others.
 const FORCE_NEW_CLUSTER: &str = "force-new-cluster";

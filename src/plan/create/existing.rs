@@ -1,26 +1,18 @@
 //! Classifies what is already on the hosts: nothing, the remains of an interrupted creation, or a cluster that has
 //! served.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::member::create_spec;
-use super::member::is_token_of;
-use super::member::token_prefix;
-use crate::health::traces::conflicts;
-use crate::plan::findings::names_with_verb;
-use crate::plan::input::Creation;
+use super::member::{create_spec, is_token_of, token_prefix};
 use crate::facts::inventory::MemberView;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
-use crate::plan::input::Input;
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::health::traces::conflicts;
+use crate::plan::findings::{Finding, Findings, names_with_verb};
+use crate::plan::input::{Creation, Input};
 use crate::plan::rules::PlanRule;
+use crate::site::member_args;
 use crate::spec::model::Cluster;
 use crate::units::MemberName;
-use crate::site::member_args;
 
 /// Returns whether no declared host has a unit, process or data directory of its member.
 pub fn hosts_are_empty(cluster: &Cluster, survey: &Survey<'_>) -> bool {

@@ -2,26 +2,19 @@
 
 use std::collections::BTreeMap;
 
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::facts::urls::scheme_and_port;
+use crate::knowledge::Feature;
 use crate::plan::checks::runtimes::planner;
+use crate::plan::findings::{Finding, Findings};
+use crate::plan::input::Input;
 use crate::plan::layout;
 use crate::plan::model::CreateAction;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::knowledge::Feature;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
-use crate::plan::input::Input;
-use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
-use crate::units::MemberName;
 use crate::plan::preparation::architecture::ARCH_VARIABLE;
-use crate::site::CreateSpec;
-use crate::site::Site;
-use crate::site::member_args;
-use crate::spec::model::Member;
-use crate::units::Hinted;
+use crate::plan::rules::PlanRule;
+use crate::site::{CreateSpec, Site, member_args};
+use crate::spec::model::{Cluster, Member};
+use crate::units::{Hinted, MemberName};
 
 pub fn actions(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) -> Vec<CreateAction> {
     actions_with(input, survey, findings, |_| {})

@@ -4,46 +4,28 @@ mod existing;
 mod member;
 pub(super) mod start;
 
-pub use existing::add_start_over_hint;
-pub use existing::created_from_older_spec;
-pub use existing::hosts_are_empty;
-pub use existing::mark_never_served_as_stopped;
-pub use existing::only_needs_start;
-pub use existing::refuse_recreation;
-pub use member::actions;
-pub use member::actions_with;
-pub use member::is_token_of;
-pub use member::site;
+pub use existing::{
+    add_start_over_hint, created_from_older_spec, hosts_are_empty, mark_never_served_as_stopped, only_needs_start,
+    refuse_recreation,
+};
+pub use member::{actions, actions_with, is_token_of, site};
 
-use crate::plan::checks::declared;
-use crate::plan::checks::disk_space;
-use crate::plan::checks::health;
+use crate::facts::survey::{MemberState, Survey};
 use crate::plan::checks::hosts::check_certificate_files;
-use crate::plan::model::CreateAction;
-use crate::plan::path::target;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
+use crate::plan::checks::{declared, disk_space, health};
 use crate::plan::draft::Draft;
-use crate::plan::estimate;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::model::Step;
-use crate::plan::model::Undo;
-use crate::plan::releases;
+use crate::plan::model::{Action, CreateAction, Kind, Plan, Refusal, Step, Undo};
+use crate::plan::path::target;
+use crate::plan::releases::{pins, release_size, warn_unverified};
 use crate::plan::rules::PlanRule;
+use crate::plan::{estimate, releases};
 use crate::spec::model::Cluster;
-use crate::units::MemberName;
-use crate::units::Version;
-use crate::plan::releases::pins;
-use crate::plan::releases::release_size;
-use crate::plan::releases::warn_unverified;
-use crate::spec::schemes::Misfit;
-use crate::spec::schemes::{self};
+use crate::spec::schemes::{
+    Misfit, {self},
+};
+use crate::units::{MemberName, Version};
 
 /// Returns the reasons why a saved creation plan can no longer be applied.
 pub fn refused(input: &Input<'_>) -> Vec<Refusal> {

@@ -3,32 +3,18 @@
 
 use std::collections::BTreeSet;
 
-use crate::plan::checks::hosts;
-use crate::plan::checks::own_data;
-use crate::plan::checks::quorum;
-use crate::plan::checks::safe_start;
-use crate::plan::create;
-use crate::plan::input::Creation;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
+use crate::facts::survey::{MemberState, Survey};
 use crate::knowledge::Knowledge;
+use crate::plan::checks::{hosts, own_data, quorum, safe_start};
 use crate::plan::draft::Draft;
-use crate::plan::estimate;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
-use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::model::Step;
-use crate::plan::model::Undo;
-use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
-use crate::units::MemberName;
-use crate::units::Version;
+use crate::plan::findings::{Finding, Findings};
+use crate::plan::input::{Creation, Input};
+use crate::plan::model::{Action, Gate, Kind, Plan, Refusal, Step, Undo};
 use crate::plan::preparation::settings;
+use crate::plan::rules::PlanRule;
+use crate::plan::{create, estimate};
+use crate::spec::model::Cluster;
+use crate::units::{MemberName, Version};
 
 /// Plans the start of existing members.
 /// `kind` is `None` for `apply`, which may be finishing a creation.

@@ -1,28 +1,19 @@
 //! What the latest `apply` declared, as the hosts' markers keep it, and whether a plan undoes that.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Serialize;
 
-use crate::facts::identity::Declaration;
-use crate::facts::identity::RunNote;
-use crate::facts::identity::Topic;
+use crate::facts::identity::{Declaration, RunNote, Topic};
+use crate::facts::inventory::{Inventory, MemberView};
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::urls::host_of;
 use crate::health::member_list::newest;
-use crate::plan::model::Note;
-use crate::plan::model::StageSubject;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::MemberView;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::plan::model::Plan;
+use crate::plan::model::{Note, Plan, StageSubject};
 use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
-use crate::units::Sha256;
-use crate::units::Version;
 use crate::spec::listed;
-use crate::units::whole_second;
+use crate::spec::model::Cluster;
+use crate::units::{Sha256, Version, whole_second};
 
 type Values = BTreeMap<Topic, String>;
 

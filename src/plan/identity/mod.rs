@@ -3,17 +3,13 @@
 pub(crate) mod declared;
 
 use crate::facts::identity::KnownBackup;
+use crate::facts::inventory::{Inventory, MemberView};
+use crate::facts::survey::Survey;
 use crate::health::identity::checks;
 use crate::health::one;
-use crate::plan::input::Creation;
-use crate::plan::model::Note;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::MemberView;
-use crate::facts::survey::Survey;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
-use crate::plan::input::Input;
-use crate::plan::model::Refusal;
+use crate::plan::findings::{Finding, Findings};
+use crate::plan::input::{Creation, Input};
+use crate::plan::model::{Note, Refusal};
 use crate::plan::rules::PlanRule;
 use crate::spec::model::Cluster;
 

@@ -7,17 +7,15 @@ use std::collections::BTreeSet;
 
 use super::changes::Changes;
 use super::joining::Joiners;
-use crate::facts::inventory::BOOTSTRAP_OPTIONS;
-use crate::facts::inventory::MemberFacts;
+use crate::facts::inventory::{BOOTSTRAP_OPTIONS, MemberFacts};
 use crate::facts::settings::SettingsChange;
 use crate::plan::findings::Findings;
 use crate::plan::input::Input;
+use crate::plan::preparation::settings::at_start;
 use crate::plan::rules::PlanRule;
+use crate::settings::{RequiredOptions, rewrite};
 use crate::spec::model::SettingsPolicy;
 use crate::units::MemberName;
-use crate::plan::preparation::settings::at_start;
-use crate::settings::RequiredOptions;
-use crate::settings::rewrite;
 
 /// Returns the edits for the members that keep their configuration, and warns of those that quorate may not edit.
 pub fn edits(

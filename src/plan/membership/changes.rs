@@ -1,21 +1,12 @@
 //! Compares the declared members with the member list and the hosts.
 
-use crate::diff::members::has_foreign_data;
-use crate::diff::members::has_remains;
-use crate::facts::inventory::Alarm;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::ListedMember;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::diff::members::{has_foreign_data, has_remains};
+use crate::facts::inventory::{Alarm, EtcdFacts, ListedMember};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::facts::urls::host_of;
 use crate::plan::input::Input;
-use crate::spec::model::Cluster;
-use crate::spec::model::Member;
-use crate::units::ClusterId;
-use crate::units::MemberId;
-use crate::units::MemberName;
-use crate::units::Version;
+use crate::spec::model::{Cluster, Member};
+use crate::units::{ClusterId, MemberId, MemberName, Version};
 
 /// What happens to one member.
 pub struct MemberChange<'a> {

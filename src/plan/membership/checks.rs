@@ -1,17 +1,11 @@
 //! Checks that the member list may be changed.
 
 use super::Purpose;
-use super::changes::Changes;
-use super::changes::MemberChange;
-use crate::plan::checks::health;
-use crate::plan::checks::quota;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::knowledge::Feature;
-use crate::knowledge::Knowledge;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use super::changes::{Changes, MemberChange};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::knowledge::{Feature, Knowledge};
+use crate::plan::checks::{health, quota};
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::model::Refusal;
 use crate::plan::rules::PlanRule;
 use crate::spec::model::Cluster;

@@ -8,8 +8,7 @@ use super::joining::Joiners;
 use crate::plan::findings::Findings;
 use crate::plan::rules::PlanRule;
 use crate::spec::listed;
-use crate::spec::model::HoldPoint;
-use crate::spec::model::Rollout;
+use crate::spec::model::{HoldPoint, Rollout};
 
 /// Warns if a client URL of the member list does not exist afterwards.
 pub fn warn(

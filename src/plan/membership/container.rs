@@ -1,33 +1,21 @@
 //! Copies the unit, script or Compose file of a member in a container, for a new member on another host.
 
 use super::changes::MemberChange;
-use super::copy::MAX_BYTES;
-use super::copy::Obstacle;
-use super::copy::adapt_other_lines;
-use super::copy::changed_options;
-use super::derive::Model;
-use super::derive::replace_word;
+use super::copy::{MAX_BYTES, Obstacle, adapt_other_lines, changed_options};
+use super::derive::{Model, replace_word};
 use crate::facts::inventory::ContainerFacts;
-use crate::facts::settings::SettingsFile;
-use crate::facts::settings::SettingsKind;
+use crate::facts::settings::{SettingsFile, SettingsKind};
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::formats::definition;
-use crate::plan::model::CreateAction;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::rules::PlanRule;
+use crate::plan::model::CreateAction;
 use crate::plan::preparation::settings::at_start;
-use crate::settings::RequiredOptions;
-use crate::settings::rewrite;
-use crate::site::CopiedFile;
-use crate::site::CopiedService;
-use crate::site::CreateSpec;
-use crate::spec::model::Member;
-use crate::spec::model::Runtime;
-use crate::units::is_secret;
-use crate::units::without_secrets;
+use crate::plan::rules::PlanRule;
+use crate::settings::{RequiredOptions, rewrite};
+use crate::site::{CopiedFile, CopiedService, CreateSpec};
+use crate::spec::model::{Member, Runtime};
+use crate::units::{is_secret, without_secrets};
 
 /// The options in which members differ. The others are in the copied files, with the container's paths.
 const OWN_OPTIONS: [&str; 7] = [

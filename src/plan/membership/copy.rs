@@ -2,20 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use super::derive::Model;
-use super::derive::replace_word;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::OptionSource;
-use crate::facts::settings::SettingsFile;
-use crate::facts::settings::SettingsKind;
+use super::derive::{Model, replace_word};
+use crate::facts::inventory::{MemberFacts, OptionSource};
+use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::knowledge::Knowledge;
 use crate::plan::preparation::settings::at_start;
-use crate::settings::RequiredOptions;
-use crate::settings::{self};
-use crate::site::CopiedFile;
-use crate::site::CopiedService;
-use crate::site::CreateSpec;
-use crate::site::member_args;
+use crate::settings::{
+    RequiredOptions, {self},
+};
+use crate::site::{CopiedFile, CopiedService, CreateSpec, member_args};
 use crate::spec::model::Member;
 use crate::units::without_secrets;
 

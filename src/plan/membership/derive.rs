@@ -4,22 +4,15 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use crate::diff::tls;
-use crate::facts::url_list::with_host;
-use crate::facts::inventory::ListedMember;
+use crate::facts::inventory::{Inventory, ListedMember, MemberFacts};
 use crate::facts::settings::SettingsKind;
+use crate::facts::survey::{MemberState, Survey};
+use crate::facts::url_list::with_host;
 use crate::facts::urls::host_of;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
 use crate::knowledge::Knowledge;
-use crate::spec::model::Cluster;
-use crate::units::Version;
 use crate::site::UnitTemplate;
-use crate::spec::model::Member;
-use crate::spec::model::Ownership;
-use crate::spec::model::Runtime;
-use crate::units::is_secret;
+use crate::spec::model::{Cluster, Member, Ownership, Runtime};
+use crate::units::{Version, is_secret};
 
 /// The options that a new member gets from its own block, or must not have.
 const NOT_COPIED: [&str; 11] = [

@@ -2,12 +2,9 @@
 
 use std::borrow::Borrow;
 
-use crate::facts::inventory::Alarm;
-use crate::facts::inventory::Inventory;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::plan::model::Action;
-use crate::plan::model::Plan;
+use crate::facts::inventory::{Alarm, Inventory};
+use crate::facts::survey::{MemberState, Survey};
+use crate::plan::model::{Action, Plan};
 use crate::spec::model::Cluster;
 use crate::units::MemberName;
 

@@ -2,47 +2,28 @@
 
 use std::collections::BTreeMap;
 
-use super::Purpose;
-use super::bootstrap;
-use super::changes::Changes;
-use super::changes::MemberChange;
-use super::container;
-use super::copy::copy_service;
-use super::copy::dependencies;
-use super::derive::Model;
-use super::derive::derived_cluster;
-use super::derive::flags;
-use super::derive::manifest_template;
-use super::trial;
-use crate::facts::inventory::OptionSource;
-use crate::facts::urls::address_of;
-use crate::health::traces;
-use crate::plan::checks::disk_space;
-use crate::plan::checks::hosts::check_certificate_files;
-use crate::plan::checks::peer_tls;
-use crate::plan::checks::safe_start;
-use crate::plan::create;
-use crate::plan::model::CreateAction;
-use crate::plan::model::Retirement;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::MemberFacts;
+use super::changes::{Changes, MemberChange};
+use super::copy::{copy_service, dependencies};
+use super::derive::{Model, derived_cluster, flags, manifest_template};
+use super::{Purpose, bootstrap, container, trial};
+use crate::facts::inventory::{HostFacts, MemberFacts, OptionSource};
 use crate::facts::settings::SettingsChange;
 use crate::facts::survey::Survey;
+use crate::facts::urls::address_of;
+use crate::health::traces;
 use crate::knowledge::Knowledge;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::checks::hosts::check_certificate_files;
+use crate::plan::checks::{disk_space, peer_tls, safe_start};
+use crate::plan::create;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::ReleasePin;
-use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
-use crate::units::MemberName;
-use crate::units::Version;
+use crate::plan::model::{CreateAction, ReleasePin, Retirement};
 use crate::plan::preparation::settings::at_start;
 use crate::plan::releases::release_size;
-use crate::site::Trial;
-use crate::site::render_unit;
-use crate::spec::model::Member;
-use crate::units::HIDDEN;
+use crate::plan::rules::PlanRule;
+use crate::site::{Trial, render_unit};
+use crate::spec::model::{Cluster, Member};
+use crate::units::{HIDDEN, MemberName, Version};
 
 /// A member that joins.
 pub struct Joiner {

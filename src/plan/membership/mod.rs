@@ -22,31 +22,19 @@ mod version_rise;
 
 use changes::Changes;
 pub(crate) use derive::derived_cluster;
-pub(crate) use history::History;
-pub(crate) use history::Replacements;
-pub(crate) use history::RunOutcome;
+pub(crate) use history::{History, Replacements, RunOutcome};
 
-use crate::facts::inventory::ListedMember;
-use crate::plan::checks::disk_space;
-use crate::plan::checks::quota;
-use crate::plan::checks::safe_start;
-use crate::plan::data_swap;
-use crate::plan::needs::FOR_BACKUP;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::Lookup;
-use crate::plan::needs::Need;
-use crate::plan::needs::Outcome;
-use crate::facts::inventory::Inventory;
+use crate::facts::inventory::{Inventory, ListedMember};
 use crate::facts::survey::Survey;
+use crate::plan::checks::{disk_space, quota, safe_start};
 use crate::plan::draft::Draft;
 use crate::plan::findings::Findings;
 use crate::plan::input::Input;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::releases;
-use crate::units::MemberName;
+use crate::plan::model::{Kind, Plan, Refusal};
+use crate::plan::needs::{FOR_BACKUP, Gathered, Lookup, Need, PlanResult};
 use crate::plan::steps::backup;
+use crate::plan::{data_swap, releases};
+use crate::units::MemberName;
 
 /// A plan, and the cluster as it leaves it.
 pub(crate) struct Changed {
@@ -57,7 +45,7 @@ pub(crate) struct Changed {
 }
 
 /// Returns the plan, or `None` if the membership is as declared. `input.inventory` includes the absent members.
-pub(crate) fn decide(input: &Input<'_>, replace: &[MemberName], gathered: &Gathered) -> Outcome<Option<Changed>> {
+pub(crate) fn decide(input: &Input<'_>, replace: &[MemberName], gathered: &Gathered) -> PlanResult<Option<Changed>> {
     let survey = Survey::from_inventory(input.inventory);
     let mut findings = Findings { refusals: data_swap::refusals(input.inventory), ..Findings::default() };
     findings.refusals.extend(checks::replaceable(input.cluster, &survey, replace));

@@ -3,38 +3,24 @@
 
 use std::collections::BTreeMap;
 
-use super::Purpose;
 use super::changes::Changes;
 use super::derive::replace_word;
-use super::version_rise;
-use crate::facts::url_list::ADVERTISE_CLIENT;
-use crate::facts::url_list::ADVERTISE_PEER;
-use crate::facts::url_list::{self};
-use crate::facts::inventory::Alarm;
-use crate::facts::inventory::DataDirFacts;
-use crate::facts::inventory::ListedMember;
-use crate::facts::inventory::Observed;
-use crate::facts::inventory::OptionFact;
-use crate::facts::inventory::OptionSource;
+use super::{Purpose, version_rise};
+use crate::facts::inventory::{
+    Alarm, DataDirFacts, HostFacts, Inventory, ListedMember, MemberFacts, MemberView, Observed, OptionFact,
+    OptionSource,
+};
+use crate::facts::url_list::{
+    ADVERTISE_CLIENT, ADVERTISE_PEER, {self},
+};
 use crate::formats::options::Sources;
-use crate::plan::model::CreateAction;
-use crate::plan::model::MembershipChange;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::MemberView;
 use crate::knowledge::Knowledge;
 use crate::plan::input::Input;
-use crate::plan::model::Plan;
-use crate::plan::model::Step;
-use crate::spec::model::Cluster;
-use crate::units::MemberName;
-use crate::units::Version;
+use crate::plan::model::{CreateAction, MembershipChange, Plan, Step};
 use crate::plan::preparation::settings::at_start;
-use crate::settings::RequiredOptions;
-use crate::settings::after_change;
-use crate::settings::rewrite;
-use crate::units::MemberId;
+use crate::settings::{RequiredOptions, after_change, rewrite};
+use crate::spec::model::Cluster;
+use crate::units::{MemberId, MemberName, Version};
 
 pub struct KeptMembers {
     pub cluster: Cluster,

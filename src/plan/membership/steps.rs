@@ -2,35 +2,21 @@
 
 use std::collections::BTreeMap;
 
-use super::changes::Changes;
-use super::changes::MemberChange;
+use super::changes::{Changes, MemberChange};
 use super::joining::Joiner;
-use crate::plan::model::BackupAction;
-use crate::plan::model::Joining;
-use crate::plan::model::MembershipChange;
-use crate::plan::model::Moment;
-use crate::plan::model::Retirement;
 use crate::facts::settings::SettingsChange;
 use crate::facts::survey::Survey;
 use crate::knowledge::Feature;
-use crate::plan::estimate;
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::ReleasePin;
-use crate::plan::model::Step;
-use crate::plan::model::Undo;
-use crate::plan::releases;
-use crate::spec::model::Toggle;
-use crate::units::Bytes;
-use crate::units::MemberName;
-use crate::units::Span;
+use crate::plan::model::{
+    Action, BackupAction, Gate, Joining, MembershipChange, Moment, ReleasePin, Retirement, Step, Undo,
+};
 use crate::plan::releases::release_size;
-use crate::plan::steps::action;
-use crate::plan::steps::backup;
+use crate::plan::steps::{action, backup};
+use crate::plan::{estimate, releases};
 use crate::site::Trial;
-use crate::spec::model::HoldPoint;
-use crate::units::MemberId;
+use crate::spec::model::{HoldPoint, Toggle};
+use crate::units::{Bytes, MemberId, MemberName, Span};
 
 /// etcd refuses a membership change until its members have been connected for this long (`HealthInterval`).
 const CONNECTED_FOR: Span = Span::from_secs(5);

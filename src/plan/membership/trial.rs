@@ -1,21 +1,17 @@
 //! Decides how a member is started for a trial. It gets the arguments of its real start, and then those that keep it away
 //! from the member's ports and peers.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::derive::flags;
-use crate::facts::inventory::ContainerFacts;
+use crate::facts::inventory::{ContainerFacts, MemberFacts};
 use crate::facts::urls::host_of;
+use crate::knowledge::Knowledge;
 use crate::plan::layout;
 use crate::plan::model::CreateAction;
-use crate::facts::inventory::MemberFacts;
-use crate::knowledge::Knowledge;
-use crate::units::MemberName;
-use crate::units::Version;
 use crate::plan::preparation::settings::at_start;
-use crate::site::Trial;
-use crate::site::TrialProgram;
+use crate::site::{Trial, TrialProgram};
+use crate::units::{MemberName, Version};
 
 type Options<'a> = BTreeMap<&'a str, &'a str>;
 

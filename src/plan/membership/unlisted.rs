@@ -2,15 +2,11 @@
 
 use std::borrow::Cow;
 
-use crate::facts::inventory::ListedMember;
-use crate::facts::urls::host_of;
-use crate::facts::inventory::Inventory;
+use crate::facts::inventory::{Inventory, ListedMember};
 use crate::facts::survey::Survey;
-use crate::spec::model::Cluster;
+use crate::facts::urls::host_of;
+use crate::spec::model::{Cluster, Connection, Member, Unlisted};
 use crate::units::MemberName;
-use crate::spec::model::Connection;
-use crate::spec::model::Member;
-use crate::spec::model::Unlisted;
 
 /// If only members that are to leave serve, returns the cluster with those among the present ones. New members are modeled on
 /// them and copy their data, so they leave in a later stage.

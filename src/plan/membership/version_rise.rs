@@ -8,11 +8,9 @@ use super::changes::Changes;
 use crate::knowledge::Knowledge;
 use crate::plan::findings::Findings;
 use crate::plan::input::Input;
-use crate::plan::model::Gate;
-use crate::plan::model::Step;
+use crate::plan::model::{Gate, Step};
 use crate::plan::rules::PlanRule;
-use crate::units::Minor;
-use crate::units::Version;
+use crate::units::{Minor, Version};
 
 /// Returns the minor version that the cluster leaves behind, if the changes make its version rise.
 pub fn minor_left_behind(changes: &Changes<'_>, purpose: Purpose<'_>, knowledge: &Knowledge) -> Option<Minor> {

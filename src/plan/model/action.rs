@@ -1,28 +1,16 @@
 //! The actions that a step can perform, each with its parameters.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::facts::inventory::V2Entries;
-use crate::plan::model::DefragAction;
-use crate::plan::model::MemberAction;
-use crate::plan::model::MemberReplacement;
-use crate::plan::model::ReplaceAction;
-use crate::plan::model::Replacement;
-use crate::plan::model::RestoreAction;
-use crate::plan::model::RestoreSource;
+use crate::plan::model::{
+    DefragAction, MemberAction, MemberReplacement, ReplaceAction, Replacement, RestoreAction, RestoreSource,
+};
 use crate::site::CreateSpec;
 use crate::spec::model::Verify;
-use crate::units::Bytes;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::units::Revision;
-use crate::units::Sha256;
-use crate::units::Span;
-use crate::units::Version;
+use crate::units::{Bytes, MemberName, Minor, Revision, Sha256, Span, Version};
 
 /// What a step does. The engine matches on it exhaustively.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

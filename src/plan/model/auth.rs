@@ -1,11 +1,9 @@
 //! The changes to users and roles. None has a password: a run takes those from the spec.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::diff::auth::AuthChange;
-use crate::units::MemberName;
-use crate::units::Sha256;
+use crate::units::{MemberName, Sha256};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]

@@ -1,11 +1,9 @@
 //! The parameters of the actions on certificate files. Certificates are signed during the run, so a plan has none.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::diff::certificates::CertificateFile;
-use crate::units::MemberName;
-use crate::units::Sha256;
+use crate::units::{MemberName, Sha256};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]

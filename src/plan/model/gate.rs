@@ -1,17 +1,9 @@
 //! Gates: the conditions that must pass before and after a step.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::facts::inventory::ListedMembers;
-use crate::units::Bytes;
-use crate::units::MemberId;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::units::RaftIndex;
-use crate::units::Sha256;
-use crate::units::Span;
-use crate::units::Version;
+use crate::units::{Bytes, MemberId, MemberName, Minor, RaftIndex, Sha256, Span, Version};
 
 /// A condition that must pass. [`crate::execute`] evaluates it with a pure function of a fresh observation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,12 +2,10 @@
 
 use std::ops::Range;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::formats::kubernetes;
-use crate::units::MemberName;
-use crate::units::Revision;
+use crate::units::{MemberName, Revision};
 
 /// The keys that have one of the prefixes or one of the names, or are of one of the Kubernetes namespaces.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

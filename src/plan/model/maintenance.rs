@@ -1,17 +1,10 @@
 //! The parameters of defragmentations, reboots and hooks.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use crate::plan::model::Gate;
-use crate::plan::model::HandOver;
-use crate::plan::model::Role;
-use crate::spec::hooks::Hook;
-use crate::spec::hooks::RollingOperation;
-use crate::units::Bytes;
-use crate::units::ClusterName;
-use crate::units::MemberName;
-use crate::units::Span;
+use crate::plan::model::{Gate, HandOver, Role};
+use crate::spec::hooks::{Hook, RollingOperation};
+use crate::units::{Bytes, ClusterName, MemberName, Span};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]

@@ -1,17 +1,12 @@
 //! The change to one member: its binary, its role and the operations to perform.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::facts::data_swap::BinaryChange;
 use crate::facts::settings::SettingsChange;
 use crate::plan::model::Replacement;
 use crate::spec::model::OnFailure;
-use crate::units::Bytes;
-use crate::units::MemberName;
-use crate::units::Sha256;
-use crate::units::Span;
-use crate::units::Version;
+use crate::units::{Bytes, MemberName, Span, Version};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -72,7 +67,6 @@ pub enum Role {
     Leader,
     Down,
 }
-
 
 /// One effect on a member's host.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

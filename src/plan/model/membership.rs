@@ -1,15 +1,11 @@
 //! The steps of a membership change, each for one member.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use crate::health::address::PeerUrlChange;
 use crate::facts::settings::SettingsChange;
+use crate::health::address::PeerUrlChange;
 use crate::site::Trial;
-use crate::units::Bytes;
-use crate::units::ClusterId;
-use crate::units::MemberId;
-use crate::units::MemberName;
+use crate::units::{Bytes, ClusterId, MemberId, MemberName};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -136,13 +132,7 @@ pub enum MembershipOperation {
 impl MembershipChange {
     /// Returns the effects, in order.
     pub(crate) fn operations(&self) -> &'static [MembershipOperation] {
-        use MembershipOperation::Add;
-        use MembershipOperation::CheckPeers;
-        use MembershipOperation::Promote;
-        use MembershipOperation::Remove;
-        use MembershipOperation::Retire;
-        use MembershipOperation::Start;
-        use MembershipOperation::TransferLeadership;
+        use MembershipOperation::{Add, CheckPeers, Promote, Remove, Retire, Start, TransferLeadership};
         match self {
             Self::CheckPeers { .. } => &[CheckPeers],
             Self::Remove { transferee: Some(_), .. } => &[TransferLeadership, Remove],

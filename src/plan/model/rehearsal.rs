@@ -1,18 +1,12 @@
 //! What a plan says about the rehearsal of its change.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use super::Action;
-use super::MembershipChange;
-use super::Plan;
-use super::Step;
-use crate::units::MemberName;
-use crate::units::Version;
+use super::{Action, MembershipChange, Plan, Step};
+use crate::units::{MemberName, Version};
 
 /// The result of a rehearsal, in brief.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,23 +1,14 @@
 //! The parts of a whole-cluster restore that it does not share with a rollback ([`super::replace`]): the backup, and
 //! the data directories built from it while the members are still running.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::facts::inventory::HashKv;
 use crate::knowledge::RestoreMeans;
-use crate::units::Bytes;
-use crate::units::ClusterId;
-use crate::units::ClusterName;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::units::Revision;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::units::{Bytes, ClusterId, ClusterName, MemberName, Minor, Revision, Sha256, Version};
 
 /// The backup to restore, and what it contains.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,13 +1,8 @@
 //! What the stages of a plan change.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use super::Action;
-use super::Foreseen;
-use super::Kind;
-use super::Plan;
-use super::Step;
+use super::{Action, Foreseen, Kind, Plan, Step};
 use crate::units::Version;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,11 +1,8 @@
 //! The action that changes the `etcdctl` and `etcdutl` beside the members' binaries.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use crate::units::MemberName;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::units::{MemberName, Sha256, Version};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]

@@ -8,28 +8,18 @@
 
 use std::collections::BTreeSet;
 
-use crate::knowledge::Downgrade;
-use crate::knowledge::Rung;
+use crate::facts::inventory::MemberView;
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::knowledge::{Downgrade, Knowledge, Rung};
 use crate::plan::checks::requirements;
-use crate::plan::findings::names_with_verb;
+use crate::plan::findings::{Finding, Findings, names_with_verb};
 use crate::plan::path::target::describe_versions;
 use crate::plan::path::unsupported_downgrade;
-use crate::facts::inventory::MemberView;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::knowledge::Knowledge;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
-use crate::plan::rules::PlanRule;
-use crate::plan::transition::Transition;
-use crate::spec::model::Cluster;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::units::Version;
 use crate::plan::preparation::settings;
-use crate::plan::transition::Direction;
-use crate::plan::transition::runs;
+use crate::plan::rules::PlanRule;
+use crate::plan::transition::{Direction, Transition, runs};
+use crate::spec::model::Cluster;
+use crate::units::{MemberName, Minor, Version};
 
 /// Returns the rung to downgrade, if reaching `to` is a downgrade: the cluster version is one minor version above it,
 /// or equal to it with some members above.

@@ -2,28 +2,15 @@
 
 use std::collections::BTreeSet;
 
-use crate::knowledge::Flaw;
-use crate::knowledge::ReleaseStatus;
-use crate::knowledge::Rung;
-use crate::plan::path::downgrade_path;
-use crate::plan::path::unsupported_downgrade;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::knowledge::Knowledge;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
-use crate::plan::rules::PlanRule;
-use crate::plan::transition::Transition;
-use crate::spec::model::Cluster;
-use crate::spec::model::SettingsPolicy;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::units::Version;
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::knowledge::{Flaw, Knowledge, ReleaseStatus, Rung};
+use crate::plan::findings::{Finding, Findings};
+use crate::plan::path::{downgrade_path, unsupported_downgrade};
 use crate::plan::preparation::settings;
-use crate::plan::transition::Direction;
-use crate::plan::transition::runs;
-use crate::spec::model::PreReleases;
+use crate::plan::rules::PlanRule;
+use crate::plan::transition::{Direction, Transition, runs};
+use crate::spec::model::{Cluster, PreReleases, SettingsPolicy};
+use crate::units::{MemberName, Minor, Version};
 
 /// Checks the declared version and returns the transition to it, or `None` if it is refused. `goal` is the
 /// version at the end of the upgrade path.

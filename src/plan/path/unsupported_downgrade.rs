@@ -1,14 +1,12 @@
 //! The refusal for a declared version that is below the live one and that etcd cannot downgrade to.
 
-use crate::plan::path::target::describe_versions;
 use crate::facts::survey::Survey;
 use crate::knowledge::Knowledge;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
+use crate::plan::path::target::describe_versions;
 use crate::plan::rules::PlanRule;
 use crate::spec::model::Cluster;
-use crate::units::Minor;
-use crate::units::Version;
+use crate::units::{Minor, Version};
 
 /// Refuses the downgrade and lists the remaining options.
 pub fn refuse(cluster: &Cluster, live: Minor, survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {

@@ -1,16 +1,11 @@
 //! Gives a member `ETCD_UNSUPPORTED_ARCH`, if the version that it is to start needs that on its host.
 
-use crate::facts::inventory::OptionFact;
-use crate::facts::inventory::OptionSource;
-use crate::facts::settings::FileEdit;
-use crate::facts::settings::MAX_FILES;
-use crate::facts::settings::SettingsFile;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::settings::SettingsChange;
+use crate::facts::inventory::{MemberFacts, OptionFact, OptionSource};
+use crate::facts::settings::{FileEdit, MAX_FILES, SettingsChange, SettingsFile};
 use crate::facts::survey::SurveyedMember;
 use crate::knowledge::Knowledge;
-use crate::units::Version;
 use crate::settings::Rewrite;
+use crate::units::Version;
 
 pub const ARCH_VARIABLE: &str = "ETCD_UNSUPPORTED_ARCH";
 

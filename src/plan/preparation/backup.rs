@@ -1,20 +1,12 @@
 //! Decides what a backup contains, which member it is taken from, and which release verifies it.
 
-use crate::knowledge::KeySpace;
-use crate::plan::model::BackupAction;
-use crate::plan::model::V2Backup;
-use crate::plan::model::V3Backup;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::knowledge::Feature;
-use crate::knowledge::Knowledge;
+use crate::facts::inventory::{EtcdFacts, MemberFacts};
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::knowledge::{Feature, KeySpace, Knowledge};
+use crate::plan::model::{BackupAction, V2Backup, V3Backup};
 use crate::plan::transition::Transition;
-use crate::spec::model::Cluster;
-use crate::units::Bytes;
-use crate::units::Version;
-use crate::spec::model::Verify;
+use crate::spec::model::{Cluster, Verify};
+use crate::units::{Bytes, Version};
 
 /// Returns the backup action that uses the tools of release `tools`, or `None` if no member is serving.
 pub fn action(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, tools: &Version) -> Option<BackupAction> {

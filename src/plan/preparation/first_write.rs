@@ -1,14 +1,9 @@
 //! Decides whether a rung needs a first v3 write before any member is stopped.
 
-use crate::knowledge::Cure;
-use crate::knowledge::Hazard;
-use crate::knowledge::HazardKind;
+use crate::facts::inventory::{EtcdFacts, MemberFacts};
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::knowledge::{Hazard, HazardCure, HazardKind, Knowledge};
 use crate::plan::model::FirstWrite;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::knowledge::Knowledge;
 use crate::plan::transition::Transition;
 use crate::units::Span;
 
@@ -19,7 +14,7 @@ const TIMEOUT: Span = Span::from_secs(60);
 pub fn needed(knowledge: &Knowledge, path: &Transition, survey: &Survey<'_>) -> Option<FirstWrite> {
     let rung = knowledge.rung(path.live_minor(), path.to.minor())?;
     let needs_write = |hazard: &&Hazard| {
-        matches!(hazard.cure, Cure::V3WriteOnOldVersion) && !affected(&hazard.hazard, path, survey).is_empty()
+        matches!(hazard.cure, HazardCure::V3WriteOnOldVersion) && !affected(&hazard.hazard, path, survey).is_empty()
     };
     let hazard = rung.hazards_for(&path.to).find(needs_write)?;
     let members = survey.serving_voters().map(|(view, _)| view.name.clone()).collect();

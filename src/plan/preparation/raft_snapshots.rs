@@ -3,23 +3,14 @@
 use std::collections::BTreeMap;
 
 use crate::facts::inventory::V2Entries;
-use crate::knowledge::Cure;
-use crate::knowledge::Hazard;
-use crate::knowledge::HazardKind;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::knowledge::{Hazard, HazardCure, HazardKind, Knowledge};
 use crate::plan::estimate::NO_OPS_PER_SECOND;
 pub use crate::plan::estimate::raft_snapshots as estimate;
-use crate::plan::model::RaftSnapshots;
-use crate::plan::model::V2KeysInSnapshot;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::knowledge::Knowledge;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
+use crate::plan::model::{RaftSnapshots, V2KeysInSnapshot};
 use crate::plan::transition::Transition;
-use crate::units::MemberName;
-use crate::units::Span;
-use crate::units::Version;
-use crate::units::RaftIndex;
+use crate::units::{MemberName, RaftIndex, Span, Version};
 
 /// The maximum number of no-ops. With a higher snapshot-count, a restart is cheaper.
 pub const MAX_NO_OPS: u64 = 500_000;
@@ -40,7 +31,7 @@ struct SnapshotHazard<'k> {
 fn hazard<'k>(knowledge: &'k Knowledge, path: &'k Transition) -> Option<SnapshotHazard<'k>> {
     let rung = knowledge.rung(path.live_minor(), path.to.minor())?;
     rung.hazards_for(&path.to).find_map(|hazard| match &hazard.cure {
-        Cure::RaftSnapshotByNoOps { snapshot_count_option } => {
+        HazardCure::RaftSnapshotByNoOps { snapshot_count_option } => {
             Some(SnapshotHazard { hazard, option: snapshot_count_option })
         }
         _ => None,

@@ -5,34 +5,17 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use crate::diff::options;
-use crate::facts::inventory::OptionSource;
-use crate::facts::settings::FileEdit;
-use crate::facts::settings::KeptSettings;
-use crate::facts::settings::SettingsFile;
+use crate::facts::inventory::{EtcdFacts, HostFacts, MemberFacts, OptionSource};
+use crate::facts::settings::{FileEdit, KeptSettings, SettingsChange, SettingsFile};
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::formats::options::Sources;
-use crate::knowledge::Check;
-use crate::knowledge::ConfigRule;
-use crate::knowledge::ConfigRuleKind;
-use crate::knowledge::FlagState;
-use crate::knowledge::Rung;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::settings::SettingsChange;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::knowledge::Knowledge;
+use crate::knowledge::{Check, ConfigRule, ConfigRuleKind, FlagState, Knowledge, Rung};
 use crate::plan::findings::Findings;
 use crate::plan::rules::PlanRule;
 use crate::plan::transition::Transition;
-use crate::spec::model::Cluster;
-use crate::spec::model::SettingsPolicy;
-use crate::units::MemberName;
-use crate::units::Sha256;
-use crate::units::Version;
-use crate::settings::RequiredOptions;
-use crate::settings::Rewrite;
-use crate::settings::rewrite;
+use crate::settings::{RequiredOptions, Rewrite, rewrite};
+use crate::spec::model::{Cluster, SettingsPolicy};
+use crate::units::{MemberName, Sha256, Version};
 
 /// Returns the member's facts with the options of its next start, if those differ from the running ones.
 pub fn at_start(facts: &MemberFacts) -> Cow<'_, MemberFacts> {

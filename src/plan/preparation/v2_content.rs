@@ -5,29 +5,16 @@
 use std::collections::BTreeSet;
 
 use crate::diff::obsolete::v2_api_option;
-use crate::facts::inventory::Observed;
-use crate::facts::inventory::V2Left;
-use crate::knowledge::Check;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::MemberView;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::knowledge::Knowledge;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
-use crate::plan::model::Action;
-use crate::plan::model::Refusal;
-use crate::plan::model::Step;
-use crate::plan::transition::Transition;
-use crate::spec::model::Cluster;
-use crate::spec::model::SettingsPolicy;
-use crate::units::Minor;
-use crate::units::Version;
+use crate::facts::inventory::{EtcdFacts, HostFacts, MemberFacts, MemberView, Observed, V2Left};
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::knowledge::{Check, Knowledge};
+use crate::plan::findings::{Finding, Findings};
+use crate::plan::model::{Action, Refusal, Step};
 use crate::plan::preparation::settings;
 use crate::plan::rules::FactRule;
-use crate::spec::model::V2Content;
+use crate::plan::transition::Transition;
+use crate::spec::model::{Cluster, SettingsPolicy, V2Content};
+use crate::units::{Minor, Version};
 
 /// Returns the option that enables the v2 API, if the rung from `minor` to `to` requires it to be off.
 pub fn option_to_disable<'k>(knowledge: &'k Knowledge, minor: Minor, to: &Version) -> Option<&'k str> {

@@ -1,27 +1,20 @@
 //! Checks that quorum is really lost and that the survivor can be forced, and states what the recovery may lose.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::RecoveryRequest;
 use super::survivor::Survivor;
-use crate::facts::inventory::FailureKind;
+use crate::facts::inventory::{EtcdFacts, FailureKind};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::facts::urls::host_of;
 use crate::health::capacity::DISK_HEADROOM;
-use crate::plan::checks::health;
 use crate::plan::checks::hosts::check_certificate_files;
-use crate::plan::checks::restart;
-use crate::plan::checks::safe_start;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::checks::{health, restart, safe_start};
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::rules::PlanRule;
 use crate::plan::preparation::settings::at_start;
+use crate::plan::rules::PlanRule;
 use crate::spec::listed;
 use crate::spec::model::Member;
 use crate::units::HIDDEN;

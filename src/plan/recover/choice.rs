@@ -2,17 +2,14 @@
 
 use std::cmp::Reverse;
 
-use super::RecoveryRequest;
-use super::checks;
 use super::survivor::Survivor;
-use crate::plan::checks::health;
-use crate::plan::needs::Proof;
-use crate::plan::needs::Verdict;
+use super::{RecoveryRequest, checks};
 use crate::facts::inventory::EtcdFacts;
 use crate::facts::survey::Survey;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::checks::health;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
+use crate::plan::needs::{Proof, ProofVerdict};
 use crate::plan::rules::PlanRule;
 use crate::units::MemberName;
 
@@ -98,7 +95,7 @@ impl<'a> Candidates<'a> {
                 let objection = is_lost.then_some("-lost names it").or_else(|| survivor.objection(witness?));
                 objection.map_or(Ok(survivor), Err)
             });
-            match (survivor, request.verdicts.get(&declared.name).and_then(Verdict::objection)) {
+            match (survivor, request.verdicts.get(&declared.name).and_then(ProofVerdict::objection)) {
                 (Ok(survivor), None) => all.usable.push(survivor),
                 (Ok(survivor), Some(why)) => {
                     all.rejected.push(survivor);
@@ -182,17 +179,17 @@ impl<'a> Candidates<'a> {
 fn report_proof(input: &Input<'_>, request: &RecoveryRequest, chosen: &Survivor<'_>, findings: &mut Findings) {
     let name = chosen.name();
     match request.verdicts.get(name) {
-        Some(Verdict::Served) => {
+        Some(ProofVerdict::Served) => {
             findings.pass(PlanRule::SurvivorFound, format!("a copy of the data of {name} served as a cluster of one"));
         }
-        Some(Verdict::Intact) => {
+        Some(ProofVerdict::Intact) => {
             let text = format!(
                 "the data of {name} was only checked in place, because its host lacks the disk space or the network \
                  namespace to start a copy"
             );
             findings.rule(PlanRule::SurvivorFound).member(name).warn(text);
         }
-        Some(Verdict::TimedOut) => {
+        Some(ProofVerdict::TimedOut) => {
             findings.rule(PlanRule::SurvivorFound).member(chosen.member.view).refuse(Finding {
                 observed: format!(
                     "a copy of the data of {name} did not serve within {}",

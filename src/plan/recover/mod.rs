@@ -14,39 +14,21 @@ use std::collections::BTreeMap;
 use choice::Choice;
 use survivor::Survivor;
 
-use crate::facts::inventory::Observed;
+use crate::facts::inventory::{EtcdFacts, HostFacts, Inventory, Observed};
 use crate::facts::log_end::LogEnd;
-use crate::plan::basis;
-use crate::plan::checks::safe_start::is_forced;
-use crate::plan::data_swap;
-use crate::plan::draft::number_steps;
-use crate::plan::going_back;
-use crate::plan::membership::Purpose;
-use crate::plan::membership::changes::Changes;
-use crate::plan::membership::plan_changes;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::Need;
-use crate::plan::needs::NoPlan;
-use crate::plan::needs::Outcome;
-use crate::plan::needs::Verdict;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
-use crate::plan::draft::Draft;
-use crate::plan::estimate;
+use crate::plan::checks::safe_start::is_forced;
+use crate::plan::draft::{Draft, number_steps};
 use crate::plan::findings::Findings;
 use crate::plan::input::Input;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::releases;
+use crate::plan::membership::changes::Changes;
+use crate::plan::membership::{Purpose, plan_changes};
+use crate::plan::model::{Kind, Plan, Refusal};
+use crate::plan::needs::{Gathered, Need, NoPlan, PlanResult, ProofVerdict};
 use crate::plan::rules::PlanRule;
+use crate::plan::{basis, data_swap, estimate, going_back, releases};
 use crate::spec::model::Cluster;
-use crate::units::MemberName;
-use crate::units::ClusterId;
-use crate::units::Revision;
-use crate::units::Timestamp;
+use crate::units::{ClusterId, MemberName, Revision, Timestamp};
 
 /// What the user asks for, and what is known besides the inventory.
 #[derive(Debug, Clone, Default)]
@@ -60,7 +42,7 @@ pub(crate) struct RecoveryRequest {
     /// The member that an unfinished recovery may have made a cluster of one. It may have accepted writes since.
     pub forced: Option<MemberName>,
     /// The results of the proofs that the planner has asked for.
-    pub verdicts: BTreeMap<MemberName, Verdict>,
+    pub verdicts: BTreeMap<MemberName, ProofVerdict>,
     /// The newest run that has moved each member's data aside.
     pub retired: BTreeMap<MemberName, String>,
     /// This command has moved data back. If that fails its proof, only the user may fall back to older data.
@@ -70,14 +52,14 @@ pub(crate) struct RecoveryRequest {
 }
 
 /// Returns the plan, what it needs first, or every reason to refuse. `input.inventory` includes the absent members.
-pub(crate) fn decide(input: &Input<'_>, request: &RecoveryRequest, gathered: &Gathered) -> Outcome {
+pub(crate) fn decide(input: &Input<'_>, request: &RecoveryRequest, gathered: &Gathered) -> PlanResult {
     crate::plan::checks::min_members::check(input.cluster)?;
     let mut plan = crate::plan::urls::repair::for_recovery(input, |input| decide_in_place(input, request, gathered))?;
     going_back::review(&mut plan, input)?;
     Ok(plan)
 }
 
-fn decide_in_place(input: &Input<'_>, request: &RecoveryRequest, gathered: &Gathered) -> Outcome {
+fn decide_in_place(input: &Input<'_>, request: &RecoveryRequest, gathered: &Gathered) -> PlanResult {
     let request = &RecoveryRequest { verdicts: gathered.verdicts.clone(), ..request.clone() };
     let mut findings = Findings::default();
     data_swap::check(input.inventory)?;
@@ -162,10 +144,7 @@ fn plan_move_back(input: &Input<'_>, survey: &Survey<'_>, name: &MemberName, run
 }
 
 fn is_about_health(rule: PlanRule) -> bool {
-    use PlanRule::MemberListAgreed;
-    use PlanRule::MembersHealthy;
-    use PlanRule::MembershipQuorum;
-    use PlanRule::OneLeader;
+    use PlanRule::{MemberListAgreed, MembersHealthy, MembershipQuorum, OneLeader};
     matches!(rule, MemberListAgreed | MembersHealthy | MembershipQuorum | OneLeader)
 }
 

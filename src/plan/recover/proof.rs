@@ -5,11 +5,10 @@ use crate::health::capacity::DISK_HEADROOM;
 use crate::knowledge::Knowledge;
 use crate::plan::checks::hosts::rollback_point_size;
 use crate::plan::membership::trial::Existing;
-use crate::plan::needs::Proof;
-use crate::plan::needs::Verdict;
+use crate::plan::needs::{Proof, ProofVerdict};
 use crate::units::Bytes;
 
-impl Verdict {
+impl ProofVerdict {
     /// Returns why the member cannot be the survivor.
     pub(super) fn objection(&self) -> Option<String> {
         match self {
@@ -24,7 +23,7 @@ impl Verdict {
 
 impl Survivor<'_> {
     /// Returns the proof that is still due after `verdict`.
-    pub fn missing_proof(&self, verdict: Option<&Verdict>, knowledge: &Knowledge) -> Option<Proof> {
+    pub fn missing_proof(&self, verdict: Option<&ProofVerdict>, knowledge: &Knowledge) -> Option<Proof> {
         match verdict {
             // A copy with stale voters would never elect itself.
             None if self.facts.data_dir.free >= self.space_for_copy() && self.member.stale_snapshot().is_none() => {
@@ -32,7 +31,7 @@ impl Survivor<'_> {
                 let member = Existing { facts: self.facts, version: self.version, arch, knowledge };
                 Some(Proof::Trial(member.of_forced_start(&self.forced_arguments(knowledge))))
             }
-            None | Some(Verdict::NotTried) => Some(Proof::ReadOnly(self.id)),
+            None | Some(ProofVerdict::NotTried) => Some(Proof::ReadOnly(self.id)),
             Some(_) => None,
         }
     }

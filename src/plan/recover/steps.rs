@@ -2,19 +2,13 @@
 
 use super::RecoveryRequest;
 use super::survivor::Survivor;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::plan::checks::hosts::rollback_point_size;
-use crate::plan::model::MembershipChange;
-use crate::plan::model::Suspension;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
 use crate::plan::estimate;
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::Step;
-use crate::plan::model::Undo;
-use crate::units::MemberName;
+use crate::plan::model::{Action, Gate, MembershipChange, Step, Suspension, Undo};
 use crate::plan::steps::action;
+use crate::units::MemberName;
 
 /// Puts the forced start after the steps that only prove something, and before the membership change. The other members are
 /// stopped for it, because a majority of them would be a second cluster with the same ID. Their data stays in place until the

@@ -1,22 +1,12 @@
 //! The members that a cluster can be recovered from.
 
 use super::RecoveryRequest;
-use crate::facts::inventory::Alarm;
-use crate::facts::inventory::ListedMember;
-use crate::plan::membership::joining::all_as_flags;
-use crate::plan::membership::joining::instead_of_config_file;
-use crate::facts::inventory::EtcdFacts;
-use crate::facts::inventory::MemberFacts;
+use crate::facts::inventory::{Alarm, EtcdFacts, ListedMember, MemberFacts};
 use crate::facts::survey::SurveyedMember;
-use crate::knowledge::Feature;
-use crate::knowledge::Knowledge;
-use crate::spec::model::Cluster;
-use crate::units::MemberName;
-use crate::units::Version;
-use crate::spec::model::Member;
-use crate::units::ClusterId;
-use crate::units::MemberId;
-use crate::units::RaftIndex;
+use crate::knowledge::{Feature, Knowledge};
+use crate::plan::membership::joining::{all_as_flags, instead_of_config_file};
+use crate::spec::model::{Cluster, Member};
+use crate::units::{ClusterId, MemberId, MemberName, RaftIndex, Version};
 
 /// A member with data that it can start on.
 #[derive(Clone)]

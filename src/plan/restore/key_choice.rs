@@ -1,14 +1,12 @@
 //! Chooses the keys that a restore writes, and finds what Kubernetes would then do with them.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::facts::keys::ConditionalPut;
-use crate::facts::keys::Record;
-use crate::formats::kubernetes::Lifecycle;
-use crate::formats::kubernetes::{self};
-use crate::plan::model::KeyCount;
-use crate::plan::model::KeyDiff;
+use crate::facts::keys::{ConditionalPut, Record};
+use crate::formats::kubernetes::{
+    Lifecycle, {self},
+};
+use crate::plan::model::{KeyCount, KeyDiff};
 use crate::units::Bytes;
 
 pub(crate) type Keys = BTreeMap<Vec<u8>, Record>;

@@ -1,30 +1,18 @@
 //! Plans the restore of chosen keys. No member is stopped, so quorum is all that the cluster needs.
 
-use crate::plan::backup;
-use crate::plan::checks::health;
-use crate::plan::data_swap;
-use crate::plan::model::KeyDiff;
-use crate::plan::model::KeyFilter;
-use crate::plan::model::KeyRestore;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::Outcome;
 use crate::facts::survey::Survey;
 use crate::knowledge::Feature;
+use crate::plan::checks::health;
 use crate::plan::draft::Draft;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::model::Step;
-use crate::plan::rules::PlanRule;
-use crate::units::MemberName;
-use crate::units::Span;
+use crate::plan::model::{Action, KeyDiff, KeyFilter, KeyRestore, Kind, Plan, Refusal, Step};
+use crate::plan::needs::{Gathered, PlanResult};
 use crate::plan::restore::key_choice::KeyEffects;
 use crate::plan::restore::quota;
-use crate::units::shell_word;
+use crate::plan::rules::PlanRule;
+use crate::plan::{backup, data_swap};
+use crate::units::{MemberName, Span, shell_word};
 
 /// Slow enough for a busy cluster on ordinary disks.
 const KEYS_PER_SECOND: u64 = 2000;
@@ -56,7 +44,7 @@ pub(crate) fn member(input: &Input<'_>) -> Result<MemberName, Vec<Refusal>> {
 }
 
 /// The plan is empty if there is nothing to write.
-pub(crate) fn decide(input: &Input<'_>, restore: &KeyRestore, effects: &KeyEffects, gathered: &Gathered) -> Outcome {
+pub(crate) fn decide(input: &Input<'_>, restore: &KeyRestore, effects: &KeyEffects, gathered: &Gathered) -> PlanResult {
     let survey = Survey::from_inventory(input.inventory);
     let mut findings = Findings::default();
     check(restore, &mut findings);

@@ -2,32 +2,23 @@
 
 use std::collections::BTreeMap;
 
+use crate::facts::inventory::{ListedMember, MemberFacts};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::facts::url_list::{
+    ADVERTISE_PEER, {self},
+};
 use crate::health::address::Locator;
-use crate::facts::url_list::ADVERTISE_PEER;
-use crate::facts::url_list::{self};
-use crate::facts::inventory::ListedMember;
 use crate::health::traces;
 use crate::plan::checks::peer_tls;
-use crate::plan::create;
-use crate::plan::layout;
-use crate::plan::model::CreateAction;
-use crate::plan::model::RestoreMember;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::BinaryChange;
-use crate::plan::model::ReleasePin;
-use crate::plan::rules::PlanRule;
-use crate::units::MemberName;
-use crate::plan::preparation::settings::at_start;
-use crate::plan::preparation::settings::rollback_change;
+use crate::plan::model::{BinaryChange, CreateAction, ReleasePin, RestoreMember};
+use crate::plan::preparation::settings::{at_start, rollback_change};
 use crate::plan::restore::RestoreInput;
+use crate::plan::rules::PlanRule;
+use crate::plan::{create, layout};
 use crate::settings::after_change;
-use crate::units::is_below;
+use crate::units::{MemberName, is_below};
 
 /// Returns the actions that create the absent members.
 pub(super) fn to_create(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) -> Vec<CreateAction> {

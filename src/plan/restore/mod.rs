@@ -12,44 +12,23 @@ mod resume;
 pub(crate) mod revisions;
 mod steps;
 
-use crate::knowledge::KeySpace;
-use crate::knowledge::RestoreMeans;
-use crate::knowledge::RestoreRule;
-use crate::plan::checks::disk_space;
-use crate::plan::checks::health;
-use crate::plan::checks::hosts;
-use crate::plan::checks::min_members;
-use crate::plan::checks::safe_start;
+use crate::facts::survey::{MemberState, Survey};
+use crate::knowledge::{KeySpace, Knowledge, RestoreMeans, RestoreRule};
+use crate::plan::checks::{disk_space, health, hosts, min_members, safe_start};
 use crate::plan::create::start;
-use crate::plan::data_swap;
 use crate::plan::data_swap::Notes;
-use crate::plan::going_back;
-use crate::plan::model::Proof;
-use crate::plan::model::RestoreSource;
-use crate::plan::model::Rung;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::Lookup;
-use crate::plan::needs::Need;
-use crate::plan::needs::Outcome;
-use crate::plan::path::target;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::knowledge::Knowledge;
 use crate::plan::draft::Draft;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::releases;
+use crate::plan::model::{Kind, Plan, Proof, Refusal, RestoreSource, Rung};
+use crate::plan::needs::{Gathered, Lookup, Need, PlanResult};
+use crate::plan::path::target;
+use crate::plan::releases::{declared_releases, pins, release_size};
 use crate::plan::rules::PlanRule;
 use crate::plan::transition::Transition;
-use crate::units::Version;
-use crate::plan::releases::declared_releases;
-use crate::plan::releases::pins;
-use crate::plan::releases::release_size;
+use crate::plan::{data_swap, going_back, releases};
 use crate::site::room_for_restore;
+use crate::units::Version;
 
 const FOR_CLIENTS: [&str; 2] = [
     "the cluster is unavailable from when all members are stopped until they are started: a few seconds, or longer for \
@@ -80,7 +59,7 @@ pub enum Begin {
 }
 
 /// Like [`plan`]. The controller needs the release too, to test-restore or assemble the backup.
-pub(crate) fn decide(from: &RestoreInput<'_>, gathered: &Gathered) -> Outcome {
+pub(crate) fn decide(from: &RestoreInput<'_>, gathered: &Gathered) -> PlanResult {
     min_members::check(from.input.cluster)?;
     gathered.require([Need::Lookup(Lookup::HiddenV2Keys)])?;
     let mut wanted = declared_releases(from.input.cluster, from.input.inventory);

@@ -1,21 +1,18 @@
 //! Checks that a cluster still accepts writes after a restore.
 
 use crate::facts::inventory::Inventory;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::capacity;
 use crate::health::capacity::QUOTA_SHARE_PERCENT;
+use crate::knowledge::Knowledge;
 use crate::plan::checks::quota;
 pub(crate) use crate::plan::checks::quota::declared;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::knowledge::Knowledge;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
-use crate::spec::model::SettingsPolicy;
-use crate::units::Bytes;
 use crate::plan::restore::RestoreInput;
+use crate::plan::rules::PlanRule;
+use crate::spec::model::{Cluster, SettingsPolicy};
+use crate::units::Bytes;
 
 /// Returns the smallest quota that a member will start with after a whole restore, or `None` if none has one. A restore
 /// changes no options, so only a member that it creates gets the declared ones.

@@ -1,35 +1,20 @@
 //! Reads an interrupted restore from the marker files on the hosts, and builds the marker for a new one.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use crate::facts::survey::Survey;
 use crate::knowledge::RestoreMeans;
 use crate::plan::checks::safe_start;
-use crate::plan::data_swap::Notes;
-use crate::plan::data_swap::has_run_since;
-use crate::plan::data_swap::notes;
-use crate::plan::data_swap::noun;
-use crate::plan::data_swap::refuse_wrong;
-use crate::plan::data_swap::why_touched;
-use crate::plan::model::CreateAction;
-use crate::plan::model::MemberReplacement;
-use crate::plan::model::REPLACEMENT_FORMAT;
-use crate::plan::model::Replacement;
-use crate::plan::model::ReplacementKind;
-use crate::plan::model::ReplacementPhase;
-use crate::plan::model::RestoreMember;
-use crate::plan::model::RestoreSource;
-use crate::facts::survey::Survey;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
-use crate::plan::model::BinaryChange;
-use crate::plan::rules::PlanRule;
-use crate::units::MemberName;
+use crate::plan::data_swap::{Notes, has_run_since, notes, noun, refuse_wrong, why_touched};
+use crate::plan::findings::{Finding, Findings};
+use crate::plan::model::{
+    BinaryChange, CreateAction, MemberReplacement, REPLACEMENT_FORMAT, Replacement, ReplacementKind, ReplacementPhase,
+    RestoreMember, RestoreSource,
+};
 use crate::plan::preparation::settings;
-use crate::plan::restore::Begin;
-use crate::plan::restore::RestoreInput;
-use crate::plan::restore::existing_version;
-use crate::units::shell_word;
+use crate::plan::restore::{Begin, RestoreInput, existing_version};
+use crate::plan::rules::PlanRule;
+use crate::units::{MemberName, shell_word};
 
 /// Returns the interrupted restore to finish, if any.
 pub(super) fn find(from: &RestoreInput<'_>, findings: &mut Findings) -> Option<Replacement> {

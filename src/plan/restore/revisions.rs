@@ -1,15 +1,12 @@
 //! Decides whether a restore can bump the revision, and warns about the effect on watchers if it does not.
 
-use crate::plan::model::RestoreSource;
 use crate::facts::survey::Survey;
-use crate::knowledge::Feature;
-use crate::knowledge::Knowledge;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
-use crate::plan::rules::PlanRule;
-use crate::units::Version;
+use crate::knowledge::{Feature, Knowledge};
+use crate::plan::findings::{Finding, Findings};
+use crate::plan::model::RestoreSource;
 use crate::plan::restore::RestoreInput;
-use crate::units::Revision;
+use crate::plan::rules::PlanRule;
+use crate::units::{Revision, Version};
 
 /// Bumps are recommended in multiples of this. It covers a week at 1,500 writes a second.
 const BUMP_UNIT: u64 = 1_000_000_000;

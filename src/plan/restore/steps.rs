@@ -3,34 +3,18 @@
 
 use std::collections::BTreeMap;
 
-use crate::facts::inventory::Alarm;
-use crate::knowledge::RestoreMeans;
-use crate::plan::create;
-use crate::plan::model::CreateAction;
-use crate::plan::model::DowngradeOrder;
-use crate::plan::model::Proof;
-use crate::plan::model::ReplaceAction;
-use crate::plan::model::Replacement;
-use crate::plan::model::ReplacementPhase;
-use crate::plan::model::RestoreAction;
-use crate::plan::model::RestoreMember;
-use crate::plan::model::RestoreSource;
-use crate::plan::path::downgrade_path;
-use crate::facts::inventory::MemberFacts;
+use crate::facts::inventory::{Alarm, MemberFacts};
 use crate::facts::survey::Survey;
-use crate::plan::estimate;
+use crate::knowledge::RestoreMeans;
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::BinaryChange;
-use crate::plan::model::Gate;
-use crate::plan::model::ReleasePin;
-use crate::plan::model::Step;
-use crate::plan::model::Undo;
-use crate::plan::releases;
-use crate::units::MemberName;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::plan::model::{
+    Action, BinaryChange, CreateAction, DowngradeOrder, Gate, Proof, ReleasePin, ReplaceAction, Replacement,
+    ReplacementPhase, RestoreAction, RestoreMember, RestoreSource, Step, Undo,
+};
+use crate::plan::path::downgrade_path;
 use crate::plan::restore::resume;
+use crate::plan::{create, estimate, releases};
+use crate::units::{MemberName, Sha256, Version};
 
 /// The decisions that the steps are built from.
 pub struct StepInputs<'a> {

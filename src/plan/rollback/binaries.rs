@@ -2,21 +2,16 @@
 
 use std::collections::BTreeSet;
 
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::plan::checks::options;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::layout;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
-use crate::plan::model::BinaryChange;
-use crate::plan::model::ReleasePin;
-use crate::plan::rules::PlanRule;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::plan::model::{BinaryChange, ReleasePin};
 use crate::plan::preparation::settings;
 use crate::plan::releases::why_missing;
 use crate::plan::rollback::RollbackInput;
+use crate::plan::rules::PlanRule;
+use crate::units::{Sha256, Version};
 
 /// The rule that is violated if the old binary is missing or has changed.
 #[doc(hidden)]

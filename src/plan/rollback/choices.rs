@@ -1,20 +1,13 @@
 //! The rollback options after the cluster version has advanced, and what each costs.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::facts::inventory::RollbackPointFacts;
 use crate::facts::survey::Survey;
-use crate::knowledge::RollbackMethod;
-use crate::knowledge::Rung;
-use crate::plan::rollback::BackupTaken;
-use crate::plan::rollback::RollbackInput;
+use crate::knowledge::{RollbackMethod, Rung};
 use crate::plan::rollback::binaries::MemberVersions;
-use crate::plan::rollback::points;
-use crate::units::ClusterName;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::units::Version;
+use crate::plan::rollback::{BackupTaken, RollbackInput, points};
+use crate::units::{ClusterName, MemberName, Minor, Version};
 
 /// The options for rolling back a completed upgrade.
 #[derive(Debug, Clone, PartialEq, Eq)]

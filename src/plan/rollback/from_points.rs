@@ -7,39 +7,23 @@
 
 use std::collections::BTreeMap;
 
-use crate::plan::checks::hosts;
-use crate::plan::checks::safe_start;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::plan::checks::{hosts, safe_start};
 use crate::plan::data_swap;
-use crate::plan::data_swap::has_run_since;
-use crate::plan::data_swap::may_have_served;
-use crate::plan::data_swap::why_touched;
-use crate::plan::model::DataCopy;
-use crate::plan::model::MemberReplacement;
-use crate::plan::model::REPLACEMENT_FORMAT;
-use crate::plan::model::Replacement;
-use crate::plan::model::ReplacementKind;
-use crate::plan::model::ReplacementPhase;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
-use crate::plan::model::Refusal;
-use crate::plan::rules::PlanRule;
-use crate::plan::transition::Transition;
-use crate::units::MemberName;
-use crate::units::Version;
+use crate::plan::data_swap::{has_run_since, may_have_served, why_touched};
+use crate::plan::findings::{Finding, Findings};
+use crate::plan::model::{
+    DataCopy, MemberReplacement, REPLACEMENT_FORMAT, Refusal, Replacement, ReplacementKind, ReplacementPhase,
+};
 use crate::plan::preparation::settings;
-use crate::plan::rollback::PointSet;
-use crate::plan::rollback::Rollback;
-use crate::plan::rollback::RollbackInput;
-use crate::plan::rollback::RollbackMethod;
-use crate::plan::rollback::assemble;
-use crate::plan::rollback::binaries::MemberVersions;
-use crate::plan::rollback::binaries::{self};
-use crate::plan::rollback::points;
-use crate::plan::rollback::steps::cancel_steps;
-use crate::plan::rollback::steps::steps;
-use crate::plan::transition::Direction;
+use crate::plan::rollback::binaries::{
+    MemberVersions, {self},
+};
+use crate::plan::rollback::steps::{cancel_steps, steps};
+use crate::plan::rollback::{PointSet, Rollback, RollbackInput, RollbackMethod, assemble, points};
+use crate::plan::rules::PlanRule;
+use crate::plan::transition::{Direction, Transition};
+use crate::units::{MemberName, Version};
 
 /// Plans a new rollback from the existing rollback points.
 pub fn begin(

@@ -13,44 +13,30 @@ mod points;
 mod steps;
 mod swap_back;
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use binaries::MemberVersions;
 #[doc(hidden)]
 #[allow(deprecated)]
 pub use binaries::NOT_KEPT;
-pub use choices::Choices;
-pub use choices::PointSet;
+pub use choices::{Choices, PointSet};
 
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::knowledge::Rung;
-use crate::plan::checks::health;
-use crate::plan::checks::own_data;
-use crate::plan::checks::safe_start;
-use crate::plan::data_swap::Notes;
-use crate::plan::data_swap::{self};
-use crate::plan::going_back;
-use crate::plan::model::ReplacementKind;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::Need;
-use crate::plan::needs::Outcome;
-pub use crate::plan::past_changes::BackupTaken;
-pub use crate::plan::past_changes::LastRun;
-use crate::plan::past_changes::PastChanges;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::plan::checks::{health, own_data, safe_start};
+use crate::plan::data_swap::{
+    Notes, {self},
+};
 use crate::plan::draft::Draft;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::model::Step;
+use crate::plan::model::{Kind, Plan, Refusal, ReplacementKind, Step};
+use crate::plan::needs::{Gathered, Need, PlanResult};
+use crate::plan::past_changes::PastChanges;
+pub use crate::plan::past_changes::{BackupTaken, LastRun};
 use crate::plan::rules::PlanRule;
-use crate::units::Minor;
-use crate::units::Version;
-use crate::plan::readd;
+use crate::plan::{going_back, readd};
+use crate::units::{Minor, Version};
 
 /// The rollback that the user requested.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -118,7 +104,7 @@ pub fn is_declared(input: &Input<'_>) -> bool {
 }
 
 /// Like [`plan`]. It needs releases only if the old binaries were not kept.
-pub(crate) fn decide(input: &Input<'_>, asked: &RollbackRequest, gathered: &Gathered) -> Outcome<Rollback> {
+pub(crate) fn decide(input: &Input<'_>, asked: &RollbackRequest, gathered: &Gathered) -> PlanResult<Rollback> {
     gathered.require([Need::PastChanges(asked.to.clone())])?;
     let PastChanges { runs, backups, is_unverified } = &gathered.past;
     let from = RollbackInput { input: *input, runs, backups, asked, is_unproved: *is_unverified };

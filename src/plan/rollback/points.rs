@@ -3,12 +3,9 @@
 use std::collections::BTreeSet;
 
 use crate::facts::inventory::RollbackPointFacts;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::plan::rollback::PointSet;
-use crate::units::ClusterId;
-use crate::units::MemberName;
-use crate::units::Version;
+use crate::units::{ClusterId, MemberName, Version};
 
 /// Returns every member's rollback point for `version`, or the reasons why the set is incomplete.
 ///

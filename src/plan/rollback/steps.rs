@@ -1,25 +1,14 @@
 //! The steps that replace a whole cluster's data and start it again, from the phase recorded on the hosts.
 
-use crate::plan::model::MemberAction;
-use crate::plan::model::Moment;
-use crate::plan::model::Operation;
-use crate::plan::model::ReplaceAction;
-use crate::plan::model::Replacement;
-use crate::plan::model::ReplacementPhase;
-use crate::plan::model::Role;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::plan::estimate;
-use crate::plan::model::Action;
-use crate::plan::model::BinaryChange;
-use crate::plan::model::Gate;
-use crate::plan::model::Step;
-use crate::plan::model::Undo;
-use crate::spec::model::Cluster;
-use crate::units::MemberName;
-use crate::units::Sha256;
+use crate::plan::model::{
+    Action, BinaryChange, Gate, MemberAction, Moment, Operation, ReplaceAction, Replacement, ReplacementPhase, Role,
+    Step, Undo,
+};
 use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
-use crate::spec::model::OnFailure;
+use crate::spec::model::{Cluster, OnFailure};
+use crate::units::{MemberName, Sha256};
 
 /// Returns the remaining steps for the replacement's current phase.
 pub fn steps(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement) -> Vec<Step> {

@@ -3,55 +3,29 @@
 
 use std::collections::BTreeMap;
 
-use crate::plan::checks::health;
-use crate::plan::checks::hosts;
-use crate::plan::checks::quorum;
-use crate::plan::model::MemberAction;
-use crate::plan::model::Moment;
-use crate::plan::model::Operation;
-use crate::plan::model::Replacement;
-use crate::plan::model::Role;
 use crate::facts::settings::SettingsChange;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::plan::estimate;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
-use crate::plan::model::Action;
-use crate::plan::model::BinaryChange;
-use crate::plan::model::Gate;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::model::ReleasePin;
-use crate::plan::model::Step;
-use crate::plan::model::Undo;
-use crate::plan::releases;
-use crate::plan::rules::PlanRule;
-use crate::plan::transition::Transition;
-use crate::spec::model::Toggle;
-use crate::units::Version;
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::plan::checks::{health, hosts, quorum};
+use crate::plan::findings::{Finding, Findings};
+use crate::plan::model::{
+    Action, BinaryChange, Gate, MemberAction, Moment, Operation, Plan, Refusal, ReleasePin, Replacement, Role, Step,
+    Undo,
+};
 use crate::plan::preparation::settings;
-use crate::plan::readd;
-use crate::plan::rollback::Rollback;
-use crate::plan::rollback::RollbackInput;
-use crate::plan::rollback::assemble;
-use crate::plan::rollback::binaries::MemberVersions;
-use crate::plan::rollback::binaries::is_on;
-use crate::plan::rollback::binaries::version;
-use crate::plan::rollback::binaries::{self};
-use crate::plan::steps::bring_up;
-use crate::plan::steps::rolling;
-use crate::plan::steps::settle;
-use crate::plan::steps::upgrade::StepInputs;
-use crate::plan::steps::upgrade::cluster_gates;
-use crate::plan::steps::upgrade::health_gates_by_name;
-use crate::plan::steps::upgrade::member_gates;
-use crate::plan::steps::upgrade::{self};
-use crate::plan::summary::clients;
-use crate::plan::summary::rung;
-use crate::plan::transition::Direction;
-use crate::spec::model::OnFailure;
+use crate::plan::rollback::binaries::{
+    MemberVersions, is_on, version, {self},
+};
+use crate::plan::rollback::{Rollback, RollbackInput, assemble};
+use crate::plan::rules::PlanRule;
+use crate::plan::steps::upgrade::{
+    StepInputs, cluster_gates, health_gates_by_name, member_gates, {self},
+};
+use crate::plan::steps::{bring_up, rolling, settle};
+use crate::plan::summary::{clients, rung};
+use crate::plan::transition::{Direction, Transition};
+use crate::plan::{estimate, readd, releases};
+use crate::spec::model::{OnFailure, Toggle};
+use crate::units::Version;
 
 /// A member to roll back, and how.
 struct MemberRollback<'a> {

@@ -1,18 +1,12 @@
 //! The steps of a backup. Planners find here also what to back up, and its checks.
 
-pub use crate::plan::checks::backup::check;
-pub use crate::plan::checks::backup::check_test_restore_release;
-use crate::plan::estimate as estimates;
-use crate::plan::model::BackupAction;
 use crate::facts::survey::Survey;
-use crate::plan::model::Action;
-use crate::plan::model::Step;
+pub use crate::plan::checks::backup::{check, check_test_restore_release};
+use crate::plan::estimate as estimates;
+use crate::plan::model::{Action, BackupAction, Step};
+pub use crate::plan::preparation::backup::{action, host_program, tools};
 use crate::spec::model::Cluster;
-use crate::units::Bytes;
-use crate::units::Span;
-pub use crate::plan::preparation::backup::action;
-pub use crate::plan::preparation::backup::host_program;
-pub use crate::plan::preparation::backup::tools;
+use crate::units::{Bytes, Span};
 
 /// Returns the step that stages [`host_program`], for a plan that stages nothing else.
 pub fn stage_tool(cluster: &Cluster, action: &BackupAction) -> Option<Step> {

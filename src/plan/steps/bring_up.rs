@@ -2,37 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use crate::plan::findings::names_with_verb;
-use crate::plan::layout;
-use crate::plan::model::MemberAction;
-use crate::plan::model::Operation;
-use crate::plan::model::Role;
 use crate::facts::settings::SettingsChange;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::plan::estimate;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::plan::findings::{Finding, Findings, names_with_verb};
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::BinaryChange;
-use crate::plan::model::Gate;
-use crate::plan::model::Step;
-use crate::plan::model::Undo;
-use crate::plan::rules::PlanRule;
-use crate::plan::transition::Transition;
-use crate::units::MemberName;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::plan::model::{Action, BinaryChange, Gate, MemberAction, Operation, Role, Step, Undo};
 use crate::plan::preparation::settings;
-use crate::plan::steps::upgrade::StepInputs;
-use crate::plan::steps::upgrade::cluster_gates;
-use crate::plan::steps::upgrade::member_gates;
-use crate::plan::steps::upgrade::with_readd_rollback;
-use crate::plan::transition::StoppedMember;
-use crate::plan::transition::stopped;
-use crate::plan::transition::version_of;
+use crate::plan::rules::PlanRule;
+use crate::plan::steps::upgrade::{StepInputs, cluster_gates, member_gates, with_readd_rollback};
+use crate::plan::transition::{StoppedMember, Transition, stopped, version_of};
+use crate::plan::{estimate, layout};
 use crate::spec::model::OnFailure;
+use crate::units::{MemberName, Sha256, Version};
 
 /// Refuses a version change while a member is down, as every upgrade guide requires: the operator has to find out why.
 /// An interrupted run may continue, whichever members went down during or after it.

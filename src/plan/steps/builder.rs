@@ -1,15 +1,8 @@
 //! Builds a step.
 
-use crate::plan::model::MembershipAction;
-use crate::plan::model::MembershipChange;
-use crate::plan::model::StepId;
 use crate::plan::estimate;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::Step;
-use crate::plan::model::Undo;
-use crate::units::MemberName;
-use crate::units::Span;
+use crate::plan::model::{Action, Gate, MembershipAction, MembershipChange, Step, StepId, Undo};
+use crate::units::{MemberName, Span};
 
 impl Step {
     /// Returns a short step without gates, which changes nothing that is in use. It is numbered with its plan.

@@ -1,38 +1,22 @@
 //! The checks and steps of a defragmentation, and the step that disarms NOSPACE.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::facts::inventory::UNKNOWN_FILE_SYSTEM;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::capacity;
 use crate::health::capacity::DISK_HEADROOM;
+use crate::knowledge::{Feature, Knowledge};
 use crate::plan::checks::quota;
-use crate::plan::model::DefragAction;
-use crate::plan::model::Moment;
-use crate::plan::model::Role;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::knowledge::Feature;
-use crate::knowledge::Knowledge;
 use crate::plan::estimate;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::Step;
-use crate::plan::model::Undo;
+use crate::plan::findings::{Finding, Findings};
+use crate::plan::model::{Action, DefragAction, Gate, Moment, Role, Step, Undo};
 use crate::plan::rules::PlanRule;
-use crate::units::Bytes;
-use crate::units::MemberName;
-use crate::units::Span;
-use crate::units::Version;
-use crate::plan::steps::backup;
-use crate::plan::steps::bring_up;
-use crate::plan::steps::rolling;
-use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
-use crate::plan::steps::upgrade::StepInputs;
-use crate::plan::steps::upgrade::cluster_gates;
-use crate::plan::steps::upgrade::{self};
+use crate::plan::steps::upgrade::{
+    CAUGHT_UP_ENTRIES, StepInputs, cluster_gates, {self},
+};
+use crate::plan::steps::{backup, bring_up, rolling};
+use crate::units::{Bytes, MemberName, Span, Version};
 
 /// The slowest rate at which a member is expected to rewrite its database, in bytes per second.
 const MIN_RATE: u64 = 2 * 1024 * 1024;

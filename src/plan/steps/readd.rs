@@ -7,21 +7,15 @@
 //! rung therefore cannot be rolled back this way.
 
 use crate::facts::inventory::ListedMember;
-use crate::plan::checks::readd::rolls_back_by_readd;
-use crate::plan::model::MemberReplacement;
-use crate::plan::model::Operation;
-use crate::plan::model::REPLACEMENT_FORMAT;
-use crate::plan::model::Replacement;
-use crate::plan::model::ReplacementKind;
-use crate::plan::model::ReplacementPhase;
 use crate::facts::settings::SettingsChange;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::knowledge::Knowledge;
-use crate::plan::model::BinaryChange;
-use crate::units::Span;
-use crate::units::Version;
+use crate::plan::checks::readd::rolls_back_by_readd;
+use crate::plan::model::{
+    BinaryChange, MemberReplacement, Operation, REPLACEMENT_FORMAT, Replacement, ReplacementKind, ReplacementPhase,
+};
 use crate::plan::preparation::settings;
+use crate::units::{Span, Version};
 
 /// The effect of a re-add on clients and monitoring.
 pub const FOR_CLIENTS: &str = "a re-added member gets a new ID and copies all data from the other members";

@@ -1,16 +1,11 @@
 //! What all rolling passes have in common: the order of the members, and the precautions before each is disrupted.
 
-use crate::plan::checks::quorum;
-use crate::plan::model::HandOver;
-use crate::plan::model::Role;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::knowledge::Feature;
-use crate::plan::model::Gate;
-use crate::units::MemberName;
-use crate::units::Version;
+use crate::plan::checks::quorum;
+use crate::plan::model::{Gate, HandOver, Role};
 use crate::plan::steps::upgrade::StepInputs;
+use crate::units::{MemberName, Version};
 
 /// Returns the wanted members in order: stopped members, followers in spec order, then the leader.
 pub fn order<'a>(survey: &Survey<'a>, is_wanted: impl Fn(&SurveyedMember<'a>) -> bool) -> Vec<SurveyedMember<'a>> {

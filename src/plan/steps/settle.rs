@@ -2,9 +2,9 @@
 
 use crate::facts::survey::SurveyedMember;
 use crate::plan::model::Gate;
-use crate::units::Span;
 use crate::plan::preparation::backup::v2_size;
 use crate::plan::steps::upgrade::StepInputs;
+use crate::units::Span;
 
 /// Returns the wait for this member, if the rung needs one.
 pub fn gate(from: &StepInputs<'_>, member: &SurveyedMember<'_>) -> Option<Gate> {

@@ -2,54 +2,26 @@
 
 use std::collections::BTreeMap;
 
-use crate::facts::inventory::ListedMembers;
+use crate::facts::inventory::{ListedMembers, MemberFacts};
+use crate::facts::settings::SettingsChange;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::knowledge::{Feature, Knowledge};
 use crate::plan::checks::hosts::rollback_point_size;
 use crate::plan::checks::quota;
 use crate::plan::checks::readd::rolls_back_by_readd;
-use crate::plan::layout;
-use crate::plan::model::DowngradeOrder;
-use crate::plan::model::MemberAction;
-use crate::plan::model::Moment;
-use crate::plan::model::Operation;
-use crate::plan::model::Role;
-use crate::plan::model::V2KeysInSnapshot;
+use crate::plan::model::{
+    Action, BinaryChange, DowngradeOrder, Gate, MemberAction, Moment, Operation, ReleasePin, Role, Step, Undo,
+    V2KeysInSnapshot,
+};
 use crate::plan::path::downgrade_path;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::settings::SettingsChange;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::knowledge::Feature;
-use crate::knowledge::Knowledge;
-use crate::plan::estimate;
-use crate::plan::model::Action;
-use crate::plan::model::BinaryChange;
-use crate::plan::model::Gate;
-use crate::plan::model::ReleasePin;
-use crate::plan::model::Step;
-use crate::plan::model::Undo;
-use crate::plan::releases;
-use crate::plan::transition;
-use crate::plan::transition::Transition;
-use crate::spec::model::Cluster;
-use crate::spec::model::Toggle;
-use crate::units::MemberName;
-use crate::units::Sha256;
-use crate::units::Span;
-use crate::units::Version;
-use crate::plan::preparation::first_write;
-use crate::plan::preparation::raft_snapshots;
-use crate::plan::preparation::settings;
-use crate::plan::preparation::v2_content;
+use crate::plan::preparation::{first_write, raft_snapshots, settings, v2_content};
 use crate::plan::releases::release_size;
-use crate::plan::steps::backup;
-use crate::plan::steps::bring_up;
-use crate::plan::steps::defrag;
-use crate::plan::steps::readd;
-use crate::plan::steps::rolling;
-use crate::plan::steps::settle;
+use crate::plan::steps::{backup, bring_up, defrag, readd, rolling, settle};
 use crate::plan::summary::clients;
-use crate::plan::transition::needs_change;
-use crate::units::RaftIndex;
+use crate::plan::transition::{Transition, needs_change};
+use crate::plan::{estimate, layout, releases, transition};
+use crate::spec::model::{Cluster, Toggle};
+use crate::units::{MemberName, RaftIndex, Sha256, Span, Version};
 
 /// How close to the leader's raft index a restarted member must be before the next one is stopped. This is below the
 /// lag at which etcd sends a snapshot instead of entries, and above what a busy cluster advances between two polls.

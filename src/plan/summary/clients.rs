@@ -1,16 +1,12 @@
 //! How clients and a rolling restart affect each other: open watches delay each stop, and stops interrupt requests.
 
+use crate::facts::survey::Survey;
+use crate::knowledge::{Feature, Knowledge};
 use crate::plan::checks::hosts::election_timeout;
 use crate::plan::checks::quorum;
-use crate::plan::model::Operation;
-use crate::facts::survey::Survey;
-use crate::knowledge::Feature;
-use crate::knowledge::Knowledge;
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Step;
-use crate::units::Span;
-use crate::units::Version;
+use crate::plan::model::{Action, Operation, Step};
+use crate::units::{Span, Version};
 
 /// The time to elect a leader when the old one cannot transfer leadership: 1 to 2 s.
 const MAX_ELECTION: Span = Span::from_secs(2);

@@ -5,11 +5,8 @@ use std::mem::discriminant;
 use std::time::Duration;
 
 use crate::plan::estimate;
-use crate::plan::model::Action;
-use crate::plan::model::Plan;
-use crate::plan::model::Step;
-use crate::units::Bytes;
-use crate::units::Span;
+use crate::plan::model::{Action, Plan, Step};
+use crate::units::{Bytes, Span};
 
 /// A completed step and its duration, including the waits after it.
 #[derive(Debug, Clone)]

@@ -1,27 +1,17 @@
 //! Builds a rung with its descriptions: the point of no return, the effect on clients, and the advisories.
 
-use crate::knowledge::MixedRollback;
-use crate::knowledge::RollbackMethod;
-use crate::knowledge::Rung as KnownRung;
-use crate::plan::checks::hosts;
-use crate::plan::checks::requirements;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::knowledge::{MixedRollback, RollbackMethod, Rung as KnownRung};
+use crate::plan::checks::{hosts, requirements};
 use crate::plan::findings::names_with_verb;
 use crate::plan::hold;
-use crate::plan::model::NoReturn;
-use crate::plan::model::Note;
-use crate::plan::model::Rung;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
 use crate::plan::input::Input;
-use crate::plan::model::Step;
+use crate::plan::model::{NoReturn, Note, Rung, Step};
 use crate::plan::rules::PlanRule;
-use crate::plan::transition::Transition;
-use crate::spec::model::Toggle;
-use crate::units::MemberName;
-use crate::units::Version;
 use crate::plan::summary::clients;
-use crate::plan::transition::Direction;
-use crate::spec::model::HoldPoint;
+use crate::plan::transition::{Direction, Transition};
+use crate::spec::model::{HoldPoint, Toggle};
+use crate::units::{MemberName, Version};
 
 /// Builds the rung for these steps, with its point of no return, client notes and advisories.
 pub fn build(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, steps: Vec<Step>) -> Rung {

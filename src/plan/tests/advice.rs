@@ -2,12 +2,8 @@
 
 use super::builders::*;
 use super::config_file::with_lines;
-use crate::facts::inventory::FailureKind;
-use crate::facts::inventory::Unobserved;
-use crate::facts::inventory::V2Left;
-use crate::spec::model::Runtime;
-use crate::spec::model::SettingsPolicy;
-use crate::spec::model::V2Content;
+use crate::facts::inventory::{FailureKind, Unobserved, V2Left};
+use crate::spec::model::{Runtime, SettingsPolicy, V2Content};
 use crate::units::Bytes;
 
 const REWRITE: &str = "settings = \"rewrite\"";

@@ -3,24 +3,14 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::builders::Situation;
-use super::builders::healthy;
+use super::builders::{Situation, healthy};
 use crate::diff::Diff;
-use crate::plan::Held;
-use crate::plan::Input;
-use crate::plan::apply;
 use crate::plan::membership::History;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::Lookup;
-use crate::plan::needs::Need;
-use crate::plan::needs::NoPlan;
-use crate::plan::needs::Outcome;
-use crate::plan::needs::Verdict;
+use crate::plan::model::{Kind, Plan, Refusal};
+use crate::plan::needs::{Gathered, Lookup, Need, NoPlan, PlanResult, ProofVerdict};
 use crate::plan::releases::MissingRelease;
 use crate::plan::testing::KNOWLEDGE;
+use crate::plan::{Held, Input, apply};
 use crate::site::Templates;
 use crate::units::MemberName;
 
@@ -29,9 +19,9 @@ impl Situation {
     pub(super) fn gathering<T>(
         &self,
         held: Option<&Held>,
-        verdicts: BTreeMap<MemberName, Verdict>,
-        planner: impl Fn(&Input<'_>, &Gathered) -> Outcome<T>,
-    ) -> (Outcome<T>, Vec<Need>) {
+        verdicts: BTreeMap<MemberName, ProofVerdict>,
+        planner: impl Fn(&Input<'_>, &Gathered) -> PlanResult<T>,
+    ) -> (PlanResult<T>, Vec<Need>) {
         let input = Input {
             cluster: &self.cluster,
             state_dir: Path::new("/srv/prod/.quorate"),
@@ -74,13 +64,13 @@ impl Situation {
         }
     }
 
-    pub(super) fn apply(&self, replace: &[&str]) -> (Outcome, Vec<Need>) {
+    pub(super) fn apply(&self, replace: &[&str]) -> (PlanResult, Vec<Need>) {
         let (outcome, needs) = self.apply_and_project(replace);
         (outcome.map(|(plan, _)| plan), needs)
     }
 
     /// Also returns the differences that the last stage leaves.
-    pub(super) fn apply_and_project(&self, replace: &[&str]) -> (Outcome<(Plan, Diff)>, Vec<Need>) {
+    pub(super) fn apply_and_project(&self, replace: &[&str]) -> (PlanResult<(Plan, Diff)>, Vec<Need>) {
         let replace: Vec<MemberName> = replace.iter().map(|name| name.parse().unwrap()).collect();
         let history = &History::default();
         let request = apply::ApplyRequest {
@@ -102,7 +92,7 @@ fn fetched(needs: &[Need]) -> Vec<String> {
 }
 
 #[track_caller]
-pub(super) fn refusals(outcome: Outcome) -> Vec<Refusal> {
+pub(super) fn refusals(outcome: PlanResult) -> Vec<Refusal> {
     let Err(NoPlan::Refused(refusals)) = outcome else { panic!("it is not refused: {outcome:?}") };
     refusals
 }

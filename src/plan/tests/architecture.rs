@@ -2,11 +2,9 @@
 
 use super::builders::*;
 use crate::facts::inventory::OptionSource;
-use crate::plan::model::Action;
-use crate::plan::model::Plan;
+use crate::plan::model::{Action, Plan};
 use crate::plan::releases::test_restore_releases;
-use crate::spec::model::SettingsPolicy;
-use crate::spec::model::Verify;
+use crate::spec::model::{SettingsPolicy, Verify};
 
 fn on(arch: &str, mut situation: Situation) -> Situation {
     situation.releases = vec![pin(&situation.cluster.version.to_string(), arch)];

@@ -3,10 +3,8 @@
 use insta::assert_snapshot;
 
 use super::builders::*;
-use crate::etcd::Denial;
-use crate::etcd::EtcdError;
-use crate::spec::model::Users;
-use crate::spec::model::Verify;
+use crate::etcd::{Denial, EtcdError};
+use crate::spec::model::{Users, Verify};
 use crate::units::Hinted;
 
 fn denial() -> EtcdError {

@@ -1,39 +1,18 @@
 //! Builders for healthy clusters as `observe` reports them, with chainable modifiers.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use crate::facts::inventory::*;
-use crate::facts::raft::Progress;
-use crate::facts::raft::RaftMembers;
-use crate::facts::raft::Roles;
+use crate::facts::raft::{Progress, RaftMembers, Roles};
 use crate::knowledge::Feature;
-use crate::plan::Creation;
-use crate::plan::Held;
-use crate::plan::Input;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::model::ReleasePin;
-use crate::plan::plan;
+use crate::plan::model::{Plan, Refusal, ReleasePin};
 pub use crate::plan::testing::*;
+use crate::plan::{Creation, Held, Input, plan};
 use crate::runtime::Templates;
 use crate::spec::model::*;
-use crate::units::Bytes;
-use crate::units::ClusterId;
-use crate::units::MemberId;
-use crate::units::Minor;
-use crate::units::RaftIndex;
-use crate::units::RaftTerm;
-use crate::units::Revision;
-use crate::units::Sha256;
-use crate::units::Version;
-use crate::view::Style;
-use crate::view::json_line;
-use crate::view::plan_json;
-use crate::view::refusals_json;
-use crate::view::refusals_text;
-use crate::view::verbose_plan_text;
+use crate::units::{Bytes, ClusterId, MemberId, Minor, RaftIndex, RaftTerm, Revision, Sha256, Version};
+use crate::view::{Style, json_line, plan_json, refusals_json, refusals_text, verbose_plan_text};
 
 /// A declared cluster, its observed state, and the available releases.
 #[derive(Debug, Clone)]

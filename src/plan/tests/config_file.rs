@@ -1,12 +1,10 @@
 //! Config files that work with one version but are read differently by the next.
 
 use super::builders::*;
-use crate::facts::settings::SettingsFile;
-use crate::facts::settings::SettingsKind;
+use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::formats::config_file;
 use crate::plan::model::Action;
-use crate::plan::testing::KNOWLEDGE;
-use crate::plan::testing::version;
+use crate::plan::testing::{KNOWLEDGE, version};
 use crate::spec::model::SettingsPolicy;
 
 const PATH: &str = "/etc/etcd.yml";

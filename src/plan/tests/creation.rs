@@ -3,18 +3,11 @@
 use insta::assert_snapshot;
 
 use super::builders::*;
-use crate::facts::inventory::CertificateFacts;
-use crate::facts::inventory::DataDirFacts;
-use crate::facts::inventory::Device;
-use crate::facts::inventory::Elsewhere;
-use crate::facts::inventory::FailureKind;
-use crate::facts::inventory::ManagedProcess;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::Observed;
-use crate::facts::inventory::Unobserved;
+use crate::facts::inventory::{
+    CertificateFacts, DataDirFacts, Device, Elsewhere, FailureKind, ManagedProcess, MemberFacts, Observed, Unobserved,
+};
 use crate::plan::Creation;
-use crate::plan::model::Action;
-use crate::plan::model::Kind;
+use crate::plan::model::{Action, Kind};
 use crate::spec::model::Runtime;
 use crate::units::Bytes;
 

@@ -5,18 +5,12 @@ use insta::assert_snapshot;
 
 use super::builders::*;
 use super::settings::write_args_to_unit;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::OptionSource;
-use crate::plan::model::Action;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
+use crate::facts::inventory::{MemberFacts, OptionSource};
+use crate::plan::model::{Action, Kind, Plan};
 use crate::plan::versions::multi_version;
 use crate::plan::wanted_releases;
-use crate::spec::model::HoldPoint;
-use crate::spec::model::SettingsPolicy;
-use crate::spec::model::Verify;
-use crate::units::Minor;
-use crate::units::Version;
+use crate::spec::model::{HoldPoint, SettingsPolicy, Verify};
+use crate::units::{Minor, Version};
 
 /// Summarizes the plan's downgrade and member steps, in order.
 fn step_summary(plan: &Plan) -> Vec<String> {

@@ -4,19 +4,11 @@ use insta::assert_snapshot;
 
 use super::builders::*;
 use super::other_clusters::backed_up;
-use crate::facts::inventory::Device;
-use crate::facts::inventory::FreeSpace;
-use crate::facts::inventory::Holds;
-use crate::facts::inventory::NextStart;
-use crate::facts::inventory::Observed;
-use crate::facts::inventory::PlaceHere;
-use crate::facts::settings::SettingsFile;
-use crate::facts::settings::SettingsKind;
+use crate::facts::inventory::{Device, FreeSpace, Holds, NextStart, Observed, PlaceHere};
+use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::plan::basis;
-use crate::spec::model::Toggle;
-use crate::spec::model::Verify;
-use crate::units::Bytes;
-use crate::units::ClusterId;
+use crate::spec::model::{Toggle, Verify};
+use crate::units::{Bytes, ClusterId};
 
 fn rung() -> Situation {
     healthy("3.1.20").to("3.2.32")

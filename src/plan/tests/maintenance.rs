@@ -3,28 +3,19 @@
 use std::path::Path;
 
 use super::builders::*;
-use crate::execute::engine::Directive;
-use crate::execute::engine::Engine;
+use crate::execute::engine::{Directive, Engine};
 use crate::journal::Entry;
-use crate::plan::Creation;
-use crate::plan::Input;
-use crate::plan::leftovers::PastRun;
-use crate::plan::leftovers::needed_runs;
-use crate::plan::maintenance::Job;
-use crate::plan::maintenance::{self};
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::Kind;
-use crate::plan::model::Operation;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
+use crate::plan::leftovers::{PastRun, needed_runs};
+use crate::plan::maintenance::{
+    Job, {self},
+};
+use crate::plan::model::{Action, Gate, Kind, Operation, Plan, Refusal};
 use crate::plan::rules::PlanRule;
+use crate::plan::{Creation, Input};
 use crate::runtime::Templates;
 use crate::spec::model::V2Content;
-use crate::units::Bytes;
-use crate::units::Revision;
-use crate::view::Style;
-use crate::view::plan_text;
+use crate::units::{Bytes, Revision};
+use crate::view::{Style, plan_text};
 
 const DEFRAG: Job = Job::Defrag { compact: false };
 const COMPACT: Job = Job::Defrag { compact: true };

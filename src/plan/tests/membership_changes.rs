@@ -1,26 +1,15 @@
 //! Adding, removing and replacing members.
 
 use super::builders::*;
-use crate::facts::inventory::Device;
-use crate::facts::inventory::Observed;
-use crate::facts::settings::SettingsFile;
-use crate::facts::settings::SettingsKind;
+use crate::facts::inventory::{Device, Observed};
+use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::formats::options::Sources;
-use crate::plan::Held;
-use crate::plan::Input;
-use crate::plan::membership;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::MembershipChange;
-use crate::plan::model::Operation;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::NoPlan;
+use crate::plan::model::{Action, Gate, MembershipChange, Operation, Plan, Refusal};
+use crate::plan::needs::{Gathered, NoPlan};
+use crate::plan::{Held, Input, membership};
 use crate::spec::model::HoldPoint;
 use crate::units::Bytes;
-use crate::view::Style;
-use crate::view::plan_text;
+use crate::view::{Style, plan_text};
 
 impl Situation {
     /// Takes the member out of the member list, and off its host.
@@ -142,9 +131,7 @@ fn a_new_member_of_an_adopted_cluster_is_derived_from_the_others() {
 
 #[test]
 fn declared_paths_of_a_new_container_are_checked_on_its_host() {
-    use crate::facts::inventory::ContainerFacts;
-    use crate::facts::inventory::Engine;
-    use crate::facts::inventory::Mount;
+    use crate::facts::inventory::{ContainerFacts, Engine, Mount};
     let container = ContainerFacts {
         engine: Engine::Docker,
         image: "a/etcd:3.5.37".to_owned(),
@@ -391,9 +378,7 @@ fn a_dead_member_leaves_before_one_that_only_reports_an_alarm() {
 
 #[test]
 fn a_replacement_is_not_repeated_before_the_upgrade_that_follows_it() {
-    use membership::RunOutcome::Failed;
-    use membership::RunOutcome::Succeeded;
-    use membership::RunOutcome::Unfinished;
+    use membership::RunOutcome::{Failed, Succeeded, Unfinished};
     let upgrading = || healthy("3.4.45").managed().to("3.5.37").by(&["3.4.45"]);
     let replacement = upgrading().apply(&["m1"]).0.unwrap();
     let upgrade = upgrading().plan().unwrap();

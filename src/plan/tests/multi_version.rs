@@ -4,12 +4,8 @@ use insta::assert_snapshot;
 
 use super::builders::*;
 use crate::facts::inventory::V2Entries;
-use crate::plan::model::Action;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::units::Bytes;
-use crate::units::Minor;
-use crate::units::Version;
+use crate::plan::model::{Action, Kind, Plan};
+use crate::units::{Bytes, Minor, Version};
 
 /// Returns the target version of each leg of a plan.
 fn legs(plan: &Plan) -> Vec<String> {

@@ -3,8 +3,7 @@
 use super::builders::*;
 use super::config_file::with_lines;
 use crate::drift::tests::scenario as observed;
-use crate::facts::inventory::OptionFact;
-use crate::facts::inventory::OptionSource;
+use crate::facts::inventory::{OptionFact, OptionSource};
 use crate::units::Bytes;
 
 const DECLARED: [(&str, &str); 7] = [

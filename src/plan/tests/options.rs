@@ -3,8 +3,7 @@
 use insta::assert_snapshot;
 
 use super::builders::*;
-use crate::facts::inventory::NextStart;
-use crate::facts::inventory::OptionSource;
+use crate::facts::inventory::{NextStart, OptionSource};
 
 fn to_3_4() -> Situation {
     healthy("3.3.27").to("3.4.45")

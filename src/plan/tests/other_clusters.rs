@@ -5,28 +5,16 @@ use std::path::Path;
 
 use super::builders::*;
 use super::readd;
-use super::restores::RestoreCase;
-use super::restores::backup;
-use super::restores::restore;
-use super::rollback::completed;
-use super::rollback::kept;
-use super::rollback::mixed;
-use super::rollback::rollback_of;
+use super::restores::{RestoreCase, backup, restore};
+use super::rollback::{completed, kept, mixed, rollback_of};
 use crate::facts::survey::Survey;
-use crate::plan::Creation;
-use crate::plan::Input;
 use crate::plan::checks::health;
 use crate::plan::findings::Findings;
-use crate::plan::model::Action;
-use crate::plan::model::BackupAction;
-use crate::plan::model::CheckOutcome;
-use crate::plan::model::Refusal;
-use crate::plan::model::ReplacementPhase;
-use crate::plan::plan_backup;
+use crate::plan::model::{Action, BackupAction, CheckOutcome, Refusal, ReplacementPhase};
 use crate::plan::restore::Begin;
+use crate::plan::{Creation, Input, plan_backup};
 use crate::runtime::Templates;
-use crate::units::ClusterId;
-use crate::units::Revision;
+use crate::units::{ClusterId, Revision};
 
 /// Returns a tie: m1 and m2 each serve their own cluster and m3 is down, so the declared cluster cannot be identified.
 fn tied(version: &str) -> Situation {

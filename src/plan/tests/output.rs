@@ -5,11 +5,7 @@ use insta::assert_snapshot;
 use super::builders::*;
 use crate::plan::model::Plan;
 use crate::units::Bytes;
-use crate::view::Again;
-use crate::view::Style;
-use crate::view::plan_text;
-use crate::view::saved_text;
-use crate::view::verbose_plan_text;
+use crate::view::{Again, Style, plan_text, saved_text, verbose_plan_text};
 
 /// What `quorate plan` prints on a terminal of 100 columns.
 fn printed(plan: &Plan) -> String {

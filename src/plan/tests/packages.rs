@@ -4,13 +4,9 @@ use insta::assert_snapshot;
 
 use super::builders::*;
 use crate::drift::Check;
-use crate::facts::inventory::Observed;
-use crate::facts::inventory::OwningPackage;
-use crate::facts::inventory::PackageManager;
-use crate::plan::basis;
-use crate::plan::model::Action;
-use crate::plan::model::Plan;
-use crate::plan::wanted_releases;
+use crate::facts::inventory::{Observed, OwningPackage, PackageManager};
+use crate::plan::model::{Action, Plan};
+use crate::plan::{basis, wanted_releases};
 
 const OLD: &str = "3.4.23";
 const NEW: &str = "3.5.37";

@@ -8,17 +8,8 @@ use proptest::test_runner::TestRunner;
 
 use super::builders::*;
 use super::random::situation;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::Kind;
-use crate::plan::model::MemberAction;
-use crate::plan::model::Operation;
-use crate::plan::model::Plan;
-use crate::plan::model::Step;
-use crate::plan::model::Undo;
-use crate::view::Style;
-use crate::view::plan_text;
-use crate::view::refusals_text;
+use crate::plan::model::{Action, Gate, Kind, MemberAction, Operation, Plan, Step, Undo};
+use crate::view::{Style, plan_text, refusals_text};
 
 fn stops(step: &Step) -> Option<&MemberAction> {
     match &step.action {

@@ -4,20 +4,9 @@ use proptest::prelude::*;
 use proptest::sample::select;
 
 use super::builders::*;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::NextStart;
-use crate::facts::inventory::Observed;
-use crate::facts::inventory::OptionSource;
-use crate::facts::inventory::SnapFile;
-use crate::spec::model::HoldPoint;
-use crate::spec::model::OnFailure;
-use crate::spec::model::Toggle;
-use crate::spec::model::Verify;
-use crate::units::Bytes;
-use crate::units::ClusterId;
-use crate::units::RaftIndex;
-use crate::units::Revision;
-use crate::units::Span;
+use crate::facts::inventory::{HostFacts, NextStart, Observed, OptionSource, SnapFile};
+use crate::spec::model::{HoldPoint, OnFailure, Toggle, Verify};
+use crate::units::{Bytes, ClusterId, RaftIndex, Revision, Span};
 
 const VERSIONS: [&str; 14] = [
     "2.0.13", "2.1.3", "2.2.5", "2.3.8", "3.0.17", "3.1.20", "3.2.20", "3.2.32", "3.3.27", "3.4.45", "3.5.37",

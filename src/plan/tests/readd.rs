@@ -4,21 +4,9 @@
 use insta::assert_snapshot;
 
 use super::builders::*;
-use super::rollback::RollbackCase;
-use super::rollback::kept;
-use super::rollback::member_of;
-use super::rollback::mixed;
-use super::rollback::rollback_of;
-use super::rollback::with_marker_file;
+use super::rollback::{RollbackCase, kept, member_of, mixed, rollback_of, with_marker_file};
 use crate::facts::inventory::Observed;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::Kind;
-use crate::plan::model::Operation;
-use crate::plan::model::Plan;
-use crate::plan::model::Replacement;
-use crate::plan::model::ReplacementKind;
-use crate::plan::model::Undo;
+use crate::plan::model::{Action, Gate, Kind, Operation, Plan, Replacement, ReplacementKind, Undo};
 use crate::units::MemberId;
 
 fn up() -> Situation {

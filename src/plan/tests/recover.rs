@@ -1,24 +1,16 @@
 //! Recovering from a lost quorum.
 
 use super::builders::*;
-use super::membership_changes::outline;
-use super::membership_changes::warns;
+use super::membership_changes::{outline, warns};
 use crate::facts::inventory::NextStart;
 use crate::facts::log_end::LogEnd;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::needs::Need;
-use crate::plan::needs::NoPlan;
-use crate::plan::needs::Outcome;
-use crate::plan::needs::Proof;
-use crate::plan::needs::Verdict;
+use crate::plan::model::{Plan, Refusal};
+use crate::plan::needs::{Need, NoPlan, PlanResult, Proof, ProofVerdict};
 use crate::plan::recover;
 use crate::plan::recover::RecoveryRequest;
 use crate::plan::testing::member_id;
-use crate::units::ClusterId;
-use crate::units::RaftIndex;
-use crate::view::Style;
-use crate::view::plan_text;
+use crate::units::{ClusterId, RaftIndex};
+use crate::view::{Style, plan_text};
 
 const ALL_STEPS_FROM_M1: &str = "stop m1, copy m1, stop m2, stop m3, force m1, retire m2, retire m3, backup m1, create m2, join m2, create m3, join m3";
 
@@ -45,7 +37,7 @@ fn all_down() -> Situation {
 }
 
 #[track_caller]
-fn proof(outcome: Outcome) -> (crate::units::MemberName, Proof) {
+fn proof(outcome: PlanResult) -> (crate::units::MemberName, Proof) {
     let Err(NoPlan::Needs(needs)) = &outcome else { panic!("nothing is asked for: {outcome:?}") };
     let [Need::Proof(name, proof)] = needs.as_slice() else { panic!("{needs:?} is not one proof") };
     (name.clone(), proof.clone())
@@ -60,14 +52,14 @@ impl Situation {
                 Ok(plan) => return Ok(plan),
                 Err(NoPlan::Refused(refusals)) => return Err(refusals),
                 Err(needs) => match proof(Err(needs)) {
-                    (name, Proof::Trial(_)) => request.verdicts.insert(name, Verdict::Served),
-                    (name, Proof::ReadOnly(_)) => request.verdicts.insert(name, Verdict::Intact),
+                    (name, Proof::Trial(_)) => request.verdicts.insert(name, ProofVerdict::Served),
+                    (name, Proof::ReadOnly(_)) => request.verdicts.insert(name, ProofVerdict::Intact),
                 },
             };
         }
     }
 
-    fn decide(&self, request: &RecoveryRequest) -> Outcome {
+    fn decide(&self, request: &RecoveryRequest) -> PlanResult {
         self.gathering(None, request.verdicts.clone(), |input, gathered| recover::decide(input, request, gathered)).0
     }
 
@@ -188,7 +180,7 @@ fn a_full_database_does_not_prevent_a_recovery() {
 }
 
 fn failing(members: &[&str], request: RecoveryRequest) -> RecoveryRequest {
-    let exited = |member: &&str| (name(member), Verdict::Exited { fatal: Some("bad page".to_owned()) });
+    let exited = |member: &&str| (name(member), ProofVerdict::Exited { fatal: Some("bad page".to_owned()) });
     RecoveryRequest { verdicts: members.iter().map(exited).collect(), ..request }
 }
 
@@ -209,7 +201,7 @@ fn candidates_are_proven_in_the_order_of_their_logs() {
 #[test]
 fn an_older_log_is_not_chosen_without_evidence_against_the_newer() {
     let mut slow = with_logs(&[(1, 80), (2, 90)]);
-    slow.verdicts.insert(name("m2"), Verdict::TimedOut);
+    slow.verdicts.insert(name("m2"), ProofVerdict::TimedOut);
     assert_eq!(all_down().not_recovered(&slow), "survivor-found");
     let forced = failing(&["m2"], RecoveryRequest { forced: Some(name("m2")), ..with_logs(&[(1, 80), (2, 90)]) });
     assert!(all_down().recovery(&forced).unwrap_err()[0].fix.contains("`quorate recover -from=m1`"));

@@ -9,8 +9,7 @@ use crate::plan::model::Plan;
 use crate::plan::needs::Gathered;
 use crate::plan::rules::PlanRule;
 use crate::plan::versions::intermediate;
-use crate::spec::model::ReleaseSource;
-use crate::spec::model::UrlSource;
+use crate::spec::model::{ReleaseSource, UrlSource};
 use crate::units::Sha256;
 
 /// An upgrade from 3.5 to 3.7, from a mirror that has these patches of 3.6.

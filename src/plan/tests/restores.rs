@@ -8,28 +8,14 @@ use insta::assert_snapshot;
 use super::builders::*;
 use crate::execute::engine::effects;
 use crate::journal::Effect;
-use crate::plan::Creation;
-use crate::plan::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::Plan;
-use crate::plan::model::Proof;
-use crate::plan::model::Refusal;
-use crate::plan::model::Replacement;
-use crate::plan::model::ReplacementPhase;
-use crate::plan::model::RestoreSource;
-use crate::plan::model::SavedV2;
-use crate::plan::model::SavedV3;
-use crate::plan::model::SnapshotFile;
-use crate::plan::restore::Begin;
-use crate::plan::restore::RestoreInput;
-use crate::plan::restore::plan;
+use crate::plan::model::{
+    Action, Gate, Plan, Proof, Refusal, Replacement, ReplacementPhase, RestoreSource, SavedV2, SavedV3, SnapshotFile,
+};
+use crate::plan::restore::{Begin, RestoreInput, plan};
+use crate::plan::{Creation, Input};
 use crate::runtime::Templates;
-use crate::units::Bytes;
-use crate::units::Revision;
-use crate::units::Sha256;
-use crate::view::Style;
-use crate::view::refusals_text;
+use crate::units::{Bytes, Revision, Sha256};
+use crate::view::{Style, refusals_text};
 
 pub(super) const RUN: &str = "20260103T000000Z-0badcafe";
 

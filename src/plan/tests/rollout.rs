@@ -4,16 +4,9 @@ use insta::assert_snapshot;
 
 use super::builders::*;
 use crate::plan::Held;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::GoesOn;
-use crate::plan::model::Step;
-use crate::spec::model::HoldPoint;
-use crate::spec::model::OnFailure;
-use crate::spec::model::Toggle;
-use crate::spec::model::Verify;
-use crate::units::ClusterId;
-use crate::units::Span;
+use crate::plan::model::{Action, Gate, GoesOn, Step};
+use crate::spec::model::{HoldPoint, OnFailure, Toggle, Verify};
+use crate::units::{ClusterId, Span};
 
 fn rung() -> Situation {
     healthy("3.1.20").to("3.2.32")

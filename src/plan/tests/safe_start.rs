@@ -1,10 +1,8 @@
 //! A member is not started if that would lose its data or form a new cluster.
 
 use super::builders::*;
-use crate::facts::inventory::NextStart;
-use crate::facts::inventory::OptionSource;
-use crate::units::Bytes;
-use crate::units::Minor;
+use crate::facts::inventory::{NextStart, OptionSource};
+use crate::units::{Bytes, Minor};
 
 #[test]
 fn force_new_cluster_is_refused_before_any_start() {

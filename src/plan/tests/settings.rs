@@ -3,31 +3,18 @@
 use insta::assert_snapshot;
 
 use super::builders::*;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::OptionSource;
-use crate::facts::inventory::V2Left;
-use crate::facts::settings::FileEdit;
-use crate::facts::settings::KEPT_SETTINGS_FORMAT;
-use crate::facts::settings::KeptSettings;
-use crate::facts::settings::SettingsChange;
-use crate::facts::settings::SettingsFile;
-use crate::facts::settings::SettingsKind;
+use crate::facts::inventory::{MemberFacts, OptionSource, V2Left};
+use crate::facts::settings::{
+    FileEdit, KEPT_SETTINGS_FORMAT, KeptSettings, SettingsChange, SettingsFile, SettingsKind,
+};
 use crate::facts::survey::Survey;
 use crate::formats::config_file;
 use crate::formats::options::Sources;
-use crate::plan::model::Action;
-use crate::plan::model::MemberAction;
-use crate::plan::model::Operation;
-use crate::plan::model::Plan;
-use crate::plan::model::Step;
+use crate::plan::model::{Action, MemberAction, Operation, Plan, Step};
 use crate::plan::preparation::settings;
-use crate::plan::tests::rollback::completed;
-use crate::plan::tests::rollback::mixed;
-use crate::plan::tests::rollback::rollback_of;
-use crate::spec::model::SettingsPolicy;
-use crate::spec::model::V2Content;
-use crate::units::Minor;
-use crate::units::Version;
+use crate::plan::tests::rollback::{completed, mixed, rollback_of};
+use crate::spec::model::{SettingsPolicy, V2Content};
+use crate::units::{Minor, Version};
 
 /// Adds arguments to m1's unit.
 fn set_in_its_unit(situation: Situation, args: &str) -> Situation {

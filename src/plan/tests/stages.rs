@@ -8,27 +8,19 @@ use super::apply::refusals;
 use super::builders::*;
 use super::random;
 use super::settings::write_args_to_unit;
-use crate::diff::Diff;
-use crate::diff::{self};
+use crate::diff::{
+    Diff, {self},
+};
 use crate::facts::auth::AuthFacts;
-use crate::facts::inventory::HostAddresses;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::Observed;
-use crate::plan::model::Action;
-use crate::plan::model::Plan;
-use crate::plan::model::StageSubject;
+use crate::facts::inventory::{HostAddresses, MemberFacts, Observed};
+use crate::plan::model::{Action, Plan, StageSubject};
 use crate::plan::needs::NoPlan;
 use crate::plan::rules::PlanRule;
-use crate::spec::auth::Auth;
-use crate::spec::auth::User;
-use crate::spec::model::Certificates;
-use crate::spec::model::Pem;
-use crate::spec::model::TlsMode;
+use crate::spec::auth::{Auth, User};
+use crate::spec::model::{Certificates, Pem, TlsMode};
 use crate::spec::tls_settings;
 use crate::units::Age;
-use crate::view::Style;
-use crate::view::plan_text;
-use crate::view::refusals_text;
+use crate::view::{Style, plan_text, refusals_text};
 
 const VERSIONS: [&str; 3] = ["3.5.37", "3.6.18", "3.7.5"];
 const SETTING: &str = "heartbeat-interval";
@@ -119,7 +111,7 @@ impl Situation {
 
     fn diff(&self) -> Diff {
         let Self { cluster, inventory, .. } = self;
-        Diff::between(&diff::Input { cluster, inventory, knowledge: &KNOWLEDGE, certificates: None })
+        Diff::between(&diff::DiffInput { cluster, inventory, knowledge: &KNOWLEDGE, certificates: None })
     }
 
     #[track_caller]
@@ -270,13 +262,7 @@ proptest! {
 fn everything_changes_under_one_approval() {
     let situation = editable("3.5.37", 4).moving(1).absent("m4").declaring_tls(TlsMode::Required).declaring_users();
     let (plan, _) = situation.setting(SETTING, "150").declared(|cluster| cluster.version = version("3.7.5")).applied();
-    use StageSubject::Addresses;
-    use StageSubject::ClientTls;
-    use StageSubject::Members;
-    use StageSubject::PeerTls;
-    use StageSubject::ServeTls;
-    use StageSubject::Users;
-    use StageSubject::Version;
+    use StageSubject::{Addresses, ClientTls, Members, PeerTls, ServeTls, Users, Version};
     assert_eq!(plan.stages, [Members, Addresses, ServeTls, PeerTls, ClientTls, Version, Version, Users]);
     insta::assert_snapshot!(plan_text(&plan, Style::plain(100)));
 }

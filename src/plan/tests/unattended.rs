@@ -2,31 +2,18 @@
 
 use std::time::Duration;
 
-use super::builders::KNOWLEDGE;
-use super::builders::Situation;
-use super::builders::healthy;
-use crate::facts::boot::BootFacts;
-use crate::facts::boot::BootObstacle;
-use crate::facts::holds::Hold;
-use crate::facts::holds::Reservation;
+use super::builders::{KNOWLEDGE, Situation, healthy};
+use crate::facts::boot::{BootFacts, BootObstacle};
+use crate::facts::holds::{Hold, Reservation};
 use crate::plan::membership::RunOutcome;
 use crate::plan::model::Note;
 use crate::plan::rules::PlanRule;
 use crate::plan::testing::name;
-use crate::plan::unattended::Agenda;
-use crate::plan::unattended::Cadence;
-use crate::plan::unattended::Chore;
-use crate::plan::unattended::Fault;
-use crate::plan::unattended::FaultKind;
-use crate::plan::unattended::Hindrance;
-use crate::plan::unattended::Owed;
-use crate::plan::unattended::OwedTurn;
-use crate::plan::unattended::RecentRun;
-use crate::plan::unattended::refuse_unread;
-use crate::plan::unattended::{self};
+use crate::plan::unattended::{
+    Agenda, Cadence, Chore, Fault, FaultKind, Hindrance, Owed, OwedTurn, RecentRun, refuse_unread, {self},
+};
 use crate::spec::hooks::RollingOperation;
-use crate::spec::maintenance::Maintenance;
-use crate::spec::maintenance::Window;
+use crate::spec::maintenance::{Maintenance, Window};
 use crate::units::Timestamp;
 
 const DAY: Duration = Duration::from_secs(24 * 3600);

@@ -4,11 +4,8 @@ use insta::assert_snapshot;
 
 use super::builders::*;
 use crate::facts::inventory::SnapFile;
-use crate::plan::model::Action;
-use crate::plan::model::Plan;
-use crate::units::Bytes;
-use crate::units::RaftIndex;
-use crate::units::Revision;
+use crate::plan::model::{Action, Plan};
+use crate::units::{Bytes, RaftIndex, Revision};
 
 #[test]
 fn from_3_1_to_3_2() {

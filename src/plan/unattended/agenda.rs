@@ -4,25 +4,16 @@ use std::time::Duration;
 
 use time::OffsetDateTime;
 
-use super::Cadence;
-use super::Chore;
-use super::DueChore;
-use super::Fault;
-use super::FaultKind;
-use super::Owed;
-use super::Situation;
-use super::healing;
-use super::routine::Renewal;
-use super::routine::{self};
+use super::routine::{
+    Renewal, {self},
+};
+use super::{Cadence, Chore, DueChore, Fault, FaultKind, Owed, Situation, healing};
 use crate::facts::boot::BootObstacle;
-use crate::facts::holds::Hold;
-use crate::facts::holds::OutOfService;
+use crate::facts::holds::{Hold, OutOfService};
 use crate::facts::inventory::HostFacts;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::units::MemberName;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::spec::maintenance::Maintenance;
-use crate::units::Timestamp;
+use crate::units::{MemberName, Timestamp};
 
 /// The service repeats a failed `after_start` hook at most this often.
 const MIN_FINISH_INTERVAL: Duration = Duration::from_secs(15 * 60);

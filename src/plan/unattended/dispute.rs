@@ -3,18 +3,13 @@
 //! A member that lags gets the leader's whole database, with whatever is wrong in it. Two members then agree, although only
 //! one has computed that data, and the member that they outvote may be the only one that is right.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::units::MemberName;
-use crate::units::RaftIndex;
+use crate::facts::inventory::{Inventory, MemberFacts};
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::units::{MemberName, RaftIndex};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Dispute {

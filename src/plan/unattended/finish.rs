@@ -1,27 +1,22 @@
 //! Plans the rest of the turns that earlier runs owe. It stops no member, so it needs no backup and no window.
 
 use super::OwedTurn;
-use crate::plan::draft::edit_steps;
-use crate::plan::hooks;
-use crate::plan::maintenance::Job;
-use crate::plan::maintenance::{self};
-use crate::plan::model::Rung;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::Outcome;
 use crate::facts::survey::Survey;
-use crate::plan::draft::Draft;
+use crate::plan::draft::{Draft, edit_steps};
 use crate::plan::findings::Findings;
+use crate::plan::hooks;
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::Kind;
-use crate::plan::model::Step;
-use crate::spec::model::Cluster;
+use crate::plan::maintenance::{
+    Job, {self},
+};
+use crate::plan::model::{Action, Gate, Kind, Rung, Step};
+use crate::plan::needs::{Gathered, PlanResult};
 use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
 use crate::spec::hooks::HookPoint;
+use crate::spec::model::Cluster;
 
 /// The agenda has made sure that no member is stopped, unless one of these turns has stopped it.
-pub(crate) fn decide(input: &Input<'_>, turns: &[&OwedTurn], gathered: &Gathered) -> Outcome {
+pub(crate) fn decide(input: &Input<'_>, turns: &[&OwedTurn], gathered: &Gathered) -> PlanResult {
     let survey = Survey::from_inventory(input.inventory);
     let mut plan = match survey.serving().next() {
         Some((_, etcd)) if survey.stopped().next().is_none() => {

@@ -2,17 +2,11 @@
 
 use std::time::Duration;
 
-use super::Chore;
-use super::FaultKind;
-use super::Hindrance;
-use super::Owed;
-use super::Situation;
-use crate::plan::membership::RunOutcome;
+use super::{Chore, FaultKind, Hindrance, Owed, Situation};
 use crate::facts::inventory::HostFacts;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::units::MemberName;
-use crate::units::Timestamp;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::plan::membership::RunOutcome;
+use crate::units::{MemberName, Timestamp};
 
 /// More damage than this suggests a common cause, and each replacement leaves one original copy of the data fewer.
 pub(crate) const MAX_REPLACEMENTS: usize = 2;

@@ -12,40 +12,26 @@ mod warnings;
 
 use std::time::Duration;
 
-pub(crate) use agenda::Agenda;
-pub(crate) use agenda::Delay;
-pub(crate) use agenda::Expiring;
-pub(crate) use agenda::Hindrance;
-pub(crate) use agenda::agenda;
+pub(crate) use agenda::{Agenda, Delay, Expiring, Hindrance, agenda};
 pub(crate) use dispute::Dispute;
 pub(crate) use finish::decide as decide_finish;
 pub(crate) use healing::MAX_REPLACEMENTS;
-pub(crate) use owed::Owed;
-pub(crate) use owed::OwedTurn;
+pub(crate) use owed::{Owed, OwedTurn};
 pub(crate) use repair::decide as decide_replacement;
-use serde::Deserialize;
-use serde::Serialize;
-pub(crate) use situation::Cadence;
-pub(crate) use situation::Fault;
-pub(crate) use situation::FaultKind;
-pub(crate) use situation::Situation;
-pub(crate) use warnings::doubt_about_next_start;
-pub(crate) use warnings::refuse_unread;
+use serde::{Deserialize, Serialize};
+pub(crate) use situation::{Cadence, Fault, FaultKind, Situation};
+pub(crate) use warnings::{doubt_about_next_start, refuse_unread};
 
 use crate::diff::certificates::Observed;
-use crate::plan::certificates;
 use crate::plan::draft::edit_steps;
-use crate::plan::hooks;
-use crate::plan::maintenance::Job;
-use crate::plan::maintenance::{self};
-use crate::plan::membership::RunOutcome;
-use crate::plan::needs::FOR_BACKUP;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::Outcome;
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
+use crate::plan::maintenance::{
+    Job, {self},
+};
+use crate::plan::membership::RunOutcome;
+use crate::plan::model::{Action, Kind, Plan};
+use crate::plan::needs::{FOR_BACKUP, Gathered, PlanResult};
+use crate::plan::{certificates, hooks};
 use crate::units::MemberName;
 
 /// The kinds of work, in the order in which they are done.
@@ -144,7 +130,7 @@ impl RecentRun {
 }
 
 /// Plans the defragmentation of some members. It never compacts.
-pub(crate) fn decide_defrag(input: &Input<'_>, members: &[MemberName], gathered: &Gathered) -> Outcome {
+pub(crate) fn decide_defrag(input: &Input<'_>, members: &[MemberName], gathered: &Gathered) -> PlanResult {
     let mut plan = maintenance::decide(input, Job::Defrag { compact: false }, gathered)?;
     edit_steps(&mut plan, |step| match &step.action {
         Action::Defragment(action) => members.contains(&action.member),
@@ -154,7 +140,7 @@ pub(crate) fn decide_defrag(input: &Input<'_>, members: &[MemberName], gathered:
 }
 
 /// Plans the certificates. The agenda has made sure that only their expiry differs from the spec.
-pub(crate) fn decide_renewal(input: &Input<'_>, observed: &Observed, gathered: &Gathered) -> Outcome {
+pub(crate) fn decide_renewal(input: &Input<'_>, observed: &Observed, gathered: &Gathered) -> PlanResult {
     certificates::check_block(input.cluster, observed)?;
     let wanted = maintenance::wanted_releases(input.inventory);
     let mut plan = gathered.plan(input, &wanted, FOR_BACKUP, |input| certificates::plan(input, observed))?;

@@ -2,13 +2,11 @@
 
 use std::fmt;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::Chore;
 use crate::spec::hooks::RollingOperation;
-use crate::units::MemberName;
-use crate::units::Timestamp;
+use crate::units::{MemberName, Timestamp};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]

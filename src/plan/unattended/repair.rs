@@ -1,20 +1,14 @@
 //! Plans the replacement of a damaged member, with stricter checks than a person's `apply -replace` has.
 
-use crate::diff::Aspect;
-use crate::diff::Diff;
-use crate::diff::certificates::Needs;
-use crate::diff::certificates::Observed;
+use crate::diff::certificates::{Needs, Observed};
+use crate::diff::{Aspect, Diff};
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::plan::checks::quorum::MIN_VOTERS;
+use crate::plan::findings::{Finding, Findings};
+use crate::plan::input::Input;
 use crate::plan::maintenance::common_release;
 use crate::plan::membership;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::NoPlan;
-use crate::plan::needs::Outcome;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
-use crate::plan::input::Input;
+use crate::plan::needs::{Gathered, NoPlan, PlanResult};
 use crate::plan::rules::PlanRule;
 use crate::units::MemberName;
 
@@ -23,7 +17,7 @@ pub(crate) fn decide(
     damaged: &MemberName,
     certificates: Option<&Observed>,
     gathered: &Gathered,
-) -> Outcome {
+) -> PlanResult {
     let survey = Survey::from_inventory(input.inventory);
     let mut findings = Findings::default();
     let doubt = doubt_about_others(&survey, damaged).or_else(|| pending_edit(input, &survey, damaged, certificates));

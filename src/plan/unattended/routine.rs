@@ -4,18 +4,12 @@ use std::time::Duration;
 
 use time::OffsetDateTime;
 
-use super::Cadence;
-use super::Chore;
-use super::Expiring;
-use super::Hindrance;
-use super::Situation;
-use crate::diff::certificates::Needs;
-use crate::diff::certificates::Observed;
-use crate::pki::Certificate;
+use super::{Cadence, Chore, Expiring, Hindrance, Situation};
+use crate::diff::certificates::{Needs, Observed};
 use crate::facts::survey::Survey;
+use crate::pki::Certificate;
+use crate::spec::maintenance::{DefragThreshold, Maintenance};
 use crate::units::MemberName;
-use crate::spec::maintenance::DefragThreshold;
-use crate::spec::maintenance::Maintenance;
 
 /// The service defragments a member at most this often, however fast its database frees space.
 const MIN_DEFRAG_INTERVAL: Duration = Duration::from_secs(3600);
@@ -97,7 +91,7 @@ fn to_reboot(situation: &Situation<'_>, survey: &Survey<'_>) -> Result<Vec<Membe
 
 fn renewal(situation: &Situation<'_>, survey: &Survey<'_>) -> Result<Option<Renewal>, Hindrance> {
     let Situation { cluster, inventory, knowledge, certificates, .. } = *situation;
-    let compared = crate::diff::Input { cluster, inventory, knowledge, certificates };
+    let compared = crate::diff::DiffInput { cluster, inventory, knowledge, certificates };
     let mut members = Vec::new();
     let mut restarted = Vec::new();
     let mut expiries = Vec::new();

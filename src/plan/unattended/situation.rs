@@ -2,21 +2,15 @@
 
 use time::OffsetDateTime;
 
-use super::Chore;
-use super::Dispute;
-use super::Hindrance;
-use super::Owed;
-use super::RecentRun;
-use super::doubt_about_next_start;
+use super::{Chore, Dispute, Hindrance, Owed, RecentRun, doubt_about_next_start};
 use crate::diff::certificates::Observed;
 use crate::facts::holds::Hold;
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::SurveyedMember;
 use crate::knowledge::Knowledge;
-use crate::spec::model::Cluster;
-use crate::units::MemberName;
 use crate::plan::reboot::Boots;
-use crate::units::Timestamp;
+use crate::spec::model::Cluster;
+use crate::units::{MemberName, Timestamp};
 
 /// Who runs `maintain`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

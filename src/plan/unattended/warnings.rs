@@ -1,12 +1,9 @@
 //! Decides which warnings of a plan may pass when nobody reads them. Any other is a refusal.
 
-use crate::plan::checks::restart;
-use crate::plan::model::Note;
 use crate::facts::survey::SurveyedMember;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
+use crate::plan::checks::restart;
+use crate::plan::findings::{Finding, Findings};
+use crate::plan::model::{Note, Plan, Refusal};
 use crate::plan::rules::PlanRule;
 
 /// Refuses a plan of `maintain` for each warning that needs a reader.

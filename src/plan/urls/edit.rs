@@ -2,47 +2,29 @@
 
 use std::collections::BTreeMap;
 
-use crate::health::address::Locator;
-use crate::health::address::can_change_urls;
 use crate::diff::certificates::hosts_with_tls;
 use crate::diff::may_edit;
-use crate::facts::url_list::ADVERTISE_CLIENT;
-use crate::facts::url_list::ADVERTISE_PEER;
-use crate::facts::url_list::LISTEN_CLIENT;
-use crate::facts::url_list::Options;
-use crate::facts::url_list::{self};
-use crate::facts::inventory::CertificateFacts;
-use crate::facts::inventory::Observed;
-use crate::facts::settings::SettingsKind;
-use crate::facts::tls_files::Purpose;
-use crate::facts::tls_files::Side;
-use crate::facts::tls_files::TLS_OPTIONS;
+use crate::facts::inventory::{CertificateFacts, Inventory, MemberFacts, MemberView, Observed};
+use crate::facts::settings::{SettingsChange, SettingsKind};
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::facts::tls_files::{Purpose, Side, TLS_OPTIONS};
+use crate::facts::url_list::{
+    ADVERTISE_CLIENT, ADVERTISE_PEER, LISTEN_CLIENT, Options, {self},
+};
 use crate::facts::urls::host_of;
 use crate::formats::manifest::Manifest;
-use crate::plan::model::Certification;
-use crate::plan::model::MembershipChange;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::MemberView;
-use crate::facts::settings::SettingsChange;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::health::address::{Locator, can_change_urls};
 use crate::knowledge::Knowledge;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::Step;
-use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
-use crate::units::MemberName;
-use crate::units::Version;
+use crate::plan::model::{Certification, MembershipChange, Step};
 use crate::plan::preparation::settings::at_start;
+use crate::plan::rules::PlanRule;
 use crate::plan::steps::action;
-use crate::settings::RequiredOptions;
-use crate::settings::adapted_probes;
-use crate::settings::rewrite;
+use crate::settings::{RequiredOptions, adapted_probes, rewrite};
 use crate::site::layout;
-use crate::units::absolute;
+use crate::spec::model::Cluster;
+use crate::units::{MemberName, Version, absolute};
 
 const INITIAL_CLUSTER: &str = "initial-cluster";
 

@@ -10,41 +10,27 @@ mod warnings;
 use edit::Edit;
 pub(crate) use warnings::notes;
 
+use crate::diff::{UrlChange, may_edit};
+use crate::facts::inventory::{HostAddresses, Inventory, Observed};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::health::address::Locator;
-use crate::diff::UrlChange;
-use crate::diff::may_edit;
-use crate::facts::inventory::HostAddresses;
-use crate::facts::inventory::Observed;
 use crate::plan::checks::health;
-use crate::plan::maintenance::Job;
-use crate::plan::maintenance::{self};
-use crate::plan::model::MembershipChange;
-use crate::plan::model::Operation;
-use crate::plan::model::PeerUrlChange;
-use crate::plan::model::StageSubject;
-use crate::plan::needs::FOR_BACKUP;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::Outcome;
-use crate::facts::inventory::Inventory;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
 use crate::plan::draft::Draft;
 use crate::plan::estimate;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::model::Step;
+use crate::plan::maintenance::{
+    Job, {self},
+};
+use crate::plan::model::{
+    Action, Gate, Kind, MembershipChange, Operation, PeerUrlChange, Plan, Refusal, StageSubject, Step,
+};
+use crate::plan::needs::{FOR_BACKUP, Gathered, PlanResult};
 use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
-use crate::units::MemberName;
 use crate::plan::steps::action;
 use crate::spec::listed;
+use crate::spec::model::Cluster;
+use crate::units::MemberName;
 
 /// Returns the first change that is due. A spec that allows no edits is refused only for what it has newly declared, so
 /// that it stays usable if a `peer_url` has always been wrong.
@@ -68,7 +54,7 @@ pub(crate) struct Planned {
 }
 
 /// Returns `None` if nothing is due, or if members have to be started first.
-pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<Option<Planned>> {
+pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> PlanResult<Option<Planned>> {
     let locator = input.locator();
     let survey = Survey::from_inventory(input.inventory);
     let mut findings = Findings::default();

@@ -1,35 +1,27 @@
 //! Lets a replacement or a recovery work with the declared addresses. It is planned for members that have them already, and then gets
 //! the steps that make that true.
 
-use super::edit::Edit;
-use super::edit::{self};
-use super::project;
-use super::renumbered;
-use super::update_step;
-use crate::health::address::Locator;
-use crate::facts::url_list;
-use crate::plan::membership::Changed;
-use crate::plan::model::MembershipChange;
-use crate::plan::model::PeerUrlChange;
-use crate::plan::needs::Outcome;
+use super::edit::{
+    Edit, {self},
+};
+use super::{project, renumbered, update_step};
 use crate::facts::inventory::Inventory;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::facts::url_list;
+use crate::health::address::Locator;
 use crate::plan::findings::Findings;
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::model::Step;
+use crate::plan::membership::Changed;
+use crate::plan::model::{Action, Gate, MembershipChange, PeerUrlChange, Plan, Refusal, Step};
+use crate::plan::needs::PlanResult;
 use crate::units::MemberName;
 
 /// Plans a membership change, after the corrections that the member list needs.
 pub(crate) fn for_membership(
     input: &Input<'_>,
     replace: &[MemberName],
-    plan: impl FnOnce(&Input<'_>) -> Outcome<Option<Changed>>,
-) -> Outcome<Option<Changed>> {
+    plan: impl FnOnce(&Input<'_>) -> PlanResult<Option<Changed>>,
+) -> PlanResult<Option<Changed>> {
     let locator = input.locator();
     let survey = Survey::from_inventory(input.inventory);
     let edits = moves(input, &survey, |name| replace.contains(name))?;
@@ -44,7 +36,7 @@ pub(crate) fn for_membership(
         .map(|changed| Changed { plan: with_steps(changed.plan, input, &survey, &edits, corrections), ..changed }))
 }
 
-pub(crate) fn for_recovery(input: &Input<'_>, plan: impl FnOnce(&Input<'_>) -> Outcome) -> Outcome {
+pub(crate) fn for_recovery(input: &Input<'_>, plan: impl FnOnce(&Input<'_>) -> PlanResult) -> PlanResult {
     let locator = input.locator();
     let survey = Survey::from_inventory(input.inventory);
     let edits = moves(input, &survey, |_| true)?;

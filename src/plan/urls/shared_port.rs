@@ -4,18 +4,17 @@
 
 use super::edit::Edit;
 use crate::diff::UrlChange;
-use crate::facts::url_list::LISTEN_CLIENT;
-use crate::facts::url_list::{self};
-use crate::knowledge::plain_listener_fix;
 use crate::facts::inventory::MemberFacts;
 use crate::facts::survey::Survey;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::facts::url_list::{
+    LISTEN_CLIENT, {self},
+};
+use crate::knowledge::plain_listener_fix;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::model::Refusal;
 use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
+use crate::spec::model::{Cluster, TlsMode};
 use crate::units::Version;
-use crate::spec::model::TlsMode;
 
 const EXPECTED: &str = "a member must serve its clients after every start";
 

@@ -2,21 +2,18 @@
 
 use super::edit::Edit;
 use super::shared_port;
-use crate::health::address::Locator;
-use crate::diff::UrlChange;
-use crate::diff::tls;
-use crate::facts::url_list;
-use crate::facts::inventory::HostAddresses;
-use crate::plan::checks::gateway;
-use crate::plan::model::Note;
-use crate::facts::inventory::MemberFacts;
+use crate::diff::{UrlChange, tls};
+use crate::facts::inventory::{HostAddresses, MemberFacts};
 use crate::facts::survey::Survey;
+use crate::facts::url_list;
+use crate::health::address::Locator;
+use crate::plan::checks::gateway;
 use crate::plan::findings::Findings;
 use crate::plan::input::Input;
+use crate::plan::model::Note;
 use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
 use crate::spec::listed;
-use crate::spec::model::TlsMode;
+use crate::spec::model::{Cluster, TlsMode};
 
 /// Returns warnings about URLs that are no difference from the spec, but may not be what the user means.
 pub(crate) fn notes(input: &Input<'_>) -> Vec<Note> {

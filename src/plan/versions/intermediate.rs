@@ -4,16 +4,13 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use super::multi_version::legs;
-use super::multi_version::minimum_patch;
-use crate::knowledge::ReleaseStatus;
-use crate::plan::needs::Gathered;
+use super::multi_version::{legs, minimum_patch};
 use crate::facts::survey::Survey;
+use crate::knowledge::ReleaseStatus;
 use crate::plan::input::Input;
-use crate::spec::model::Cluster;
-use crate::units::Minor;
-use crate::units::Version;
-use crate::spec::model::ReleaseSource;
+use crate::plan::needs::Gathered;
+use crate::spec::model::{Cluster, ReleaseSource};
+use crate::units::{Minor, Version};
 
 /// A source that does not respond takes its whole timeout for each patch, so the search ends after this long.
 const MAX_SEARCH_TIME: Duration = Duration::from_secs(120);

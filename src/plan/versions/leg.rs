@@ -2,38 +2,24 @@
 
 use std::collections::BTreeMap;
 
-use crate::plan::checks::health;
-use crate::plan::checks::hosts;
-use crate::plan::checks::quorum;
-use crate::plan::checks::quota;
-use crate::plan::checks::safe_start;
-use crate::plan::create::start;
-use crate::plan::create::{self};
-use crate::plan::data_swap::Notes;
-use crate::plan::data_swap::{self};
-use crate::plan::model::ReplacementKind;
-use crate::plan::pass::assemble;
-use crate::plan::pass::check_binaries_on_disk;
-use crate::plan::pass::nonempty_refusals;
-use crate::plan::pass::run_preflight_checks;
-use crate::plan::path::target;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::plan::checks::{health, hosts, quorum, quota, safe_start};
+use crate::plan::create::{
+    start, {self},
+};
+use crate::plan::data_swap::{
+    Notes, {self},
+};
 use crate::plan::findings::Findings;
 use crate::plan::input::Input;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::releases;
-use crate::plan::transition;
-use crate::units::Version;
-use crate::plan::preparation::settings;
-use crate::plan::preparation::v2_content;
-use crate::plan::readd;
-use crate::plan::steps::backup;
-use crate::plan::steps::bring_up;
-use crate::plan::steps::upgrade;
+use crate::plan::model::{Plan, Refusal, ReplacementKind};
+use crate::plan::pass::{assemble, check_binaries_on_disk, nonempty_refusals, run_preflight_checks};
+use crate::plan::path::target;
+use crate::plan::preparation::{settings, v2_content};
+use crate::plan::steps::{backup, bring_up, upgrade};
 use crate::plan::summary::rung;
+use crate::plan::{readd, releases, transition};
+use crate::units::Version;
 
 /// Plans one leg of the upgrade path, to `input.cluster.version`: a rung, or another patch of the same minor version.
 /// The path ends at `goal`.

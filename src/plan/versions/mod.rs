@@ -10,25 +10,19 @@ mod repair;
 
 use std::collections::BTreeSet;
 
-use crate::diff::obsolete::ObsoleteSetting;
-use crate::diff::obsolete::PrunedSpec;
-use crate::diff::obsolete::{self};
-use crate::plan::model::Note;
-use crate::plan::needs::FOR_BACKUP;
-use crate::plan::needs::Gathered;
-use crate::plan::needs::Lookup;
-use crate::plan::needs::Need;
-use crate::plan::needs::Outcome;
+use crate::diff::obsolete::{
+    ObsoleteSetting, PrunedSpec, {self},
+};
 use crate::facts::inventory::Inventory;
 use crate::knowledge::Knowledge;
 use crate::plan::draft::Projected;
 use crate::plan::input::Input;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
+use crate::plan::model::{Note, Plan, Refusal};
+use crate::plan::needs::{FOR_BACKUP, Gathered, Lookup, Need, PlanResult};
+use crate::plan::releases::for_each_host;
 use crate::plan::rules::PlanRule;
 use crate::spec::model::Cluster;
 use crate::units::Version;
-use crate::plan::releases::for_each_host;
 
 /// Returns the plan, or every reason to refuse. If the declared version is several rungs away, the first rung is
 /// planned and the rest are a forecast.
@@ -37,7 +31,7 @@ pub fn plan(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
 }
 
 /// Like [`plan`], with the releases and lookups that it needs. Also returns the inventory that the plan leaves.
-pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> Outcome<Projected> {
+pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> PlanResult<Projected> {
     let input =
         &Input { cluster: &Cluster { via: intermediate::choose(input, gathered), ..input.cluster.clone() }, ..*input };
     let Input { cluster, inventory, knowledge, .. } = *input;

@@ -6,30 +6,23 @@ use std::collections::BTreeSet;
 
 use super::leg::plan_leg;
 use super::projection::after_leg;
-use crate::knowledge::Check as Demand;
-use crate::knowledge::FlagState;
-use crate::knowledge::Rung as KnownRung;
-use crate::plan::checks::declared::refuse_setting;
-use crate::plan::checks::requirements::applies;
-use crate::plan::model::Check;
-use crate::plan::path::downgrade_path;
-use crate::plan::path::target;
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
-use crate::knowledge::Knowledge;
+use crate::knowledge::{Check as Demand, FlagState, Knowledge, Rung as KnownRung};
+use crate::plan::checks::declared::refuse_setting;
+use crate::plan::checks::requirements::applies;
 use crate::plan::draft::Projected;
 use crate::plan::findings::Findings;
 use crate::plan::input::Input;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
+use crate::plan::model::{Check, Plan, Refusal};
+use crate::plan::path::{downgrade_path, target};
+use crate::plan::preparation::v2_content::{
+    Restart, {self},
+};
 use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
-use crate::units::Minor;
-use crate::units::Version;
-use crate::plan::preparation::v2_content::Restart;
-use crate::plan::preparation::v2_content::{self};
 use crate::plan::stages;
-use crate::spec::model::Verify;
+use crate::spec::model::{Cluster, Verify};
+use crate::units::{Minor, Version};
 
 /// Returns the versions to install in order, ending with the declared one. Returns only the declared version if it is
 /// one leg away, or if there is no path to it; planning that leg then reports the problem.

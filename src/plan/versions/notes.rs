@@ -1,14 +1,10 @@
 //! What a plan says about the release that it ends on.
 
-use crate::health::exposure;
-use crate::knowledge::ReleaseStatus;
-use crate::plan::model::Note;
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
-use crate::knowledge::Knowledge;
-use crate::plan::model::Action;
-use crate::plan::model::Plan;
-use crate::plan::model::Step;
+use crate::health::exposure;
+use crate::knowledge::{Knowledge, ReleaseStatus};
+use crate::plan::model::{Action, Note, Plan, Step};
 use crate::plan::rules::PlanRule;
 use crate::spec::listed;
 

@@ -1,24 +1,15 @@
 //! Predicts what a leg of the upgrade path leaves behind.
 
-use crate::facts::inventory::Observed;
-use crate::plan::checks::hosts::rollback_point_size;
-use crate::plan::path::target;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::MemberView;
+use crate::facts::inventory::{HostFacts, Inventory, MemberView, Observed};
 use crate::knowledge::Knowledge;
+use crate::plan::checks::hosts::rollback_point_size;
 use crate::plan::input::Input;
-use crate::plan::releases;
-use crate::spec::model::Cluster;
-use crate::spec::model::SettingsPolicy;
-use crate::spec::model::Toggle;
-use crate::units::Bytes;
-use crate::units::MemberName;
-use crate::units::Version;
+use crate::plan::path::target;
 use crate::plan::preparation::settings;
-use crate::plan::projection;
-use crate::settings::RequiredOptions;
-use crate::settings::rewrite;
+use crate::plan::{projection, releases};
+use crate::settings::{RequiredOptions, rewrite};
+use crate::spec::model::{Cluster, SettingsPolicy, Toggle};
+use crate::units::{Bytes, MemberName, Version};
 
 /// Returns the inventory once all members run `cluster.version` and the cluster version has followed. A member that is ahead
 /// of it keeps its version.

@@ -8,37 +8,23 @@
 
 use std::collections::BTreeSet;
 
-use crate::facts::inventory::Observed;
+use crate::facts::inventory::{Inventory, Observed};
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::knowledge::Knowledge;
 use crate::plan::checks::packages;
 use crate::plan::checks::safe_start::too_old_for;
-use crate::plan::data_swap::Notes;
-use crate::plan::data_swap::{self};
-use crate::plan::layout;
-use crate::plan::model::BinaryRepair;
-use crate::plan::model::Rung;
-use crate::facts::inventory::Inventory;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
-use crate::knowledge::Knowledge;
-use crate::plan::draft::Draft;
-use crate::plan::draft::Projected;
-use crate::plan::estimate;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::data_swap::{
+    Notes, {self},
+};
+use crate::plan::draft::{Draft, Projected};
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::input::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::model::ReleasePin;
-use crate::plan::model::Step;
-use crate::plan::releases;
-use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
-use crate::units::Minor;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::plan::model::{Action, BinaryRepair, Kind, Plan, Refusal, ReleasePin, Rung, Step};
 use crate::plan::releases::release_size;
+use crate::plan::rules::PlanRule;
+use crate::plan::{estimate, layout, releases};
+use crate::spec::model::Cluster;
+use crate::units::{Minor, Sha256, Version};
 
 /// A member whose binary a package has replaced.
 struct Reverted<'a> {

@@ -4,40 +4,17 @@ use std::time::Duration;
 
 use tonic::async_trait;
 
-use super::CreateSpec;
-use super::DataPaths;
-use super::Digest;
-use super::Installer;
-use super::LogLines;
-use super::MemberNow;
-use super::MemberRuntime;
-use super::RetiredService;
-use super::Room;
-use super::START_WATCH;
-use super::StartOutcome;
-use super::StopOutcome;
-use super::Templates;
-use super::Trial;
-use super::TrialOutcome;
 use super::create::CREATE_DEADLINE;
-use super::data_swap::RENAME_DEADLINE;
-use super::data_swap::check_id;
-use super::data_swap::checked;
-use super::log;
-use super::member_args;
-use super::service::LAST_LINES;
-use super::service::parse_state;
-use super::service::start_deadline;
-use super::service::started;
-use super::service::stopped;
-use super::staged_path;
-use super::store_dir;
+use super::data_swap::{RENAME_DEADLINE, check_id, checked};
+use super::service::{LAST_LINES, parse_state, start_deadline, started, stopped};
+use super::{
+    CreateSpec, DataPaths, Digest, Installer, LogLines, MemberNow, MemberRuntime, RetiredService, Room, START_WATCH,
+    StartOutcome, StopOutcome, Templates, Trial, TrialOutcome, log, member_args, staged_path, store_dir,
+};
 use crate::host::Host;
-use crate::runtime::RuntimeError;
-use crate::runtime::Site;
 use crate::runtime::response::run_script;
-use crate::runtime::scripts;
 use crate::runtime::service::MARGIN;
+use crate::runtime::{RuntimeError, Site, scripts};
 
 pub(super) struct ProcessMember<'a> {
     pub host: &'a Host,

@@ -4,42 +4,18 @@ use std::time::Duration;
 
 use tonic::async_trait;
 
-use super::CreateSpec;
-use super::DataPaths;
-use super::Digest;
-use super::Installer;
-use super::LogLines;
-use super::MemberNow;
-use super::MemberRuntime;
-use super::RetiredService;
-use super::Room;
-use super::START_WATCH;
-use super::StartOutcome;
-use super::StopOutcome;
-use super::Trial;
-use super::TrialOutcome;
 use super::create::CREATE_DEADLINE;
-use super::data_swap::RENAME_DEADLINE;
-use super::data_swap::check_id;
-use super::data_swap::checked;
-use super::log;
-use super::service::LAST_LINES;
-use super::service::parse_state;
-use super::service::start_deadline;
-use super::service::started;
-use super::service::stopped;
-use super::staged_path;
-use super::store_dir;
+use super::data_swap::{RENAME_DEADLINE, check_id, checked};
+use super::service::{LAST_LINES, parse_state, start_deadline, started, stopped};
+use super::{
+    CreateSpec, DataPaths, Digest, Installer, LogLines, MemberNow, MemberRuntime, RetiredService, Room, START_WATCH,
+    StartOutcome, StopOutcome, Trial, TrialOutcome, log, staged_path, store_dir,
+};
 use crate::host::Host;
-use crate::runtime::RuntimeError;
-use crate::runtime::Site;
 use crate::runtime::response::run_script;
-use crate::runtime::scripts;
 use crate::runtime::service::MARGIN;
-use crate::site::check_path;
-use crate::site::Templates;
-use crate::site::check_user;
-use crate::site::systemd_quote;
+use crate::runtime::{RuntimeError, Site, scripts};
+use crate::site::{Templates, check_path, check_user, systemd_quote};
 use crate::spec::model::Runtime;
 
 const UNIT_DIR: &str = "/etc/systemd/system";

@@ -1,19 +1,13 @@
 //! Tests saving, swapping and restoring binaries.
 
 use std::fs;
-use std::os::unix::fs::MetadataExt as _;
-use std::os::unix::fs::PermissionsExt as _;
-use std::os::unix::fs::symlink;
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, symlink};
 
 use futures_util::future::join_all;
 
-use super::Fixture;
-use super::digest_of;
-use super::is_root;
-use super::program;
+use super::{Fixture, digest_of, is_root, program};
 use crate::runtime::*;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::units::{Sha256, Version};
 
 const OLD: Version = Version::new(3, 1, 20);
 

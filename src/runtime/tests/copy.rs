@@ -1,22 +1,13 @@
 //! Tests rollback points.
 
 use std::fs;
-use std::os::unix::fs::MetadataExt as _;
-use std::os::unix::fs::PermissionsExt as _;
-use std::os::unix::fs::symlink;
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, symlink};
 use std::path::Path;
 use std::time::Duration;
 
-use super::Fixture;
-use super::digest_of;
-use super::is_root;
+use super::{Fixture, digest_of, is_root};
 use crate::runtime::*;
-use crate::units::Bytes;
-use crate::units::ClusterId;
-use crate::units::MemberId;
-use crate::units::RaftIndex;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::units::{Bytes, ClusterId, MemberId, RaftIndex, Sha256, Version};
 
 const DEADLINE: Duration = Duration::from_secs(60);
 

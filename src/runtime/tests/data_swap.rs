@@ -2,12 +2,10 @@
 
 use std::fs;
 use std::os::unix::fs::symlink;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::Fixture;
-use super::SmallDisk;
+use super::{Fixture, SmallDisk};
 use crate::runtime::*;
 use crate::units::Bytes;
 

@@ -4,8 +4,7 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::Path;
 
-use super::Fixture;
-use super::program;
+use super::{Fixture, program};
 use crate::runtime::*;
 
 const POINT: &str = "quorate-20260101T000000Z-aa-v3.1.20";

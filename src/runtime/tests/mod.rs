@@ -15,19 +15,14 @@ mod systemd;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
-use std::path::Path;
-use std::path::PathBuf;
-use std::time::Duration;
-use std::time::Instant;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
 use crate::host::Host;
-use crate::runtime::MemberNow;
-use crate::runtime::Site;
-use crate::spec::model::Become;
-use crate::spec::model::Connection;
-use crate::spec::model::Process;
+use crate::runtime::{MemberNow, Site};
+use crate::spec::model::{Become, Connection, Process};
 use crate::units::Sha256;
 
 /// A script for the stand-in, which logs that it is serving and exits on SIGTERM.

@@ -4,12 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::time::Duration;
 
-use super::Fixture;
-use super::SERVES;
-use super::digest_of;
-use super::program;
-use super::stopped;
-use super::until;
+use super::{Fixture, SERVES, digest_of, program, stopped, until};
 use crate::runtime::*;
 use crate::spec::model::Runtime;
 use crate::units::Version;

@@ -1,16 +1,11 @@
 //! Tests all operations on one member, with real etcd as a plain process.
 
 use std::collections::BTreeMap;
-use std::net::SocketAddr;
-use std::net::TcpStream;
-use std::path::Path;
-use std::path::PathBuf;
-use std::time::Duration;
-use std::time::Instant;
+use std::net::{SocketAddr, TcpStream};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
-use super::Fixture;
-use super::digest_of;
-use super::until;
+use super::{Fixture, digest_of, until};
 use crate::etcd::testing::free_port;
 use crate::runtime::*;
 use crate::spec::model::Runtime;

@@ -1,17 +1,12 @@
 //! Tests restoring a backup next to a member's data directory, with a stand-in for the restore tool.
 
 use std::fs;
-use std::os::unix::fs::MetadataExt as _;
-use std::os::unix::fs::PermissionsExt as _;
-use std::path::Path;
-use std::path::PathBuf;
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
+use std::path::{Path, PathBuf};
 
-use super::Fixture;
-use super::digest_of;
-use super::is_root;
+use super::{Fixture, digest_of, is_root};
 use crate::runtime::*;
-use crate::units::Bytes;
-use crate::units::MemberName;
+use crate::units::{Bytes, MemberName};
 
 const ID: &str = "20261121T120000Z-0a1b2c3d";
 

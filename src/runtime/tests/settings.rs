@@ -1,15 +1,12 @@
 //! Tests staging, installing, saving and restoring settings files, including after an interruption.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt as _;
-use std::os::unix::fs::symlink;
+use std::os::unix::fs::{PermissionsExt as _, symlink};
 
 use proptest::prelude::*;
 
 use super::Fixture;
-use crate::facts::settings::FileEdit;
-use crate::facts::settings::SettingsFile;
-use crate::facts::settings::SettingsKind;
+use crate::facts::settings::{FileEdit, SettingsFile, SettingsKind};
 use crate::runtime::*;
 
 const OLD: &str = "--name=m1\n--debug\n--data-dir=/srv/a b\\c $X\n";

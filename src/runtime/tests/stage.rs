@@ -4,13 +4,10 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::sync::Mutex;
 
-use super::Fixture;
-use super::digest_of;
-use super::program;
+use super::{Fixture, digest_of, program};
 use crate::host::Sent;
 use crate::runtime::*;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::units::{Sha256, Version};
 
 const NEW: Version = Version::new(3, 2, 32);
 

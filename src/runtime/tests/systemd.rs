@@ -3,26 +3,16 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::time::Duration;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
 use super::digest_of;
-use super::real::program;
-use super::real::releases;
-use crate::facts::settings::FileEdit;
-use crate::facts::settings::SettingsFile;
-use crate::facts::settings::SettingsKind;
-use crate::host::Command;
-use crate::host::Host;
+use super::real::{program, releases};
+use crate::facts::settings::{FileEdit, SettingsFile, SettingsKind};
+use crate::host::{Command, Host};
 use crate::runtime::*;
-use crate::spec::model::Become;
-use crate::spec::model::Connection;
-use crate::spec::model::Ownership;
-use crate::spec::model::Runtime;
-use crate::spec::model::Ssh;
-use crate::spec::model::Systemd;
+use crate::spec::model::{Become, Connection, Ownership, Runtime, Ssh, Systemd};
 use crate::units::Span;
 
 const LONG: Duration = Duration::from_secs(30);

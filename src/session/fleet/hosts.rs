@@ -4,12 +4,9 @@ use std::collections::BTreeSet;
 
 use futures_util::future::join_all;
 
-use crate::host::Command;
-use crate::host::Host;
-use crate::host::Privilege;
+use crate::host::{Command, Host, Privilege};
 use crate::plan::fleet::HostId;
-use crate::session::Live;
-use crate::session::Session;
+use crate::session::{Live, Session};
 use crate::spec::model::Connection;
 
 const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";

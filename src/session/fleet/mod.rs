@@ -11,23 +11,14 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-pub(crate) use selection::Selection;
-pub(crate) use selection::alternatives;
-pub(crate) use selection::is_glob;
+pub(crate) use selection::{Selection, alternatives, is_glob};
 
 use crate::plan::fleet::Wave;
-use crate::session::Modules;
-use crate::session::Session;
-use crate::session::SessionError;
 use crate::session::backups_by_name::BackupsByName;
-use crate::session::possibly_secret_variables;
 use crate::session::registry::Registry;
-use crate::spec::Diagnostic;
-use crate::spec::Inputs;
-use crate::spec::VarArgument;
-use crate::spec::load;
-use crate::spec::model::Cluster;
-use crate::spec::model::DriftPolicy;
+use crate::session::{Modules, Session, SessionError, possibly_secret_variables};
+use crate::spec::model::{Cluster, DriftPolicy};
+use crate::spec::{Diagnostic, Inputs, VarArgument, load};
 use crate::state::State;
 
 /// The files that one member's observation or run keeps open: sockets to ssh and etcd, and the pipes of its commands.

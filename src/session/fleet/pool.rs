@@ -1,12 +1,8 @@
 //! Works on several clusters at a time. Each has a thread to itself, so that one cluster's blocking call, such as a write
 //! to the state, never delays another whose member is down.
 
-use std::collections::BTreeSet;
-use std::collections::VecDeque;
-use std::sync::Condvar;
-use std::sync::Mutex;
-use std::sync::MutexGuard;
-use std::sync::PoisonError;
+use std::collections::{BTreeSet, VecDeque};
+use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
 use crate::plan::fleet::HostId;
 
@@ -97,8 +93,7 @@ impl Drop for Turn<'_, '_> {
 #[cfg(test)]
 mod tests {
     use std::sync::Barrier;
-    use std::sync::atomic::AtomicUsize;
-    use std::sync::atomic::Ordering;
+    use std::sync::atomic::{AtomicUsize, Ordering};
     use std::time::Duration;
 
     use super::*;

@@ -1,13 +1,11 @@
 //! Selects clusters by name pattern, labels and shard.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use globset::Glob;
 
 use crate::drift::sweep::Shard;
-use crate::session::choose::choose_cluster;
-use crate::session::choose::some_of;
+use crate::session::choose::{choose_cluster, some_of};
 use crate::spec::quoted;
 use crate::units::ClusterName;
 

@@ -7,15 +7,11 @@ use serde::Deserialize;
 use time::OffsetDateTime;
 
 use super::Fleet;
-use crate::drift::sweep::Checked;
-use crate::drift::sweep::SHARD_FORMAT;
-use crate::drift::sweep::Shard;
-use crate::drift::sweep::ShardResult;
-use crate::drift::sweep::Shards;
-use crate::drift::sweep::{self};
+use crate::drift::sweep::{
+    Checked, SHARD_FORMAT, Shard, ShardResult, Shards, {self},
+};
 use crate::session::SessionError;
-use crate::units::ClusterName;
-use crate::units::Sha256;
+use crate::units::{ClusterName, Sha256};
 
 const FOLDER: &str = "sweeps";
 

@@ -1,18 +1,15 @@
 //! Applies a fleet plan wave by wave. A wave starts only after every cluster of the earlier ones is done.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
-use std::sync::PoisonError;
+use std::sync::{Mutex, PoisonError};
 
 use super::pool;
-use crate::plan::fleet::ClusterPlan;
-use crate::plan::fleet::HostId;
-use crate::plan::fleet::Wave;
+use crate::plan::fleet::{ClusterPlan, HostId, Wave};
 use crate::units::ClusterName;
 
 /// What a cluster's run means for the other clusters.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum WaveVerdict {
     Done,
     /// It failed, paused or was interrupted. Later waves do not start.
     Unfinished,
@@ -35,7 +32,7 @@ pub(crate) fn apply<R: Send>(
     clusters: &[ClusterPlan],
     parallelism: usize,
     signal: impl Fn() -> Option<String> + Sync,
-    run: impl Fn(&ClusterPlan) -> (Verdict, R) + Sync,
+    run: impl Fn(&ClusterPlan) -> (WaveVerdict, R) + Sync,
     skip: impl Fn(&ClusterPlan, Skip) -> R + Sync,
 ) -> Vec<R> {
     let mut results = Vec::with_capacity(clusters.len());
@@ -50,10 +47,10 @@ pub(crate) fn apply<R: Send>(
                 return (None, skip(cluster, why));
             }
             let (verdict, result) = run(cluster);
-            if verdict == Verdict::Disrupted {
+            if verdict == WaveVerdict::Disrupted {
                 disrupted().extend(cluster.hosts.iter().map(|host| (host.clone(), cluster.plan.cluster.clone())));
             }
-            ((verdict != Verdict::Done).then(|| cluster.plan.cluster.clone()), result)
+            ((verdict != WaveVerdict::Done).then(|| cluster.plan.cluster.clone()), result)
         };
         for (blocker, result) in pool::each_apart(wave, parallelism, |cluster| &cluster.hosts, start) {
             unfinished = unfinished.or(blocker);
@@ -89,18 +86,22 @@ mod tests {
     }
 
     /// Returns why each cluster was skipped, if cluster a ends this way.
-    fn skips(verdict: Verdict) -> Vec<Option<Skip>> {
-        let run =
-            |cluster: &ClusterPlan| (if cluster.plan.cluster.as_str() == "a" { verdict } else { Verdict::Done }, None);
+    fn skips(verdict: WaveVerdict) -> Vec<Option<Skip>> {
+        let run = |cluster: &ClusterPlan| {
+            (if cluster.plan.cluster.as_str() == "a" { verdict } else { WaveVerdict::Done }, None)
+        };
         apply(&fleet(), 4, || None, run, |_, why| Some(why))
     }
 
     #[test]
     fn an_unfinished_cluster_stops_later_waves_but_not_its_own() {
         let a = || "a".parse().unwrap();
-        assert_eq!(skips(Verdict::Done), [None, None, None, None]);
-        assert_eq!(skips(Verdict::Unfinished), [None, None, None, Some(Skip::EarlierWave(a()))]);
-        assert_eq!(skips(Verdict::Disrupted), [None, Some(Skip::SharedHost(a())), None, Some(Skip::EarlierWave(a()))]);
+        assert_eq!(skips(WaveVerdict::Done), [None, None, None, None]);
+        assert_eq!(skips(WaveVerdict::Unfinished), [None, None, None, Some(Skip::EarlierWave(a()))]);
+        assert_eq!(
+            skips(WaveVerdict::Disrupted),
+            [None, Some(Skip::SharedHost(a())), None, Some(Skip::EarlierWave(a()))]
+        );
     }
 
     #[test]
@@ -108,7 +109,7 @@ mod tests {
         let signal = Mutex::new(None);
         let run = |_: &ClusterPlan| {
             *signal.lock().unwrap() = Some("SIGINT".to_owned());
-            (Verdict::Done, true)
+            (WaveVerdict::Done, true)
         };
         assert_eq!(
             apply(&fleet(), 1, || signal.lock().unwrap().clone(), run, |_, _| false),

@@ -4,17 +4,8 @@ use std::time::Duration;
 
 use tokio::time::sleep;
 
-use super::Due;
-use super::End;
-use super::Host;
-use super::RETRY_DELAY;
-use super::Recorder;
-use super::ServiceEvent;
-use super::Task;
-use super::blocking;
-use super::retry;
-use crate::backup::log::Base;
-use crate::backup::log::TimelineId;
+use super::{Due, End, Host, RETRY_DELAY, Recorder, ServiceEvent, Task, blocking, retry};
+use crate::backup::log::{Base, TimelineId};
 use crate::units::Timestamp;
 
 const POLL_INTERVAL: Duration = Duration::from_millis(200);

@@ -9,33 +9,21 @@ mod receive;
 mod store;
 mod track;
 
-use std::cell::Cell;
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::time::Duration;
 
 use serde::Serialize;
 use tokio::sync::Notify;
 
 use crate::backup::BackupError;
-use crate::backup::log::Base;
-use crate::backup::log::BlockQueue;
-use crate::backup::log::ChangeLog;
-use crate::backup::log::Extent;
-use crate::backup::log::TimelineId;
-use crate::backup::log::Upkeep;
+use crate::backup::log::{Base, BlockQueue, ChangeLog, Extent, TimelineId, Upkeep};
 use crate::execute::StopSignal;
 use crate::facts::identity::IdentityRecord;
 use crate::facts::log_damage::LogDamage;
-use crate::session::BackupSummary;
-use crate::session::Session;
-use crate::session::SessionError;
+use crate::session::{BackupSummary, Session, SessionError};
 use crate::spec::model::Cluster;
-use crate::units::Hinted;
-use crate::units::MemberName;
 use crate::state::new_id;
-use crate::units::Advised;
-use crate::units::Revision;
-use crate::units::Timestamp;
+use crate::units::{Advised, Hinted, MemberName, Revision, Timestamp};
 
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 

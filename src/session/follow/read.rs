@@ -3,40 +3,22 @@
 use std::cell::Cell;
 use std::convert::Infallible;
 use std::path::PathBuf;
-use std::time::Duration;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use tokio::time::sleep;
-use tokio::time::timeout;
+use tokio::time::{sleep, timeout};
 
-use super::Break;
-use super::End;
-use super::Host;
-use super::RETRY_DELAY;
-use super::Recorder;
-use super::ServiceEvent;
-use super::Task;
-use super::advised;
 use super::receive::Receiver;
-use crate::backup::log::BlockQueue;
-use crate::backup::log::Position;
-use crate::backup::log::TimelineId;
-use crate::etcd::Client;
-use crate::etcd::EtcdError;
-use crate::etcd::MAX_WATCHED_BACKLOG;
+use super::{Break, End, Host, RETRY_DELAY, Recorder, ServiceEvent, Task, advised};
+use crate::backup::log::{BlockQueue, Position, TimelineId};
+use crate::etcd::{Client, EtcdError, MAX_WATCHED_BACKLOG};
 use crate::facts::survey::Survey;
 use crate::knowledge::Feature;
 use crate::observe::Purpose;
 use crate::plan::identity::Intent;
-use crate::session::observe::Scope;
 use crate::session::Session;
+use crate::session::observe::Scope;
 use crate::spec::model::Toggle;
-use crate::units::Hinted;
-use crate::units::MemberName;
-use crate::units::Advised;
-use crate::units::ClusterId;
-use crate::units::Revision;
-use crate::units::Timestamp;
+use crate::units::{Advised, ClusterId, Hinted, MemberName, Revision, Timestamp};
 
 /// A member that stops waits for open watches, but refuses the next read. So this is also how long a recorder delays it.
 pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(500);

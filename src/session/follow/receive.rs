@@ -7,26 +7,12 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 
-use super::Break;
-use super::Host;
-use super::Recorder;
-use super::Task;
-use super::read::Lost;
-use super::read::READ_TIMEOUT;
-use super::read::WATCH_ATTEMPTS;
-use crate::backup::log::Position;
-use crate::backup::log::tail_digest;
-use crate::etcd::Backlog;
-use crate::etcd::Client;
-use crate::etcd::Transaction;
-use crate::etcd::Watch;
-use crate::etcd::WatchEnd;
-use crate::etcd::Watched;
+use super::read::{Lost, READ_TIMEOUT, WATCH_ATTEMPTS};
+use super::{Break, Host, Recorder, Task};
+use crate::backup::log::{Position, tail_digest};
+use crate::etcd::{Backlog, Client, Transaction, Watch, WatchEnd, Watched};
 use crate::session::restore_keys::live_leases;
-use crate::units::Advised;
-use crate::units::Hinted;
-use crate::units::Revision;
-use crate::units::Timestamp;
+use crate::units::{Advised, Hinted, Revision, Timestamp};
 
 /// A watch that is behind and delivers nothing for this long is given up.
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);

@@ -2,23 +2,11 @@
 
 use std::convert::Infallible;
 
-use tokio::time::MissedTickBehavior;
-use tokio::time::sleep;
+use tokio::time::{MissedTickBehavior, sleep};
 
-use super::End;
-use super::Host;
-use super::Recorder;
-use super::ServiceEvent;
-use super::Task;
-use super::blocking;
-use super::retry;
-use crate::backup::log::Base;
-use crate::backup::log::BlockQueue;
-use crate::backup::log::Restorable;
-use crate::backup::log::TimelineId;
-use crate::units::Advised;
-use crate::units::Hinted;
-use crate::units::Timestamp;
+use super::{End, Host, Recorder, ServiceEvent, Task, blocking, retry};
+use crate::backup::log::{Base, BlockQueue, Restorable, TimelineId};
+use crate::units::{Advised, Hinted, Timestamp};
 
 impl<H: Host> Recorder<'_, H> {
     pub(super) async fn keep_log(&self) -> End {

@@ -1,26 +1,15 @@
 //! Tracks what a watch does not show: users, the cluster version, compactions, and the members' hashes.
 
 use std::convert::Infallible;
-use std::time::Duration;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use tokio::time::sleep;
 
-use super::Host;
-use super::Recorder;
-use super::Task;
 use super::read::Members;
-use crate::etcd::AuthState;
-use crate::etcd::Client;
-use crate::etcd::EtcdError;
-use crate::etcd::HashKv;
-use crate::etcd::Metrics;
+use super::{Host, Recorder, Task};
+use crate::etcd::{AuthState, Client, EtcdError, HashKv, Metrics};
 use crate::health::cluster::MAX_CHEAP_HASH;
-use crate::units::Advised;
-use crate::units::ClusterId;
-use crate::units::Hinted;
-use crate::units::Revision;
-use crate::units::Sha256;
+use crate::units::{Advised, ClusterId, Hinted, Revision, Sha256};
 
 /// A member spends at most one part in this many on hashes.
 const HASH_PAUSE_FACTOR: u32 = 100;

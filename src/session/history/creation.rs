@@ -1,16 +1,10 @@
 //! Whether the cluster has ever served, or its creation was interrupted.
 
 use super::destruction::ends_cluster;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::MemberView;
-use crate::journal::Effect;
-use crate::journal::Ending;
-use crate::journal::Entry;
-use crate::journal::FailureCause;
-use crate::journal::Line;
+use crate::facts::inventory::{Inventory, MemberView};
+use crate::journal::{Effect, Ending, Entry, FailureCause, Line};
 use crate::plan::Creation;
-use crate::plan::model::Action;
-use crate::plan::model::Plan;
+use crate::plan::model::{Action, Plan};
 use crate::session::Session;
 use crate::session::records::changing_runs;
 

@@ -1,16 +1,11 @@
 //! How far `destroy` got. The runs before a destruction belong to a cluster that no longer exists.
 
 use crate::backup::Repository;
-use crate::facts::inventory::Inventory;
-use crate::facts::inventory::Observed;
-use crate::journal::Detail;
-use crate::journal::Effect;
-use crate::journal::EffectResult;
-use crate::journal::Entry;
+use crate::facts::inventory::{Inventory, Observed};
+use crate::journal::{Detail, Effect, EffectResult, Entry};
 use crate::plan::destroy::Begun;
 use crate::session::Session;
-use crate::session::records::changing_runs;
-use crate::session::records::has_succeeded;
+use crate::session::records::{changing_runs, has_succeeded};
 use crate::state::StoredRun;
 
 /// Part of the name of everything that quorate moves aside or copies on a host.

@@ -1,13 +1,10 @@
 //! Whether the latest run was interrupted or paused.
 
+use crate::journal::{Ending, Entry};
 use crate::plan::Held;
-use crate::plan::membership::History;
-use crate::plan::membership::RunOutcome;
-use crate::journal::Ending;
-use crate::journal::Entry;
+use crate::plan::membership::{History, RunOutcome};
 use crate::session::Session;
-use crate::session::records::changing_runs;
-use crate::session::records::has_succeeded;
+use crate::session::records::{changing_runs, has_succeeded};
 
 /// Returns the outcome of a run whose journal ends with this entry.
 pub(crate) fn outcome_after(entry: &Entry) -> RunOutcome {

@@ -3,29 +3,18 @@
 //! The journals are the truth, because a controller may die at any moment. The stored ledger only saves reading all of them:
 //! it sums up the runs through one, and a person's dismissals. Each run brings it up to date before it starts.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::read_run::ReadRun;
 use crate::plan::membership::RunOutcome;
-use crate::plan::model::Action;
-use crate::plan::model::Kind;
-use crate::plan::model::Step;
-use crate::plan::unattended::Chore;
-use crate::plan::unattended::MAX_REPLACEMENTS;
-use crate::plan::unattended::Owed;
-use crate::plan::unattended::OwedTurn;
-use crate::session::Session;
-use crate::session::SessionError;
-use crate::spec::model::Cluster;
-use crate::units::MemberName;
-use crate::session::records::changing_runs;
-use crate::session::records::has_succeeded;
-use crate::session::run_under_way;
+use crate::plan::model::{Action, Kind, Step};
+use crate::plan::unattended::{Chore, MAX_REPLACEMENTS, Owed, OwedTurn};
+use crate::session::records::{changing_runs, has_succeeded};
+use crate::session::{Session, SessionError, run_under_way};
 use crate::spec::hooks::HookPoint;
-use crate::state::MaintenanceRecord;
-use crate::state::StateError;
-use crate::units::Timestamp;
+use crate::spec::model::Cluster;
+use crate::state::{MaintenanceRecord, StateError};
+use crate::units::{MemberName, Timestamp};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::session) struct Ledger {

@@ -1,21 +1,13 @@
 //! What one stored run has done, step by step.
 
 use super::last_run::outcome_after;
-use crate::journal::Detail;
-use crate::journal::Effect;
-use crate::journal::EffectResult;
-use crate::journal::Line;
+use crate::journal::{Detail, Effect, EffectResult, Ending, Entry, Line};
 use crate::plan::membership::RunOutcome;
-use crate::plan::model::Operation;
-use crate::plan::model::StepId;
+use crate::plan::model::{Operation, Plan, StepId};
 use crate::runtime::hook;
-use crate::journal::Ending;
-use crate::journal::Entry;
-use crate::plan::model::Plan;
-use crate::units::MemberName;
 use crate::spec::hooks::HookPoint;
 use crate::state::StoredRun;
-use crate::units::Timestamp;
+use crate::units::{MemberName, Timestamp};
 
 pub(super) struct ReadRun {
     pub id: String,

@@ -4,15 +4,10 @@ use super::read_run::ReadRun;
 use crate::plan::membership::RunOutcome;
 use crate::plan::model::Kind;
 use crate::plan::reboot::EarlierTurn;
-use crate::plan::unattended::Chore;
-use crate::plan::unattended::Owed;
-use crate::plan::unattended::RecentRun;
-use crate::session::Session;
-use crate::session::SessionError;
-use crate::session::records::changing_runs;
-use crate::session::records::has_succeeded;
-use crate::state::StateError;
-use crate::state::StoredRun;
+use crate::plan::unattended::{Chore, Owed, RecentRun};
+use crate::session::records::{changing_runs, has_succeeded};
+use crate::session::{Session, SessionError};
+use crate::state::{StateError, StoredRun};
 use crate::units::Timestamp;
 
 impl Session {

@@ -1,16 +1,10 @@
-use crate::journal::Effect;
-use crate::journal::EffectResult;
-use crate::journal::Ending;
-use crate::journal::Entry;
+use crate::journal::{Effect, EffectResult, Ending, Entry};
 use crate::plan::Creation;
-use crate::plan::model::Action;
-use crate::plan::model::Kind;
-use crate::plan::model::Plan;
+use crate::plan::model::{Action, Kind, Plan};
 use crate::plan::tests::builders::healthy;
 use crate::session::Session;
 use crate::units::Sha256;
-use crate::view::testing::fixtures::creation;
-use crate::view::testing::fixtures::paused_upgrade;
+use crate::view::testing::fixtures::{creation, paused_upgrade};
 
 struct Runs {
     dir: tempfile::TempDir,

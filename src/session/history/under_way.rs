@@ -4,18 +4,14 @@ use std::time::Duration;
 
 use super::read_run::ReadRun;
 use crate::drift::muting::RunScope;
-use crate::plan::model::Action;
-use crate::plan::model::Kind;
-use crate::plan::model::Step;
-use crate::plan::rules::PlanRule;
 use crate::facts::inventory::Inventory;
 use crate::journal::Entry;
-use crate::session::Session;
-use crate::units::MemberName;
-use crate::session::run_under_way;
+use crate::plan::model::{Action, Kind, Step};
+use crate::plan::rules::PlanRule;
+use crate::session::{Session, run_under_way};
 use crate::spec::model::Rollout;
 use crate::state::Holder;
-use crate::units::Timestamp;
+use crate::units::{MemberName, Timestamp};
 
 /// A run whose journal is silent for this much longer than its longest wait has hung.
 const MAX_EXTRA_SILENCE: Duration = Duration::from_secs(600);

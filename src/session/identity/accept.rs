@@ -2,23 +2,14 @@
 
 use serde::Serialize;
 
-use crate::facts::identity::Conflict;
-use crate::facts::identity::DataVerdict;
-use crate::facts::identity::Identification;
-use crate::facts::identity::IdentityVerdict;
+use crate::facts::identity::{Conflict, DataVerdict, Identification, IdentityVerdict};
 use crate::facts::survey::Survey;
-use crate::health::identity::Lookup;
-use crate::health::identity::accepted_record;
+use crate::health::identity::{Lookup, accepted_record};
 use crate::plan::identity::check_not_elsewhere;
-use crate::session::Events;
-use crate::session::Session;
-use crate::session::SessionError;
 use crate::session::observe::Live;
+use crate::session::{Events, Session, SessionError};
 use crate::spec::model::Toggle;
-use crate::units::ClusterName;
-use crate::units::ClusterId;
-use crate::units::ClusterIdentity;
-use crate::units::Revision;
+use crate::units::{ClusterId, ClusterIdentity, ClusterName, Revision};
 
 /// What `state accept` has recorded.
 #[derive(Debug, Serialize)]

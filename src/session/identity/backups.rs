@@ -1,25 +1,19 @@
 //! Keeps a cluster to its own backups and change log, in a store that it shares with others of its name.
 
-use crate::backup::BackupScope;
-use crate::backup::Manifest;
-use crate::backup::Repository;
-use crate::backup::StoredBackup;
 use crate::backup::log::ChangeLog;
-use crate::facts::identity::IdentityRecord;
-use crate::facts::identity::Ownership;
+use crate::backup::{BackupScope, Manifest, Repository, StoredBackup};
+use crate::facts::identity::{IdentityRecord, Ownership};
 use crate::health::identity::checks::describe_clusters;
 use crate::observe::Purpose;
-use crate::plan::data_swap::Notes;
-use crate::plan::data_swap::{self};
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::data_swap::{
+    Notes, {self},
+};
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::rules::PlanRule;
-use crate::session::observe::Scope;
-use crate::session::Session;
-use crate::session::SessionError;
-use crate::session::observe::Live;
-use crate::spec::model::Toggle;
+use crate::session::observe::{Live, Scope};
 use crate::session::records::scope_of;
+use crate::session::{Session, SessionError};
+use crate::spec::model::Toggle;
 
 impl Session {
     pub(crate) fn backup_scope(&self) -> BackupScope {

@@ -1,23 +1,15 @@
 //! Asks the addresses on record whether the cluster serves there.
 
+use crate::facts::identity::{IdentityRecord, KnownMember};
+use crate::facts::inventory::Inventory;
 use crate::facts::url_list::is_loopback;
-use crate::facts::identity::IdentityRecord;
-use crate::facts::identity::KnownMember;
 use crate::facts::urls::host_of;
 use crate::health::identity::moved;
 use crate::plan::identity::check_not_elsewhere;
 use crate::plan::membership::unlisted;
-use crate::facts::inventory::Inventory;
-use crate::session::Session;
-use crate::session::SessionError;
 use crate::session::observe::Live;
-use crate::spec::model::Cluster;
-use crate::spec::model::Become;
-use crate::spec::model::ClientAccess;
-use crate::spec::model::Connection;
-use crate::spec::model::External;
-use crate::spec::model::Member;
-use crate::spec::model::Runtime;
+use crate::session::{Session, SessionError};
+use crate::spec::model::{Become, ClientAccess, Cluster, Connection, External, Member, Runtime};
 
 impl Session {
     /// Refuses to build the cluster on the declared hosts while it serves on others. The spec may be outdated.

@@ -4,28 +4,17 @@ use std::collections::BTreeSet;
 
 use crate::drift::Baseline;
 use crate::etcd::EtcdError;
-use crate::facts::identity::IdentityRecord;
-use crate::facts::identity::KeySample;
-use crate::facts::identity::KnownMember;
-use crate::facts::identity::Position;
-use crate::facts::survey::Survey;
-use crate::health::identity::Evidence;
-use crate::health::identity::Lookup;
-use crate::health::identity::Reading;
-use crate::health::identity::Rewind;
-use crate::journal::Effect;
-use crate::observe::Observation;
-use crate::plan::model::MembershipOperation;
+use crate::facts::identity::{IdentityRecord, KeySample, KnownMember, Position};
 use crate::facts::inventory::Inventory;
-use crate::journal::Entry;
-use crate::plan::model::Plan;
+use crate::facts::survey::Survey;
+use crate::health::identity::{Evidence, Lookup, Reading, Rewind};
+use crate::journal::{Effect, Entry};
+use crate::observe::Observation;
+use crate::plan::model::{MembershipOperation, Plan};
 use crate::session::Session;
-use crate::units::ClusterName;
-use crate::units::MemberName;
-use crate::session::records::changing_runs;
-use crate::session::records::has_succeeded;
+use crate::session::records::{changing_runs, has_succeeded};
 use crate::state::StoredRun;
-use crate::units::Timestamp;
+use crate::units::{ClusterName, MemberName, Timestamp};
 
 /// Enough that some of them outlive the time between a snapshot and its restore.
 const SAMPLED_KEYS: i64 = 8;

@@ -4,26 +4,19 @@
 
 use futures_util::future::join_all;
 
-use crate::execute::world::facts_of;
-use crate::execute::world::site;
-use crate::facts::identity::Declaration;
-use crate::facts::identity::HostMarker;
-use crate::facts::identity::IdentityRecord;
-use crate::facts::identity::RunNote;
-use crate::health::identity::Evidence;
-use crate::health::identity::Lookup;
+use crate::execute::event::Event;
+use crate::execute::world::{facts_of, site};
+use crate::facts::identity::{Declaration, HostMarker, IdentityRecord, RunNote};
+use crate::facts::inventory::Inventory;
+use crate::health::identity::{Evidence, Lookup};
 use crate::observe::Purpose;
 use crate::plan::identity::declared;
-use crate::runtime::set_marker;
-use crate::execute::event::Event;
-use crate::facts::inventory::Inventory;
 use crate::plan::model::Plan;
-use crate::session::Events;
-use crate::session::Session;
+use crate::runtime::set_marker;
 use crate::session::observe::Live;
-use crate::units::MemberName;
 use crate::session::run::controller;
-use crate::units::Timestamp;
+use crate::session::{Events, Session};
+use crate::units::{MemberName, Timestamp};
 
 /// What to do with the marker of one member.
 enum MarkerChange {

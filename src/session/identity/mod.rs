@@ -11,25 +11,19 @@ mod markers;
 
 use std::sync::PoisonError;
 
-pub(crate) use accept::AcceptError;
-pub(crate) use accept::Acceptance;
-pub(crate) use accept::Accepted;
+pub(crate) use accept::{AcceptError, Acceptance, Accepted};
 
 use crate::drift::Baseline;
-use crate::facts::identity::Identification;
-use crate::facts::identity::IdentityRecord;
-use crate::health::identity::Evidence;
-use crate::health::identity::Lookup;
-use crate::health::identity::Need;
-use crate::health::identity::identify;
-use crate::observe::Observation;
-use crate::plan::identity::Intent;
-use crate::plan::identity::{self};
-use crate::session::drift::run_on_hosts;
+use crate::facts::identity::{Identification, IdentityRecord};
 use crate::facts::inventory::Inventory;
-use crate::session::Session;
-use crate::session::SessionError;
+use crate::health::identity::{Evidence, Lookup, Need, identify};
+use crate::observe::Observation;
+use crate::plan::identity::{
+    Intent, {self},
+};
+use crate::session::drift::run_on_hosts;
 use crate::session::observe::Live;
+use crate::session::{Session, SessionError};
 use crate::units::Timestamp;
 
 impl Session {

@@ -5,37 +5,21 @@ pub(crate) mod visit;
 
 use time::OffsetDateTime;
 
-use crate::health::causes::Cause;
-use crate::health::causes::CauseKind;
-use crate::health::causes::crash_loop;
 use crate::diff::certificates::Observed;
 use crate::drift::compares_hashes;
-use crate::observe::Purpose;
-use crate::plan::reboot::Boots;
-use crate::plan::unattended::Agenda;
-use crate::plan::unattended::Cadence;
-use crate::plan::unattended::Chore;
-use crate::plan::unattended::Dispute;
-use crate::plan::unattended::DueChore;
-use crate::plan::unattended::Fault;
-use crate::plan::unattended::FaultKind;
-use crate::plan::unattended::Owed;
-use crate::plan::unattended::Situation;
-use crate::plan::unattended::{self};
-use crate::session::Planned;
-use crate::session::RebootScope;
-use crate::session::drift::RECHECK_DELAY;
-use crate::session::drift::run_on_hosts;
-use crate::session::observe::Scope;
 use crate::facts::inventory::Inventory;
+use crate::health::causes::{Cause, CauseKind, crash_loop};
+use crate::observe::Purpose;
 use crate::plan::model::Plan;
-use crate::session::Events;
-use crate::session::Session;
-use crate::session::SessionError;
-use crate::session::observe::Live;
-use crate::spec::model::Toggle;
-use crate::session::run_under_way;
+use crate::plan::reboot::Boots;
+use crate::plan::unattended::{
+    Agenda, Cadence, Chore, Dispute, DueChore, Fault, FaultKind, Owed, Situation, {self},
+};
+use crate::session::drift::{RECHECK_DELAY, run_on_hosts};
+use crate::session::observe::{Live, Scope};
+use crate::session::{Events, Planned, RebootScope, Session, SessionError, run_under_way};
 use crate::spec::maintenance::Maintenance;
+use crate::spec::model::Toggle;
 use crate::state::MaintenanceRecord;
 
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -18,7 +18,12 @@ pub(crate) trait RoundFrontend: Sync {
     fn check(&self, session: &Session) -> Result<MaintenanceCheck, Setback<Self::Report>>;
 
     /// Locks the cluster, updates the visit's agenda, and does the chore if it is still due.
-    fn attempt(&self, session: Session, visit: &mut Visit<'_, Self::Report>, chore: Chore) -> ChoreAttempt<Self::Report>;
+    fn attempt(
+        &self,
+        session: Session,
+        visit: &mut Visit<'_, Self::Report>,
+        chore: Chore,
+    ) -> ChoreAttempt<Self::Report>;
 
     fn notify_of_attempt(&self, selected: &Selected, chore: Chore, attempt: &ChoreAttempt<Self::Report>);
 

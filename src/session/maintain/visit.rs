@@ -1,12 +1,8 @@
 //! What one round of maintenance finds and does in one cluster.
 
-use crate::session::fleet::waves::Skip;
-use crate::plan::unattended::Agenda;
-use crate::plan::unattended::Chore;
-use crate::plan::unattended::Delay;
-use crate::plan::unattended::DueChore;
-use crate::plan::unattended::Hindrance;
+use crate::plan::unattended::{Agenda, Chore, Delay, DueChore, Hindrance};
 use crate::session::fleet::Selected;
+use crate::session::fleet::waves::Skip;
 use crate::session::maintain::MaintenanceCheck;
 
 /// `R` is the caller's report of a failure.
@@ -80,6 +76,4 @@ impl<'f, R> Visit<'f, R> {
         agenda.due.retain(|due| due.chore != Chore::Finish);
         agenda.hindrances.extend(agenda.settled.drain(..).map(Hindrance::Owed));
     }
-
-
 }

@@ -3,14 +3,11 @@
 use std::path::Path;
 use std::process::Stdio;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use super::worker::WORKER_VARIABLE;
-use crate::spec::model::Cluster;
-use crate::spec::model::Pem;
-use crate::units::HIDDEN;
-use crate::units::Span;
+use crate::spec::model::{Cluster, Pem};
+use crate::units::{HIDDEN, Span};
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Check {

@@ -1,33 +1,20 @@
 //! Derives the clone's spec from the live cluster and the declared change. Pure.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use super::pki::Names;
-use super::pki::{self};
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::OptionFact;
-use crate::facts::inventory::OptionSource;
+use super::pki::{
+    Names, {self},
+};
+use crate::facts::inventory::{Inventory, MemberFacts, OptionFact, OptionSource};
 use crate::knowledge::Knowledge;
-use crate::facts::inventory::Inventory;
 use crate::plan::model::Plan;
-use crate::spec::model::Cluster;
-use crate::units::MemberName;
-use crate::units::Version;
-use crate::spec::model::BackupPolicy;
-use crate::spec::model::Become;
-use crate::spec::model::ClientAccess;
-use crate::spec::model::Connection;
-use crate::spec::model::Member;
-use crate::spec::model::Pem;
-use crate::spec::model::Process;
-use crate::spec::model::ReleaseSource;
-use crate::spec::model::Runtime;
-use crate::spec::model::UrlSource;
+use crate::spec::model::{
+    BackupPolicy, Become, ClientAccess, Cluster, Connection, Member, Pem, Process, ReleaseSource, Runtime, UrlSource,
+};
+use crate::units::{MemberName, Version};
 
 /// The first client port. All ports are free in the clone's network.
 const FIRST_PORT: usize = 2379;
@@ -94,7 +81,7 @@ fn path_in(dir: &Path, name: &str) -> String {
 }
 
 /// Returns an option's value in the clone, if it has one.
-fn substitute(dir: &Path, (name, value): (&str, &str), omitted: &mut BTreeSet<String>) -> Option<String> {
+fn substitute(dir: &Path, name: &str, value: &str, omitted: &mut BTreeSet<String>) -> Option<String> {
     match fate(name, value) {
         Fate::Copied => Some(value.to_owned()),
         _ if value.is_empty() => None,
@@ -122,7 +109,8 @@ fn any_member(inventory: &Inventory) -> Option<&MemberFacts> {
 /// The options of an external member are unknown, apart from its quota. The clone starts with the declared ones.
 fn assumed_options(
     declared: &Cluster,
-    (inventory, from): (&Inventory, &Version),
+    inventory: &Inventory,
+    from: &Version,
     knowledge: &Knowledge,
 ) -> Vec<OptionFact> {
     let quota = inventory.members.iter().find_map(|view| view.etcd.known()?.metrics.as_ref()?.quota);
@@ -134,15 +122,19 @@ fn assumed_options(
 
 /// Returns `None` if no member serves.
 pub(super) fn blueprint(
-    (declared, plan): (&Cluster, &Plan),
-    (inventory, from): (&Inventory, &Version),
+    declared: &Cluster,
+    plan: &Plan,
+    inventory: &Inventory,
+    from: &Version,
     knowledge: &Knowledge,
     dir: &Path,
 ) -> Option<Blueprint> {
-    let assumed = declared.runtime.is_external().then(|| assumed_options(declared, (inventory, from), knowledge));
+    let assumed = declared.runtime.is_external().then(|| assumed_options(declared, inventory, from, knowledge));
     let model = assumed.as_deref().or_else(|| Some(any_member(inventory)?.options.as_slice()))?;
     let is_set = |name: &str| {
-        model.iter().any(|it| it.effective && it.name == name && !["", "false"].contains(&it.value.as_str()))
+        model
+            .iter()
+            .any(|option| option.effective && option.name == name && !["", "false"].contains(&option.value.as_str()))
     };
     let scheme = |side: &str| {
         if is_set(&format!("{side}cert-file")) || is_set(&format!("{side}auto-tls")) { "https" } else { "http" }
@@ -175,7 +167,7 @@ pub(super) fn blueprint(
             if flag.is_none() && option.source != OptionSource::Argument {
                 continue;
             }
-            let Some(value) = substitute(dir, (&option.name, &option.value), &mut omitted) else { continue };
+            let Some(value) = substitute(dir, &option.name, &option.value, &mut omitted) else { continue };
             match flag.filter(|_| option.source != OptionSource::Argument) {
                 Some(flag) => own.environment.insert(flag.env.clone(), value),
                 None => own.arguments.insert(option.name.clone(), value),
@@ -185,7 +177,7 @@ pub(super) fn blueprint(
     }
     let mut settings = BTreeMap::new();
     for (name, value) in &declared.settings {
-        settings.extend(substitute(dir, (name, value), &mut omitted).map(|value| (name.clone(), value)));
+        settings.extend(substitute(dir, name, value, &mut omitted).map(|value| (name.clone(), value)));
     }
     // Before its members exist, the spec must show how to connect to them.
     let files = model.iter().filter(|option| option.effective && !option.value.is_empty());

@@ -11,42 +11,24 @@ mod sandbox;
 mod worker;
 
 use std::collections::BTreeSet;
-use std::os::unix::fs::FileExt as _;
-use std::os::unix::fs::symlink;
-use std::path::Path;
-use std::path::PathBuf;
+use std::os::unix::fs::{FileExt as _, symlink};
+use std::path::{Path, PathBuf};
 
 pub(crate) use check::Check;
-pub(crate) use record::Phase;
-pub(crate) use record::Rehearsal;
-pub(crate) use record::latest_of_saved;
+pub(crate) use record::{Phase, Rehearsal, latest_of_saved};
 use sandbox::Sandbox;
 use worker::Job;
-pub(crate) use worker::Message;
-pub(crate) use worker::work_if_asked;
+pub(crate) use worker::{Message, work_if_asked};
 
 use crate::artifact::Platform;
 use crate::execute::StopSignal;
-use crate::plan::model::PhaseKind;
-use crate::session::CommandRule;
-use crate::session::Live;
-use crate::session::Modules;
-use crate::session::Planned;
 use crate::execute::event::Event;
-use crate::plan::model::Plan;
-use crate::session::Session;
-use crate::session::SessionError;
-use crate::spec::model::Cluster;
-use crate::units::Version;
+use crate::plan::model::{PhaseKind, Plan};
 use crate::session::releases::get;
-use crate::spec::model::Password;
-use crate::spec::model::Verify;
-use crate::state::State;
-use crate::state::StateError;
-use crate::state::make_private_dir;
-use crate::state::new_id;
-use crate::state::timestamp;
-use crate::state::write_private;
+use crate::session::{CommandRule, Live, Modules, Planned, Session, SessionError};
+use crate::spec::model::{Cluster, Password, Verify};
+use crate::state::{State, StateError, make_private_dir, new_id, timestamp, write_private};
+use crate::units::Version;
 
 /// How much of a check's output or of a log is kept.
 const TAIL_BYTES: u64 = 8 * 1024;
@@ -129,7 +111,8 @@ impl Session {
     /// Rehearses a plan that was just made for the live cluster. Nothing is left unless the request keeps the clone.
     pub(crate) async fn rehearse(
         &self,
-        (plan, live): (&Plan, Live),
+        plan: &Plan,
+        live: Live,
         request: &RehearsalRequest,
         mut stop: StopSignal,
         watcher: Watcher<'_>,
@@ -146,7 +129,7 @@ impl Session {
             Ok((job, _backup)) => tokio::select! {
                 biased;
                 interrupted = signal => Err(interrupted),
-                result = self.follow(&mut sandbox, (&id, request), &job, watcher) => result,
+                result = self.follow(&mut sandbox, &id, request, &job, watcher) => result,
             },
             Err(error) => {
                 Err(backup_stop.borrow().clone().map_or(error, |signal| RehearseError::Interrupted { signal }))
@@ -155,7 +138,7 @@ impl Session {
         // A pass would approve a change that never ran.
         let result = match result {
             Ok(rehearsal) if rehearsal.changed_nothing() && !plan.is_empty() => Err(RehearseError::NotRehearsable),
-            result => result.map(|it| Rehearsal { not_rehearsed: plan.unrehearsed(&it.omitted_options), ..it }),
+            result => result.map(|done| Rehearsal { not_rehearsed: plan.unrehearsed(&done.omitted_options), ..done }),
         };
         match result {
             Ok(rehearsal) if request.keep => Ok(Rehearsal { kept: Some(sandbox.keep()?), ..rehearsal }),
@@ -180,14 +163,14 @@ impl Session {
         let inventory = &live.observation.inventory;
         let serving = inventory.members.iter().filter_map(|view| view.etcd.known());
         let from = serving.map(|etcd| &etcd.server_version).min().ok_or(RehearseError::NoCluster)?;
-        let blueprint = derive::blueprint((&self.cluster, &plan), (inventory, from), &self.modules.knowledge, dir);
+        let blueprint = derive::blueprint(&self.cluster, &plan, inventory, from, &self.modules.knowledge, dir);
         let blueprint = blueprint.ok_or(RehearseError::NoCluster)?;
         for (name, text) in pki::issue(&derive::certificate_names(inventory))? {
             write_private(&dir.join(name), text.as_bytes())?;
         }
         let versions = [from, &plan.summary.to].into_iter().chain(plan.later.iter().map(|later| &later.to));
         let versions = versions.chain(plan.declared.via.values().filter(|_| self.cluster.runtime.is_external()));
-        self.link_releases(&live, (from, versions.cloned().collect()), dir, &events).await?;
+        self.link_releases(&live, from, versions.cloned().collect(), dir, &events).await?;
         live.close().await;
 
         // The backup has a state of its own, so that it is not among the user's runs and prunes none of their backups.
@@ -239,7 +222,8 @@ impl Session {
     async fn link_releases(
         &self,
         live: &Live,
-        (from, versions): (&Version, BTreeSet<Version>),
+        from: &Version,
+        versions: BTreeSet<Version>,
         dir: &Path,
         events: crate::session::Events<'_>,
     ) -> Result<(), RehearseError> {
@@ -247,7 +231,9 @@ impl Session {
         let wanted = versions.into_iter().map(|version| (version, arch.clone())).collect();
         let (found, missing) = get(self, live, wanted, events).await?;
         if !missing.is_empty() {
-            return Err(SessionError::NoTools { missing: missing.into_iter().map(|it| it.reason).collect() }.into());
+            return Err(
+                SessionError::NoTools { missing: missing.into_iter().map(|release| release.reason).collect() }.into()
+            );
         }
         make_private_dir(&dir.join(derive::RELEASES))?;
         for release in &found {
@@ -263,7 +249,8 @@ impl Session {
     async fn follow(
         &self,
         sandbox: &mut Sandbox,
-        (id, request): (&str, &RehearsalRequest),
+        id: &str,
+        request: &RehearsalRequest,
         job: &Job,
         watcher: Watcher<'_>,
     ) -> Result<Rehearsal, RehearseError> {

@@ -1,14 +1,9 @@
 //! Throwaway certificates for a clone of a cluster that uses TLS. No live key is ever copied.
 
-use rcgen::BasicConstraints;
-use rcgen::CertificateParams;
-use rcgen::DistinguishedName;
-use rcgen::DnType;
-use rcgen::ExtendedKeyUsagePurpose;
-use rcgen::IsCa;
-use rcgen::Issuer;
-use rcgen::KeyPair;
-use rcgen::KeyUsagePurpose;
+use rcgen::{
+    BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
+    KeyUsagePurpose,
+};
 
 pub(super) const CA: &str = "ca.crt";
 pub(super) const MEMBER: [&str; 2] = ["member.crt", "member.key"];

@@ -1,31 +1,15 @@
 //! The result of a rehearsal, and how it is stored for later plans of the same change.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::execute::event::UnexpectedLines;
-use crate::plan::model::FailedPhase;
-use crate::plan::model::PhaseKind;
-use crate::plan::model::RehearsalVerdict;
-use crate::plan::model::Unrehearsed;
-use crate::plan::model::Plan;
-use crate::session::Session;
-use crate::session::SessionError;
-use crate::units::ClusterName;
-use crate::units::MemberName;
-use crate::units::Version;
-use crate::session::state_of_saved;
-use crate::state::REHEARSALS;
-use crate::state::State;
-use crate::state::StateError;
-use crate::state::make_private_dir;
-use crate::state::write_private;
-use crate::units::ClusterId;
-use crate::units::Sha256;
+use crate::plan::model::{FailedPhase, PhaseKind, Plan, RehearsalVerdict, Unrehearsed};
+use crate::session::{Session, SessionError, state_of_saved};
+use crate::state::{REHEARSALS, State, StateError, make_private_dir, write_private};
+use crate::units::{ClusterId, ClusterName, MemberName, Sha256, Version};
 
 /// A finished rehearsal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,25 +2,16 @@
 //! loopback interface of its own, so the clone cannot reach a live peer, and other users cannot reach the clone.
 
 use std::os::unix::fs::PermissionsExt as _;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
-use tokio::io::AsyncBufReadExt as _;
-use tokio::io::AsyncWriteExt as _;
-use tokio::io::BufReader;
-use tokio::io::Lines;
-use tokio::process::Child;
-use tokio::process::ChildStdin;
-use tokio::process::ChildStdout;
-use tokio::process::Command;
+use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, Lines};
+use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 
 use super::RehearseError;
-use super::worker::Job;
-use super::worker::Message;
-use crate::state::make_private_dir;
-use crate::state::write_private;
+use super::worker::{Job, Message};
+use crate::state::{make_private_dir, write_private};
 
 const KEEPER: &str = include_str!("keeper.sh");
 /// The scripts of a clone that is kept.

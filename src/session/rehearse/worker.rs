@@ -1,45 +1,29 @@
 //! The worker is this program, started again inside the clone's namespaces. It reads one job from standard input, runs
 //! ordinary sessions on the clone, and writes its progress to standard output, as JSON lines.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write as _;
 use std::path::PathBuf;
 use std::process::ExitCode;
-use std::sync::Mutex;
-use std::sync::PoisonError;
+use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
 use super::check::Check;
 use super::derive::Blueprint;
 use super::record::Phase;
-use crate::execute::wait::millis;
-use crate::plan::model::Action;
-use crate::plan::model::PhaseKind;
-use crate::plan::model::StepId;
-use crate::plan::restore::Begin;
-use crate::plan::rollback::RollbackMethod;
-use crate::plan::rollback::RollbackRequest;
-use crate::runtime::member_args;
-use crate::session::Planned;
-use crate::session::RestoreOrigin;
-use crate::session::RollbackPlanned;
 use crate::execute::event::Event;
-use crate::journal::Ending;
-use crate::journal::Entry;
-use crate::plan::model::Plan;
-use crate::session::Session;
-use crate::session::SessionError;
-use crate::spec::model::Cluster;
-use crate::spec::model::Toggle;
-use crate::units::MemberName;
-use crate::units::Version;
-use crate::spec::model::Password;
-use crate::units::ClusterId;
+use crate::execute::wait::millis;
+use crate::journal::{Ending, Entry};
+use crate::plan::model::{Action, PhaseKind, Plan, StepId};
+use crate::plan::restore::Begin;
+use crate::plan::rollback::{RollbackMethod, RollbackRequest};
+use crate::runtime::member_args;
+use crate::session::{Planned, RestoreOrigin, RollbackPlanned, Session, SessionError};
+use crate::spec::model::{Cluster, Password, Toggle};
+use crate::units::{ClusterId, MemberName, Version};
 
 /// Set only for a worker, by keeper.sh.
 pub(super) const WORKER_VARIABLE: &str = "QUORATE_REHEARSAL_WORKER";

@@ -1,23 +1,17 @@
 //! Rewrites the options on a member's command line.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::Rewriter;
-use super::UnrewritableOption;
-use crate::facts::inventory::OptionFact;
-use crate::facts::inventory::OptionSource;
+use super::{Rewriter, UnrewritableOption};
+use crate::facts::inventory::{OptionFact, OptionSource};
 use crate::facts::settings::SettingsKind;
 use crate::formats::manifest::Manifest;
 use crate::knowledge::FlagState;
-use crate::settings::command_line;
-use crate::settings::decide::Context;
-use crate::settings::decide::Decision;
-use crate::settings::decide::Setting;
-use crate::settings::decide::decide;
-use crate::settings::from_variables::variable;
-use crate::settings::from_variables::{self};
-use crate::settings::unit;
+use crate::settings::decide::{Context, Decision, Setting, decide};
+use crate::settings::from_variables::{
+    variable, {self},
+};
+use crate::settings::{command_line, unit};
 
 /// A word of a command line, and its origin.
 struct CommandWord {

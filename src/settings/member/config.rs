@@ -1,13 +1,11 @@
 //! Rewrites the options in a member's config file.
 
-use super::Rewriter;
-use super::UnrewritableOption;
+use super::{Rewriter, UnrewritableOption};
 use crate::facts::inventory::OptionSource;
 use crate::facts::settings::SettingsKind;
 use crate::formats::config_file as yaml;
 use crate::settings::config_file;
-use crate::settings::decide::Context;
-use crate::settings::decide::decide;
+use crate::settings::decide::{Context, decide};
 use crate::units::Version;
 
 impl Rewriter<'_> {

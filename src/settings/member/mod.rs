@@ -5,32 +5,18 @@ mod arguments;
 mod config;
 mod variables;
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::OptionSource;
-use crate::facts::settings::FileEdit;
-use crate::facts::settings::MAX_FILES;
-use crate::facts::settings::SettingsChange;
-use crate::facts::settings::SettingsFile;
-use crate::facts::settings::SettingsKind;
+use crate::facts::inventory::{MemberFacts, OptionSource};
+use crate::facts::settings::{FileEdit, MAX_FILES, SettingsChange, SettingsFile, SettingsKind};
 use crate::formats::config_file as yaml;
 use crate::formats::manifest::Manifest;
 use crate::formats::options::Sources;
-use crate::knowledge::ConfigRule;
-use crate::knowledge::ConfigRuleKind;
-use crate::knowledge::FlagState;
-use crate::knowledge::Knowledge;
-use crate::settings::command_line;
-use crate::settings::config_file;
+use crate::knowledge::{ConfigRule, ConfigRuleKind, FlagState, Knowledge};
 use crate::settings::container::ContainerFile;
-use crate::settings::decide::Decision;
-use crate::settings::decide::Setting;
-use crate::settings::decide::by_live_names;
-use crate::settings::drop_in;
+use crate::settings::decide::{Decision, Setting, by_live_names};
 use crate::settings::from_variables::variable;
-use crate::settings::probes;
+use crate::settings::{command_line, config_file, drop_in, probes};
 use crate::units::Version;
 
 /// The result of rewriting a member's settings.

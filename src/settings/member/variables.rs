@@ -2,25 +2,15 @@
 
 use std::collections::BTreeMap;
 
-use super::Rewriter;
-use super::UnrewritableOption;
-use crate::facts::inventory::OptionFact;
-use crate::facts::inventory::OptionSource;
-use crate::facts::settings::SettingsFile;
-use crate::facts::settings::SettingsKind;
-use crate::settings::command_line;
-use crate::settings::decide::Context;
-use crate::settings::decide::Decision;
-use crate::settings::decide::Setting;
-use crate::settings::decide::decide;
-use crate::settings::drop_in;
-use crate::settings::environment;
-use crate::settings::environment::Changes;
-use crate::settings::environment::Variable;
-use crate::settings::from_variables::variable;
-use crate::settings::from_variables::{self};
-use crate::settings::unit;
-use crate::settings::unit_variables;
+use super::{Rewriter, UnrewritableOption};
+use crate::facts::inventory::{OptionFact, OptionSource};
+use crate::facts::settings::{SettingsFile, SettingsKind};
+use crate::settings::decide::{Context, Decision, Setting, decide};
+use crate::settings::environment::{Changes, Variable};
+use crate::settings::from_variables::{
+    variable, {self},
+};
+use crate::settings::{command_line, drop_in, environment, unit, unit_variables};
 use crate::units::Version;
 
 const NOT_READ: &str =

@@ -1,8 +1,7 @@
 //! Options in run commands and Compose files.
 
 use super::*;
-use crate::facts::inventory::ContainerFacts;
-use crate::facts::inventory::Engine;
+use crate::facts::inventory::{ContainerFacts, Engine};
 
 const CHECK: (&str, &str) = ("ETCD_EXPERIMENTAL_CORRUPT_CHECK_TIME", "5m");
 const V2: (&str, &str) = ("ETCD_ENABLE_V2", "true");

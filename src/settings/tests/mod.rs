@@ -10,22 +10,14 @@ use std::sync::LazyLock;
 
 use proptest::prelude::*;
 
-use crate::facts::inventory::MemberFacts;
-use crate::facts::inventory::OptionFact;
-use crate::facts::inventory::OptionSource;
-use crate::facts::settings::SettingsFile;
-use crate::facts::settings::SettingsKind;
+use crate::facts::inventory::{MemberFacts, OptionFact, OptionSource};
+use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::formats::config_file as yaml;
 use crate::formats::options::Sources;
-use crate::knowledge::FlagState;
-use crate::knowledge::Knowledge;
+use crate::knowledge::{FlagState, Knowledge};
 use crate::plan::testing::member_facts;
-use crate::settings::RequiredOptions;
-use crate::settings::Rewrite;
-use crate::settings::live;
-use crate::settings::rewrite;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::settings::{RequiredOptions, Rewrite, live, rewrite};
+use crate::units::{Sha256, Version};
 
 static KNOWLEDGE: LazyLock<Knowledge> = LazyLock::new(|| Knowledge::embedded().unwrap());
 

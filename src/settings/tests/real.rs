@@ -2,17 +2,13 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
-use std::process::Command;
-use std::process::Stdio;
+use std::process::{Command, Stdio};
 
 use serde_json::json;
 
 use crate::etcd::testing;
-use crate::knowledge::ConfigRuleKind;
-use crate::knowledge::Flag;
-use crate::knowledge::FlagKind;
-use crate::plan::testing::KNOWLEDGE;
-use crate::plan::testing::version;
+use crate::knowledge::{ConfigRuleKind, Flag, FlagKind};
+use crate::plan::testing::{KNOWLEDGE, version};
 use crate::settings::config_file::add_option;
 
 /// Makes etcd exit after it has read its config file and before it listens.

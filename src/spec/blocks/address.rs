@@ -1,8 +1,6 @@
 //! Validates member addresses and URLs. Validation is strict because they are used in command arguments.
 
-use std::net::IpAddr;
-use std::net::Ipv4Addr;
-use std::net::Ipv6Addr;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use super::super::text;
 

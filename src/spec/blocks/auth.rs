@@ -1,28 +1,23 @@
 //! The `auth` block, with its roles and users.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::super::auth::Auth;
-use super::super::auth::User;
+use hcl_edit::structure::Block;
+
+use super::super::auth::{Auth, User};
 use super::super::eval::Each;
 use super::super::section::check_characters;
-use super::client;
-use super::for_each::Repeated;
-use super::for_each::{self};
-use super::lists;
-use super::member;
-use crate::spec::model::Password;
-use hcl_edit::structure::Block;
+use super::for_each::{
+    Repeated, {self},
+};
+use super::{client, lists, member};
 use crate::spec::eval::Cx;
+use crate::spec::model::Password;
 use crate::spec::rule::SpecRule;
-use crate::spec::section::Schema;
-use crate::spec::section::Section;
+use crate::spec::section::{Schema, Section};
 use crate::spec::source::FileId;
 use crate::spec::text;
-use crate::units::Access;
-use crate::units::KeyRange;
-use crate::units::Permission;
+use crate::units::{Access, KeyRange, Permission};
 
 const AUTH: Schema = Schema { attributes: &["enabled"], blocks: &["role", "user"] };
 const ROLE: Schema = Schema { attributes: &["state", "name", "for_each"], blocks: &["permission"] };

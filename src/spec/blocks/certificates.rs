@@ -3,23 +3,17 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use super::super::model::Certificates;
-use super::super::model::DeclaredCa;
-use super::super::model::Pem;
-use super::super::model::TlsMode;
-use super::client;
-use super::lists::command;
-use super::lists::strings;
-use crate::pki::KeyType;
 use hcl_edit::structure::Block;
+
+use super::super::model::{Certificates, DeclaredCa, Pem, TlsMode};
+use super::client;
+use super::lists::{command, strings};
+use crate::pki::KeyType;
 use crate::spec::eval::Cx;
 use crate::spec::model::Runtime;
 use crate::spec::rule::SpecRule;
-use crate::spec::section::Placed;
-use crate::spec::section::Schema;
-use crate::spec::section::Section;
-use crate::spec::source::FileId;
-use crate::spec::source::Site;
+use crate::spec::section::{Placed, Schema, Section};
+use crate::spec::source::{FileId, Site};
 use crate::spec::text;
 use crate::units::Age;
 

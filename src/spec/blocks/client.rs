@@ -1,17 +1,13 @@
 //! The `client` block: the certificates and the user for connecting to etcd.
 
-use super::super::model::ClientAccess;
-use super::super::model::Password;
-use super::super::model::Pem;
-use super::super::model::UserLogin;
+use hcl_edit::structure::Block;
+
+use super::super::model::{ClientAccess, Password, Pem, UserLogin};
 use super::super::section::check_characters;
 use super::paths;
-use hcl_edit::structure::Block;
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
-use crate::spec::section::Placed;
-use crate::spec::section::Schema;
-use crate::spec::section::Section;
+use crate::spec::section::{Placed, Schema, Section};
 use crate::spec::source::FileId;
 use crate::spec::text;
 

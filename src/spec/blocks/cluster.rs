@@ -2,47 +2,27 @@
 
 use std::collections::BTreeMap;
 
-use super::super::model::Cluster;
-use super::super::model::Connection;
-use super::super::model::DriftPolicy;
-use super::super::model::Member;
-use super::super::model::Ownership;
-use super::super::model::Placement;
-use super::super::model::PreReleases;
-use super::super::model::ToolSettings;
-use super::super::schemes::Misfit;
-use super::super::schemes::{self};
-use super::super::section::sentence;
-use super::super::section::wrong_type;
-use super::auth;
-use super::certificates;
-use super::client;
-use super::connection::ConnectionConfig;
-use super::connection::{self};
-use super::drift;
-use super::hook;
-use super::maintenance;
-use super::member;
-use super::placement;
-use super::policies;
-use super::release;
-use super::runtime;
-use super::settings;
-use super::shared::UsedEndpoint;
 use hcl_edit::structure::Block;
+
+use super::super::model::{Cluster, Connection, DriftPolicy, Member, Ownership, Placement, PreReleases, ToolSettings};
+use super::super::schemes::{
+    Misfit, {self},
+};
+use super::super::section::{sentence, wrong_type};
+use super::connection::{
+    ConnectionConfig, {self},
+};
+use super::shared::UsedEndpoint;
+use super::{
+    auth, certificates, client, drift, hook, maintenance, member, placement, policies, release, runtime, settings,
+};
 use crate::spec::eval::Cx;
 use crate::spec::model::Runtime;
 use crate::spec::rule::SpecRule;
-use crate::spec::section::Placed;
-use crate::spec::section::Schema;
-use crate::spec::section::Section;
+use crate::spec::section::{Placed, Schema, Section};
 use crate::spec::source::Site;
 use crate::spec::text;
-use crate::units::ClusterName;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::units::Version;
-use crate::units::VersionError;
+use crate::units::{ClusterName, MemberName, Minor, Version, VersionError};
 
 pub const SCHEMA: Schema = Schema {
     attributes: &["version", "identity", "via", "settings", "name", "for_each", "labels", "wave"],

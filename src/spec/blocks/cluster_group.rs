@@ -1,25 +1,25 @@
 //! The clusters that one `cluster` block declares. With `for_each`, its label names the group, and each cluster is
 //! named after its key unless `name` is set.
 
+use hcl_edit::structure::Block;
+
 use super::super::eval::Each;
 use super::super::model::ToolSettings;
 use super::super::section::sentence;
-use super::cluster::DecodedCluster;
-use super::cluster::SCHEMA;
-use super::cluster::{self};
-use super::for_each::Repeated;
-use super::for_each::{self};
+use super::cluster::{
+    DecodedCluster, SCHEMA, {self},
+};
+use super::for_each::{
+    Repeated, {self},
+};
 use super::output::attributes;
-use hcl_edit::structure::Block;
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
 use crate::spec::section::Section;
-use crate::spec::source::FileId;
-use crate::spec::source::Site;
+use crate::spec::source::{FileId, Site};
 use crate::spec::text;
 use crate::spec::value::Value;
-use crate::units::ClusterName;
-use crate::units::NameError;
+use crate::units::{ClusterName, NameError};
 
 /// The maximum number of clusters in a spec.
 pub const MAX_CLUSTERS: usize = 50_000;

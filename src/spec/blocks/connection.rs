@@ -3,20 +3,14 @@
 
 use std::path::PathBuf;
 
-use super::super::model::Become;
-use super::super::model::Connection;
-use super::super::model::Password;
-use super::super::model::Ssh;
-use super::address;
-use super::paths;
 use hcl_edit::structure::Block;
+
+use super::super::model::{Become, Connection, Password, Ssh};
+use super::{address, paths};
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
-use crate::spec::section::Placed;
-use crate::spec::section::Schema;
-use crate::spec::section::Section;
-use crate::spec::source::FileId;
-use crate::spec::source::Site;
+use crate::spec::section::{Placed, Schema, Section};
+use crate::spec::source::{FileId, Site};
 use crate::spec::text;
 use crate::units::Span;
 

@@ -1,15 +1,11 @@
 //! The `runtime "container"` block.
 
-use super::super::model::Container;
-use super::super::model::store_dir;
-use super::paths;
-use super::runtime;
+use super::super::model::{Container, store_dir};
+use super::{paths, runtime};
 use crate::spec::eval::Cx;
 use crate::spec::model::Runtime;
 use crate::spec::rule::SpecRule;
-use crate::spec::section::Placed;
-use crate::spec::section::Schema;
-use crate::spec::section::Section;
+use crate::spec::section::{Placed, Schema, Section};
 use crate::spec::text;
 
 const SCHEMA: Schema = Schema { attributes: &["unit", "compose_file", "service", "name", "store_dir"], blocks: &[] };

@@ -2,17 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use super::super::model::DriftPolicy;
-use super::super::model::ExposurePolicy;
-use super::super::model::NoticeUrl;
+use hcl_edit::structure::Block;
+
+use super::super::model::{DriftPolicy, ExposurePolicy, NoticeUrl};
 use super::super::section::wrong_type;
 use super::policies::toggle;
-use hcl_edit::structure::Block;
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
-use crate::spec::section::Placed;
-use crate::spec::section::Schema;
-use crate::spec::section::Section;
+use crate::spec::section::{Placed, Schema, Section};
 use crate::spec::source::FileId;
 use crate::spec::text;
 use crate::spec::value::Value;

@@ -4,8 +4,7 @@ use super::super::model::External;
 use super::member;
 use crate::spec::eval::Cx;
 use crate::spec::model::Runtime;
-use crate::spec::section::Schema;
-use crate::spec::section::Section;
+use crate::spec::section::{Schema, Section};
 
 const SCHEMA: Schema = Schema { attributes: &["endpoint", "http_port"], blocks: &[] };
 

@@ -1,18 +1,14 @@
 //! The `hook` blocks.
 
-use super::super::hooks::Hook;
-use super::super::hooks::HookPlace;
-use super::super::hooks::HookPoint;
-use super::super::hooks::RollingOperation;
-use super::lists::command;
-use super::lists::keywords;
-use super::policies::timeout;
 use hcl_edit::structure::Block;
+
+use super::super::hooks::{Hook, HookPlace, HookPoint, RollingOperation};
+use super::lists::{command, keywords};
+use super::policies::timeout;
 use crate::spec::eval::Cx;
 use crate::spec::model::Runtime;
 use crate::spec::rule::SpecRule;
-use crate::spec::section::Schema;
-use crate::spec::section::Section;
+use crate::spec::section::{Schema, Section};
 use crate::spec::source::FileId;
 use crate::spec::text;
 use crate::units::Span;

@@ -1,17 +1,13 @@
 //! The `image` attribute of a `release` block.
 
-use super::super::model::ImageSource;
-use super::super::model::ReleaseSource;
-use super::super::model::UrlSource;
+use super::super::model::{ImageSource, ReleaseSource, UrlSource};
 use super::super::section::wrong_type;
 use crate::spec::eval::Cx;
 use crate::spec::model::Runtime;
 use crate::spec::rule::SpecRule;
-use crate::spec::section::Placed;
-use crate::spec::section::Section;
+use crate::spec::section::{Placed, Section};
 use crate::spec::text;
-use crate::units::Version;
-use crate::units::image;
+use crate::units::{Version, image};
 
 /// Reads the attribute, with the template's names bound to their placeholders.
 pub fn read(section: &Section, runtime: &Runtime, cx: &mut Cx) -> Option<ReleaseSource> {

@@ -3,8 +3,7 @@
 use super::super::section::wrong_type;
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
-use crate::spec::section::Placed;
-use crate::spec::section::Section;
+use crate::spec::section::{Placed, Section};
 use crate::spec::text;
 use crate::spec::value::Value;
 

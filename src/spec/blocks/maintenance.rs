@@ -1,18 +1,14 @@
 //! The `maintenance` block.
 
-use super::super::maintenance::DefragThreshold;
-use super::super::maintenance::Maintenance;
-use super::super::maintenance::Window;
-use super::super::maintenance::seconds_after_midnight;
+use hcl_edit::structure::Block;
+
+use super::super::maintenance::{DefragThreshold, Maintenance, Window, seconds_after_midnight};
 use super::lists::keywords;
 use super::policies::size;
-use hcl_edit::structure::Block;
 use crate::spec::eval::Cx;
 use crate::spec::model::Runtime;
 use crate::spec::rule::SpecRule;
-use crate::spec::section::Placed;
-use crate::spec::section::Schema;
-use crate::spec::section::Section;
+use crate::spec::section::{Placed, Schema, Section};
 use crate::spec::source::FileId;
 use crate::spec::text;
 use crate::units::Bytes;

@@ -1,26 +1,25 @@
 //! `member` blocks. With `for_each`, one block declares several members. Its label then names the group, and each
 //! member is named after its key unless `name` is set.
 
+use hcl_edit::structure::Block;
+
 use super::super::eval::Each;
 use super::super::model::Member;
 use super::super::section::sentence;
-use super::address::EndpointUrl;
-use super::address::{self};
-use super::connection::ConnectionConfig;
-use super::connection::{self};
-use super::container;
-use super::for_each::Repeated;
-use super::for_each::{self};
-use super::paths;
-use super::runtime;
-use hcl_edit::structure::Block;
+use super::address::{
+    EndpointUrl, {self},
+};
+use super::connection::{
+    ConnectionConfig, {self},
+};
+use super::for_each::{
+    Repeated, {self},
+};
+use super::{container, paths, runtime};
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
-use crate::spec::section::Placed;
-use crate::spec::section::Schema;
-use crate::spec::section::Section;
-use crate::spec::source::FileId;
-use crate::spec::source::Site;
+use crate::spec::section::{Placed, Schema, Section};
+use crate::spec::source::{FileId, Site};
 use crate::spec::text;
 use crate::spec::value::Value;
 use crate::units::MemberName;

@@ -58,14 +58,10 @@ pub fn blocks_accepting(attribute: &str) -> impl Iterator<Item = &'static str> {
 }
 
 pub(crate) use certificates::tls_settings;
-pub use cluster::DecodedCluster;
-pub use cluster::SCHEMA as IN_CLUSTER;
-pub use cluster_group::MAX_CLUSTERS;
-pub use cluster_group::read as read_clusters;
+pub use cluster::{DecodedCluster, SCHEMA as IN_CLUSTER};
+pub use cluster_group::{MAX_CLUSTERS, read as read_clusters};
 pub use policies::default_backup_dir;
 pub(crate) use policies::default_backup_of;
-pub use settings::is_reserved_option;
-pub use settings::reserved_option_hint;
+pub use settings::{is_reserved_option, reserved_option_hint};
 pub use shared::compare as compare_clusters;
-pub use tool::default_state_dir;
-pub use tool::read as read_tool_settings;
+pub use tool::{default_state_dir, read as read_tool_settings};

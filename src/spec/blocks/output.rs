@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::super::json;
-use super::super::model::Cluster;
-use super::super::model::Member;
 use hcl_edit::structure::Block;
+
+use super::super::json;
+use super::super::model::{Cluster, Member};
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
-use crate::spec::section::Schema;
-use crate::spec::section::Section;
+use crate::spec::section::{Schema, Section};
 use crate::spec::source::FileId;
 use crate::spec::value::Value;
 

@@ -1,12 +1,10 @@
 //! Validates paths. Controller paths may be relative to the spec directory, and host paths must be absolute.
 
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
-use crate::spec::section::Placed;
-use crate::spec::section::Section;
+use crate::spec::section::{Placed, Section};
 use crate::spec::text;
 
 /// The maximum path length, which is Linux's limit.

@@ -3,12 +3,10 @@
 use std::collections::BTreeMap;
 
 use super::super::model::Placement;
-use super::super::section::check_characters;
-use super::super::section::wrong_type;
+use super::super::section::{check_characters, wrong_type};
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
-use crate::spec::section::Placed;
-use crate::spec::section::Section;
+use crate::spec::section::{Placed, Section};
 use crate::spec::text;
 use crate::spec::value::Value;
 

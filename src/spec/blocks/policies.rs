@@ -1,39 +1,22 @@
 //! The `rollout`, `backup` and `rollback_points` blocks: safety settings and timeouts.
 
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use super::super::model::Availability;
-use super::super::model::BackupPolicy;
-use super::super::model::HoldPoint;
-use super::super::model::OnFailure;
-use super::super::model::PreReleases;
-use super::super::model::Probe;
-use super::super::model::Retention;
-use super::super::model::RollbackPoints;
-use super::super::model::Rollout;
-use super::super::model::S3Location;
-use super::super::model::SettingsPolicy;
-use super::super::model::Toggle;
-use super::super::model::ToolSettings;
-use super::super::model::Users;
-use super::super::model::V2Content;
-use super::super::model::Verify;
-use super::super::section::wrong_type;
-use super::paths;
-use super::store;
 use hcl_edit::structure::Block;
+
+use super::super::model::{
+    Availability, BackupPolicy, HoldPoint, OnFailure, PreReleases, Probe, Retention, RollbackPoints, Rollout,
+    S3Location, SettingsPolicy, Toggle, ToolSettings, Users, V2Content, Verify,
+};
+use super::super::section::wrong_type;
+use super::{paths, store};
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
-use crate::spec::section::Placed;
-use crate::spec::section::Schema;
-use crate::spec::section::Section;
+use crate::spec::section::{Placed, Schema, Section};
 use crate::spec::source::FileId;
 use crate::spec::text;
 use crate::spec::value::Value;
-use crate::units::Bytes;
-use crate::units::ClusterName;
-use crate::units::Span;
+use crate::units::{Bytes, ClusterName, Span};
 
 pub const ROLLOUT: Schema = Schema {
     attributes: &[

@@ -2,22 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use super::super::model::ReleaseSource;
-use super::super::model::ToolPolicy;
-use super::super::model::UrlSource;
-use super::super::section::check_characters;
-use super::super::section::wrong_type;
+use super::super::model::{ReleaseSource, ToolPolicy, UrlSource};
+use super::super::section::{check_characters, wrong_type};
 use crate::spec::eval::Cx;
 use crate::spec::model::Runtime;
 use crate::spec::rule::SpecRule;
-use crate::spec::section::Placed;
-use crate::spec::section::Schema;
-use crate::spec::section::Section;
+use crate::spec::section::{Placed, Schema, Section};
 use crate::spec::source::Site;
 use crate::spec::text;
 use crate::spec::value::Value;
-use crate::units::Sha256;
-use crate::units::Version;
+use crate::units::{Sha256, Version};
 
 pub const SCHEMA: Schema = Schema { attributes: &["url", "sha256", "sha256sums", "image", "tools"], blocks: &[] };
 /// The template names that are filled in when a release is fetched.

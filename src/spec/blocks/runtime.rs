@@ -1,20 +1,13 @@
 //! The `runtime` block: how members are run on their hosts.
 
-use super::super::model::Ownership;
-use super::super::model::Process;
-use super::super::model::Systemd;
-use super::super::model::store_dir;
-use super::container;
-use super::external;
-use super::paths;
-use super::static_pod;
 use hcl_edit::structure::Block;
+
+use super::super::model::{Ownership, Process, Systemd, store_dir};
+use super::{container, external, paths, static_pod};
 use crate::spec::eval::Cx;
 use crate::spec::model::Runtime;
 use crate::spec::rule::SpecRule;
-use crate::spec::section::Placed;
-use crate::spec::section::Schema;
-use crate::spec::section::Section;
+use crate::spec::section::{Placed, Schema, Section};
 use crate::spec::source::FileId;
 use crate::spec::text;
 

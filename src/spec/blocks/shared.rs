@@ -3,15 +3,13 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::super::model::Connection;
-use super::super::model::Ownership;
+use super::super::model::{Connection, Ownership};
 use super::member;
 use crate::spec::eval::Cx;
 use crate::spec::model::Runtime;
 use crate::spec::rule::SpecRule;
 use crate::spec::source::Site;
-use crate::units::ClusterName;
-use crate::units::MemberName;
+use crate::units::{ClusterName, MemberName};
 
 /// The client endpoint that a member uses.
 pub struct UsedEndpoint {

@@ -1,13 +1,11 @@
 //! The `runtime "static_pod"` block.
 
-use super::super::model::StaticPod;
-use super::super::model::store_dir;
+use super::super::model::{StaticPod, store_dir};
 use super::paths;
 use crate::spec::eval::Cx;
 use crate::spec::model::Runtime;
 use crate::spec::rule::SpecRule;
-use crate::spec::section::Schema;
-use crate::spec::section::Section;
+use crate::spec::section::{Schema, Section};
 use crate::spec::text;
 
 const SCHEMA: Schema = Schema { attributes: &["manifest", "store_dir"], blocks: &[] };

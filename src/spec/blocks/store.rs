@@ -1,16 +1,14 @@
 //! The `state "s3"` block, and the S3 and encryption attributes of the `backup` block.
 
-use super::super::model::S3Location;
-use super::super::model::SharedState;
+use super::super::model::{S3Location, SharedState};
 use super::super::section::wrong_type;
 use super::policies::timeout;
-use crate::crypto::RecipientError;
-use crate::crypto::{self};
+use crate::crypto::{
+    RecipientError, {self},
+};
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
-use crate::spec::section::Placed;
-use crate::spec::section::Schema;
-use crate::spec::section::Section;
+use crate::spec::section::{Placed, Schema, Section};
 use crate::spec::text;
 use crate::spec::value::Value;
 use crate::units::Span;

@@ -1,19 +1,15 @@
 //! The `quorate` block: the required version of quorate, the state location, and custom modules.
 
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+
+use hcl_edit::structure::Block;
 
 use super::super::model::ToolSettings;
-use super::paths;
-use super::store;
-use hcl_edit::structure::Block;
+use super::{paths, store};
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
-use crate::spec::section::Placed;
-use crate::spec::section::Schema;
-use crate::spec::section::Section;
-use crate::spec::source::FileId;
-use crate::spec::source::Site;
+use crate::spec::section::{Placed, Schema, Section};
+use crate::spec::source::{FileId, Site};
 use crate::spec::text;
 
 const SCHEMA: Schema = Schema { attributes: &["required_version", "modules"], blocks: &["state"] };

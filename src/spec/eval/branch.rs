@@ -2,16 +2,12 @@
 //!
 //! An undeclared name or an unknown function is an error even in a discarded operand.
 
-use hcl_edit::expr::BinaryOp;
-use hcl_edit::expr::BinaryOperator;
-use hcl_edit::expr::Conditional;
-use hcl_edit::expr::FuncCall;
+use hcl_edit::expr::{BinaryOp, BinaryOperator, Conditional, Expression, FuncCall};
 
 use super::super::unify::common_type;
 use super::Evaluator;
-use hcl_edit::expr::Expression;
 use crate::spec::diagnostic::Failed;
-use crate::spec::eval::Outcome;
+use crate::spec::eval::EvalResult;
 use crate::spec::rule::SpecRule;
 use crate::spec::source::Site;
 use crate::spec::value::Value;
@@ -32,7 +28,7 @@ impl Evaluator<'_, '_> {
         Ok(())
     }
 
-    pub(super) fn conditional(&mut self, conditional: &Conditional) -> Outcome {
+    pub(super) fn conditional(&mut self, conditional: &Conditional) -> EvalResult {
         let site = self.site(&conditional.cond_expr);
         let then = &conditional.true_expr;
         let otherwise = &conditional.false_expr;
@@ -62,7 +58,7 @@ impl Evaluator<'_, '_> {
     }
 
     /// Converts the result of a conditional to the common type of both results.
-    fn unify_results(&mut self, value: Value, other: &Value) -> Outcome {
+    fn unify_results(&mut self, value: Value, other: &Value) -> EvalResult {
         let own_type = value.type_name();
         let other_type = other.type_name();
         let converted = match common_type([&value, other]) {
@@ -83,7 +79,7 @@ impl Evaluator<'_, '_> {
     }
 
     /// Evaluates `&&` or `||`. If either operand decides the result, errors in the other are ignored.
-    pub(super) fn logic(&mut self, operation: &BinaryOp) -> Outcome {
+    pub(super) fn logic(&mut self, operation: &BinaryOp) -> EvalResult {
         let is_and = matches!(operation.operator.value(), BinaryOperator::And);
         let what = if is_and { "Each operand of &&" } else { "Each operand of ||" };
         let before = self.cx.reports.count();
@@ -114,7 +110,7 @@ impl Evaluator<'_, '_> {
     }
 
     /// `try(a, b, …)`: returns the first argument that evaluates without errors.
-    pub(super) fn try_each(&mut self, call: &FuncCall) -> Outcome {
+    pub(super) fn try_each(&mut self, call: &FuncCall) -> EvalResult {
         self.check_argument_names(call)?;
         for (index, argument) in call.args.iter().enumerate() {
             let Some(value) = self.attempt(argument)? else { continue };
@@ -131,7 +127,7 @@ impl Evaluator<'_, '_> {
         Err(self.error(SpecRule::Expression, self.site(call), "try() failed", detail))
     }
 
-    pub(super) fn can(&mut self, call: &FuncCall) -> Outcome {
+    pub(super) fn can(&mut self, call: &FuncCall) -> EvalResult {
         let Some(argument) = call.args.get(0).filter(|_| call.args.len() == 1) else {
             let detail = "can() takes exactly one argument.";
             return Err(self.error(SpecRule::Expression, self.site(call), "Wrong number of arguments", detail));

@@ -2,15 +2,12 @@
 //!
 //! The budget is counted in bytes of new values. It grows with the input, so that only a mistake exhausts it.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
-use std::path::Path;
-use std::path::PathBuf;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 
 use super::super::value::LARGE;
 use crate::spec::diagnostic::Failed;
-use crate::spec::eval::Cx;
-use crate::spec::eval::Outcome;
+use crate::spec::eval::{Cx, EvalResult};
 use crate::spec::rule::SpecRule;
 use crate::spec::source::Site;
 use crate::spec::value::Value;
@@ -124,8 +121,8 @@ impl Cx<'_> {
         &mut self,
         site: Site,
         inputs: Vec<Value>,
-        compute: impl FnOnce(&mut Self, Vec<Value>) -> Outcome,
-    ) -> Outcome {
+        compute: impl FnOnce(&mut Self, Vec<Value>) -> EvalResult,
+    ) -> EvalResult {
         let weight = inputs.iter().map(|input| input.summary().weight).sum();
         if weight < LARGE {
             return compute(self, inputs);

@@ -6,9 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use hcl_edit::template::Directive;
-use hcl_edit::template::Element;
-use hcl_edit::template::Strip;
+use hcl_edit::template::{Directive, Element, Strip};
 
 use super::Evaluator;
 use crate::spec::diagnostic::Failed;

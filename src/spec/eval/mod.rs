@@ -16,36 +16,27 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 pub use budget::Budget;
-use hcl_edit::Formatted;
-use hcl_edit::Span;
-use hcl_edit::expr::Array;
-use hcl_edit::expr::ForExpr;
-use hcl_edit::expr::FuncCall;
-use hcl_edit::expr::Object;
-use hcl_edit::expr::ObjectKey;
-pub use scope::Each;
-pub use scope::Scope;
+use hcl_edit::expr::{Array, Expression, ForExpr, FuncCall, Object, ObjectKey};
+use hcl_edit::{Formatted, Span};
+pub use scope::{Each, Scope};
 
-use super::functions::Arguments;
-use super::functions::{self};
+use super::functions::{
+    Arguments, {self},
+};
 use super::load::Names;
 use super::shared::Summary;
 use super::value::MAX_DEPTH;
-use hcl_edit::expr::Expression;
-use crate::spec::diagnostic::Failed;
-use crate::spec::diagnostic::Reports;
+use crate::spec::diagnostic::{Failed, Reports};
 use crate::spec::number::Number;
 use crate::spec::rule::SpecRule;
-use crate::spec::source::FileId;
-use crate::spec::source::Site;
-use crate::spec::source::Sources;
+use crate::spec::source::{FileId, Site, Sources};
 use crate::spec::text;
 use crate::spec::value::Value;
 
 /// The fixed cost of a reference or function call, in addition to the size of its value.
 const STEP: u64 = 16;
 
-pub type Outcome = Result<Value, Failed>;
+pub type EvalResult = Result<Value, Failed>;
 
 /// The evaluation context, which also collects diagnostics.
 pub struct Cx<'a> {
@@ -86,7 +77,7 @@ impl<'a> Cx<'a> {
     }
 
     /// Evaluates an expression in `file`.
-    pub fn eval(&mut self, file: FileId, expression: &Expression) -> Outcome {
+    pub fn eval(&mut self, file: FileId, expression: &Expression) -> EvalResult {
         let whole = self.sources.whole(file);
         Evaluator { cx: self, file, outer: whole, splats: 0 }.eval(expression)
     }
@@ -115,7 +106,7 @@ impl Evaluator<'_, '_> {
         self.cx.reports.error(rule, site, summary, detail)
     }
 
-    fn eval(&mut self, expression: &Expression) -> Outcome {
+    fn eval(&mut self, expression: &Expression) -> EvalResult {
         let site = self.site(expression);
         let outer = std::mem::replace(&mut self.outer, site);
         let result = self.eval_inner(expression).and_then(|value| self.charge(site, value));
@@ -123,7 +114,7 @@ impl Evaluator<'_, '_> {
         result
     }
 
-    fn eval_inner(&mut self, expression: &Expression) -> Outcome {
+    fn eval_inner(&mut self, expression: &Expression) -> EvalResult {
         match expression {
             Expression::Null(_) => Ok(Value::Null),
             Expression::Bool(value) => Ok(Value::Bool(*value.value())),
@@ -145,7 +136,7 @@ impl Evaluator<'_, '_> {
     }
 
     /// Charges the cost of a value to the budget, and rejects values that are nested too deeply.
-    fn charge(&mut self, site: Site, value: Value) -> Outcome {
+    fn charge(&mut self, site: Site, value: Value) -> EvalResult {
         let Summary { weight, depth, .. } = value.summary();
         if depth > MAX_DEPTH {
             return Err(self.error(
@@ -164,7 +155,7 @@ impl Evaluator<'_, '_> {
     }
 
     /// Parses the literal again, because the parser keeps only 64 bits of it.
-    fn number(&mut self, number: &Formatted<hcl_edit::Number>) -> Outcome {
+    fn number(&mut self, number: &Formatted<hcl_edit::Number>) -> EvalResult {
         let written = number.as_repr().map_or_else(|| number.value().to_string(), |repr| repr.to_string());
         // Spaces and comments may separate a minus from its digits.
         let digits = written.rsplit([' ', '\t', '/']).next().unwrap_or_default();
@@ -182,13 +173,13 @@ impl Evaluator<'_, '_> {
             })
     }
 
-    fn array(&mut self, array: &Array) -> Outcome {
-        let items: Vec<Outcome> = array.iter().map(|item| self.eval(item)).collect();
+    fn array(&mut self, array: &Array) -> EvalResult {
+        let items: Vec<EvalResult> = array.iter().map(|item| self.eval(item)).collect();
         // Collect in two steps so that every failing element is reported, not only the first.
         Ok(Value::tuple(items.into_iter().collect::<Result<_, _>>()?))
     }
 
-    fn object(&mut self, object: &Object) -> Outcome {
+    fn object(&mut self, object: &Object) -> EvalResult {
         let mut items = BTreeMap::new();
         let mut failed = false;
         for (key, value) in object {
@@ -249,7 +240,7 @@ impl Evaluator<'_, '_> {
         })
     }
 
-    fn call(&mut self, call: &FuncCall) -> Outcome {
+    fn call(&mut self, call: &FuncCall) -> EvalResult {
         if !call.name.is_namespaced() {
             match call.name.name.as_str() {
                 "try" => return self.try_each(call),
@@ -270,7 +261,7 @@ impl Evaluator<'_, '_> {
         Ok(result.marked(secret))
     }
 
-    fn nonsensitive(&mut self, call: &FuncCall) -> Outcome {
+    fn nonsensitive(&mut self, call: &FuncCall) -> EvalResult {
         let Some(argument) = call.args.get(0).filter(|_| call.args.len() == 1) else {
             let detail = "nonsensitive() takes exactly one argument.";
             return Err(self.error(SpecRule::Expression, self.site(call), "Wrong number of arguments", detail));
@@ -344,7 +335,7 @@ impl Evaluator<'_, '_> {
         Ok((plain, true))
     }
 
-    fn for_expr(&mut self, expression: &ForExpr) -> Outcome {
+    fn for_expr(&mut self, expression: &ForExpr) -> EvalResult {
         let intro = &expression.intro;
         let collection_site = self.site(&intro.collection_expr);
         let collection = self.eval(&intro.collection_expr)?;
@@ -393,7 +384,7 @@ impl Evaluator<'_, '_> {
         Ok(Some((key, self.eval(&expression.value_expr)?)))
     }
 
-    fn for_result(&mut self, expression: &ForExpr, rows: Vec<(Value, Value)>) -> Outcome {
+    fn for_result(&mut self, expression: &ForExpr, rows: Vec<(Value, Value)>) -> EvalResult {
         let Some(key_expr) = &expression.key_expr else {
             return Ok(Value::tuple(rows.into_iter().map(|(_, value)| value).collect()));
         };

@@ -1,20 +1,17 @@
 //! Arithmetic, comparison and negation.
 
-use hcl_edit::expr::BinaryOp;
-use hcl_edit::expr::BinaryOperator;
-use hcl_edit::expr::UnaryOp;
-use hcl_edit::expr::UnaryOperator;
+use hcl_edit::expr::{BinaryOp, BinaryOperator, UnaryOp, UnaryOperator};
 
 use super::Evaluator;
 use crate::spec::diagnostic::Failed;
-use crate::spec::eval::Outcome;
+use crate::spec::eval::EvalResult;
 use crate::spec::number::Number;
 use crate::spec::rule::SpecRule;
 use crate::spec::source::Site;
 use crate::spec::value::Value;
 
 impl Evaluator<'_, '_> {
-    pub(super) fn unary(&mut self, operation: &UnaryOp) -> Outcome {
+    pub(super) fn unary(&mut self, operation: &UnaryOp) -> EvalResult {
         let site = self.site(&operation.expr);
         let operand = self.eval(&operation.expr)?;
         let secret = operand.contains_secret();
@@ -25,7 +22,7 @@ impl Evaluator<'_, '_> {
         Ok(result.marked(secret))
     }
 
-    pub(super) fn binary(&mut self, operation: &BinaryOp) -> Outcome {
+    pub(super) fn binary(&mut self, operation: &BinaryOp) -> EvalResult {
         let operator = *operation.operator.value();
         let left_site = self.site(&operation.lhs_expr);
         let right_site = self.site(&operation.rhs_expr);
@@ -62,7 +59,7 @@ impl Evaluator<'_, '_> {
         })
     }
 
-    fn arithmetic(&mut self, operator: BinaryOperator, left: &Number, right: &Number) -> Outcome {
+    fn arithmetic(&mut self, operator: BinaryOperator, left: &Number, right: &Number) -> EvalResult {
         let result = match operator {
             BinaryOperator::Less => return Ok(Value::Bool(left < right)),
             BinaryOperator::LessEq => return Ok(Value::Bool(left <= right)),

@@ -1,19 +1,12 @@
 //! Templates: `"${…}"`, `%{ if … }` and `%{ for … }`, in quotes or in a heredoc.
 
-use hcl_edit::template::Directive;
-use hcl_edit::template::Element;
-use hcl_edit::template::ForDirective;
-use hcl_edit::template::HeredocTemplate;
-use hcl_edit::template::IfDirective;
-use hcl_edit::template::StringTemplate;
-use hcl_edit::template::Template;
+use hcl_edit::expr::Expression;
+use hcl_edit::template::{Directive, Element, ForDirective, HeredocTemplate, IfDirective, StringTemplate, Template};
 
 use super::Evaluator;
-use super::literals::Literals;
-use super::literals::Quoting;
-use hcl_edit::expr::Expression;
+use super::literals::{Literals, Quoting};
 use crate::spec::diagnostic::Failed;
-use crate::spec::eval::Outcome;
+use crate::spec::eval::EvalResult;
 use crate::spec::rule::SpecRule;
 use crate::spec::value::Value;
 
@@ -25,17 +18,17 @@ struct Rendered {
 }
 
 impl Evaluator<'_, '_> {
-    pub(super) fn string_template(&mut self, template: &StringTemplate) -> Outcome {
+    pub(super) fn string_template(&mut self, template: &StringTemplate) -> EvalResult {
         self.template(template.iter().collect(), Quoting::Quoted)
     }
 
     /// Renders the contents of a template file.
-    pub(super) fn bare_template(&mut self, template: &Template) -> Outcome {
+    pub(super) fn bare_template(&mut self, template: &Template) -> EvalResult {
         self.check_template_names(template)?;
         self.template(template.iter().collect(), Quoting::Heredoc)
     }
 
-    fn template(&mut self, elements: Vec<&Element>, quoting: Quoting) -> Outcome {
+    fn template(&mut self, elements: Vec<&Element>, quoting: Quoting) -> EvalResult {
         // As in Terraform, a lone "${x}" evaluates to x itself, whatever its type.
         if let [Element::Interpolation(only)] = elements.as_slice() {
             return self.eval(&only.expr);
@@ -43,13 +36,13 @@ impl Evaluator<'_, '_> {
         self.render(&elements, quoting)
     }
 
-    pub(super) fn heredoc(&mut self, heredoc: &HeredocTemplate) -> Outcome {
+    pub(super) fn heredoc(&mut self, heredoc: &HeredocTemplate) -> EvalResult {
         let is_indented = self.cx.sources.text_at(self.site(heredoc)).starts_with("<<-");
         let elements: Vec<&Element> = heredoc.template.iter().collect();
         self.render(&elements, if is_indented { Quoting::IndentedHeredoc } else { Quoting::Heredoc })
     }
 
-    fn render(&mut self, elements: &[&Element], quoting: Quoting) -> Outcome {
+    fn render(&mut self, elements: &[&Element], quoting: Quoting) -> EvalResult {
         let mut text = Rendered { literals: self.literals(elements, quoting)?, text: String::new(), secret: false };
         self.elements(elements, &mut text)?;
         Ok(Value::String(text.text).marked(text.secret))

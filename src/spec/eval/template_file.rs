@@ -7,13 +7,10 @@ use super::super::functions;
 use super::super::shared::Entries;
 use super::super::source::Shown;
 use super::Evaluator;
-use crate::spec::diagnostic::Failed;
-use crate::spec::diagnostic::Reports;
-use crate::spec::eval::Cx;
-use crate::spec::eval::Outcome;
+use crate::spec::diagnostic::{Failed, Reports};
+use crate::spec::eval::{Cx, EvalResult};
 use crate::spec::rule::SpecRule;
-use crate::spec::source::Site;
-use crate::spec::source::Sources;
+use crate::spec::source::{Site, Sources};
 use crate::spec::text;
 use crate::spec::value::Value;
 
@@ -21,7 +18,7 @@ use crate::spec::value::Value;
 const MAX_TEMPLATES: usize = 8;
 
 impl Evaluator<'_, '_> {
-    pub(super) fn template_file(&mut self, call: &FuncCall) -> Outcome {
+    pub(super) fn template_file(&mut self, call: &FuncCall) -> EvalResult {
         let site = self.site(call);
         let arguments = self.arguments(call)?;
         let [path, variables] = arguments.values.as_slice() else {
@@ -51,7 +48,7 @@ impl Evaluator<'_, '_> {
     }
 
     /// Renders the only file in `sources`, and reports its errors at the call.
-    fn render_file(&mut self, site: Site, sources: &Sources, variables: &Entries, secret: bool) -> Outcome {
+    fn render_file(&mut self, site: Site, sources: &Sources, variables: &Entries, secret: bool) -> EvalResult {
         let mut inner = Cx::new(self.cx.dir, sources, Reports::default());
         inner.home.clone_from(&self.cx.home);
         inner.templates = self.cx.templates + 1;

@@ -1,15 +1,12 @@
 //! References, attributes, indexes and splats: `var.x`, `each.value.address`, `list[0]`, `members[*].name`.
 
 use hcl_edit::Decorated;
-use hcl_edit::expr::Traversal;
-use hcl_edit::expr::TraversalOperator;
+use hcl_edit::expr::{Expression, Traversal, TraversalOperator};
 
 use super::super::value::MAX_DEPTH;
-use super::Each;
-use super::Evaluator;
-use hcl_edit::expr::Expression;
+use super::{Each, Evaluator};
 use crate::spec::diagnostic::Failed;
-use crate::spec::eval::Outcome;
+use crate::spec::eval::EvalResult;
 use crate::spec::rule::SpecRule;
 use crate::spec::source::Site;
 use crate::spec::text;
@@ -40,7 +37,7 @@ const TERRAFORM_ROOTS: [(&str, &str); 6] = [
 
 impl Evaluator<'_, '_> {
     /// Evaluates a name that has no attribute or index after it.
-    pub(super) fn bare_name(&mut self, name: &str) -> Outcome {
+    pub(super) fn bare_name(&mut self, name: &str) -> EvalResult {
         if let Some(value) = self.cx.scope.lookup(name) {
             return Ok(value.clone());
         }
@@ -122,7 +119,7 @@ impl Evaluator<'_, '_> {
         ROOTS.iter().filter(near).find(is_declared).copied()
     }
 
-    pub(super) fn traversal(&mut self, traversal: &Traversal) -> Outcome {
+    pub(super) fn traversal(&mut self, traversal: &Traversal) -> EvalResult {
         let operators: Vec<&Decorated<TraversalOperator>> = traversal.operators.iter().collect();
         let (value, rest) = match &traversal.expr {
             Expression::Variable(name) if self.cx.scope.lookup(name.as_str()).is_none() => {
@@ -159,7 +156,7 @@ impl Evaluator<'_, '_> {
         Ok((value, rest))
     }
 
-    fn root_value(&mut self, root: &str, name: &str, site: Site) -> Outcome {
+    fn root_value(&mut self, root: &str, name: &str, site: Site) -> EvalResult {
         match root {
             "each" => self.each_value(name, site),
             "module" | "cluster" => self.block_value(root, name, site),
@@ -176,7 +173,7 @@ impl Evaluator<'_, '_> {
     }
 
     /// Returns `module.NAME` or `cluster.LABEL`.
-    fn block_value(&mut self, root: &str, name: &str, site: Site) -> Outcome {
+    fn block_value(&mut self, root: &str, name: &str, site: Site) -> EvalResult {
         let scope = &self.cx.scope;
         let table = scope.clusters.as_ref().filter(|_| root == "cluster").unwrap_or(&scope.modules);
         if let Some(value) = table.get(name) {
@@ -197,7 +194,7 @@ impl Evaluator<'_, '_> {
         ))
     }
 
-    fn declared(&mut self, root: &str, name: &str, site: Site) -> Outcome {
+    fn declared(&mut self, root: &str, name: &str, site: Site) -> EvalResult {
         let table = if root == "var" { &self.cx.scope.variables } else { &self.cx.scope.locals };
         match table.get(name) {
             Some(Some(value)) => Ok(value.clone()),
@@ -223,7 +220,7 @@ impl Evaluator<'_, '_> {
         }
     }
 
-    fn each_value(&mut self, name: &str, site: Site) -> Outcome {
+    fn each_value(&mut self, name: &str, site: Site) -> EvalResult {
         match (&self.cx.scope.each, name) {
             (Some(Each::Element { key, .. }), "key") => Ok(Value::String(key.clone())),
             (Some(Each::Element { value, .. }), "value") => Ok(value.clone()),
@@ -247,7 +244,7 @@ impl Evaluator<'_, '_> {
         }
     }
 
-    fn walk(&mut self, value: Value, operators: &[&Decorated<TraversalOperator>]) -> Outcome {
+    fn walk(&mut self, value: Value, operators: &[&Decorated<TraversalOperator>]) -> EvalResult {
         let mut value = value;
         let mut rest = operators;
         while let Some((operator, after)) = rest.split_first() {
@@ -281,7 +278,7 @@ impl Evaluator<'_, '_> {
         Ok(value)
     }
 
-    fn splat(&mut self, site: Site, value: Value, rest: &[&Decorated<TraversalOperator>]) -> Outcome {
+    fn splat(&mut self, site: Site, value: Value, rest: &[&Decorated<TraversalOperator>]) -> EvalResult {
         if self.splats == MAX_DEPTH {
             let detail = format!("An expression can chain at most {MAX_DEPTH} splats ([*] or .*).");
             return Err(self.error(SpecRule::Limits, site, "Nesting too deep", detail));
@@ -301,7 +298,7 @@ impl Evaluator<'_, '_> {
         Ok(Value::List(items?.into(), typing))
     }
 
-    fn attribute(&mut self, site: Site, value: Value, name: &str) -> Outcome {
+    fn attribute(&mut self, site: Site, value: Value, name: &str) -> EvalResult {
         let (value, secret) = value.unmark_outer();
         match value {
             Value::Map(items, _) => match items.get(name) {
@@ -333,7 +330,7 @@ impl Evaluator<'_, '_> {
         self.cx.reports.missing(SpecRule::UnknownName, site, &[name], message)
     }
 
-    fn element(&mut self, site: Site, value: Value, key: &Value) -> Outcome {
+    fn element(&mut self, site: Site, value: Value, key: &Value) -> EvalResult {
         let (value, secret) = value.unmark_outer();
         match value {
             Value::List(items, _) => {

@@ -1,26 +1,13 @@
 //! Checks the names in expressions that are not evaluated: an untaken branch, or the body of a `for` with no elements.
 //! An undeclared name is reported now rather than when the condition changes.
 
-use hcl_edit::Decorated;
-use hcl_edit::Ident;
-use hcl_edit::expr::ForExpr;
-use hcl_edit::expr::FuncCall;
-use hcl_edit::expr::Traversal;
-use hcl_edit::expr::TraversalOperator;
-use hcl_edit::template::ForDirective;
-use hcl_edit::template::Template;
-use hcl_edit::visit::Visit;
-use hcl_edit::visit::visit_expr;
-use hcl_edit::visit::visit_for_cond;
-use hcl_edit::visit::visit_func_args;
-use hcl_edit::visit::visit_template;
-use hcl_edit::visit::visit_traversal_operator;
+use hcl_edit::expr::{Expression, ForExpr, FuncCall, Traversal, TraversalOperator};
+use hcl_edit::template::{ForDirective, Template};
+use hcl_edit::visit::{Visit, visit_expr, visit_for_cond, visit_func_args, visit_template, visit_traversal_operator};
+use hcl_edit::{Decorated, Ident};
 
 use super::super::functions::SPECIAL_FORMS;
-use super::Each;
-use super::Evaluator;
-use super::STEP;
-use hcl_edit::expr::Expression;
+use super::{Each, Evaluator, STEP};
 use crate::spec::diagnostic::Failed;
 use crate::spec::value::Value;
 

@@ -5,19 +5,11 @@ use std::collections::BTreeMap;
 use super::super::number::Number;
 use super::super::text::graphemes;
 use super::super::types::Type;
-use super::super::unify::common_type;
-use super::super::unify::type_of;
-use super::super::value::MAX_DEPTH;
-use super::super::value::Typing;
-use super::super::value::Value;
-use super::Call;
-use super::CallError;
-use super::Function;
-use super::argument_error;
+use super::super::unify::{common_type, type_of};
+use super::super::value::{MAX_DEPTH, Typing, Value};
 use super::convert::to_collection;
-use super::function;
 use super::numbers::in_range;
-use super::strings_to_list;
+use super::{Call, CallError, Function, argument_error, function, strings_to_list};
 
 /// The maximum length of a list from `range`, as in Terraform.
 const MAX_RANGE: usize = 1024;

@@ -3,11 +3,7 @@
 use super::super::types::Type;
 use super::super::unify::common_type;
 use super::super::value::Value;
-use super::Call;
-use super::CallError;
-use super::Function;
-use super::argument_error;
-use super::function;
+use super::{Call, CallError, Function, argument_error, function};
 
 pub const ALL: &[Function] = &[
     function("sensitive", 1, Some(1), |call| Ok(call.take(0).into_secret())),

@@ -1,18 +1,12 @@
 //! JSON, YAML, CSV, base64 and digests.
 
 use base64::Engine as _;
-use base64::engine::general_purpose::GeneralPurpose;
-use base64::engine::general_purpose::PAD;
-use base64::engine::general_purpose::STANDARD;
+use base64::engine::general_purpose::{GeneralPurpose, PAD, STANDARD};
 
 use super::super::json;
 use super::super::text::without_bom;
 use super::super::value::Value;
-use super::Function;
-use super::argument_error;
-use super::function;
-use super::table;
-use super::yaml;
+use super::{Function, argument_error, function, table, yaml};
 use crate::units::Sha256;
 
 pub const ALL: &[Function] = &[

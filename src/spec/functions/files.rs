@@ -1,19 +1,14 @@
 //! Functions on files and paths on the controller. Relative paths are resolved against the spec directory.
 
 use std::io::ErrorKind;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::super::diagnostic::REDACTED;
 use super::super::eval::Budget;
 use super::super::source;
-use super::argument_error;
-use super::fileset;
-use super::function;
+use super::{argument_error, fileset, function};
 use crate::spec::eval::Cx;
-use crate::spec::functions::Call;
-use crate::spec::functions::CallError;
-use crate::spec::functions::Function;
+use crate::spec::functions::{Call, CallError, Function};
 use crate::spec::text;
 use crate::spec::value::Value;
 use crate::units::Hasher;

@@ -6,11 +6,8 @@ use std::path::Path;
 use globset::GlobBuilder;
 
 use super::super::value::Value;
-use super::Call;
-use super::CallError;
-use super::argument_error;
-use super::files::cleaned;
-use super::files::resolve;
+use super::files::{cleaned, resolve};
+use super::{Call, CallError, argument_error};
 
 /// The maximum number of directory entries that one call looks at.
 const MAX_ENTRIES: usize = 200_000;

@@ -21,12 +21,10 @@ use std::path::Path;
 pub use files::read_text;
 
 use super::eval::Budget;
-use super::shared::Entries;
-use super::shared::Items;
+use super::shared::{Entries, Items};
 use super::value::Typing;
 use crate::spec::diagnostic::Failed;
-use crate::spec::eval::Cx;
-use crate::spec::eval::Outcome;
+use crate::spec::eval::{Cx, EvalResult};
 use crate::spec::number::Number;
 use crate::spec::rule::SpecRule;
 use crate::spec::source::Site;
@@ -114,7 +112,7 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 }
 
 /// Calls a function, and reports any error at the argument that caused it.
-pub fn call(function: &Function, arguments: Arguments, whole: Site, cx: &mut Cx) -> Outcome {
+pub fn call(function: &Function, arguments: Arguments, whole: Site, cx: &mut Cx) -> EvalResult {
     let Arguments { values: arguments, sites, secret } = arguments;
     let count = arguments.len();
     if count < function.at_least || function.at_most.is_some_and(|max| count > max) {

@@ -1,18 +1,11 @@
 //! Functions on IP networks.
 
-use std::net::IpAddr;
-use std::net::Ipv4Addr;
-use std::net::Ipv6Addr;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-use num_bigint::BigInt;
-use num_bigint::Sign;
+use num_bigint::{BigInt, Sign};
 
 use super::super::value::Value;
-use super::Call;
-use super::CallError;
-use super::Function;
-use super::argument_error;
-use super::function;
+use super::{Call, CallError, Function, argument_error, function};
 
 pub const ALL: &[Function] =
     &[function("cidrhost", 2, Some(2), cidr_host), function("cidrsubnet", 3, Some(3), cidr_subnet)];

@@ -1,13 +1,9 @@
 //! Functions on numbers.
 
-use num_bigint::BigInt;
-use num_bigint::Sign;
+use num_bigint::{BigInt, Sign};
 
-use super::argument_error;
-use super::function;
-use crate::spec::functions::Call;
-use crate::spec::functions::CallError;
-use crate::spec::functions::Function;
+use super::{argument_error, function};
+use crate::spec::functions::{Call, CallError, Function};
 use crate::spec::number::Number;
 use crate::spec::value::Value;
 

@@ -1,18 +1,9 @@
 //! Functions that take a regular expression.
 
-use regex::Captures;
-use regex::Match;
-use regex::Regex;
-use regex::RegexBuilder;
+use regex::{Captures, Match, Regex, RegexBuilder};
 
 use super::super::value::Value;
-use super::Call;
-use super::CallError;
-use super::Function;
-use super::argument_error;
-use super::check_length;
-use super::function;
-use super::re2;
+use super::{Call, CallError, Function, argument_error, check_length, function, re2};
 
 /// The memory limit for a compiled pattern. `.{1,1000}` needs more than 1 MB.
 const MAX_PATTERN_BYTES: usize = 4 * 1024 * 1024;

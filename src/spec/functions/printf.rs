@@ -1,17 +1,11 @@
 //! `format` and `formatlist`.
 
-use num_bigint::BigInt;
-use num_bigint::Sign;
+use num_bigint::{BigInt, Sign};
 
 use super::super::json;
 use super::super::text::graphemes;
-use super::argument_error;
-use super::check_length;
-use super::function;
-use super::strings_to_list;
-use crate::spec::functions::Call;
-use crate::spec::functions::CallError;
-use crate::spec::functions::Function;
+use super::{argument_error, check_length, function, strings_to_list};
+use crate::spec::functions::{Call, CallError, Function};
 use crate::spec::number::Number;
 use crate::spec::value::Value;
 

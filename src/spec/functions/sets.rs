@@ -4,11 +4,7 @@ use super::super::shared::Items;
 use super::super::types::Type;
 use super::super::unify::common_type;
 use super::super::value::Value;
-use super::Call;
-use super::CallError;
-use super::Function;
-use super::argument_error;
-use super::function;
+use super::{Call, CallError, Function, argument_error, function};
 
 /// The maximum number of values in the result of `setproduct`.
 const MAX_PRODUCT: usize = 1_000_000;

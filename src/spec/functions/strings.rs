@@ -2,13 +2,7 @@
 
 use super::super::text::graphemes;
 use super::super::value::Value;
-use super::Call;
-use super::CallError;
-use super::Function;
-use super::argument_error;
-use super::check_length;
-use super::function;
-use super::strings_to_list;
+use super::{Call, CallError, Function, argument_error, check_length, function, strings_to_list};
 
 /// The maximum number of spaces that `indent` adds to a line.
 const MAX_WIDTH: usize = 1000;

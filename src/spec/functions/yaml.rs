@@ -1,19 +1,15 @@
 //! `yamldecode`, with the types that OpenTofu gives to scalars.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use regex::Regex;
 
 use crate::spec::number::Number;
 use crate::spec::value::Value;
-use crate::yaml::Error;
-use crate::yaml::Node;
-use crate::yaml::NodeKind;
-use crate::yaml::Scalar;
-use crate::yaml::Tag;
-use crate::yaml::{self};
+use crate::yaml::{
+    Error, Node, NodeKind, Scalar, Tag, {self},
+};
 
 pub fn decode(content: &str) -> Result<Value, String> {
     let invalid = |error: Error| format!("The string is not valid YAML ({error}).");

@@ -2,14 +2,10 @@
 
 use std::path::PathBuf;
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
-use super::S3Location;
-use super::Toggle;
-use crate::units::Age;
-use crate::units::Bytes;
-use crate::units::Span;
+use super::{S3Location, Toggle};
+use crate::units::{Age, Bytes, Span};
 
 /// The `backup` block.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -1,11 +1,9 @@
 //! The `certificates` block, and the certificates and keys that a spec refers to.
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::pki::KeyType;
-use crate::units::Age;
-use crate::units::Sha256;
+use crate::units::{Age, Sha256};
 
 /// The `certificates` block.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -2,18 +2,10 @@
 
 use insta::assert_debug_snapshot;
 
-use super::super::model::Cluster;
-use super::super::model::Connection;
-use super::super::model::DriftPolicy;
-use super::super::model::Member;
-use super::super::model::Ownership;
-use super::super::model::Pem;
-use super::super::model::ReleaseSource;
-use super::super::model::Runtime;
-use super::super::model::Toggle;
-use super::super::model::UrlSource;
-use super::Fixture;
-use super::cluster_with;
+use super::super::model::{
+    Cluster, Connection, DriftPolicy, Member, Ownership, Pem, ReleaseSource, Runtime, Toggle, UrlSource,
+};
+use super::{Fixture, cluster_with};
 use crate::units::Version;
 
 const EVERYTHING: &str = r#"

@@ -7,15 +7,10 @@ use proptest::prelude::*;
 
 use super::super::diagnostic::Reports;
 use super::super::eval::Cx;
-use super::super::format;
-use super::super::json;
 use super::super::number::Number;
-use super::super::parse;
-use super::super::scan;
-use super::super::source::Shown;
-use super::super::source::Sources;
-use super::super::text;
+use super::super::source::{Shown, Sources};
 use super::super::value::Value;
+use super::super::{format, json, parse, scan, text};
 use super::Fixture;
 
 /// Writes a value as HCL, wrapping each element in `before` and `after`.

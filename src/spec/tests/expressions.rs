@@ -1,7 +1,6 @@
 //! Expressions in a spec on disk. `opentofu.rs` covers the results of operators and functions.
 
-use super::Fixture;
-use super::setting;
+use super::{Fixture, setting};
 
 #[test]
 fn file_paths_are_relative_to_the_spec() {

@@ -2,11 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::super::check;
-use super::super::cluster_names;
-use super::super::outputs;
-use super::Fixture;
-use super::setting;
+use super::super::{check, cluster_names, outputs};
+use super::{Fixture, setting};
 
 const BODY: &str = "  version = \"3.5.33\"\n  member \"m\" { address = \"a\" }\n";
 const MODULE: &str = r#"

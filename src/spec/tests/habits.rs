@@ -1,9 +1,7 @@
 //! What people bring along from Terraform.
 
-use crate::spec::Inputs;
-use crate::spec::SpecRule;
-use crate::spec::load;
 use crate::spec::model::Password;
+use crate::spec::{Inputs, SpecRule, load};
 
 const SPEC: &str = r#"
 variable "apps" { default = { shop = "hush-1", blog = "hush-2" } }

@@ -1,14 +1,10 @@
 //! Large, deeply nested and hostile input must load correctly or fail with an error, in limited time and memory and on
 //! a small stack.
 
-use std::time::Duration;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use super::super::format;
-use super::super::read_pipe;
-use super::super::scan;
-use super::Fixture;
-use super::setting;
+use super::super::{format, read_pipe, scan};
+use super::{Fixture, setting};
 
 /// Far longer than any of these tests takes, and far shorter than a runaway evaluation would.
 const TIME_LIMIT: Duration = Duration::from_secs(20);

@@ -17,16 +17,8 @@ mod values;
 
 use std::path::Path;
 
-use super::Diagnostic;
-use super::Diagnostics;
-use super::Inputs;
-use super::Loaded;
-use super::OptionName;
-use super::Takes;
-use super::VarArgument;
-use super::load;
-use super::model::Cluster;
-use super::model::Spec;
+use super::model::{Cluster, Spec};
+use super::{Diagnostic, Diagnostics, Inputs, Loaded, OptionName, Takes, VarArgument, load};
 
 /// A temporary directory with spec files.
 pub struct Fixture {

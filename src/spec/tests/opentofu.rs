@@ -4,12 +4,8 @@ use std::path::Path;
 
 use super::super::diagnostic::Reports;
 use super::super::eval::Cx;
-use super::super::format;
-use super::super::functions;
-use super::super::json;
-use super::super::parse;
-use super::super::source::Shown;
-use super::super::source::Sources;
+use super::super::source::{Shown, Sources};
+use super::super::{format, functions, json, parse};
 
 const DIR: &str = "src/spec/tests/opentofu";
 

@@ -1,13 +1,8 @@
 //! Tests of values and file names as users commonly write them.
 
 use super::super::Takes;
-use super::Fixture;
-use super::cluster_with;
-use super::setting;
-use crate::units::Bytes;
-use crate::units::Minor;
-use crate::units::Span;
-use crate::units::Version;
+use super::{Fixture, cluster_with, setting};
+use crate::units::{Bytes, Minor, Span, Version};
 
 fn with_variable(body: &str, expression: &str) -> Fixture {
     setting(expression).file("variables.hcl", format!("variable \"v\" {{\n{body}\n}}\n"))

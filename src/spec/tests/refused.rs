@@ -2,10 +2,7 @@
 
 use insta::assert_snapshot;
 
-use super::Fixture;
-use super::Takes;
-use super::cluster_with;
-use super::setting;
+use super::{Fixture, Takes, cluster_with, setting};
 
 /// Renders the errors of each spec.
 fn all<'a>(specs: impl IntoIterator<Item = &'a str>, fixture: impl Fn(&str) -> Fixture) -> String {

@@ -2,11 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::super::RULES;
-use super::super::SpecRule;
-use super::Fixture;
-use super::cluster_with;
-use super::setting;
+use super::super::{RULES, SpecRule};
+use super::{Fixture, cluster_with, setting};
 
 /// Returns a spec whose setting uses a variable declared with `body`.
 fn variable(body: &str) -> Fixture {

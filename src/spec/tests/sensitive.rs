@@ -1,7 +1,6 @@
 //! The keys of a sensitive map are as sensitive as its values.
 
-use super::Fixture;
-use super::setting;
+use super::{Fixture, setting};
 
 const KEY: &str = "hunter2";
 

@@ -2,8 +2,7 @@
 
 use insta::assert_snapshot;
 
-use super::super::model::ClientAccess;
-use super::super::model::Password;
+use super::super::model::{ClientAccess, Password};
 use super::Fixture;
 
 const CLUSTER: &str = "cluster \"p\" {\n  version = \"3.2.32\"\n  member \"m\" { address = \"a\" }\n  settings = {\n    x = var.x\n  }\n}\n";

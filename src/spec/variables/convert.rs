@@ -1,25 +1,15 @@
 //! Converts the value or the default of a variable to its type, and reports what does not fit.
 
-use super::Assignment;
-use super::Declaration;
-use super::Origin;
-use super::PREFIX;
-use super::Raw;
-use super::SCHEMA;
-use crate::spec::constant;
-use crate::spec::eval::site_of;
-use crate::spec::mismatch::LocatedError;
-use crate::spec::mismatch::Mismatch;
-use crate::spec::mismatch::TypeError;
+use super::{Assignment, Declaration, Origin, PREFIX, Raw, SCHEMA};
 use crate::spec::diagnostic::Failed;
-use crate::spec::eval::Cx;
+use crate::spec::eval::{Cx, site_of};
+use crate::spec::mismatch::{LocatedError, Mismatch, TypeError};
 use crate::spec::rule::SpecRule;
 use crate::spec::section::Section;
 use crate::spec::source::Site;
-use crate::spec::text;
-use crate::spec::value::Value;
-use crate::spec::scan;
 use crate::spec::types::Type;
+use crate::spec::value::Value;
+use crate::spec::{constant, scan, text};
 
 pub(super) fn value_of(declaration: &Declaration, given: Option<Assignment>, cx: &mut Cx) -> Result<Value, Failed> {
     let section = Section::from_block(declaration.file, declaration.block, "variable block", cx).with_schema(&SCHEMA);

@@ -1,31 +1,21 @@
 //! Reads the files that set variables, in HCL or JSON.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use hcl_edit::structure::Structure;
 
-use super::Assignment;
-use super::Origin;
-use super::Raw;
-use super::Values;
-use super::undeclared_variable_detail;
-use crate::spec::eval::site_of;
-use crate::spec::json;
+use super::{Assignment, Origin, Raw, Values, undeclared_variable_detail};
+use crate::spec::diagnostic::Reports;
+use crate::spec::eval::{Cx, site_of};
 use crate::spec::load::VarArgument;
 use crate::spec::mismatch::Step;
-use crate::spec::parse;
-use crate::spec::diagnostic::Reports;
-use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
-use crate::spec::source::FileId;
-use crate::spec::source::Site;
-use crate::spec::source::Sources;
-use crate::spec::source::Shown;
-use crate::spec::source::{self};
+use crate::spec::source::{
+    FileId, Shown, Site, Sources, {self},
+};
+use crate::spec::{json, parse};
 use crate::units::has_extension;
 
 const AUTO: [&str; 2] = [".auto.hclvars", ".auto.hclvars.json"];

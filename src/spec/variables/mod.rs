@@ -5,28 +5,21 @@ mod convert;
 mod files;
 mod validation;
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use hcl_edit::Ident;
-
-use self::convert::is_sensitive;
-use self::convert::value_of;
-pub use self::files::Files;
-use self::files::ValueSource;
-use self::files::from_file;
-pub use self::files::is_auto_file;
-pub use self::files::read_files;
-pub use self::validation::validate;
 use hcl_edit::expr::Expression;
 use hcl_edit::structure::Block;
+
+use self::convert::{is_sensitive, value_of};
+pub use self::files::{Files, is_auto_file, read_files};
+use self::files::{ValueSource, from_file};
+pub use self::validation::validate;
 use crate::spec::diagnostic::Failed;
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
-use crate::spec::section::Schema;
-use crate::spec::section::Section;
-use crate::spec::source::FileId;
-use crate::spec::source::Site;
+use crate::spec::section::{Schema, Section};
+use crate::spec::source::{FileId, Site};
 use crate::spec::text;
 use crate::spec::value::Value;
 

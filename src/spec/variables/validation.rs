@@ -1,13 +1,10 @@
 //! Evaluates the `validation` blocks of variables.
 
-use super::Declaration;
-use super::SCHEMA;
+use super::{Declaration, SCHEMA};
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
-use crate::spec::section::Schema;
-use crate::spec::section::Section;
+use crate::spec::section::{Schema, Section, check_prose};
 use crate::spec::text;
-use crate::spec::section::check_prose;
 
 const VALIDATION: Schema = Schema { attributes: &["condition", "error_message"], blocks: &[] };
 

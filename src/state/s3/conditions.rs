@@ -2,8 +2,7 @@
 //! get the lock.
 
 use crate::s3::Bucket;
-use crate::state::StateError;
-use crate::state::new_id;
+use crate::state::{StateError, new_id};
 
 const FOLDER: &str = "probes";
 const MAX_PROBE_BYTES: u64 = 1024;

@@ -10,8 +10,7 @@ use std::sync::Weak;
 
 use super::lease::Lease;
 use crate::journal::Entry;
-use crate::s3::Bucket;
-use crate::s3::ETag;
+use crate::s3::{Bucket, ETag};
 use crate::state::StateError;
 use crate::state::journal_file::MAX_BYTES;
 

@@ -4,27 +4,15 @@
 //! by the store's clock. The holder needs no clock: it knows that it has the lock whenever a renewal succeeds. Releasing
 //! overwrites the object, because not every store has a conditional delete.
 
-use std::sync::Arc;
-use std::sync::Mutex;
-use std::sync::MutexGuard;
-use std::sync::PoisonError;
-use std::sync::Weak;
-use std::sync::mpsc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak, mpsc};
 
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 
-use crate::s3::Bucket;
-use crate::s3::ETag;
-use crate::s3::Object;
-use crate::state::Holder;
-use crate::state::LockSeen;
-use crate::state::StateError;
-use crate::state::new_id;
+use crate::s3::{Bucket, ETag, Object};
 use crate::state::store::HeldLock;
-use crate::units::ClusterName;
-use crate::units::Span;
+use crate::state::{Holder, LockSeen, StateError, new_id};
+use crate::units::{ClusterName, Span};
 
 const FOLDER: &str = "locks";
 const RELEASED: &[u8] = b"{}\n";

@@ -8,45 +8,26 @@ mod journal;
 mod lease;
 
 use std::collections::BTreeMap;
-use std::path::Path;
-use std::path::PathBuf;
-use std::sync::Arc;
-use std::sync::Mutex;
-use std::sync::MutexGuard;
-use std::sync::PoisonError;
-use std::sync::Weak;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 pub(super) use journal::SharedJournal;
 use lease::Lease;
 
 use crate::journal::Entry;
 use crate::plan::model::Kind;
-use crate::s3::Bucket;
-use crate::s3::ETag;
+use crate::s3::{Bucket, ETag};
 use crate::spec::model::SharedState;
-use crate::state::Holder;
-use crate::state::LockSeen;
-use crate::state::MAX_CACHE_FILE_BYTES;
-use crate::state::Run;
-use crate::state::RunHead;
-use crate::state::StateError;
-use crate::state::StateLock;
-use crate::state::StoredRun;
-use crate::state::journal_file::parse_journal;
-use crate::state::journal_file::{self};
+use crate::state::journal_file::{
+    parse_journal, {self},
+};
 use crate::state::local::LocalStore;
-use crate::state::make_private_dir;
-use crate::state::runs::COMMAND;
-use crate::state::runs::JOURNAL;
-use crate::state::runs::MAX_PLAN_BYTES;
-use crate::state::runs::PLAN;
-use crate::state::runs::RUNS;
-use crate::state::runs::is_id;
-use crate::state::runs::parse_plan;
-use crate::state::runs::run_key;
+use crate::state::runs::{COMMAND, JOURNAL, MAX_PLAN_BYTES, PLAN, RUNS, is_id, parse_plan, run_key};
 use crate::state::store::StateStore;
-use crate::units::ClusterName;
-use crate::units::Span;
+use crate::state::{
+    Holder, LockSeen, MAX_CACHE_FILE_BYTES, Run, RunHead, StateError, StateLock, StoredRun, make_private_dir,
+};
+use crate::units::{ClusterName, Span};
 
 /// The folder in the local state directory for reports, and for journals that are not completely uploaded.
 pub(super) const LOCAL_FOLDER: &str = "s3";

@@ -10,18 +10,14 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use schemars::JsonSchema;
-use schemars::Schema;
 use schemars::generate::SchemaSettings;
 use schemars::transform::transform_subschemas;
-use serde_json::Map;
-use serde_json::Value;
-use serde_json::json;
+use schemars::{JsonSchema, Schema};
+use serde_json::{Map, Value, json};
 
 use crate::backup::Manifest;
 use crate::plan::model::PLAN_FORMAT;
-use crate::state::plan_file::Envelope;
-use crate::state::plan_file::FleetEnvelope;
+use crate::state::plan_file::{Envelope, FleetEnvelope};
 use crate::view::JSON_FORMAT;
 use crate::view::output::Output;
 use crate::view::testing::schema::violation_by;

@@ -2,25 +2,12 @@
 
 use std::borrow::Cow;
 
-use schemars::JsonSchema;
-use schemars::Schema;
-use schemars::SchemaGenerator;
-use schemars::json_schema;
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 
-use crate::facts::inventory::ListedMember;
-use crate::facts::inventory::ListedMembers;
-use crate::units::Bytes;
-use crate::units::ClusterId;
-use crate::units::ClusterName;
-use crate::units::MemberId;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::units::RaftIndex;
-use crate::units::RaftTerm;
-use crate::units::Revision;
-use crate::units::Sha256;
-use crate::units::Span;
-use crate::units::Version;
+use crate::facts::inventory::{ListedMember, ListedMembers};
+use crate::units::{
+    Bytes, ClusterId, ClusterName, MemberId, MemberName, Minor, RaftIndex, RaftTerm, Revision, Sha256, Span, Version,
+};
 
 macro_rules! inline_schemas {
     ($($($name:ty),+ => $schema:expr;)+) => {$($(

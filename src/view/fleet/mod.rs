@@ -5,16 +5,9 @@ mod row;
 mod table;
 
 pub(crate) use progress::FleetProgress;
-pub(crate) use row::Outcome;
-pub(crate) use row::Row;
-pub(crate) use table::FleetCommand;
-pub(crate) use table::approval_scope;
-pub(crate) use table::cluster_error_json;
-pub(crate) use table::cluster_heading;
-pub(crate) use table::fleet_json;
-pub(crate) use table::fleet_markdown;
-pub(crate) use table::fleet_text;
-pub(crate) use table::next_step_text;
-pub(crate) use table::resume_text;
-pub(crate) use table::shard_gap;
+pub(crate) use row::{ClusterOutcome, Row};
 pub(in crate::view) use table::tally;
+pub(crate) use table::{
+    FleetCommand, approval_scope, cluster_error_json, cluster_heading, fleet_json, fleet_markdown, fleet_text,
+    next_step_text, resume_text, shard_gap,
+};

@@ -1,19 +1,16 @@
 //! The progress of a command on many clusters: a row that is redrawn on a terminal, or a line for each finished cluster.
 
 use std::collections::BTreeSet;
-use std::io::Write;
-use std::io::{self};
-use std::sync::Arc;
-use std::sync::Mutex;
-use std::sync::MutexGuard;
-use std::sync::PoisonError;
+use std::io::{
+    Write, {self},
+};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use crate::state::timestamp;
 use crate::units::ClusterName;
 use crate::view::ProgressFormat;
 use crate::view::fleet::Row;
-use crate::view::terminal::area::Area;
-use crate::view::terminal::area::Size;
+use crate::view::terminal::area::{Area, Size};
 use crate::view::terminal::output::Output;
 use crate::view::terminal::page::Tone;
 

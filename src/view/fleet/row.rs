@@ -5,29 +5,24 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use crate::drift::Finding;
-use crate::drift::Severity;
 use crate::drift::status::Status;
 use crate::drift::sweep::Checked;
 use crate::drift::trouble::Trouble;
+use crate::drift::{Finding, Severity};
 use crate::health::exposure::Exposure;
 use crate::journal::Ending;
 use crate::plan::fleet::ClusterPlan;
+use crate::plan::model::Plan;
 use crate::session::BackupSummary;
 use crate::session::fleet::waves::Skip;
-use crate::units::ClusterName;
+use crate::units::{ClusterName, Version};
 use crate::view::health::drift::unknown_count;
 use crate::view::health::status::members_up;
-use crate::view::plans::plan::change_summary;
-use crate::view::plans::plan::version_path;
-use crate::plan::model::Plan;
-use crate::units::Version;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::words::count;
-use crate::view::records::history::RunState;
-use crate::view::records::history::describe_state;
+use crate::view::plans::plan::{change_summary, version_path};
+use crate::view::records::history::{RunState, describe_state};
 use crate::view::rehearsal::result_word;
-use crate::view::terminal::words::format_duration;
+use crate::view::terminal::page::Tone;
+use crate::view::terminal::words::{count, format_duration};
 
 /// The result for one cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -36,7 +31,7 @@ pub(crate) struct Row {
     pub cluster: ClusterName,
     /// The cluster's `wave`, for `plan` and `apply`.
     pub wave: Option<u32>,
-    pub outcome: Outcome,
+    pub outcome: ClusterOutcome,
     /// The running versions (`status`, `drift`, `backup`), or the planned path (`plan`, `apply`).
     pub version: Option<String>,
     /// The known flaws of its release (`drift`).
@@ -51,7 +46,7 @@ pub(crate) struct Row {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema), schemars(rename = "FleetOutcome"))]
 #[serde(rename_all = "kebab-case")]
-pub(crate) enum Outcome {
+pub(crate) enum ClusterOutcome {
     Healthy,
     NoDrift,
     BackedUp,
@@ -75,7 +70,7 @@ pub(crate) enum Outcome {
     Blocked,
 }
 
-impl Outcome {
+impl ClusterOutcome {
     pub(in crate::view) fn word(self) -> &'static str {
         match self {
             Self::Healthy => "healthy",
@@ -112,23 +107,25 @@ impl Outcome {
 impl Row {
     pub(in crate::view) fn new(
         cluster: &ClusterName,
-        outcome: Outcome,
+        outcome: ClusterOutcome,
         version: Option<String>,
         detail: String,
     ) -> Self {
         Self { cluster: cluster.clone(), wave: None, outcome, version, exposure: None, detail, error: None }
     }
 
-    pub(crate) fn of_error(cluster: &ClusterName, outcome: Outcome, error: Trouble) -> Self {
+    pub(crate) fn of_error(cluster: &ClusterName, outcome: ClusterOutcome, error: Trouble) -> Self {
         let detail = error.seen.lines().next().unwrap_or_default().to_owned();
         Self { error: Some(error), ..Self::new(cluster, outcome, None, detail) }
     }
 
     pub(crate) fn of_status(status: &Status) -> Self {
         let (outcome, detail) = match status.is_healthy() {
-            true if status.unknown.is_empty() => (Outcome::Healthy, members_up(status)),
-            true => (Outcome::Healthy, format!("{}; {}", members_up(status), unknown_count(status.unknown.len()))),
-            false => (Outcome::Unhealthy, format!("{}; {}", members_up(status), failed_checks(&status.wrong))),
+            true if status.unknown.is_empty() => (ClusterOutcome::Healthy, members_up(status)),
+            true => {
+                (ClusterOutcome::Healthy, format!("{}; {}", members_up(status), unknown_count(status.unknown.len())))
+            }
+            false => (ClusterOutcome::Unhealthy, format!("{}; {}", members_up(status), failed_checks(&status.wrong))),
         };
         let version = joined(&status.members.iter().filter_map(|member| member.version.clone()).collect());
         Self::new(&status.cluster, outcome, version, with_run(detail, status.under_way.as_deref()))
@@ -137,15 +134,15 @@ impl Row {
     pub(crate) fn of_check(checked: &Checked) -> Self {
         let drift = match &checked.drift {
             Ok(drift) => drift,
-            Err(error) => return Self::of_error(&checked.cluster, Outcome::Failed, error.clone()),
+            Err(error) => return Self::of_error(&checked.cluster, ClusterOutcome::Failed, error.clone()),
         };
         let findings = count(drift.findings.len(), "finding", "findings");
         let checks = failed_checks(&drift.findings);
         let (outcome, detail) = match drift.count(Severity::Critical) {
-            _ if drift.is_clear() => (Outcome::NoDrift, String::new()),
-            _ if drift.is_none() => (Outcome::Unknown, unknown_count(drift.unknown().count())),
-            0 => (Outcome::Drifted, format!("{findings}: {checks}")),
-            critical => (Outcome::Drifted, format!("{findings} ({critical} critical): {checks}")),
+            _ if drift.is_clear() => (ClusterOutcome::NoDrift, String::new()),
+            _ if drift.is_none() => (ClusterOutcome::Unknown, unknown_count(drift.unknown().count())),
+            0 => (ClusterOutcome::Drifted, format!("{findings}: {checks}")),
+            critical => (ClusterOutcome::Drifted, format!("{findings} ({critical} critical): {checks}")),
         };
         let detail = with_run(detail, drift.under_way.as_deref());
         Self { exposure: drift.exposure.clone(), ..Self::new(&drift.cluster, outcome, joined(&drift.running), detail) }
@@ -154,13 +151,13 @@ impl Row {
     pub(crate) fn of_plan(plan: &Plan) -> Self {
         let (outcome, detail) = match plan.is_empty() {
             true if plan.finds_differences() => {
-                (Outcome::Changes, "nothing to apply, but it does not match the spec".to_owned())
+                (ClusterOutcome::Changes, "nothing to apply, but it does not match the spec".to_owned())
             }
-            true => (Outcome::NoChanges, String::new()),
-            false if plan.rehearsal.is_none() => (Outcome::Changes, change_summary(plan)),
+            true => (ClusterOutcome::NoChanges, String::new()),
+            false if plan.rehearsal.is_none() => (ClusterOutcome::Changes, change_summary(plan)),
             false => {
                 let result = result_word(plan);
-                (Outcome::Changes, format!("rehearsal {result}; {}", change_summary(plan)))
+                (ClusterOutcome::Changes, format!("rehearsal {result}; {}", change_summary(plan)))
             }
         };
         Self::new(&plan.cluster, outcome, Some(version_path(plan).join(" -> ")), detail)
@@ -170,17 +167,17 @@ impl Row {
         let described = || describe_state(&RunState::Ended { ending: ending.clone() }).1;
         let (outcome, detail) = match ending {
             Ending::Succeeded if plan.leaves_changes() => {
-                (Outcome::Paused, "its members are started, but changes remain".to_owned())
+                (ClusterOutcome::Paused, "its members are started, but changes remain".to_owned())
             }
             Ending::Succeeded if plan.differences_left > 0 && !plan.precedes_refusal => {
-                (Outcome::Applied, format!("took {}; it still differs from the spec", format_duration(took)))
+                (ClusterOutcome::Applied, format!("took {}; it still differs from the spec", format_duration(took)))
             }
-            Ending::Succeeded => (Outcome::Applied, format!("took {}", format_duration(took))),
+            Ending::Succeeded => (ClusterOutcome::Applied, format!("took {}", format_duration(took))),
             Ending::Held { .. } | Ending::WindowClosed { .. } | Ending::Postponed { .. } => {
-                (Outcome::Paused, described())
+                (ClusterOutcome::Paused, described())
             }
-            Ending::Interrupted { .. } => (Outcome::Interrupted, described()),
-            Ending::Failed { .. } => (Outcome::Failed, described()),
+            Ending::Interrupted { .. } => (ClusterOutcome::Interrupted, described()),
+            Ending::Failed { .. } => (ClusterOutcome::Failed, described()),
         };
         Self { outcome, detail, ..Self::of_plan(plan) }
     }
@@ -191,7 +188,7 @@ impl Row {
             Skip::SharedHost(other) => format!("shares a host with {other}, which has a member down"),
             Skip::Signal(signal) => format!("not started, because of {signal}"),
         };
-        Self::new(cluster, Outcome::Skipped, None, detail)
+        Self::new(cluster, ClusterOutcome::Skipped, None, detail)
     }
 
     pub(crate) fn of_skipped_plan(skipped: &ClusterPlan, why: &Skip) -> Self {
@@ -201,7 +198,7 @@ impl Row {
 
     pub(crate) fn of_backup(backup: &BackupSummary) -> Self {
         let detail = format!("{} ({}, verified)", backup.id, backup.size);
-        Self::new(&backup.cluster, Outcome::BackedUp, Some(backup.version.to_string()), detail)
+        Self::new(&backup.cluster, ClusterOutcome::BackedUp, Some(backup.version.to_string()), detail)
     }
 }
 

@@ -1,36 +1,26 @@
 //! The closing table of a command on many clusters, as text, Markdown and JSON.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::Duration;
 
-use console::measure_text_width;
-use console::truncate_str;
+use console::{measure_text_width, truncate_str};
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::drift::sweep::MissingShard;
-use crate::drift::sweep::ShardGap;
-use crate::drift::sweep::Shards;
+use crate::drift::sweep::{MissingShard, ShardGap, Shards};
 use crate::drift::trouble::Trouble;
 use crate::plan::fleet::ClusterPlan;
 use crate::units::ClusterName;
+use crate::units::escape::escape;
 use crate::view::Again;
-use crate::view::fleet::Outcome;
-use crate::view::fleet::Row;
+use crate::view::fleet::{ClusterOutcome, Row};
 use crate::view::health::drift::markdown;
 use crate::view::health::exposure::brief;
-use crate::units::escape::escape;
 use crate::view::output::Output;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::page::cell;
-use crate::view::terminal::words::count;
-use crate::view::terminal::words::grouped;
 use crate::view::rehearsal::reminder;
-use crate::view::terminal::words::format_duration;
+use crate::view::terminal::page::{Page, Style, Tone, cell};
+use crate::view::terminal::words::{count, format_duration, grouped};
 
 /// The space between columns.
 const GAP: usize = 2;
@@ -138,12 +128,12 @@ pub(in crate::view) fn tally(rows: &[Row]) -> String {
     if rows.is_empty() {
         return "No clusters.".to_owned();
     }
-    let mut counts: BTreeMap<Outcome, u64> = BTreeMap::new();
+    let mut counts: BTreeMap<ClusterOutcome, u64> = BTreeMap::new();
     for row in rows {
         *counts.entry(row.outcome).or_default() += 1;
     }
-    let part = |(outcome, number): (Outcome, u64)| match outcome {
-        Outcome::NoDrift => format!("{} without drift", grouped(number)),
+    let part = |(outcome, number): (ClusterOutcome, u64)| match outcome {
+        ClusterOutcome::NoDrift => format!("{} without drift", grouped(number)),
         _ => format!("{} {}", grouped(number), outcome.word()),
     };
     let parts: Vec<String> = counts.into_iter().map(part).collect();
@@ -211,8 +201,9 @@ mod tests {
     #[test]
     fn each_cluster_takes_one_line_whatever_its_host_printed() {
         let hostile = format!("\u{1b}[2J{}\nsecond line", "x".repeat(200));
-        let row =
-            |name: &str, seen: &str| Row::of_error(&name.parse().unwrap(), Outcome::Failed, Trouble::example(seen));
+        let row = |name: &str, seen: &str| {
+            Row::of_error(&name.parse().unwrap(), ClusterOutcome::Failed, Trouble::example(seen))
+        };
         let text = fleet_text(&[row("a", &hostile), row("long-name", "short")], None, Style::plain(100));
         let lines: Vec<&str> = text.lines().collect();
         assert_eq!(lines[0], "CLUSTER    VERSION  RESULT  DETAIL");

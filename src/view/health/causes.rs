@@ -1,13 +1,8 @@
 //! Root causes with their evidence and cures.
 
-use crate::health::causes::Action;
-use crate::health::causes::Cause;
-use crate::health::causes::Cure;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::page::cell;
+use crate::health::causes::{Cause, Cure, CureAction};
 use crate::view::suggested::Line;
+use crate::view::terminal::page::{Page, Style, Tone, cell};
 
 /// Without `-verbose`, a cause shows this many pieces of evidence, and this many characters of each.
 const MAX_EVIDENCE: usize = 3;
@@ -52,7 +47,7 @@ pub(super) fn cure_lines(cure: &Cure) -> Vec<Line> {
     for (index, step) in cure.steps.iter().enumerate() {
         let then = if index == 0 { "" } else { "then " };
         match (&step.action, &step.command) {
-            (Action::Command { .. }, Some(command)) => {
+            (CureAction::Command { .. }, Some(command)) => {
                 clauses.push(format!("{then}run "));
                 lines.extend([Line::Prose(clauses.join(", ")), Line::Command(command.clone())]);
                 clauses = Vec::from_iter(step.note.clone());

@@ -4,42 +4,30 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use crate::doctor::COMMIT;
-use crate::health::catalogue::DoctorCheck;
-use crate::doctor::FSYNC;
-use crate::doctor::Finding;
-use crate::doctor::Latency;
-use crate::doctor::Limits;
-use crate::doctor::Measured;
-use crate::doctor::ROUND_TRIP;
-use crate::doctor::Report;
-use crate::health::catalogue::DoctorSeverity;
-use crate::doctor::format_latency;
+use crate::doctor::{
+    COMMIT, DoctorFinding, DoctorReport, FSYNC, Latency, Limits, Measured, ROUND_TRIP, format_latency,
+};
 use crate::facts::inventory::Usage;
+use crate::health::catalogue::{DoctorCheck, DoctorSeverity};
 use crate::units::Span;
-use crate::view::health::causes::write_causes;
-use crate::view::health::causes::write_cures;
+use crate::view::health::causes::{write_causes, write_cures};
 use crate::view::health::drift::write_findings;
-use crate::view::health::status::members_up;
-use crate::view::health::status::{self};
+use crate::view::health::status::{
+    members_up, {self},
+};
 use crate::view::output::Output;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::page::cell;
-use crate::view::terminal::words::count;
-use crate::view::terminal::words::grouped;
-use crate::view::terminal::words::format_duration;
+use crate::view::terminal::page::{Page, Style, Tone, cell};
+use crate::view::terminal::words::{count, format_duration, grouped};
 
 const LABEL: usize = 10;
 /// The rows of each table of prefixes or keys.
 const MAX_ROWS: usize = 5;
 
-pub(crate) fn doctor_json(report: &Report) -> Value {
+pub(crate) fn doctor_json(report: &DoctorReport) -> Value {
     Output::Doctor { well: report.is_healthy(), doctor: report }.to_value()
 }
 
-pub(crate) fn doctor_text(report: &Report, verbose: bool, style: Style) -> String {
+pub(crate) fn doctor_text(report: &DoctorReport, verbose: bool, style: Style) -> String {
     let mut page = Page::new(style);
     let (tone, text) = headline(report);
     page.text(0, tone, &text);
@@ -55,7 +43,8 @@ pub(crate) fn doctor_text(report: &Report, verbose: bool, style: Style) -> Strin
     if verbose {
         write_members(&mut page, report);
     }
-    let is_about_size = |it: &Finding| matches!(it.check, DoctorCheck::Growth | DoctorCheck::BusyKey | DoctorCheck::History);
+    let is_about_size =
+        |it: &DoctorFinding| matches!(it.check, DoctorCheck::Growth | DoctorCheck::BusyKey | DoctorCheck::History);
     let is_full = status.causes.iter().any(|cause| cause.kind == crate::health::causes::CauseKind::QuotaReached);
     if let Some(keys) = report.keys.as_ref().filter(|_| verbose || is_full || report.findings.iter().any(is_about_size))
     {
@@ -69,7 +58,7 @@ pub(crate) fn doctor_text(report: &Report, verbose: bool, style: Style) -> Strin
     page.finish()
 }
 
-pub(super) fn headline(report: &Report) -> (Tone, String) {
+pub(super) fn headline(report: &DoctorReport) -> (Tone, String) {
     let (tone, state) = match report.status.is_healthy() && !report.is_healthy() {
         true => (Tone::Warn, format!("needs attention: {}.", members_up(&report.status))),
         false => status::headline(&report.status),
@@ -79,7 +68,7 @@ pub(super) fn headline(report: &Report) -> (Tone, String) {
 }
 
 /// Labeled lines with the worst value of each measurement.
-pub(super) fn summary(report: &Report) -> Vec<(&'static str, String)> {
+pub(super) fn summary(report: &DoctorReport) -> Vec<(&'static str, String)> {
     let worst = |what: &str, limits: Limits, each: &mut dyn Iterator<Item = &Latency>| {
         let p99 = each.map(Latency::p99).max()?;
         Some(format!("{what} p99 {} (limit {})", format_latency(p99), format_latency(limits.warning)))
@@ -125,7 +114,7 @@ pub(super) fn label(severity: DoctorSeverity) -> (Tone, &'static str) {
     }
 }
 
-fn write_doctor_finding(page: &mut Page, finding: &Finding) {
+fn write_doctor_finding(page: &mut Page, finding: &DoctorFinding) {
     let (tone, label) = label(finding.severity);
     page.blank();
     page.hanging(0, tone, label, &finding.summary);
@@ -134,7 +123,7 @@ fn write_doctor_finding(page: &mut Page, finding: &Finding) {
     write_cures(page, &finding.cures);
 }
 
-fn write_members(page: &mut Page, report: &Report) {
+fn write_members(page: &mut Page, report: &DoctorReport) {
     for member in &report.members {
         page.blank();
         page.text(0, Tone::Name, member.name.as_str());

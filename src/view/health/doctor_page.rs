@@ -2,34 +2,24 @@
 
 use std::time::Duration;
 
-use serde_json::Value;
-use serde_json::json;
+use serde_json::{Value, json};
 
-use super::doctor::headline;
-use super::doctor::label;
-use super::doctor::summary;
-use super::doctor::usage_name;
-use crate::health::causes::Cure;
-use crate::doctor::COMMIT;
-use crate::doctor::FSYNC;
-use crate::doctor::Latency;
-use crate::doctor::Limits;
-use crate::doctor::ROUND_TRIP;
-use crate::doctor::Report;
-use crate::doctor::format_latency;
+use super::doctor::{headline, label, summary, usage_name};
+use crate::doctor::{COMMIT, DoctorReport, FSYNC, Latency, Limits, ROUND_TRIP, format_latency};
 use crate::facts::inventory::Usage;
-use crate::units::whole_second;
-use crate::units::MemberName;
+use crate::health::causes::Cure;
+use crate::units::{MemberName, whole_second};
+use crate::view::report::render;
+use crate::view::suggested::{
+    Line, {self},
+};
 use crate::view::terminal::page::Tone;
 use crate::view::terminal::words::grouped;
-use crate::view::report::render;
-use crate::view::suggested::Line;
-use crate::view::suggested::{self};
 
 const TEMPLATE: &str = include_str!("../report/doctor.html.j2");
 const MAX_PREFIXES: usize = 15;
 
-pub(crate) fn doctor_html(report: &Report) -> Result<String, String> {
+pub(crate) fn doctor_html(report: &DoctorReport) -> Result<String, String> {
     let (tone, text) = headline(report);
     let disks = report.members.iter().map(|member| {
         let charts =
@@ -67,7 +57,7 @@ fn class(tone: Tone) -> &'static str {
     }
 }
 
-fn findings(report: &Report) -> Vec<Value> {
+fn findings(report: &DoctorReport) -> Vec<Value> {
     let hint = |lines: Vec<Line>| {
         let part = |line| match line {
             Line::Prose(text) => json!({ "text": text, "is_command": false }),
@@ -123,7 +113,7 @@ fn histogram(title: &str, latency: &Option<Latency>, limits: Limits) -> Option<V
     Some(json!({ "title": title, "text": latency.describe(), "bars": bars.collect::<Vec<_>>() }))
 }
 
-fn links(report: &Report) -> Vec<Value> {
+fn links(report: &DoctorReport) -> Vec<Value> {
     let cell = |from: &MemberName, to: &MemberName| {
         let link = report.links.iter().find(|link| link.from == *from && link.to == *to);
         match link.map(|link| (link.is_broken, link.round_trip.as_ref().map(Latency::p99))) {

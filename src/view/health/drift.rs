@@ -1,35 +1,26 @@
 //! Renders drift and health findings as text, JSON, Markdown and JUnit.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use crate::health::causes::Cause;
-use crate::health::causes::CauseKind;
-use crate::drift::CheckResult;
-use crate::drift::Drift;
-use crate::drift::Finding;
-use crate::drift::Outcome;
-use crate::drift::Severity;
 use crate::drift::latest::Last;
 use crate::drift::sweep::Checked;
-use crate::units::whole_second;
-use crate::view::fleet::Row;
-use crate::view::fleet::{self};
+use crate::drift::{CheckResult, Drift, Finding, Outcome, Severity};
+use crate::health::causes::{Cause, CauseKind};
+use crate::units::escape::escape;
+use crate::units::{MemberName, whole_second};
+use crate::view::fleet::{
+    Row, {self},
+};
 use crate::view::health::causes::write_causes;
 use crate::view::health::exposure;
-use crate::units::MemberName;
-use crate::units::escape::escape;
 use crate::view::output::Output;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::page::cell;
-use crate::view::terminal::words::count;
+use crate::view::terminal::page::{Page, Style, Tone, cell};
 use crate::view::terminal::words;
+use crate::view::terminal::words::count;
 
 const LABEL: usize = 10;
 
@@ -252,7 +243,7 @@ pub(crate) fn sweep_log_text(rows: &[Row], at: OffsetDateTime, style: Style) -> 
     let mut page = Page::new(style);
     let at = at.replace_nanosecond(0).unwrap_or(at).format(&Rfc3339).unwrap_or_default();
     page.row(0, &[cell(Tone::Faint, &at, at.len() + 1)], Tone::Strong, &fleet::tally(rows));
-    for row in rows.iter().filter(|row| row.outcome != fleet::Outcome::NoDrift) {
+    for row in rows.iter().filter(|row| row.outcome != fleet::ClusterOutcome::NoDrift) {
         page.text(2, row.outcome.tone(), &format!("{}: {}: {}", row.cluster, row.outcome.word(), row.detail));
     }
     page.finish()

@@ -3,24 +3,17 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use crate::drift::Drift;
-use crate::drift::Severity;
-use crate::drift::latest::Counts;
-use crate::drift::latest::Last;
+use crate::drift::latest::{Counts, Last};
 use crate::drift::sweep::LastSweep;
+use crate::drift::{Drift, Severity};
 use crate::units::Span;
 use crate::units::escape::escape;
-use crate::view::fleet::Outcome;
-use crate::view::fleet::Row;
-use crate::view::fleet::{self};
-use crate::view::health::drift::headline;
-use crate::view::health::drift::omitted_checks;
-use crate::view::health::drift::subject;
-use crate::view::health::drift::tally;
+use crate::view::fleet::{
+    ClusterOutcome, Row, {self},
+};
+use crate::view::health::drift::{headline, omitted_checks, subject, tally};
 use crate::view::health::exposure;
-use crate::view::terminal::words::count;
-use crate::view::terminal::words::format_duration;
-use crate::view::terminal::words::span;
+use crate::view::terminal::words::{count, format_duration, span};
 
 /// The browser's refresh interval, in seconds.
 const REFRESH: u32 = 60;
@@ -71,8 +64,8 @@ pub(crate) fn sweep_page_html(last: &LastSweep, every: Span) -> String {
     );
     for row in &rows {
         let class = match row.outcome {
-            Outcome::NoDrift => "good",
-            Outcome::Drifted | Outcome::Unknown => "warning",
+            ClusterOutcome::NoDrift => "good",
+            ClusterOutcome::Drifted | ClusterOutcome::Unknown => "warning",
             _ => "critical",
         };
         body.push_str(&format!(

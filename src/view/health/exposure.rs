@@ -1,13 +1,9 @@
 //! Renders what a cluster's release exposes it to.
 
-use crate::drift::Check;
-use crate::drift::Drift;
-use crate::health::exposure::Exposure;
-use crate::health::exposure::UnfixedFlaw;
+use crate::drift::{Check, Drift};
+use crate::health::exposure::{Exposure, UnfixedFlaw};
 use crate::knowledge::FlawKind;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::page::cell;
+use crate::view::terminal::page::{Page, Tone, cell};
 
 /// A table cell, such as `2 security, 1 data loss, end-of-life`.
 pub(in crate::view) fn brief(exposure: Option<&Exposure>) -> String {

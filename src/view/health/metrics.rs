@@ -6,22 +6,14 @@ use std::time::Duration;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use crate::drift::Drift;
-use crate::drift::Outcome;
-use crate::drift::Severity;
-use crate::drift::latest::Counts;
-use crate::drift::latest::Last;
-use crate::drift::sweep::Checked;
-use crate::drift::sweep::LastSweep;
-use crate::drift::sweep::Shards;
+use crate::drift::latest::{Counts, Last};
+use crate::drift::sweep::{Checked, LastSweep, Shards};
+use crate::drift::{Drift, Outcome, Severity};
 use crate::health::exposure::Exposure;
 use crate::knowledge::FlawKind;
 use crate::plan::unattended::Chore;
-use crate::units::Bytes;
-use crate::units::ClusterName;
-use crate::units::Revision;
-use crate::units::Timestamp;
 use crate::units::escape::escape;
+use crate::units::{Bytes, ClusterName, Revision, Timestamp};
 
 /// The result of a drift check, for metrics.
 #[derive(Debug, Clone, Copy)]

@@ -1,26 +1,16 @@
 //! The payloads of change notifications, for a webhook and for Alertmanager.
 
-use serde_json::Value;
-use serde_json::json;
-use time::Duration;
-use time::OffsetDateTime;
+use serde_json::{Value, json};
 use time::format_description::well_known::Rfc3339;
+use time::{Duration, OffsetDateTime};
 
-use crate::drift::Drift;
-use crate::drift::Finding;
-use crate::drift::Severity;
-use crate::drift::change::Change;
-use crate::drift::change::Key;
-use crate::drift::change::Sight;
+use crate::drift::change::{Change, Key, Sight};
+use crate::drift::{Drift, Finding, Severity};
 use crate::plan::unattended::Chore;
-use crate::units::ClusterName;
-use crate::units::Timestamp;
-use crate::view::fleet::Outcome;
-use crate::view::fleet::Row;
-use crate::view::health::drift::headline;
-use crate::view::health::drift::subject;
-use crate::view::output::Output;
-use crate::view::output::Reachability;
+use crate::units::{ClusterName, Timestamp};
+use crate::view::fleet::{ClusterOutcome, Row};
+use crate::view::health::drift::{headline, subject};
+use crate::view::output::{Output, Reachability};
 
 /// Renders a change for a webhook. `text` is a one-line summary, in the field that chat services display.
 pub fn change_json(cluster: &str, at: OffsetDateTime, drift: Option<&Drift>, change: &Change) -> Value {
@@ -137,7 +127,7 @@ pub(crate) struct JobNotice {
     pub cluster: ClusterName,
     /// `None` if it is about the cluster as a whole.
     pub task: Option<Chore>,
-    pub outcome: Outcome,
+    pub outcome: ClusterOutcome,
     text: String,
 }
 
@@ -145,7 +135,7 @@ impl JobNotice {
     pub fn new(task: Option<Chore>, row: &Row) -> Self {
         let detail = row.error.as_ref().map_or(&row.detail, |error| &error.seen).trim_end_matches('.');
         let text = match (task, row.outcome) {
-            (Some(task), Outcome::Failed | Outcome::Refused | Outcome::Interrupted) => {
+            (Some(task), ClusterOutcome::Failed | ClusterOutcome::Refused | ClusterOutcome::Interrupted) => {
                 format!("Cluster {}: {} {}: {detail}.", row.cluster, task.noun(), row.outcome.word())
             }
             _ => format!("Cluster {}: {detail}.", row.cluster),
@@ -161,8 +151,8 @@ pub(crate) fn job_json(JobNotice { cluster, task, outcome, text }: &JobNotice, a
 /// Renders one alert, which Alertmanager resolves at `ends_at`.
 pub(crate) fn job_alert_json(notice: &JobNotice, ends_at: Timestamp) -> Value {
     let severity = match notice.outcome {
-        Outcome::Failed => Severity::Critical.word(),
-        Outcome::Refused | Outcome::Blocked => Severity::Warning.word(),
+        ClusterOutcome::Failed => Severity::Critical.word(),
+        ClusterOutcome::Refused | ClusterOutcome::Blocked => Severity::Warning.word(),
         _ => "info",
     };
     let mut labels = json!({

@@ -3,27 +3,17 @@
 use console::measure_text_width;
 use serde_json::Value;
 
-use crate::health::causes::Cause;
-use crate::health::causes::CauseKind;
 use crate::drift::Check;
-use crate::drift::status::MemberStatus;
-use crate::drift::status::Role;
-use crate::drift::status::Status;
+use crate::drift::status::{MemberStatus, Role, Status};
 use crate::facts::inventory::Alarm;
-use crate::units::Bytes;
-use crate::units::whole_second;
-use crate::view::health::causes::write_causes;
-use crate::view::health::drift::by_reason;
-use crate::view::health::drift::unknown_count;
-use crate::view::health::drift::write_findings;
+use crate::health::causes::{Cause, CauseKind};
 use crate::units::escape::escape;
+use crate::units::{Bytes, whole_second};
+use crate::view::health::causes::write_causes;
+use crate::view::health::drift::{by_reason, unknown_count, write_findings};
 use crate::view::output::Output;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::page::cell;
-use crate::view::terminal::words::count;
-use crate::view::terminal::words::grouped;
+use crate::view::terminal::page::{Page, Style, Tone, cell};
+use crate::view::terminal::words::{count, grouped};
 
 const LABEL: usize = 10;
 

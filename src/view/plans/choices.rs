@@ -2,16 +2,10 @@
 
 use serde_json::Value;
 
-use crate::plan::rollback::Choices;
-use crate::plan::rollback::PointSet;
-use crate::view::output::PointsOption;
-use crate::view::output::RestoreOption;
+use crate::plan::rollback::{Choices, PointSet};
 use crate::view::again::Again;
-use crate::view::output::Output;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::page::cell;
+use crate::view::output::{Output, PointsOption, RestoreOption};
+use crate::view::terminal::page::{Page, Style, Tone, cell};
 use crate::view::terminal::words::grouped;
 
 const LABEL: usize = 8;

@@ -3,55 +3,22 @@
 use std::collections::BTreeSet;
 
 use crate::facts::inventory::ListedMember;
-use crate::facts::settings::SettingsChange;
-use crate::facts::settings::SettingsKind;
-use crate::facts::settings::top_level_key;
-use crate::plan::model::CheckOutcome;
-use crate::plan::model::Foreseen;
-use crate::plan::model::GoesOn;
-use crate::plan::model::NoReturn;
-use crate::plan::model::Note;
-use crate::plan::model::Rung;
-use crate::plan::model::Step;
+use crate::facts::settings::{SettingsChange, SettingsKind, top_level_key};
+use crate::plan::model::{Action, CheckOutcome, Foreseen, GoesOn, NoReturn, Note, Plan, Rung, Step};
 use crate::plan::rules::PlanRule;
-use crate::units::Span;
-use crate::view::plans::actions::Description;
-use crate::view::plans::actions::Marker;
-use crate::view::plans::actions::auth;
-use crate::view::plans::actions::certificates;
-use crate::view::plans::actions::describe;
-use crate::view::plans::actions::keys;
-use crate::view::plans::actions::membership;
-use crate::view::plans::actions::role_name;
-use crate::view::plans::actions::space;
-use crate::view::plans::actions::tools;
-use crate::view::plans::merge::merged_notes;
-use crate::view::plans::plan::alone;
-use crate::view::plans::plan::last_line;
-use crate::view::plans::plan::mixed_versions;
-use crate::view::plans::plan::step_after_no_return;
-use crate::view::plans::plan::unresponsive;
-use crate::view::plans::plan::version_path;
-use crate::view::plans::stages;
-use crate::view::plans::stages::is_downgrade;
-use crate::view::plans::stages::later_title;
-use crate::view::plans::step::diff_tone;
-use crate::view::plans::step::settings_of;
-use crate::plan::model::Action;
-use crate::plan::model::Plan;
-use crate::units::MemberName;
 use crate::units::escape::escape;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::page::cell;
-use crate::view::terminal::words::count;
-use crate::view::terminal::words::grouped;
+use crate::units::{MemberName, Span};
+use crate::view::plans::actions::{
+    Description, Marker, auth, certificates, describe, keys, membership, role_name, space, tools,
+};
+use crate::view::plans::merge::merged_notes;
+use crate::view::plans::plan::{alone, last_line, mixed_versions, step_after_no_return, unresponsive, version_path};
+use crate::view::plans::stages;
+use crate::view::plans::stages::{is_downgrade, later_title};
+use crate::view::plans::step::{diff_tone, settings_of};
 use crate::view::rehearsal::write_mention;
-use crate::view::terminal::words::listed;
-use crate::view::terminal::words::names;
-use crate::view::terminal::words::sentence;
-use crate::view::terminal::words::span;
+use crate::view::terminal::page::{Page, Style, Tone, cell};
+use crate::view::terminal::words::{count, grouped, listed, names, sentence, span};
 
 const NUMBER_WIDTH: usize = 4;
 /// Where the text of a step begins.

@@ -2,26 +2,14 @@
 //!
 //! The graph is built as data and then written as Mermaid or DOT. `mermaid_label` and `dot_label` escape all text.
 
-use crate::plan::model::Gate;
-use crate::plan::model::NoReturn;
-use crate::plan::model::Rung;
-use crate::plan::model::Step;
-use crate::plan::model::Undo;
-use crate::view::plans::actions::describe;
-use crate::view::plans::phrases::gate;
-use crate::view::plans::phrases::undo;
-use crate::view::plans::plan::alone;
-use crate::view::plans::plan::last_line;
-use crate::view::plans::plan::no_return_rows;
-use crate::view::plans::plan::rung_title;
-use crate::view::plans::plan::step_after_no_return;
-use crate::view::plans::plan::title;
-use crate::view::plans::plan::what_completes;
-use crate::view::plans::stages::FORECAST_NOTE;
-use crate::view::plans::stages::later_title;
-use crate::view::plans::stages::no_return_title;
-use crate::plan::model::Plan;
+use crate::plan::model::{Gate, NoReturn, Plan, Rung, Step, Undo};
 use crate::units::escape::escape;
+use crate::view::plans::actions::describe;
+use crate::view::plans::phrases::{gate, undo};
+use crate::view::plans::plan::{
+    alone, last_line, no_return_rows, rung_title, step_after_no_return, title, what_completes,
+};
+use crate::view::plans::stages::{FORECAST_NOTE, later_title, no_return_title};
 use crate::view::terminal::words::count;
 
 /// Labels are wrapped at this width.

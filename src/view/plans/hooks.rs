@@ -1,11 +1,8 @@
 //! The hooks of a plan, and the other clusters on the hosts that it reboots.
 
-use crate::plan::model::HookCall;
-use crate::plan::model::Step;
+use crate::plan::model::{Action, HookCall, Plan, Step};
 use crate::spec::hooks::HookPlace;
 use crate::units::shell_words;
-use crate::plan::model::Action;
-use crate::plan::model::Plan;
 use crate::view::terminal::words::span;
 
 /// `while_stopped, on the host, within 20 min: apt-get -y upgrade`.

@@ -2,41 +2,19 @@
 //!
 //! Text from specs and hosts is escaped by [`text`]. Long sections are folded, so that steps and warnings stand out.
 
-use crate::plan::model::Action;
-use crate::plan::model::CheckOutcome;
-use crate::plan::model::CreateAction;
-use crate::plan::model::Kind;
-use crate::plan::model::Note;
-use crate::plan::model::Plan;
-use crate::plan::model::RehearsalVerdict;
-use crate::plan::model::Rung;
-use crate::plan::model::Step;
+use crate::plan::model::{Action, CheckOutcome, CreateAction, Kind, Note, Plan, RehearsalVerdict, Rung, Step};
 use crate::session::rehearse::Rehearsal;
-use crate::units::escape::escape;
-use crate::units::escape::escape_lines;
+use crate::units::escape::{escape, escape_lines};
 use crate::view::plans::actions::describe;
-use crate::view::plans::plan::alone;
-use crate::view::plans::plan::checks_total;
-use crate::view::plans::plan::head_facts;
-use crate::view::plans::plan::last_line;
-use crate::view::plans::plan::mixed_versions;
-use crate::view::plans::plan::no_return_rows;
-use crate::view::plans::plan::note_sentences;
-use crate::view::plans::plan::outcome;
-use crate::view::plans::plan::rung_title;
-use crate::view::plans::plan::step_after_no_return;
-use crate::view::plans::plan::title;
-use crate::view::plans::plan::what_completes;
+use crate::view::plans::plan::{
+    alone, checks_total, head_facts, last_line, mixed_versions, no_return_rows, note_sentences, outcome, rung_title,
+    step_after_no_return, title, what_completes,
+};
 use crate::view::plans::restore::source_rows;
-use crate::view::plans::stages::FORECAST_NOTE;
-use crate::view::plans::stages::later_title;
-use crate::view::plans::stages::no_return_title;
-use crate::view::plans::step::rows;
-use crate::view::plans::step::settings_of;
+use crate::view::plans::stages::{FORECAST_NOTE, later_title, no_return_title};
+use crate::view::plans::step::{rows, settings_of};
 use crate::view::rehearsal::mention;
-use crate::view::terminal::words::grouped;
-use crate::view::terminal::words::sentence;
-use crate::view::terminal::words::span;
+use crate::view::terminal::words::{grouped, sentence, span};
 
 /// A longer list is folded.
 const MAX_UNFOLDED: usize = 5;

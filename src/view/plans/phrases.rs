@@ -1,29 +1,12 @@
 //! Descriptions of gates, operations and effects. Every wait is shown with its timeout.
 
-use crate::execute::member::LEADER_TRANSFER_TIMEOUT;
-use crate::execute::member::copy_timeout;
+use crate::execute::member::{LEADER_TRANSFER_TIMEOUT, copy_timeout};
 use crate::journal::Effect;
-use crate::plan::model::Action;
-use crate::plan::model::FIRST_KEY;
-use crate::plan::model::Gate;
-use crate::plan::model::HandOver;
-use crate::plan::model::MemberAction;
-use crate::plan::model::Operation;
-use crate::plan::model::Plan;
-use crate::plan::model::Step;
-use crate::plan::model::Undo;
+use crate::plan::model::{Action, FIRST_KEY, Gate, HandOver, MemberAction, Operation, Plan, Step, Undo};
 use crate::spec::model::OnFailure;
-use crate::units::MemberName;
-use crate::units::Sha256;
-use crate::units::Span;
-use crate::units::Version;
-use crate::view::plans::actions::certificates;
-use crate::view::plans::actions::describe;
-use crate::view::plans::actions::membership;
-use crate::view::terminal::words::format_duration;
-use crate::view::terminal::words::grouped;
-use crate::view::terminal::words::names;
-use crate::view::terminal::words::span;
+use crate::units::{MemberName, Sha256, Span, Version};
+use crate::view::plans::actions::{certificates, describe, membership};
+use crate::view::terminal::words::{format_duration, grouped, names, span};
 
 /// A gate's condition and timeout. The step's `subject` is not named, so that every member step has the same text.
 pub fn gate(gate: &Gate, subject: Option<&MemberName>) -> String {

@@ -1,39 +1,18 @@
 //! The detailed view of a plan (`-verbose`), and the texts that all views of a plan share.
 
-use crate::plan::model::CheckOutcome;
-use crate::plan::model::Foreseen;
-use crate::plan::model::GoesOn;
-use crate::plan::model::Kind;
-use crate::plan::model::MemberAction;
-use crate::plan::model::NoReturn;
-use crate::plan::model::Note;
-use crate::plan::model::Rung;
-use crate::plan::model::Summary;
+use crate::plan::model::{
+    Action, CheckOutcome, Foreseen, GoesOn, Kind, MemberAction, NoReturn, Note, Plan, Rung, StepId, Summary,
+};
 use crate::spec::model::HoldPoint;
 use crate::units::Span;
-use crate::view::plans::actions::auth;
-use crate::view::plans::actions::certificates;
-use crate::view::plans::actions::keys;
-use crate::view::plans::actions::membership;
-use crate::view::plans::actions::tools;
+use crate::view::plans::actions::{auth, certificates, keys, membership, tools};
 use crate::view::plans::merge::merged_notes;
 use crate::view::plans::restore::write_source;
-use crate::view::plans::stages::FORECAST_NOTE;
-use crate::view::plans::stages::later_title;
-use crate::view::plans::stages::no_return_title;
+use crate::view::plans::stages::{FORECAST_NOTE, later_title, no_return_title};
 use crate::view::plans::step::StepWriter;
-use crate::plan::model::Action;
-use crate::plan::model::Plan;
-use crate::plan::model::StepId;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::page::cell;
-use crate::view::terminal::words::count;
-use crate::view::terminal::words::grouped;
 use crate::view::rehearsal::write_mention;
-use crate::view::terminal::words::listed;
-use crate::view::terminal::words::span;
+use crate::view::terminal::page::{Page, Style, Tone, cell};
+use crate::view::terminal::words::{count, grouped, listed, span};
 
 /// Width of the labels of the sections that follow the steps.
 const SECTION_WIDTH: usize = 12;

@@ -1,14 +1,9 @@
 //! Refusals and errors. Each finding ends with its fix.
 
 use crate::plan::model::Refusal;
-use crate::view::plans::merge::Merged;
-use crate::view::plans::merge::group_by;
-use crate::view::plans::merge::merge;
+use crate::view::plans::merge::{Merged, group_by, merge};
 use crate::view::plans::step::diff_tone;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::page::cell;
+use crate::view::terminal::page::{Page, Style, Tone, cell};
 use crate::view::terminal::words::count;
 
 /// The rule that refuses a stale saved plan.

@@ -1,18 +1,11 @@
 //! Describes the backup that a plan restores.
 
 use crate::knowledge::RestoreMeans;
-use crate::plan::model::Proof;
-use crate::plan::model::RestoreAction;
-use crate::plan::model::RestoreMember;
-use crate::plan::model::RestoreSource;
-use crate::view::plans::phrases::joined;
-use crate::plan::model::Plan;
+use crate::plan::model::{Plan, Proof, RestoreAction, RestoreMember, RestoreSource};
 use crate::units::MemberName;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::page::cell;
-use crate::view::terminal::words::count;
-use crate::view::terminal::words::grouped;
+use crate::view::plans::phrases::joined;
+use crate::view::terminal::page::{Page, Tone, cell};
+use crate::view::terminal::words::{count, grouped};
 
 const LABEL: usize = 10;
 /// Placeholder for the run ID, which is not known at plan time.

@@ -1,10 +1,7 @@
 //! Names the stages of a plan by what they change.
 
-use crate::plan::model::Foreseen;
-use crate::plan::model::Rung;
-use crate::plan::model::StageSubject;
+use crate::plan::model::{Foreseen, Plan, Rung, StageSubject};
 use crate::units::Version;
-use crate::plan::model::Plan;
 
 /// The caveat that is shown with every later stage.
 pub(in crate::view) const FORECAST_NOTE: &str =

@@ -1,21 +1,11 @@
 //! One step of a plan in detail: what it does and why, its gates, and how it is undone.
 
 use crate::facts::settings::SettingsChange;
-use crate::plan::model::CreateAction;
-use crate::plan::model::Operation;
-use crate::plan::model::Step;
-use crate::plan::model::Undo;
-use crate::view::plans::actions::describe;
-use crate::view::plans::actions::membership;
-use crate::view::plans::phrases::gates;
-use crate::view::plans::phrases::undo;
-use crate::plan::model::Action;
-use crate::plan::model::Plan;
-use crate::plan::model::StepId;
+use crate::plan::model::{Action, CreateAction, Operation, Plan, Step, StepId, Undo};
 use crate::units::escape::escape;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::page::cell;
+use crate::view::plans::actions::{describe, membership};
+use crate::view::plans::phrases::{gates, undo};
+use crate::view::terminal::page::{Page, Tone, cell};
 use crate::view::terminal::words::span;
 
 /// The column of a step's number.

@@ -2,18 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use crate::plan::model::Operation;
+use crate::execute::event::Event;
+use crate::journal::{Effect, EffectResult, Entry};
+use crate::plan::model::{Action, Operation, Plan};
+use crate::units::MemberName;
+use crate::view::again::Again;
 use crate::view::plans::actions::describe;
 use crate::view::plans::phrases::effect;
 use crate::view::plans::refusal::error_text;
-use crate::execute::event::Event;
-use crate::journal::Effect;
-use crate::journal::EffectResult;
-use crate::journal::Entry;
-use crate::plan::model::Action;
-use crate::plan::model::Plan;
-use crate::units::MemberName;
-use crate::view::again::Again;
 use crate::view::terminal::page::Style;
 
 const UNTOUCHED: &str = "was not stopped by this run";
@@ -148,9 +144,7 @@ fn state_after(effect: &Effect, result: &EffectResult) -> Option<&'static str> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::journal::Detail;
-    use crate::journal::JOURNAL_FORMAT;
-    use crate::journal::Line;
+    use crate::journal::{Detail, JOURNAL_FORMAT, Line};
     use crate::plan::model::Step;
     use crate::view::testing::fixtures::upgrade;
 

@@ -2,25 +2,16 @@
 
 use std::time::Duration;
 
-use crate::execute::availability::Answers;
-use crate::execute::availability::Measured;
+use crate::execute::availability::{Answers, Measured};
 use crate::execute::event::MemberStrip;
+use crate::plan::model::{Plan, StepId};
 use crate::spec::model::Probe;
-use crate::units::Span;
-use crate::plan::model::Plan;
-use crate::plan::model::StepId;
-use crate::units::MemberName;
 use crate::units::escape::escape;
+use crate::units::{MemberName, Span};
+use crate::view::progress::members::{Activity, MemberState};
 use crate::view::progress::summary::RunSummary;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::words::grouped;
-use crate::view::progress::members::Activity;
-use crate::view::progress::members::MemberState;
-use crate::view::terminal::page::paint;
-use crate::view::terminal::words::format_duration;
-use crate::view::terminal::words::milliseconds;
-use crate::view::terminal::words::span;
+use crate::view::terminal::page::{Style, Tone, paint};
+use crate::view::terminal::words::{format_duration, grouped, milliseconds, span};
 
 /// Shorter stalls are not reported while the run is in progress.
 const MIN_STALL_MS: u64 = 1000;

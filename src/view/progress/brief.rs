@@ -2,16 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::view::plans::actions::describe;
 use crate::execute::event::Event;
-use crate::journal::Effect;
-use crate::journal::EffectResult;
-use crate::journal::Entry;
-use crate::plan::model::Plan;
-use crate::plan::model::StepId;
+use crate::journal::{Effect, EffectResult, Entry};
+use crate::plan::model::{Plan, StepId};
+use crate::view::plans::actions::describe;
+use crate::view::progress::narrate::ProgressLine;
 use crate::view::progress::summary::RunSummary;
 use crate::view::terminal::page::Tone;
-use crate::view::progress::narrate::ProgressLine;
 use crate::view::terminal::words::milliseconds;
 
 pub(super) struct Brief {

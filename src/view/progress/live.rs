@@ -1,41 +1,22 @@
 //! The live view: one redrawn line for each activity and each member, below the finished lines.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
-use std::sync::Arc;
-use std::sync::Mutex;
-use std::sync::MutexGuard;
-use std::sync::PoisonError;
-use std::sync::Weak;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::thread;
-use std::time::Duration;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
-use indicatif::MultiProgress;
-use indicatif::ProgressBar;
-use indicatif::ProgressDrawTarget;
-use indicatif::ProgressStyle;
+use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget, ProgressStyle};
 
 use crate::execute::event::MemberStrip;
 use crate::units::MemberName;
 use crate::units::escape::escape;
-use crate::view::terminal::page::Style;
-use crate::view::progress::availability::CompletedRungs;
-use crate::view::progress::availability::Expected;
-use crate::view::progress::availability::member_line;
-use crate::view::progress::availability::short_name;
-use crate::view::progress::availability::time_line;
+use crate::view::progress::availability::{CompletedRungs, Expected, member_line, short_name, time_line};
 use crate::view::progress::members::MemberState;
-use crate::view::progress::narrate::ActivityId;
-use crate::view::progress::narrate::ProgressLine;
-use crate::view::terminal::area::Area;
-use crate::view::terminal::area::Size;
-use crate::view::terminal::canvas::BAR;
-use crate::view::terminal::canvas::Canvas;
+use crate::view::progress::narrate::{ActivityId, ProgressLine};
+use crate::view::terminal::area::{Area, Size};
+use crate::view::terminal::canvas::{BAR, Canvas};
 use crate::view::terminal::output::Output;
-use crate::view::terminal::page::NARROWEST;
-use crate::view::terminal::page::WIDEST;
-use crate::view::terminal::page::paint;
+use crate::view::terminal::page::{NARROWEST, Style, WIDEST, paint};
 
 /// The redraw interval: short enough to look alive, and cheap over a slow link.
 const REDRAW: Duration = Duration::from_millis(125);
@@ -283,17 +264,16 @@ pub(in crate::view) fn spinner() -> ProgressStyle {
 
 #[cfg(test)]
 mod tests {
-    use std::io::Write;
-    use std::io::{self};
+    use std::io::{
+        Write, {self},
+    };
 
     use super::*;
     use crate::plan::model::StepId;
-    use crate::view::progress::narrate::Narrator;
-    use crate::view::progress::narrate::Pace;
+    use crate::view::progress::narrate::{Narrator, Pace};
     use crate::view::terminal::area::tests::Screen;
     use crate::view::terminal::page::Tone;
-    use crate::view::testing::fixtures;
-    use crate::view::testing::runs;
+    use crate::view::testing::{fixtures, runs};
 
     const USUAL: Size = Size { columns: 80, rows: 24 };
 

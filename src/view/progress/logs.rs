@@ -2,19 +2,12 @@
 
 use std::cmp::Reverse;
 
-use crate::execute::event::KnownCause;
-use crate::execute::event::LogLine;
-use crate::execute::event::UnexpectedLines;
+use crate::execute::event::{KnownCause, LogLine, UnexpectedLines};
 use crate::knowledge::LogLevel;
 use crate::units::MemberName;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::page::cell;
-use crate::view::terminal::words::count;
-use crate::view::terminal::words::grouped;
-use crate::view::progress::summary::LABEL;
-use crate::view::progress::summary::row;
+use crate::view::progress::summary::{LABEL, row};
+use crate::view::terminal::page::{Page, Style, Tone, cell};
+use crate::view::terminal::words::{count, grouped};
 
 /// The default summary shows at most this many messages.
 const MAX_MESSAGES: usize = 3;

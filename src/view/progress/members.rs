@@ -2,17 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use crate::plan::model::Operation;
-use crate::view::plans::phrases::effect_name;
 use crate::execute::event::Event;
-use crate::journal::Effect;
-use crate::journal::EffectResult;
-use crate::journal::Entry;
-use crate::plan::model::Action;
-use crate::plan::model::Plan;
-use crate::plan::model::StepId;
-use crate::units::MemberName;
-use crate::units::Version;
+use crate::journal::{Effect, EffectResult, Entry};
+use crate::plan::model::{Action, Operation, Plan, StepId};
+use crate::units::{MemberName, Version};
+use crate::view::plans::phrases::effect_name;
 use crate::view::progress::abort_report::touched;
 
 /// What is shown beside a member's name.
@@ -170,8 +164,7 @@ fn after(effect: &Effect, result: &EffectResult) -> Option<MemberState> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::view::testing::fixtures::upgrade;
-    use crate::view::testing::fixtures::whole_rollback;
+    use crate::view::testing::fixtures::{upgrade, whole_rollback};
     use crate::view::testing::runs;
 
     #[test]

@@ -4,35 +4,18 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::execute::availability::Answers;
-use crate::execute::event::Event;
-use crate::execute::event::UnexpectedLines;
-use crate::journal::Detail;
-use crate::journal::Effect;
-use crate::journal::EffectResult;
-use crate::journal::Entry;
-use crate::journal::GateStage;
-use crate::journal::KeysCompared;
-use crate::journal::Line;
-use crate::plan::model::Action;
-use crate::plan::model::FIRST_KEY;
-use crate::plan::model::Operation;
-use crate::plan::model::Plan;
-use crate::plan::model::StepId;
-use crate::units::Bytes;
-use crate::units::MemberName;
+use crate::execute::event::{Event, UnexpectedLines};
+use crate::journal::{Detail, Effect, EffectResult, Entry, GateStage, KeysCompared, Line};
+use crate::plan::model::{Action, FIRST_KEY, Operation, Plan, StepId};
+use crate::units::{Bytes, MemberName};
 use crate::view::plans::actions::titles;
-use crate::view::plans::phrases::effect;
-use crate::view::plans::phrases::effect_name;
-use crate::view::plans::phrases::joined;
+use crate::view::plans::phrases::{effect, effect_name, joined};
 use crate::view::progress::availability;
-use crate::view::progress::logs::not_read;
-use crate::view::progress::logs::unexpected_count;
+use crate::view::progress::logs::{not_read, unexpected_count};
 use crate::view::terminal::page::Tone;
-use crate::view::terminal::words::count;
-use crate::view::terminal::words::grouped;
-use crate::view::terminal::words::milliseconds;
-use crate::view::terminal::words::transfer;
-use crate::view::terminal::words::{self};
+use crate::view::terminal::words::{
+    count, grouped, milliseconds, transfer, {self},
+};
 
 /// One piece of output. Its text is not escaped yet.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -2,41 +2,28 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::Mutex;
-use std::sync::MutexGuard;
-use std::sync::PoisonError;
-use std::time::Duration;
-use std::time::Instant;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
 use time::OffsetDateTime;
 
-use crate::journal::Ending;
-use crate::units::ClusterName;
-use crate::view::json::json_line;
-use crate::view::output;
 use crate::execute::event::Event;
-use crate::journal::Entry;
-use crate::journal::Line;
+use crate::journal::{Ending, Entry, Line};
 use crate::plan::model::Plan;
+use crate::units::ClusterName;
 use crate::units::escape::escape;
 use crate::view::again::Again;
-use crate::view::progress::summary::RunSummary;
-use crate::view::terminal::page::Style;
-use crate::view::progress::availability::CompletedRungs;
-use crate::view::progress::availability::Expected;
-use crate::view::progress::availability::answers_sentence;
+use crate::view::json::json_line;
+use crate::view::output;
+use crate::view::progress::availability::{CompletedRungs, Expected, answers_sentence};
 use crate::view::progress::brief::Brief;
 use crate::view::progress::live::Live;
 use crate::view::progress::members::Members;
-use crate::view::progress::narrate::ActivityId;
-use crate::view::progress::narrate::Narrator;
-use crate::view::progress::narrate::Pace;
-use crate::view::progress::narrate::ProgressLine;
-use crate::view::progress::summary::render_summary;
-use crate::view::records::history::RunState;
-use crate::view::records::history::describe_state;
+use crate::view::progress::narrate::{ActivityId, Narrator, Pace, ProgressLine};
+use crate::view::progress::summary::{RunSummary, render_summary};
+use crate::view::records::history::{RunState, describe_state};
 use crate::view::terminal::output::Output;
-use crate::view::terminal::page::paint;
+use crate::view::terminal::page::{Style, paint};
 
 /// Shorter waits get no line.
 const MIN_WAIT: Duration = Duration::from_secs(1);

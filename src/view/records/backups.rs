@@ -1,13 +1,8 @@
 //! Renders lists of backups.
 
 use crate::session::BackupSummary;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::page::cell;
-use crate::view::terminal::words::checks;
-use crate::view::terminal::words::count;
-use crate::view::terminal::words::grouped;
+use crate::view::terminal::page::{Page, Style, Tone, cell};
+use crate::view::terminal::words::{checks, count, grouped};
 
 /// Renders each backup with its location and verification results.
 pub fn backups_text(backups: &[BackupSummary], style: Style) -> String {

@@ -2,30 +2,17 @@
 
 use serde_json::Value;
 
-use crate::backup::log::Accident;
-use crate::backup::log::Found;
-use crate::backup::log::Search;
-use crate::backup::log::Undo;
-use crate::backup::log::UndoObstacle;
+use crate::backup::log::{Accident, Found, Search, Undo, UndoObstacle};
 use crate::etcd::MAX_REVISION_SIZE;
 use crate::session::change_log::LogListing;
-use crate::session::follow::Break;
-use crate::session::follow::Due;
-use crate::session::follow::ServiceEvent;
-use crate::session::follow::Task;
+use crate::session::follow::{Break, Due, ServiceEvent, Task};
 use crate::session::search_changes::Searched;
-use crate::units::ClusterName;
-use crate::units::Timestamp;
-use crate::units::whole_second;
 use crate::units::escape::escape;
+use crate::units::{ClusterName, Timestamp, whole_second};
 use crate::view::again::Again;
 use crate::view::output::Output;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::page::cell;
-use crate::view::terminal::words::count;
-use crate::view::terminal::words::grouped;
+use crate::view::terminal::page::{Page, Style, Tone, cell};
+use crate::view::terminal::words::{count, grouped};
 
 const LABEL: usize = 9;
 

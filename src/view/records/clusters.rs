@@ -2,18 +2,12 @@
 
 use serde_json::Value;
 
-use crate::session::identity::Acceptance;
-use crate::session::identity::Accepted;
-use crate::session::state_clusters::ListedCluster;
-use crate::session::state_clusters::MovedRecords;
+use crate::session::identity::{Acceptance, Accepted};
+use crate::session::state_clusters::{ListedCluster, MovedRecords};
 use crate::units::Revision;
 use crate::view::output::Output;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::page::cell;
-use crate::view::terminal::words::count;
-use crate::view::terminal::words::grouped;
+use crate::view::terminal::page::{Page, Style, Tone, cell};
+use crate::view::terminal::words::{count, grouped};
 
 const LABEL: usize = 11;
 

@@ -3,12 +3,10 @@
 use serde_json::Value;
 
 use crate::session::Exported;
-use crate::units::shell_word;
 use crate::units::escape::escape;
+use crate::units::shell_word;
 use crate::view::output::Output;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::Tone;
+use crate::view::terminal::page::{Page, Style, Tone};
 use crate::view::terminal::words::grouped;
 
 pub(crate) fn exported_json(exported: &Exported) -> Value {

@@ -7,34 +7,17 @@ use serde_json::Value;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use crate::execute::event::UnexpectedLines;
-use crate::journal::Ending;
-use crate::journal::stop_signal;
-use crate::plan::model::Kind;
+use crate::execute::event::{Event, UnexpectedLines};
+use crate::journal::{Ending, Entry, Line, stop_signal};
+use crate::plan::model::{Kind, Plan};
 use crate::units::whole_second;
-use crate::view::plans::phrases::effect;
-use crate::view::plans::phrases::effect_name;
-use crate::execute::event::Event;
-use crate::journal::Entry;
-use crate::journal::Line;
-use crate::plan::model::Plan;
 use crate::view::again::Again;
 use crate::view::output::Output;
-use crate::view::progress::summary::RunSummary;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::page::cell;
-use crate::view::terminal::words::count;
-use crate::view::progress::narrate::Narrator;
-use crate::view::progress::narrate::Pace;
-use crate::view::progress::narrate::ProgressLine;
-use crate::view::progress::summary::row;
-use crate::view::progress::summary::write_availability;
-use crate::view::progress::summary::write_kept;
-use crate::view::progress::summary::write_steps;
-use crate::view::progress::summary::write_summary;
-use crate::view::terminal::words::milliseconds;
+use crate::view::plans::phrases::{effect, effect_name};
+use crate::view::progress::narrate::{Narrator, Pace, ProgressLine};
+use crate::view::progress::summary::{RunSummary, row, write_availability, write_kept, write_steps, write_summary};
+use crate::view::terminal::page::{Page, Style, Tone, cell};
+use crate::view::terminal::words::{count, milliseconds};
 
 /// A summary of one run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]

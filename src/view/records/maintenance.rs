@@ -7,20 +7,12 @@ use time::OffsetDateTime;
 use crate::backup::log::LogCheck;
 use crate::session::BackupSummary;
 use crate::session::change_log::LogListing;
-use crate::state::Holder;
-use crate::state::LockSeen;
-use crate::units::Bytes;
-use crate::units::one_line;
-use crate::view::output::LockState;
-use crate::view::output::Output;
+use crate::state::{Holder, LockSeen};
+use crate::units::{Bytes, one_line};
+use crate::view::output::{LockState, Output};
 use crate::view::records::backups::write_backup;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::page::cell;
-use crate::view::terminal::words::count;
-use crate::view::terminal::words::format_duration;
-use crate::view::terminal::words::grouped;
+use crate::view::terminal::page::{Page, Style, Tone, cell};
+use crate::view::terminal::words::{count, format_duration, grouped};
 
 const LABEL: usize = 9;
 

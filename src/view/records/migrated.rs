@@ -6,10 +6,7 @@ use serde_json::Value;
 
 use crate::session::Migrated;
 use crate::view::output::Output;
-use crate::view::terminal::page::Page;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::Tone;
-use crate::view::terminal::page::cell;
+use crate::view::terminal::page::{Page, Style, Tone, cell};
 use crate::view::terminal::words::count;
 
 pub(crate) fn migrated_text(from: &Path, to: &Path, clusters: &[Migrated], style: Style) -> String {

@@ -1,16 +1,11 @@
 //! Client availability in the report: a strip for each member over the whole run, and figures for each step.
 
-use serde_json::Value;
-use serde_json::json;
+use serde_json::{Value, json};
 
-use crate::execute::availability::Mark;
-use crate::execute::availability::Measured;
-use crate::execute::availability::Strip;
-use crate::view::progress::availability::answers_sentence;
-use crate::view::progress::availability::stall_sentence;
+use crate::execute::availability::{Mark, Measured, Strip};
+use crate::view::progress::availability::{answers_sentence, stall_sentence};
 use crate::view::progress::summary::RunSummary;
-use crate::view::terminal::words::grouped;
-use crate::view::terminal::words::milliseconds;
+use crate::view::terminal::words::{grouped, milliseconds};
 
 const STEPS_ONLY_NOTE: &str =
     "The run ended before its overall figures were recorded. These figures cover only the completed steps.";

@@ -6,19 +6,12 @@ use insta::assert_snapshot;
 use serde_json::json;
 
 use super::*;
-use crate::execute::event::KnownCause;
-use crate::execute::event::LogLine;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
-use crate::journal::Entry;
-use crate::journal::JOURNAL_FORMAT;
+use crate::execute::event::{KnownCause, LogLine};
+use crate::journal::{Detail, EffectResult, Entry, JOURNAL_FORMAT};
 use crate::plan::model::StepId;
 use crate::units::escape::is_hidden;
-use crate::view::testing::fixtures;
-use crate::view::testing::hostile::HOSTILE;
-use crate::view::testing::hostile::hostile_everywhere;
-use crate::view::testing::hostile::inject;
-use crate::view::testing::runs;
+use crate::view::testing::hostile::{HOSTILE, hostile_everywhere, inject};
+use crate::view::testing::{fixtures, runs};
 
 /// The only tags that the template writes.
 const TAGS: &str = "html head meta title style body main footer h1 h2 h3 p ol ul li dl dt dd pre code table thead tbody tr th td \

@@ -5,20 +5,15 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
-use serde_json::json;
+use serde_json::{Value, json};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use crate::journal::GateStage;
+use crate::journal::{EffectResult, Entry, GateStage, Line};
+use crate::plan::model::{Plan, StepId};
+use crate::units::MemberName;
 use crate::view::plans::actions::titles;
 use crate::view::plans::phrases::effect_name;
-use crate::journal::EffectResult;
-use crate::journal::Entry;
-use crate::journal::Line;
-use crate::plan::model::Plan;
-use crate::plan::model::StepId;
-use crate::units::MemberName;
 use crate::view::terminal::words::milliseconds;
 
 /// The minimum width of a bar, in percent. A narrower one would be invisible.

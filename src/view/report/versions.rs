@@ -2,19 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
-use serde_json::json;
+use serde_json::{Value, json};
 
-use crate::journal::Detail;
-use crate::journal::Effect;
-use crate::journal::EffectResult;
-use crate::journal::Entry;
-use crate::journal::GateStage;
-use crate::journal::Line;
-use crate::plan::model::Action;
-use crate::plan::model::MembershipAction;
-use crate::plan::model::MembershipChange;
-use crate::plan::model::Plan;
+use crate::journal::{Detail, Effect, EffectResult, Entry, GateStage, Line};
+use crate::plan::model::{Action, MembershipAction, MembershipChange, Plan};
 use crate::units::MemberName;
 
 #[derive(Debug, Default, Clone)]

@@ -148,7 +148,7 @@ pub(in crate::view) mod tests {
         }
 
         fn next_line(&mut self) {
-            self.line = self.line + 1;
+            self.line += 1;
             self.column = 0;
             if self.line == self.lines.len() {
                 self.lines.push(Vec::new());

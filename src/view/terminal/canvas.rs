@@ -2,10 +2,7 @@
 //! rows of each frame are collected, and [`crate::view::terminal::area`] places them.
 
 use std::io;
-use std::sync::Arc;
-use std::sync::Mutex;
-use std::sync::MutexGuard;
-use std::sync::PoisonError;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use indicatif::TermLike;
 
@@ -91,9 +88,7 @@ impl TermLike for Canvas {
 
 #[cfg(test)]
 mod tests {
-    use indicatif::MultiProgress;
-    use indicatif::ProgressBar;
-    use indicatif::ProgressDrawTarget;
+    use indicatif::{MultiProgress, ProgressBar, ProgressDrawTarget};
 
     use super::*;
 

@@ -1,19 +1,12 @@
 //! Output streams and terminal capabilities.
 
 use std::fs::File;
-use std::io::IsTerminal as _;
-use std::io::Write;
+use std::io::{IsTerminal as _, Write};
 use std::os::fd::AsFd as _;
-use std::sync::Arc;
-use std::sync::Mutex;
-use std::sync::PoisonError;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::view::terminal::area::ERASE_BELOW;
-use crate::view::terminal::page::Color;
-use crate::view::terminal::page::NARROWEST;
-use crate::view::terminal::page::Style;
-use crate::view::terminal::page::USUAL_WIDTH;
-use crate::view::terminal::page::WIDEST;
+use crate::view::terminal::page::{Color, NARROWEST, Style, USUAL_WIDTH, WIDEST};
 
 /// A stream whose writes never fail. After the first error (a closed pipe, a lost terminal, a full disk) it discards
 /// all output, so that the work continues. The error can be retrieved at the end.
@@ -171,10 +164,8 @@ mod tests {
 
     #[test]
     fn follows_terminal_conventions() {
-        use Color::Off;
-        use Color::On;
-        use TerminalKind::Lines;
-        use TerminalKind::Live;
+        use Color::{Off, On};
+        use TerminalKind::{Lines, Live};
         assert_eq!(decided(Some(120), None, &[]), (120, On, Live));
         assert_eq!(decided(None, None, &[]), (100, Off, Lines));
         assert_eq!(decided(Some(120), None, &[("NO_COLOR", "1")]), (120, Off, Live));

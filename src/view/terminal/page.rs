@@ -2,10 +2,10 @@
 
 use console::measure_text_width;
 
-use crate::units::escape::escape;
-use crate::units::escape::escape_lines;
-use crate::view::suggested::Line;
-use crate::view::suggested::{self};
+use crate::units::escape::{escape, escape_lines};
+use crate::view::suggested::{
+    Line, {self},
+};
 
 /// The minimum layout width. A narrower terminal wraps the lines itself.
 pub const NARROWEST: usize = 40;

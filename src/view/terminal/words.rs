@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use crate::units::Bytes;
-use crate::units::MemberName;
-use crate::units::Span;
+use crate::units::{Bytes, MemberName, Span};
 
 /// Names the subject of a message: `m1 on 10.0.0.11`, `m1 on this machine`, `the whole cluster`.
 pub fn subject_name(member: Option<&MemberName>, host: Option<&str>) -> String {

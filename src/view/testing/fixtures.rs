@@ -7,14 +7,7 @@ use crate::plan::model::*;
 use crate::plan::testing::*;
 use crate::runtime::CreateSpec;
 use crate::spec::model::*;
-use crate::units::Bytes;
-use crate::units::ClusterId;
-use crate::units::MemberName;
-use crate::units::Minor;
-use crate::units::RaftIndex;
-use crate::units::Revision;
-use crate::units::Sha256;
-use crate::units::Span;
+use crate::units::{Bytes, ClusterId, MemberName, Minor, RaftIndex, Revision, Sha256, Span};
 
 fn minor(text: &str) -> Minor {
     text.parse().unwrap()

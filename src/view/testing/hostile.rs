@@ -2,8 +2,7 @@
 
 use serde_json::Value;
 
-use crate::plan::model::Foreseen;
-use crate::plan::model::Plan;
+use crate::plan::model::{Foreseen, Plan};
 use crate::units::Span;
 use crate::view::testing::fixtures::upgrade;
 

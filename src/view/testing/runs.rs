@@ -2,27 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::execute::availability::Answers;
-use crate::execute::availability::Causes;
-use crate::execute::availability::Measured;
-use crate::execute::availability::Strip;
-use crate::execute::event::Event;
-use crate::execute::event::KnownCause;
-use crate::execute::event::LogLine;
-use crate::execute::event::UnexpectedLines;
+use crate::execute::availability::{Answers, Causes, Measured, Strip};
+use crate::execute::event::{Event, KnownCause, LogLine, UnexpectedLines};
 use crate::journal::*;
-use crate::plan::model::HandOver;
-use crate::plan::model::Operation;
-use crate::plan::model::Plan;
-use crate::plan::model::StepId;
+use crate::plan::model::{HandOver, Operation, Plan, StepId};
 use crate::plan::testing::name;
 use crate::spec::model::Probe;
-use crate::units::Bytes;
-use crate::units::MemberName;
-use crate::units::RaftIndex;
-use crate::units::Revision;
-use crate::units::Sha256;
-use crate::units::Span;
+use crate::units::{Bytes, MemberName, RaftIndex, Revision, Sha256, Span};
 
 /// Builds a journal with one entry per second.
 #[derive(Default)]

@@ -1,8 +1,7 @@
 //! Validates JSON against the schemas in docs/reference/schema.
 
 use std::collections::BTreeMap;
-use std::sync::Mutex;
-use std::sync::PoisonError;
+use std::sync::{Mutex, PoisonError};
 
 use serde_json::Value;
 

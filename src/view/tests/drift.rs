@@ -6,19 +6,15 @@ use console::measure_text_width;
 use insta::assert_snapshot;
 use time::OffsetDateTime;
 
-use crate::drift::CertificateEnd;
-use crate::drift::Drift;
-use crate::drift::status::Status;
-use crate::drift::status::{self};
+use crate::drift::status::{
+    Status, {self},
+};
 use crate::drift::tests::scenario;
+use crate::drift::{CertificateEnd, Drift};
 use crate::plan::tests::builders::*;
-use crate::units::RaftIndex;
-use crate::units::Span;
+use crate::units::{RaftIndex, Span};
 use crate::view::*;
-use crate::watch::Counts;
-use crate::watch::Last;
-use crate::watch::Trouble;
-use crate::watch::change;
+use crate::watch::{Counts, Last, Trouble, change};
 
 const WIDTHS: [usize; 3] = [60, 100, 200];
 

@@ -1,38 +1,19 @@
 //! A property test: any stored file is removed, truncated or corrupted, and any write of the upkeep fails. After a round of
 //! upkeep, whatever is listed restores, and whatever no longer restores is reported. A failure prints its seed.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
-use std::path::Path;
-use std::path::PathBuf;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
 use proptest::prelude::*;
 use proptest::sample::Index;
 
-use super::super::Base;
-use super::super::BlockQueue;
-use super::super::ChangeLog;
-use super::super::Position;
-use super::super::Restorable;
-use super::super::Route;
-use super::super::Target;
-use super::super::TimelineId;
-use super::super::Upkeep;
-use super::super::testing::TIMELINE;
-use super::super::testing::transaction;
-use super::SECOND;
-use super::keys;
-use super::log_in;
-use crate::backup::BackupError;
-use crate::backup::Identities;
-use crate::backup::Manifest;
-use crate::backup::open_path;
-use crate::backup::rebuilt;
-use crate::etcd::History;
-use crate::etcd::empty_database;
-use crate::units::Revision;
-use crate::units::Timestamp;
+use super::super::testing::{TIMELINE, transaction};
+use super::super::{Base, BlockQueue, ChangeLog, Position, Restorable, Route, Target, TimelineId, Upkeep};
+use super::{SECOND, keys, log_in};
+use crate::backup::{BackupError, Identities, Manifest, open_path, rebuilt};
+use crate::etcd::{History, empty_database};
+use crate::units::{Revision, Timestamp};
 
 /// For each log, the number of writes that succeed before one fails.
 static FAILING: Mutex<BTreeMap<PathBuf, usize>> = Mutex::new(BTreeMap::new());

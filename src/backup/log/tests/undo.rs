@@ -1,12 +1,7 @@
 //! Which moment `backup log` suggests after a deletion.
 
-use super::super::Matches;
-use super::super::Recorded;
-use super::super::Search;
-use super::super::UndoObstacle;
-use crate::etcd::KeyChange;
-use crate::etcd::Record;
-use crate::etcd::Transaction;
+use super::super::{Matches, Recorded, Search, UndoObstacle};
+use crate::etcd::{KeyChange, Record, Transaction};
 use crate::plan::model::KeyFilter;
 use crate::units::Timestamp;
 

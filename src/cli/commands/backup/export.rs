@@ -3,23 +3,16 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use crate::cli::args::Json;
-use crate::cli::args::SpecOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::PartialLine;
-use crate::cli::command::example;
+
+use crate::cli::args::{Json, SpecOptions};
+use crate::cli::command::{Command, Example, Invocation, PartialLine, example};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::failure::session_failure;
-use crate::cli::session;
+use crate::cli::failure::{Failure, session_failure};
 use crate::cli::session::runtime;
-use crate::cli::specs;
 use crate::cli::source::SourceOptions;
-use crate::view::records::export::exported_json;
-use crate::view::records::export::exported_text;
+use crate::cli::{session, specs};
+use crate::view::records::export::{exported_json, exported_text};
 
 /// Write a backup, or a moment of the change log, as a snapshot file for `etcdutl snapshot restore`.
 #[derive(Debug, Args)]

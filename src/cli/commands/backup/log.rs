@@ -2,27 +2,19 @@
 
 use std::path::PathBuf;
 
-use crate::backup::log::Search;
-use crate::cli::keys::KeyOptions;
 use clap::Args;
-use crate::cli::again;
-use crate::cli::args::Json;
-use crate::cli::args::SpecOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::example;
+
+use crate::backup::log::Search;
+use crate::cli::args::{Json, SpecOptions};
+use crate::cli::command::{Command, Example, Invocation, example};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::failure::session_failure;
-use crate::cli::session;
+use crate::cli::failure::{Failure, session_failure};
+use crate::cli::keys::KeyOptions;
 use crate::cli::session::runtime;
-use crate::cli::specs;
+use crate::cli::{again, session, specs};
 use crate::view::ProgressFormat;
-use crate::view::records::change_log::found_json;
-use crate::view::records::change_log::found_text;
-use crate::view::records::change_log::incomplete_text;
+use crate::view::records::change_log::{found_json, found_text, incomplete_text};
 
 /// List the revisions that changed some keys, to find the moment before an accident.
 #[derive(Debug, Args)]

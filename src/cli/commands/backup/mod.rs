@@ -6,60 +6,40 @@ mod service;
 mod take;
 mod verify;
 
+use clap::Args;
 use export::ExportArgs;
 use log::LogArgs;
 use service::ServiceOptions;
 use take::take;
 use verify::VerifyArgs;
 
-use crate::cli::fleet::args::ClusterOptions;
-use crate::cli::fleet::args::FleetOptions;
-use crate::cli::fleet::driver::Driver;
-use crate::cli::fleet::driver::RUNS;
-use crate::cli::fleet::report::Report;
-use crate::cli::fleet::report::{self};
-use clap::Args;
-use crate::cli::again;
-use crate::cli::args::Json;
-use crate::cli::args::LockOptions;
-use crate::cli::args::SpecOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::PartialLine;
-use crate::cli::command::Subcommands;
-use crate::cli::command::example;
-use crate::cli::command::subcommands;
+use crate::cli::args::{Json, LockOptions, SpecOptions};
+use crate::cli::command::{Command, Example, Invocation, PartialLine, Subcommands, example, subcommands};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::failure::failure_of;
-use crate::cli::failure::session_failure;
-use crate::cli::screen::Format;
-use crate::cli::session;
-use crate::cli::session::runtime;
+use crate::cli::failure::{Failure, failure_of, session_failure};
+use crate::cli::fleet::args::{ClusterOptions, FleetOptions};
+use crate::cli::fleet::driver::{Driver, RUNS};
+use crate::cli::fleet::report::{
+    Report, {self},
+};
 use crate::cli::records::backup_summary;
+use crate::cli::screen::Format;
+use crate::cli::session::runtime;
 use crate::cli::signals::Signals;
+use crate::cli::{again, session};
 use crate::journal::Ending;
 use crate::session::change_log::LogListing;
 use crate::session::fleet::pool;
 use crate::session::fleet::waves::Skip;
 use crate::units::Timestamp;
-use crate::view::KeptBackup;
-use crate::view::PruneReport;
-use crate::view::backup_json;
-use crate::view::backup_list_text;
-use crate::view::backups_text;
-use crate::view::fleet::FleetCommand;
-use crate::view::fleet::Outcome;
-use crate::view::fleet::Row;
-use crate::view::fleet::cluster_heading;
-use crate::view::json_line;
-use crate::view::prune_json;
-use crate::view::prune_text;
+use crate::view::fleet::{ClusterOutcome, FleetCommand, Row, cluster_heading};
 use crate::view::records::change_log::log_listing_text;
 use crate::view::records::maintenance::backups_and_logs_json;
-use crate::view::unexpected_text;
+use crate::view::{
+    KeptBackup, PruneReport, backup_json, backup_list_text, backups_text, json_line, prune_json, prune_text,
+    unexpected_text,
+};
 
 /// Take and verify a backup, or manage existing backups.
 #[derive(Debug, Args)]
@@ -230,7 +210,7 @@ fn run_fleet(options: &FleetOptions, context: &Context) -> Result<Exit, Failure>
             Err(failure) => {
                 let mut report = Report::of_failure(name, failure, &context, &session.sensitive);
                 if signals.requested().is_some() {
-                    report.row.outcome = Outcome::Interrupted;
+                    report.row.outcome = ClusterOutcome::Interrupted;
                 }
                 report
             }

@@ -2,17 +2,12 @@
 
 use std::sync::Mutex;
 
-use crate::cli::again;
 use crate::cli::context::Context;
 use crate::cli::failure::Failure;
-use crate::cli::session;
-use crate::cli::records;
 use crate::cli::signals::Signals;
-use crate::execute::event::Event;
-use crate::execute::event::UnexpectedLines;
-use crate::session::BackupSummary;
-use crate::session::Events;
-use crate::session::Session;
+use crate::cli::{again, records, session};
+use crate::execute::event::{Event, UnexpectedLines};
+use crate::session::{BackupSummary, Events, Session};
 
 /// Takes a backup under the session's lock. Also returns, and records, the unexpected lines that the members logged.
 pub(super) async fn take(

@@ -1,40 +1,22 @@
 //! `quorate backup verify`: checks stored backups, the change log after them, and snapshot files.
 
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-use crate::backup::BackupError;
-use crate::backup::Identities;
-use crate::backup::Repository;
-use crate::backup::StoredBackup;
-use crate::backup::open_path;
-use crate::cli::fleet::args::ClusterOptions;
 use clap::Args;
-use crate::cli::args::Json;
-use crate::cli::args::SpecOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::PartialLine;
-use crate::cli::command::example;
+
+use crate::backup::{BackupError, Identities, Repository, StoredBackup, open_path};
+use crate::cli::args::{Json, SpecOptions};
+use crate::cli::command::{Command, Example, Invocation, PartialLine, example};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::failure::failure_of;
-use crate::cli::session;
+use crate::cli::failure::{Failure, failure_of};
+use crate::cli::fleet::args::ClusterOptions;
 use crate::cli::session::runtime;
-use crate::cli::specs;
+use crate::cli::{session, specs};
 use crate::facts::log_damage::DamagedPart;
-use crate::session::BrokenBackup;
-use crate::session::CommandRule;
-use crate::session::SessionError;
-use crate::session::change_log;
-use crate::units::Bytes;
-use crate::units::Hinted;
-use crate::units::Timestamp;
-use crate::view::Verified;
-use crate::view::verified_json;
-use crate::view::verified_text;
+use crate::session::{BrokenBackup, CommandRule, SessionError, change_log};
+use crate::units::{Bytes, Hinted, Timestamp};
+use crate::view::{Verified, verified_json, verified_text};
 
 /// Verify a backup against its checksums, and replay the change log after it.
 #[derive(Debug, Args)]

@@ -1,27 +1,16 @@
 //! `quorate maintain pause`, `resume` and `dismiss`: what a person tells unattended maintenance.
 
-use crate::cli::commands::prepare_stop::show_holds;
-use crate::cli::commands::prepare_stop::find_member;
 use clap::Args;
-use crate::cli::args::Json;
-use crate::cli::args::LockOptions;
-use crate::cli::args::SpecOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::example;
-use crate::cli::context::Context;
+
+use crate::cli::args::{Json, LockOptions, SpecOptions};
+use crate::cli::command::{Command, Example, Invocation, example};
+use crate::cli::commands::prepare_stop::{find_member, show_holds};
 use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
-use crate::cli::failure::failure_of;
+use crate::cli::failure::{Failure, failure_of};
 use crate::cli::session;
 use crate::session::Session;
-use crate::units::MemberName;
-use crate::units::Span;
-use crate::view::upkeep::dismissed_json;
-use crate::view::upkeep::dismissed_text;
-use crate::view::upkeep::holds_json;
-use crate::view::upkeep::holds_text;
+use crate::units::{MemberName, Span};
+use crate::view::upkeep::{dismissed_json, dismissed_text};
 
 /// Pause unattended maintenance of a cluster or a member. A running service finishes its current member.
 #[derive(Debug, Args)]
@@ -135,4 +124,3 @@ fn paused_member(session: &Session, given: &str) -> Option<MemberName> {
     let name = given.parse().ok()?;
     session.stored_holds().ok()?.iter().any(|hold| hold.is_pause_of(&name)).then_some(name)
 }
-

@@ -1,40 +1,27 @@
 //! Shows a round of maintenance on the terminal, and sends its notifications.
 
-use std::sync::Mutex;
-use std::sync::PoisonError;
+use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
-use crate::session::maintain::visit::{Setback, Visit};
-use crate::session::maintain::round::{ChoreAttempt, Round, RoundFrontend};
 use crate::cli::approve::ApprovalRequest;
-use crate::cli::fleet::driver::Driver;
-use crate::cli::fleet::driver::READS;
+use crate::cli::context::Context;
+use crate::cli::failure::{Failure, session_failure};
+use crate::cli::fleet::driver::{Driver, READS};
 use crate::cli::fleet::report::Report;
 use crate::cli::fleet::sweep::show_troubles;
 use crate::cli::frontend::TerminalFrontend;
-use crate::cli::command::Command;
-use crate::cli::command::Subcommands;
-use crate::cli::context::Context;
-use crate::cli::failure::Failure;
-use crate::cli::failure::session_failure;
 use crate::cli::session;
 use crate::cli::signals::Signals;
 use crate::journal::Ending;
 use crate::plan::rules::PlanRule;
-use crate::plan::unattended::Agenda;
-use crate::plan::unattended::Cadence;
-use crate::plan::unattended::Chore;
-use crate::plan::unattended::Delay;
-use crate::plan::unattended::DueChore;
+use crate::plan::unattended::{Agenda, Cadence, Chore, Delay, DueChore};
 use crate::session::Session;
-use crate::session::fleet::Fleet;
-use crate::session::fleet::Selected;
-use crate::session::fleet::pool;
-use crate::session::fleet::waves::Skip;
+use crate::session::fleet::{Fleet, Selected};
 use crate::session::frontend::Frontend as _;
 use crate::session::maintain::MaintenanceCheck;
-use crate::view::fleet::Outcome;
-use crate::view::fleet::Row;
+use crate::session::maintain::round::{ChoreAttempt, Round, RoundFrontend};
+use crate::session::maintain::visit::{Setback, Visit};
+use crate::view::fleet::{ClusterOutcome, Row};
 use crate::view::health::notice::JobNotice;
 use crate::view::upkeep::maintenance_row;
 use crate::watch::jobs::JobNotifier;
@@ -48,16 +35,18 @@ pub(super) struct MaintainFrontend<'a> {
     pub is_fleet: bool,
 }
 
-
 impl MaintainFrontend<'_> {
-pub fn run_round<'f>(&self, fleet: &'f Fleet) -> Vec<Visit<'f, Report>> {
-Round { fleet, frontend: self, parallelism: self.driver.parallelism(READS) }.run()
-}
+    pub fn run_round<'f>(&self, fleet: &'f Fleet) -> Vec<Visit<'f, Report>> {
+        Round { fleet, frontend: self, parallelism: self.driver.parallelism(READS) }.run()
+    }
 
-fn setback_of(&self, failure: Failure, session: &Session) -> Setback<Report> {
-let report = Report::of_failure(&session.cluster.name, failure, &self.context_of(session), &session.sensitive);
-match report.row.outcome { Outcome::Refused => Setback::Refused(report), _ => Setback::Aborted(report) }
-}
+    fn setback_of(&self, failure: Failure, session: &Session) -> Setback<Report> {
+        let report = Report::of_failure(&session.cluster.name, failure, &self.context_of(session), &session.sensitive);
+        match report.row.outcome {
+            ClusterOutcome::Refused => Setback::Refused(report),
+            _ => Setback::Aborted(report),
+        }
+    }
 
     fn context_of(&self, session: &Session) -> Context {
         let mut context = self.driver.context.clone();
@@ -67,9 +56,6 @@ match report.row.outcome { Outcome::Refused => Setback::Refused(report), _ => Se
         }
         context
     }
-
-
-
 
     async fn perform(
         &self,
@@ -84,7 +70,9 @@ match report.row.outcome { Outcome::Refused => Setback::Refused(report), _ => Se
         let (planned, agenda) =
             terminal.show_planning(async |events| session.plan_chore(chore, self.cadence, events).await).await?;
         visit.check = Some(MaintenanceCheck::Agenda(agenda));
-        let (Some(planned), Some(due)) = (planned, visit.due(chore).cloned()) else { return Ok(ChoreAttempt::NoLongerDue) };
+        let (Some(planned), Some(due)) = (planned, visit.due(chore).cloned()) else {
+            return Ok(ChoreAttempt::NoLongerDue);
+        };
         let plan = planned.plan.clone();
         let started = Instant::now();
         let rest = DueChore::new(chore, Vec::new());
@@ -94,7 +82,10 @@ match report.row.outcome { Outcome::Refused => Setback::Refused(report), _ => Se
             Ok(Ending::Postponed { reason, .. }) => ChoreAttempt::Yielded(rest, Delay::Postponed { reason }),
             Ok(ending) => {
                 let report = Report::new(Row::of_run(&plan, &ending, started.elapsed()), String::new());
-match ending { Ending::Failed { .. } => ChoreAttempt::Failed(Setback::RunFailed(report)), _ => ChoreAttempt::Failed(Setback::Aborted(report)) }
+                match ending {
+                    Ending::Failed { .. } => ChoreAttempt::Failed(Setback::RunFailed(report)),
+                    _ => ChoreAttempt::Failed(Setback::Aborted(report)),
+                }
             }
             // A repair or an urgent renewal that is vetoed needs a person.
             Err(failure) if let Some(reason) = veto_in(&failure).filter(|_| due.waits_for_earlier_waves()) => {
@@ -112,38 +103,40 @@ match ending { Ending::Failed { .. } => ChoreAttempt::Failed(Setback::RunFailed(
             show_troubles(&self.driver.runtime.block_on(sending), &self.driver.context.screen);
         }
     }
-
 }
 
 impl RoundFrontend for MaintainFrontend<'_> {
-type Report = Report;
+    type Report = Report;
 
-fn stop_requested(&self) -> Option<String> { self.signals.requested() }
+    fn stop_requested(&self) -> Option<String> {
+        self.signals.requested()
+    }
 
-fn check(&self, session: &Session) -> Result<MaintenanceCheck, Setback<Report>> {
-let checking = async { session.check_maintenance(self.cadence).await.map_err(|error| session_failure(error, session)) };
-self.driver.run(checking).map_err(|failure| self.setback_of(failure, session))
-}
+    fn check(&self, session: &Session) -> Result<MaintenanceCheck, Setback<Report>> {
+        let checking =
+            async { session.check_maintenance(self.cadence).await.map_err(|error| session_failure(error, session)) };
+        self.driver.run(checking).map_err(|failure| self.setback_of(failure, session))
+    }
 
-fn attempt(&self, mut session: Session, visit: &mut Visit<'_, Report>, chore: Chore) -> ChoreAttempt<Report> {
-let context = self.context_of(&session);
-let performed = self.driver.run(Box::pin(self.perform(&context, &mut session, chore, visit)));
-performed.unwrap_or_else(|failure| ChoreAttempt::Failed(self.setback_of(failure, &session)))
-}
+    fn attempt(&self, mut session: Session, visit: &mut Visit<'_, Report>, chore: Chore) -> ChoreAttempt<Report> {
+        let context = self.context_of(&session);
+        let performed = self.driver.run(Box::pin(self.perform(&context, &mut session, chore, visit)));
+        performed.unwrap_or_else(|failure| ChoreAttempt::Failed(self.setback_of(failure, &session)))
+    }
 
-fn notify_of_attempt(&self, selected: &Selected, chore: Chore, attempt: &ChoreAttempt<Report>) {
-let row_of = |done, agenda| maintenance_row(&selected.cluster.name, done, &MaintenanceCheck::Agenda(agenda));
-let row = match attempt {
-ChoreAttempt::NoLongerDue => return,
-ChoreAttempt::Done(done) => row_of(std::slice::from_ref(done), Agenda::default()),
-ChoreAttempt::Yielded(rest, delay) => {
-let waiting = vec![(rest.clone(), delay.clone())];
-row_of(&[], Agenda { waiting, ..Agenda::default() })
-}
-ChoreAttempt::Failed(setback) => setback_row(selected, setback),
-};
-self.notify(selected, Some(chore), &row);
-}
+    fn notify_of_attempt(&self, selected: &Selected, chore: Chore, attempt: &ChoreAttempt<Report>) {
+        let row_of = |done, agenda| maintenance_row(&selected.cluster.name, done, &MaintenanceCheck::Agenda(agenda));
+        let row = match attempt {
+            ChoreAttempt::NoLongerDue => return,
+            ChoreAttempt::Done(done) => row_of(std::slice::from_ref(done), Agenda::default()),
+            ChoreAttempt::Yielded(rest, delay) => {
+                let waiting = vec![(rest.clone(), delay.clone())];
+                row_of(&[], Agenda { waiting, ..Agenda::default() })
+            }
+            ChoreAttempt::Failed(setback) => setback_row(selected, setback),
+        };
+        self.notify(selected, Some(chore), &row);
+    }
 
     fn notify_of_rest(&self, visit: &Visit<'_, Report>) {
         let row = match (&visit.check, &visit.setback) {
@@ -156,8 +149,10 @@ self.notify(selected, Some(chore), &row);
         };
         match row.outcome {
             // Nothing new is known.
-            Outcome::Skipped => return,
-            Outcome::Blocked | Outcome::Failed | Outcome::Refused => self.notify(visit.selected, None, &row),
+            ClusterOutcome::Skipped => return,
+            ClusterOutcome::Blocked | ClusterOutcome::Failed | ClusterOutcome::Refused => {
+                self.notify(visit.selected, None, &row)
+            }
             _ => {}
         }
         let mut notifier = self.notifier.lock().unwrap_or_else(PoisonError::into_inner);
@@ -168,27 +163,29 @@ self.notify(selected, Some(chore), &row);
 
 /// Describes what is done and what is left, apart from anything that has gone wrong.
 fn progress_row(visit: &Visit<'_, Report>) -> Row {
-let check = visit.check.as_ref().unwrap_or(&MaintenanceCheck::NotDeclared);
-maintenance_row(&visit.selected.cluster.name, &visit.done, check)
+    let check = visit.check.as_ref().unwrap_or(&MaintenanceCheck::NotDeclared);
+    maintenance_row(&visit.selected.cluster.name, &visit.done, check)
 }
 
 fn setback_row(selected: &Selected, setback: &Setback<Report>) -> Row {
-match setback {
-Setback::Skipped(skip) => Row::of_skip(&selected.cluster.name, skip),
-Setback::Refused(report) | Setback::RunFailed(report) | Setback::Aborted(report) => report.row.clone(),
-}
+    match setback {
+        Setback::Skipped(skip) => Row::of_skip(&selected.cluster.name, skip),
+        Setback::Refused(report) | Setback::RunFailed(report) | Setback::Aborted(report) => report.row.clone(),
+    }
 }
 
 pub(super) fn report_of(visit: Visit<'_, Report>) -> Report {
-let row = progress_row(&visit);
-let mut report = match visit.setback {
-Some(Setback::Refused(report) | Setback::RunFailed(report) | Setback::Aborted(report)) => report,
-// What needs a person matters more than that the rest waits for another wave.
-Some(Setback::Skipped(skip)) if row.outcome != Outcome::Blocked => Report::new(Row::of_skip(&visit.selected.cluster.name, &skip), String::new()),
-_ => Report::new(row, String::new()),
-};
-report.row.wave = visit.selected.wave.0;
-report
+    let row = progress_row(&visit);
+    let mut report = match visit.setback {
+        Some(Setback::Refused(report) | Setback::RunFailed(report) | Setback::Aborted(report)) => report,
+        // What needs a person matters more than that the rest waits for another wave.
+        Some(Setback::Skipped(skip)) if row.outcome != ClusterOutcome::Blocked => {
+            Report::new(Row::of_skip(&visit.selected.cluster.name, &skip), String::new())
+        }
+        _ => Report::new(row, String::new()),
+    };
+    report.row.wave = visit.selected.wave.0;
+    report
 }
 
 fn veto_in(failure: &Failure) -> Option<String> {

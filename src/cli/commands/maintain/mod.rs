@@ -7,33 +7,25 @@ mod service;
 use std::net::SocketAddr;
 use std::sync::Mutex;
 
+use clap::Args;
+
 use self::frontend::{MaintainFrontend, report_of};
 use crate::cli::approve::ApprovalRequest;
+use crate::cli::args::RunOptions;
+use crate::cli::command::{Command, Example, Invocation, Subcommands, example, subcommands};
+use crate::cli::context::Context;
+use crate::cli::exit::Exit;
+use crate::cli::failure::Failure;
 use crate::cli::fleet::args::FleetOptions;
 use crate::cli::fleet::driver::Driver;
 use crate::cli::fleet::plan::NO_SHARDS;
 use crate::cli::fleet::report;
-use clap::Args;
-use crate::cli::args::RunOptions;
-use crate::cli::command::Command;
-use crate::cli::command::Example;
-use crate::cli::command::Invocation;
-use crate::cli::command::Subcommands;
-use crate::cli::command::example;
-use crate::cli::command::subcommands;
-use crate::cli::context::Context;
-use crate::cli::exit::Exit;
-use crate::cli::failure::Failure;
+use crate::cli::service::{parse_interval, parse_listen_address};
 use crate::cli::session;
-use crate::cli::service::parse_interval;
-use crate::cli::service::parse_listen_address;
 use crate::journal::Ending;
 use crate::plan::unattended::Cadence;
 use crate::units::Span;
-use crate::view::fleet::FleetCommand;
-use crate::view::fleet::Outcome;
-use crate::view::fleet::fleet_json;
-use crate::view::fleet::fleet_text;
+use crate::view::fleet::{ClusterOutcome, FleetCommand, fleet_json, fleet_text};
 use crate::view::upkeep::maintenance_line;
 use crate::watch::jobs::JobNotifier;
 
@@ -115,9 +107,9 @@ fn run(args: &MaintainArgs, context: &Context) -> Result<Exit, Failure> {
     // The table shortens its details, and an error has been shown in full.
     let has_line = |outcome| {
         if is_fleet {
-            outcome == Outcome::Blocked
+            outcome == ClusterOutcome::Blocked
         } else {
-            !matches!(outcome, Outcome::Failed | Outcome::Refused | Outcome::Interrupted)
+            !matches!(outcome, ClusterOutcome::Failed | ClusterOutcome::Refused | ClusterOutcome::Interrupted)
         }
     };
     let text = |style| {

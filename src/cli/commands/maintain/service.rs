@@ -5,35 +5,27 @@
 
 use std::collections::BTreeMap;
 use std::sync::PoisonError;
-use std::sync::mpsc::SyncSender;
-use std::sync::mpsc::sync_channel;
+use std::sync::mpsc::{SyncSender, sync_channel};
 
 use super::frontend::{MaintainFrontend, report_of};
-use crate::session::maintain::visit::Visit;
-use crate::cli::fleet::report::Report;
-use crate::cli::fleet::report::{self};
-use crate::cli::fleet::sweep::show_troubles;
-use crate::cli::fleet::sweep::sweep_quietly;
-use crate::cli::command::Command;
-use crate::cli::command::Subcommands;
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
+use crate::cli::fleet::report::{
+    Report, {self},
+};
+use crate::cli::fleet::sweep::{show_troubles, sweep_quietly};
 use crate::cli::screen::Screen;
 use crate::cli::service::log_style;
 use crate::drift::sweep::LastSweep;
 use crate::session::CommandRule;
 use crate::session::fleet::Fleet;
-use crate::units::ClusterName;
-use crate::units::Hinted;
-use crate::units::Timestamp;
-use crate::view::fleet::FleetCommand;
-use crate::view::fleet::Outcome;
-use crate::view::fleet::Row;
-use crate::view::fleet::fleet_json;
+use crate::session::maintain::visit::Visit;
+use crate::units::{ClusterName, Hinted, Timestamp};
+use crate::view::fleet::{ClusterOutcome, FleetCommand, Row, fleet_json};
 use crate::view::upkeep::maintenance_line;
-use crate::watch::MaintenanceBoard;
-use crate::watch::Trouble;
-use crate::watch::{self};
+use crate::watch::{
+    MaintenanceBoard, Trouble, {self},
+};
 
 /// The stack of a main thread, which evaluating a spec may need.
 const STACK_BYTES: usize = 8 * 1024 * 1024;
@@ -41,7 +33,11 @@ const STACK_BYTES: usize = 8 * 1024 * 1024;
 /// Reads the spec as it is now.
 type LoadFleet<'a> = &'a (dyn Fn() -> Result<Fleet, Failure> + Sync);
 
-pub(super) fn run(frontend: &MaintainFrontend<'_>, options: watch::Options, load: LoadFleet<'_>) -> Result<Exit, Failure> {
+pub(super) fn run(
+    frontend: &MaintainFrontend<'_>,
+    options: watch::Options,
+    load: LoadFleet<'_>,
+) -> Result<Exit, Failure> {
     let board = &MaintenanceBoard::default();
     let (sweep_done, sweeps) = sync_channel(1);
     std::thread::scope(|scope| {
@@ -101,7 +97,8 @@ fn publish(visits: Vec<Visit<'_, Report>>, board: &MaintenanceBoard) -> Vec<Repo
         metrics.is_paused = visit.is_paused();
         metrics.checked_at = Some(Timestamp::now());
         let report = report_of(visit);
-        metrics.needs_person = matches!(report.row.outcome, Outcome::Blocked | Outcome::Refused | Outcome::Failed);
+        metrics.needs_person =
+            matches!(report.row.outcome, ClusterOutcome::Blocked | ClusterOutcome::Refused | ClusterOutcome::Failed);
         board.insert(name.clone(), metrics);
         reports.push(report);
     }

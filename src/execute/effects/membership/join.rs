@@ -4,32 +4,19 @@ use std::time::Duration;
 
 use futures_util::future::join;
 
-use super::POLL_INTERVAL;
-use super::Task;
-use super::blocked_by;
+use super::{POLL_INTERVAL, Task, blocked_by};
 use crate::etcd::MemberRequest;
-use crate::execute::effects::member::describe_death;
-use crate::execute::effects::member::with_fatal_message;
-use crate::execute::effects::nudge;
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::done;
-use crate::execute::interfaces::event::Event;
+use crate::execute::effects::member::{describe_death, with_fatal_message};
+use crate::execute::effects::{done, nudge};
 use crate::execute::gates::GateObservation;
 use crate::execute::gates::observer::Observer;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
-use crate::plan::model::Gate;
+use crate::execute::interfaces::error::{ExecuteError, Performed};
+use crate::execute::interfaces::event::Event;
 use crate::facts::inventory::ListedMember;
+use crate::journal::{Detail, EffectResult};
 use crate::knowledge::peer_error;
-use crate::plan::model::Joining;
-use crate::runtime::Digest;
-use crate::runtime::LogCursor;
-use crate::runtime::MemberNow;
-use crate::runtime::RuntimeError;
-use crate::runtime::StartOutcome;
-use crate::runtime::Trial;
-use crate::runtime::TrialOutcome;
+use crate::plan::model::{Gate, Joining};
+use crate::runtime::{Digest, LogCursor, MemberNow, RuntimeError, StartOutcome, Trial, TrialOutcome};
 
 /// The number of log lines that are shown if a start fails.
 const LOG_LINES: u32 = 20;
@@ -95,7 +82,8 @@ impl Task<'_, '_> {
     /// Adds the member unless it is listed, and waits until every peer lists it.
     pub(super) async fn add(
         &self,
-        (peer_urls, as_learner): (&[String], bool),
+        peer_urls: &[String],
+        as_learner: bool,
         gates: &[Gate],
         observer: &mut Observer<'_>,
     ) -> Performed {
@@ -182,7 +170,7 @@ impl Task<'_, '_> {
             }
             Ok(done(Detail::Started { pid }))
         };
-        nudge::while_starting(world, (self.name, &self.performer.plan.summary.to), start).await
+        nudge::while_starting(world, self.name, &self.performer.plan.summary.to, start).await
     }
 
     /// Returns whether the process of the first call is gone. In a fast restart loop, there may always be another.

@@ -3,43 +3,27 @@
 
 mod join;
 pub(super) mod peer_urls;
-pub(super) mod readd;
+pub(in crate::execute) mod readd;
 mod recover;
 
 use std::time::Duration;
 
-use crate::etcd::MemberRequest;
-use crate::execute::interfaces::environment::MemberHandle;
-use crate::execute::gates::judge;
-use crate::execute::effects::member::LEADER_TRANSFER_TIMEOUT;
-use crate::execute::effects::member::transfer_failure;
-use crate::etcd::EtcdError;
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::Performer;
-use crate::execute::effects::done;
-use crate::execute::effects::skipped;
-use crate::execute::gates::GateObservation;
+use crate::etcd::{EtcdError, MemberRequest};
+use crate::execute::effects::member::{LEADER_TRANSFER_TIMEOUT, transfer_failure};
+use crate::execute::effects::stale_voters::{
+    NotCleared, {self},
+};
+use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::gates::observer::Observer;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::Step;
-use crate::units::Hinted;
-use crate::units::MemberId;
-use crate::units::MemberName;
-use crate::execute::effects::stale_voters::NotCleared;
-use crate::execute::effects::stale_voters::{self};
+use crate::execute::gates::{GateObservation, judge};
+use crate::execute::interfaces::environment::MemberHandle;
+use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::facts::inventory::ListedMember;
-use crate::plan::model::MembershipChange;
-use crate::plan::model::MembershipOperation;
-use crate::plan::model::Retirement;
+use crate::journal::{Detail, EffectResult};
+use crate::plan::model::{Action, Gate, MembershipChange, MembershipOperation, Retirement, Step};
 use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
-use crate::runtime::DataPaths;
-use crate::runtime::RetiredService;
-use crate::runtime::Room;
-use crate::runtime::StopOutcome;
+use crate::runtime::{DataPaths, RetiredService, Room, StopOutcome};
+use crate::units::{Hinted, MemberId, MemberName};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
@@ -82,7 +66,7 @@ pub(super) async fn perform(
             aside: task.retire(retirement, performer.plan.adds(task.name), observer).await?,
         })),
         (Op::Add, MembershipChange::Join(joining)) => {
-            task.add((&joining.peer_urls, joining.as_learner), &step.before, observer).await
+            task.add(&joining.peer_urls, joining.as_learner, &step.before, observer).await
         }
         (Op::Start, MembershipChange::Join(joining)) => {
             let result = task.start(joining, observer).await;

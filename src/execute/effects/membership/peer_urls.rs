@@ -1,27 +1,16 @@
 //! Changes a member's peer URLs in the member list, and checks that the others reach it there.
 
-use super::POLL_INTERVAL;
-use super::Task;
-use crate::facts::url_list::are_same;
+use super::{POLL_INTERVAL, Task};
 use crate::etcd::MemberRequest;
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::Performer;
-use crate::execute::effects::done;
+use crate::execute::effects::{Performer, done};
 use crate::execute::gates::observer::Observer;
-use crate::journal::Detail;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::MemberAction;
-use crate::plan::model::Step;
-use crate::plan::model::StepId;
-use crate::units::MemberId;
-use crate::units::MemberName;
+use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::facts::inventory::ListedMember;
-use crate::plan::model::Operation;
-use crate::plan::model::PeerUrlChange;
-use crate::runtime::Digest;
-use crate::runtime::MemberNow;
+use crate::facts::url_list::are_same;
+use crate::journal::Detail;
+use crate::plan::model::{Action, Gate, MemberAction, Operation, PeerUrlChange, Step, StepId};
+use crate::runtime::{Digest, MemberNow};
+use crate::units::{MemberId, MemberName};
 
 fn task<'t, 'w>(
     performer: &'t Performer<'w>,
@@ -39,7 +28,8 @@ fn others(performer: &Performer<'_>, name: &MemberName) -> Vec<MemberName> {
 impl Task<'_, '_> {
     async fn set_urls(
         &self,
-        (id, peer_urls): (MemberId, &[String]),
+        id: MemberId,
+        peer_urls: &[String],
         gates: &[Gate],
         observer: &mut Observer<'_>,
     ) -> Performed {
@@ -59,20 +49,21 @@ impl Task<'_, '_> {
         if is_listening {
             check(self.performer, (self.name, &change.to), &self.peers).await?;
         }
-        self.set_urls((change.id, &change.to), &self.step.before, observer).await
+        self.set_urls(change.id, &change.to, &self.step.before, observer).await
     }
 }
 
 /// Changes the entry of a member that is about to be restarted.
 pub(in crate::execute) async fn update(
     performer: &Performer<'_>,
-    (step, name): (StepId, &MemberName),
+    step: StepId,
+    name: &MemberName,
     change: &PeerUrlChange,
     observer: &mut Observer<'_>,
 ) -> Performed {
     let step = performer.plan.step(step).ok_or(ExecuteError::WrongStep { step })?;
     let all = performer.world.present().map(|(name, _)| name.clone()).collect();
-    task(performer, step, name, all).set_urls((change.id, &change.to), &step.before, observer).await
+    task(performer, step, name, all).set_urls(change.id, &change.to, &step.before, observer).await
 }
 
 /// Gives a member that was rolled back its old entry.
@@ -88,7 +79,7 @@ pub(in crate::execute) async fn revert(
         if peers.len() < 2 {
             peers.push(action.member.clone());
         }
-        task(performer, step, &action.member, peers).set_urls((change.id, &change.from), &[], observer).await?;
+        task(performer, step, &action.member, peers).set_urls(change.id, &change.from, &[], observer).await?;
     }
     Ok(())
 }
@@ -112,7 +103,9 @@ async fn check(
     let member = performer.world.member(name)?;
     let started = world.clock.stopwatch();
     let timeout = world.cluster.rollout.ready_timeout.duration();
-    let is_hidden = |url: &str| member.facts.and_then(|facts| facts.container.as_ref()).is_some_and(|it| it.hides(url));
+    let is_hidden = |url: &str| {
+        member.facts.and_then(|facts| facts.container.as_ref()).is_some_and(|container| container.hides(url))
+    };
     for from in peers.iter().filter(|peer| *peer != name) {
         for url in urls.iter().filter(|url| !is_hidden(url)) {
             while let Err(problem) = world.observer.connect_as_peer(from, url).await {

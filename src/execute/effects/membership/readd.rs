@@ -7,31 +7,21 @@
 
 use std::time::Duration;
 
-use super::Task;
-use super::blocked_by;
 use super::join::find;
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::Performer;
-use crate::execute::effects::done;
-use crate::execute::effects::skipped;
+use super::{Task, blocked_by};
+use crate::execute::effects::rollback::restore_binary;
+use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::gates::GateObservation;
 use crate::execute::gates::observer::Observer;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
-use crate::plan::model::Action;
-use crate::plan::model::MemberAction;
-use crate::plan::model::Step;
-use crate::units::MemberName;
-use crate::execute::effects::rollback::restore_binary;
+use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::facts::inventory::ListedMember;
-use crate::knowledge::Flag;
-use crate::knowledge::Knowledge;
-use crate::knowledge::{self};
-use crate::plan::model::MemberReplacement;
-use crate::plan::model::Replacement;
-use crate::runtime::DataPaths;
-use crate::runtime::DataState;
+use crate::journal::{Detail, EffectResult};
+use crate::knowledge::{
+    Flag, Knowledge, {self},
+};
+use crate::plan::model::{Action, MemberAction, MemberReplacement, Replacement, Step};
+use crate::runtime::{DataPaths, DataState};
+use crate::units::MemberName;
 
 const PEER_URLS: &str = "initial-advertise-peer-urls";
 
@@ -74,7 +64,7 @@ impl<'t, 'w> Readd<'t, 'w> {
     async fn wait_for_peers(&self, observer: &mut Observer<'_>) -> Result<GateObservation, ExecuteError> {
         let gates = self.task.peers_serve();
         let name = self.task.name;
-        let observation = self.task.wait_for(|it| blocked_by(&gates, it, Duration::ZERO), observer).await?;
+        let observation = self.task.wait_for(|observed| blocked_by(&gates, observed, Duration::ZERO), observer).await?;
         if !is_cluster_version_pinned(self.marker, name, &observation) {
             return Err(ExecuteError::NotHeldBack { member: name.clone(), minor: self.marker.to.minor() });
         }
@@ -94,7 +84,8 @@ impl<'t, 'w> Readd<'t, 'w> {
             listed.id == self.before.id || (has_own_url && data.holds_data && data.set_aside)
         };
         let lists = observation.responding().filter(|(name, _)| *name != self.task.name);
-        let mut ids: Vec<_> = lists.flat_map(|(_, facts)| &facts.members).filter(has_run).map(|it| it.id).collect();
+        let mut ids: Vec<_> =
+            lists.flat_map(|(_, facts)| &facts.members).filter(has_run).map(|listed| listed.id).collect();
         ids.sort_unstable();
         ids.dedup();
         for id in &ids {
@@ -116,7 +107,7 @@ impl<'t, 'w> Readd<'t, 'w> {
         if lists.all(|(_, facts)| is_new(&facts.members)) {
             return Ok(skipped("it is already in the member list"));
         }
-        self.task.add((urls, false), &self.task.peers_serve(), observer).await
+        self.task.add(urls, false, &self.task.peers_serve(), observer).await
     }
 
     /// Moves the member's old data aside. It has never run under its new ID, so any existing data belongs to another ID.
@@ -180,7 +171,7 @@ impl<'t, 'w> Readd<'t, 'w> {
     pub async fn is_still_listed(&self, observer: &mut Observer<'_>) -> bool {
         let observation = observer.observation(&[], false).await;
         let mut lists = observation.responding().filter(|(name, _)| *name != self.task.name).peekable();
-        lists.peek().is_some() && lists.all(|(_, facts)| facts.members.iter().any(|it| it.id == self.before.id))
+        lists.peek().is_some() && lists.all(|(_, facts)| facts.members.iter().any(|listed| listed.id == self.before.id))
     }
 
     pub async fn remove_marker(&self) -> Result<(), ExecuteError> {

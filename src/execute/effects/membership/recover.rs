@@ -1,35 +1,19 @@
 //! Turns the survivor of a lost quorum into a cluster of one. Until it has served as one, a failure returns every member to where
 //! it was.
 
-use super::POLL_INTERVAL;
-use super::Task;
+use super::{POLL_INTERVAL, Task};
 use crate::etcd::MemberRequest;
-use crate::execute::effects::member::copy_timeout;
-use crate::execute::effects::member::describe_death;
-use crate::execute::interfaces::error::ExecuteError;
-use crate::execute::interfaces::error::Performed;
-use crate::execute::effects::done;
-use crate::execute::effects::skipped;
-use crate::execute::interfaces::event::Event;
+use crate::execute::effects::member::{copy_timeout, describe_death};
+use crate::execute::effects::{done, skipped, stale_voters};
 use crate::execute::gates::observer::Observer;
-use crate::journal::Detail;
-use crate::journal::EffectResult;
-use crate::units::Bytes;
-use crate::units::MemberId;
-use crate::units::MemberName;
-use crate::execute::effects::stale_voters;
-use crate::facts::inventory::Alarm;
-use crate::facts::inventory::EtcdFacts;
-use crate::journal::FailureCause;
-use crate::plan::model::MembershipChange;
-use crate::plan::model::Suspension;
-use crate::runtime::Aside;
-use crate::runtime::CopyRequest;
-use crate::runtime::DataPaths;
-use crate::runtime::RuntimeError;
-use crate::runtime::START_WATCH;
-use crate::runtime::StartOutcome;
+use crate::execute::interfaces::error::{ExecuteError, Performed};
+use crate::execute::interfaces::event::Event;
+use crate::facts::inventory::{Alarm, EtcdFacts};
+use crate::journal::{Detail, EffectResult, FailureCause};
+use crate::plan::model::{MembershipChange, Suspension};
+use crate::runtime::{Aside, CopyRequest, DataPaths, RuntimeError, START_WATCH, StartOutcome};
 use crate::spec::listed;
+use crate::units::{Bytes, MemberId, MemberName};
 
 /// How a forced start ended.
 enum Forced {

@@ -20,16 +20,10 @@ mod strip;
 #[cfg(test)]
 mod tests;
 
-pub use quiet::Away;
-pub use quiet::Quiet;
-pub use record::Cause;
-pub(crate) use record::Outcome;
-pub use record::Record;
-pub use record::Stalled;
-pub use strip::Mark;
+pub use quiet::{Away, Quiet};
+pub(crate) use record::RequestOutcome;
+pub use record::{Cause, Record, Stalled};
 pub(in crate::execute) use strip::LIVE_CELL;
+pub use strip::Mark;
 
-pub use crate::journal::availability::Answers;
-pub use crate::journal::availability::Causes;
-pub use crate::journal::availability::Measured;
-pub use crate::journal::availability::Strip;
+pub use crate::journal::availability::{Answers, Causes, Measured, Strip};

@@ -1,9 +1,7 @@
 //! Suspends the probe of a member while it is being stopped. An open connection delays the shutdown of newer versions
 //! by a second, which clients would notice.
 
-use std::sync::Arc;
-use std::sync::Mutex;
-use std::sync::PoisonError;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use tokio::sync::watch;
 

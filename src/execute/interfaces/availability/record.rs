@@ -4,20 +4,14 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::execute::interfaces::availability::Answers;
-use crate::execute::interfaces::availability::Causes;
-use crate::execute::interfaces::availability::Measured;
-use crate::execute::interfaces::availability::Strip;
 use crate::execute::interfaces::availability::histogram::Histogram;
-use crate::execute::interfaces::availability::strip::LIVE_CELL;
-use crate::execute::interfaces::availability::strip::Mark;
-use crate::execute::interfaces::availability::strip::RecentStrip;
-use crate::execute::interfaces::availability::strip::RunStrip;
+use crate::execute::interfaces::availability::strip::{LIVE_CELL, Mark, RecentStrip, RunStrip};
+use crate::execute::interfaces::availability::{Answers, Causes, Measured, Strip};
+use crate::execute::interfaces::clock::millis;
 use crate::execute::interfaces::event::MemberStrip;
 use crate::plan::model::StepId;
-use crate::units::MemberName;
-use crate::execute::interfaces::clock::millis;
 use crate::spec::model::Probe;
+use crate::units::MemberName;
 
 /// Time is recorded many times a second, so a longer gap than this means that the controller was suspended and sent no
 /// requests.
@@ -33,7 +27,7 @@ pub enum Cause {
 
 /// The outcome of one request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Outcome {
+pub enum RequestOutcome {
     Answered,
     Failed(Cause),
 }
@@ -56,13 +50,13 @@ struct Tally {
 }
 
 impl Tally {
-    fn count(&mut self, outcome: Outcome, took: Duration) {
+    fn count(&mut self, outcome: RequestOutcome, took: Duration) {
         self.tries += 1;
         match outcome {
-            Outcome::Answered => self.times.add(took),
-            Outcome::Failed(Cause::Unreachable) => self.causes.unreachable += 1,
-            Outcome::Failed(Cause::Late) => self.causes.late += 1,
-            Outcome::Failed(Cause::Refused) => self.causes.refused += 1,
+            RequestOutcome::Answered => self.times.add(took),
+            RequestOutcome::Failed(Cause::Unreachable) => self.causes.unreachable += 1,
+            RequestOutcome::Failed(Cause::Late) => self.causes.late += 1,
+            RequestOutcome::Failed(Cause::Refused) => self.causes.refused += 1,
         }
     }
 
@@ -161,12 +155,12 @@ impl Record {
     }
 
     /// Records a request that ended at `now`.
-    pub fn record_attempt(&mut self, name: &MemberName, outcome: Outcome, took: Duration, now: Duration) {
+    pub fn record_attempt(&mut self, name: &MemberName, outcome: RequestOutcome, took: Duration, now: Duration) {
         self.tick(now);
         let Some(member) = self.members.get_mut(name).filter(|member| !member.is_left_out) else { return };
         let mark = match outcome {
-            Outcome::Answered => Mark::of_answer(took),
-            Outcome::Failed(_) => Mark::Failed,
+            RequestOutcome::Answered => Mark::of_answer(took),
+            RequestOutcome::Failed(_) => Mark::Failed,
         };
         member.whole.note(mark, now.saturating_sub(took), now);
         member.recent.note(mark, now.saturating_sub(took), now);
@@ -174,7 +168,7 @@ impl Record {
             tallies.cluster.count(outcome, took);
             tallies.members.entry(name.clone()).or_default().count(outcome, took);
         }
-        if outcome == Outcome::Answered {
+        if outcome == RequestOutcome::Answered {
             self.last = self.last.max(Some(now));
             member.last = member.last.max(Some(now));
             member.took = Some(took);

@@ -4,16 +4,10 @@ use std::time::Duration;
 
 use proptest::prelude::*;
 
-use crate::execute::interfaces::availability::Answers;
-use crate::execute::interfaces::availability::Cause;
-use crate::execute::interfaces::availability::Mark;
-use crate::execute::interfaces::availability::Quiet;
-use crate::execute::interfaces::availability::Record;
 use crate::execute::interfaces::availability::histogram::Histogram;
-use crate::execute::interfaces::availability::record::Outcome;
-use crate::execute::interfaces::availability::strip::MAX_CELLS;
-use crate::execute::interfaces::availability::strip::RecentStrip;
-use crate::execute::interfaces::availability::strip::RunStrip;
+use crate::execute::interfaces::availability::record::RequestOutcome;
+use crate::execute::interfaces::availability::strip::{MAX_CELLS, RecentStrip, RunStrip};
+use crate::execute::interfaces::availability::{Answers, Cause, Mark, Quiet, Record};
 use crate::plan::model::StepId;
 use crate::spec::model::Probe;
 use crate::units::MemberName;
@@ -38,11 +32,11 @@ fn advance(record: &mut Record, from: u64, to: u64) {
 }
 
 fn answered(record: &mut Record, member: usize, now: u64) {
-    record.record_attempt(&name(member), Outcome::Answered, ms(2), ms(now));
+    record.record_attempt(&name(member), RequestOutcome::Answered, ms(2), ms(now));
 }
 
 fn failed(record: &mut Record, member: usize, now: u64) {
-    record.record_attempt(&name(member), Outcome::Failed(Cause::Unreachable), ms(1), ms(now));
+    record.record_attempt(&name(member), RequestOutcome::Failed(Cause::Unreachable), ms(1), ms(now));
 }
 
 fn whole(record: &Record) -> Answers {
@@ -131,7 +125,7 @@ fn the_strip_shows_the_worst_outcome_of_each_interval() {
     answered(&mut record, 1, 100);
     failed(&mut record, 1, 600);
     answered(&mut record, 1, 700);
-    record.record_attempt(&name(2), Outcome::Answered, ms(700), ms(1600));
+    record.record_attempt(&name(2), RequestOutcome::Answered, ms(700), ms(1600));
     let strip = whole(&record).strip.unwrap();
     assert_eq!(
         (strip.cell_ms, strip.members[&name(1)].as_str(), strip.members[&name(2)].as_str()),
@@ -200,7 +194,7 @@ proptest! {
             if *is_answer {
                 longest = longest.max(last.map_or(0, |last| now - last));
                 last = Some(now);
-                successes = successes + 1;
+                successes += 1;
                 answered(&mut record, *member, now);
             } else {
                 failed(&mut record, *member, now);

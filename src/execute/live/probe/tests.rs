@@ -1,25 +1,16 @@
 //! Tests the probe of one member against a fake etcd 2.2.
 
 use std::sync::Arc;
-use std::sync::atomic::AtomicU16;
-use std::sync::atomic::AtomicUsize;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicU16, AtomicUsize, Ordering};
 
-use http::Request;
-use http::Response;
-use http::StatusCode;
+use http::{Request, Response, StatusCode};
 use http_body_util::Full;
-use hyper::body::Bytes;
-use hyper::body::Incoming;
+use hyper::body::{Bytes, Incoming};
 use hyper_util::rt::TokioIo;
 
 use super::*;
-use crate::etcd::Endpoint;
-use crate::etcd::Login;
-use crate::etcd::testing::client;
-use crate::etcd::testing::dialer;
-use crate::etcd::testing::eventually;
-use crate::etcd::testing::serve;
+use crate::etcd::testing::{client, dialer, eventually, serve};
+use crate::etcd::{Endpoint, Login};
 use crate::execute::interfaces::availability::Quiet;
 
 const NOT_FOUND: &str = r#"{"errorCode":100,"message":"Key not found","cause":"/quorate-availability","index":3}"#;

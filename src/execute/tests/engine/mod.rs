@@ -9,29 +9,13 @@ use std::collections::BTreeSet;
 
 use proptest::prelude::*;
 
-use crate::execute::engine::Directive;
-use crate::execute::engine::Engine;
+use crate::execute::engine::{Directive, Engine};
 use crate::execute::interfaces::event::Event;
-use crate::journal::Detail;
-use crate::journal::Effect;
-use crate::journal::EffectResult;
-use crate::journal::Ending;
-use crate::journal::Entry;
-use crate::journal::GateStage;
-use crate::journal::JOURNAL_FORMAT;
-use crate::journal::Line;
-use crate::plan::model::Action;
-use crate::plan::model::Gate;
-use crate::plan::model::GoesOn;
-use crate::plan::model::Operation;
-use crate::plan::model::Plan;
-use crate::plan::model::StepId;
+use crate::journal::{Detail, Effect, EffectResult, Ending, Entry, GateStage, JOURNAL_FORMAT, Line};
+use crate::plan::model::{Action, Gate, GoesOn, Operation, Plan, StepId};
 use crate::spec::model::OnFailure;
 use crate::units::MemberName;
-use crate::view::testing::fixtures::downgrade;
-use crate::view::testing::fixtures::paused_upgrade;
-use crate::view::testing::fixtures::upgrade;
-use crate::view::testing::fixtures::whole_rollback;
+use crate::view::testing::fixtures::{downgrade, paused_upgrade, upgrade, whole_rollback};
 
 /// A three-member run that takes more directives than this is stuck in a loop.
 const MAX_DIRECTIVES: usize = 400;

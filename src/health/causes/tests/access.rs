@@ -1,9 +1,7 @@
 //! What quorate cannot see is neither fine nor broken.
 
 use super::*;
-use crate::facts::inventory::Dial;
-use crate::facts::inventory::DialOutcome;
-use crate::facts::inventory::FailureKind;
+use crate::facts::inventory::{Dial, DialOutcome, FailureKind};
 
 const NAMES: [&str; 3] = ["m1", "m2", "m3"];
 

@@ -1,12 +1,9 @@
 //! Members that run but do not respond, and links that drop packets.
 
 use super::*;
-use crate::facts::inventory::DialOutcome;
-use crate::facts::inventory::Limit;
-use crate::facts::inventory::RecentLog;
+use crate::facts::inventory::{DialOutcome, Limit, RecentLog};
 use crate::knowledge::Stall;
-use crate::pki::Certificate;
-use crate::pki::new_ca;
+use crate::pki::{Certificate, new_ca};
 
 impl Situation {
     fn logging(self, member: &str, stall: Stall) -> Self {

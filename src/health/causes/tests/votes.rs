@@ -4,13 +4,11 @@ use std::sync::Arc;
 
 use time::OffsetDateTime;
 
-use super::assert_causes;
-use super::cluster;
-use crate::health::causes::CauseKind as Kind;
-use crate::facts::inventory::Metrics;
-use crate::facts::inventory::Observed;
+use super::{assert_causes, cluster};
+use crate::facts::inventory::{Metrics, Observed};
 use crate::facts::raft::RaftMembers;
 use crate::facts::survey::Survey;
+use crate::health::causes::CauseKind as Kind;
 use crate::health::elections::leader_stable;
 use crate::plan::tests::builders::*;
 use crate::units::MemberId;

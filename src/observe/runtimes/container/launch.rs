@@ -2,29 +2,23 @@
 
 use serde_json::Value;
 
-use super::records::Inspected;
-use super::records::LaunchRecords;
-use crate::facts::inventory::Engine;
-use crate::facts::inventory::LaunchProblem;
-use crate::facts::inventory::PublishedPort;
-use crate::formats::bare_container::Definition;
-use crate::formats::bare_container::{self};
-use crate::formats::compose_image::Project;
-use crate::formats::environment_file;
-use crate::formats::run_command::DeclaredMount;
-use crate::formats::run_command::RunCommand;
-use crate::formats::run_command::etcd_arguments_at;
-use crate::formats::shell_script::is_resolved;
-use crate::formats::shell_script::{self};
-use crate::formats::systemd;
+use super::records::{Inspected, LaunchRecords};
+use crate::facts::inventory::{Engine, LaunchProblem, PublishedPort};
 use crate::facts::settings::SettingsKind;
+use crate::formats::bare_container::{
+    Definition, {self},
+};
+use crate::formats::compose_image::Project;
 use crate::formats::options::Sources;
+use crate::formats::run_command::{DeclaredMount, RunCommand, etcd_arguments_at};
+use crate::formats::shell_script::{
+    is_resolved, {self},
+};
+use crate::formats::{environment_file, systemd};
 use crate::observe::probe_output::ProbeOutput;
 use crate::observe::runtimes::Unit;
 use crate::observe::specifiers;
-use crate::units::absolute;
-use crate::units::host_text;
-use crate::units::image;
+use crate::units::{absolute, host_text, image};
 use crate::yaml::Node;
 
 type Variables = Vec<(String, String)>;

@@ -5,31 +5,21 @@ mod launch;
 pub(super) mod records;
 
 use launch::Launch;
-use records::Inspected;
-use records::LaunchRecords;
+use records::{Inspected, LaunchRecords};
 
-use super::RuntimeObserver;
-use super::text_file;
-use crate::facts::inventory::ComposeFacts;
-use crate::facts::inventory::ContainerFacts;
-use crate::facts::inventory::Engine;
-use crate::facts::inventory::LaunchProblem;
-use crate::facts::inventory::Mount;
-use crate::formats::compose;
+use super::{RuntimeObserver, text_file};
+use crate::facts::inventory::{ComposeFacts, ContainerFacts, Engine, HostFacts, LaunchProblem, Mount};
+use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::formats::compose_image::Sharing;
-use crate::formats::systemd;
-use crate::observe::container::Definition;
-use crate::observe::container::{self};
-use crate::facts::inventory::HostFacts;
-use crate::facts::settings::SettingsFile;
-use crate::facts::settings::SettingsKind;
+use crate::formats::{compose, systemd};
+use crate::observe::container::{
+    Definition, {self},
+};
 use crate::observe::member::Setup;
-use crate::observe::probe_output::ProbeOutput;
-use crate::observe::probe_output::Process;
+use crate::observe::probe_output::{ProbeOutput, Process};
 use crate::observe::runtimes::ProbeTarget;
-use crate::units::MemberName;
 use crate::spec::model::Container;
-use crate::units::image;
+use crate::units::{MemberName, image};
 
 impl RuntimeObserver for Container {
     fn probe_target(&self, _member: &MemberName) -> ProbeTarget {

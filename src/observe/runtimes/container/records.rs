@@ -4,16 +4,13 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use crate::facts::inventory::Engine;
-use crate::facts::inventory::Launcher;
-use crate::facts::inventory::Mount;
+use crate::facts::inventory::{Engine, Launcher, Mount};
 use crate::formats::bare_container::Inspection;
 use crate::formats::run_command::DeclaredMount;
 use crate::formats::shell_script::is_resolved;
 use crate::formats::systemd::Properties;
 use crate::observe::records::Record;
-use crate::units::absolute;
-use crate::units::host_text;
+use crate::units::{absolute, host_text};
 
 #[derive(Debug, Clone, Default)]
 pub struct LaunchRecords {

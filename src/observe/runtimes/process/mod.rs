@@ -2,20 +2,15 @@
 
 pub(super) mod records;
 
-use super::RuntimeObserver;
-use super::text_file;
-use crate::facts::inventory::ManagedProcess;
-use crate::observe::member::apply_process;
-use crate::facts::inventory::HostFacts;
-use crate::facts::settings::SettingsFile;
-use crate::facts::settings::SettingsKind;
+use super::{RuntimeObserver, text_file};
+use crate::facts::inventory::{HostFacts, ManagedProcess};
+use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::formats::options::Sources;
-use crate::observe::member::Setup;
-use crate::observe::probe_output::ProbeOutput;
-use crate::observe::probe_output::Process;
+use crate::observe::member::{Setup, apply_process};
+use crate::observe::probe_output::{ProbeOutput, Process};
 use crate::observe::runtimes::ProbeTarget;
-use crate::units::MemberName;
 use crate::spec::model;
+use crate::units::MemberName;
 
 impl RuntimeObserver for model::Process {
     fn probe_target(&self, member: &MemberName) -> ProbeTarget {

@@ -2,26 +2,19 @@
 
 pub(super) mod records;
 
-use super::RuntimeObserver;
-use super::text_file;
-use crate::facts::inventory::CaKeyState;
-use crate::facts::inventory::ContainerFacts;
-use crate::facts::inventory::Engine;
-use crate::facts::inventory::PodFacts;
+use super::{RuntimeObserver, text_file};
+use crate::facts::inventory::{CaKeyState, ContainerFacts, Engine, HostFacts, PodFacts};
 use crate::facts::kubeadm::KubeadmPaths;
-use crate::observe::container::Definition;
-use crate::observe::container::{self};
-use crate::facts::inventory::HostFacts;
-use crate::facts::settings::SettingsFile;
-use crate::facts::settings::SettingsKind;
+use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::formats::options::Sources;
+use crate::observe::container::{
+    Definition, {self},
+};
 use crate::observe::member::Setup;
-use crate::observe::probe_output::ProbeOutput;
-use crate::observe::probe_output::Process;
+use crate::observe::probe_output::{ProbeOutput, Process};
 use crate::observe::runtimes::ProbeTarget;
-use crate::units::MemberName;
 use crate::spec::model::StaticPod;
-use crate::units::image;
+use crate::units::{MemberName, image};
 
 /// The options that tell a member from another etcd on its node.
 const IDENTITY: [&str; 4] = ["name", "data-dir", "config-file", "listen-peer-urls"];

@@ -2,25 +2,17 @@
 
 pub(super) mod records;
 
-use super::RuntimeObserver;
-use super::text_file;
-use crate::formats::environment_file;
-use crate::formats::systemd;
-use crate::observe::member::Account;
-use crate::observe::member::apply_process;
-use crate::observe::member::etcd_version;
+use super::{RuntimeObserver, text_file};
 use crate::facts::inventory::HostFacts;
-use crate::facts::settings::SettingsFile;
-use crate::facts::settings::SettingsKind;
+use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::formats::options::Sources;
-use crate::observe::member::Setup;
-use crate::observe::probe_output::ProbeOutput;
-use crate::observe::probe_output::Process;
+use crate::formats::{environment_file, systemd};
+use crate::observe::member::{Account, Setup, apply_process, etcd_version};
+use crate::observe::probe_output::{ProbeOutput, Process};
 use crate::observe::runtimes::ProbeTarget;
-use crate::units::MemberName;
 use crate::observe::specifiers;
-use crate::spec::model::Ownership;
-use crate::spec::model::Systemd;
+use crate::spec::model::{Ownership, Systemd};
+use crate::units::MemberName;
 
 impl RuntimeObserver for Systemd {
     fn probe_target(&self, _member: &MemberName) -> ProbeTarget {

@@ -4,8 +4,7 @@ use super::*;
 use crate::facts::inventory::LaunchProblem;
 use crate::observe::access;
 use crate::plan::testing::KNOWLEDGE;
-use crate::spec::model::Container;
-use crate::spec::model::store_dir;
+use crate::spec::model::{Container, store_dir};
 
 const UNIT: &str = "/etc/systemd/system/etcd.service";
 const COMPOSE: &str = "/opt/etcd/compose.yaml";

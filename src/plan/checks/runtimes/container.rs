@@ -1,24 +1,15 @@
 //! Plans for members that Docker or podman runs.
 
 use super::RuntimePlanner;
-use crate::facts::inventory::LaunchProblem;
-use crate::facts::inventory::StartScript;
+use crate::facts::inventory::{HostFacts, Inventory, LaunchProblem, StartScript};
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::traces;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::Inventory;
-use crate::facts::survey::Survey;
-use crate::facts::survey::SurveyedMember;
 use crate::knowledge::Knowledge;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
-use crate::plan::model::Action;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
+use crate::plan::findings::{Finding, Findings};
+use crate::plan::model::{Action, Plan, Refusal};
 use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
-use crate::units::Minor;
-use crate::spec::model::Container;
-use crate::units::Hinted as _;
+use crate::spec::model::{Cluster, Container};
+use crate::units::{Hinted as _, Minor};
 
 /// From this version on, Bitnami's script takes any fatal log line for a rejection by the peers (`is_node_still_a_member` in
 /// its `libetcd.sh`).

@@ -5,19 +5,14 @@ mod process;
 pub(in crate::plan) mod static_pod;
 mod systemd;
 
-pub(in crate::plan) use container::check_start_scripts;
-pub(in crate::plan) use container::check_untried_starts;
-pub(in crate::plan) use container::refuse_launch_problem;
+pub(in crate::plan) use container::{check_start_scripts, check_untried_starts, refuse_launch_problem};
 
 use crate::facts::inventory::HostFacts;
 use crate::facts::survey::SurveyedMember;
 use crate::knowledge::Knowledge;
 use crate::plan::findings::Findings;
-use crate::spec::model::Cluster;
-use crate::site::CreateSpec;
-use crate::site::SiteError;
-use crate::spec::model::External;
-use crate::spec::model::Runtime;
+use crate::site::{CreateSpec, SiteError};
+use crate::spec::model::{Cluster, External, Runtime};
 
 pub(in crate::plan) trait RuntimePlanner {
     /// Checks that this runtime runs the member, and can stop and start it safely.

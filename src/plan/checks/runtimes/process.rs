@@ -2,14 +2,11 @@
 
 use super::RuntimePlanner;
 use crate::facts::inventory::HostFacts;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::SurveyedMember;
+use crate::facts::survey::{MemberState, SurveyedMember};
 use crate::knowledge::Knowledge;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
-use crate::spec::model::Process;
+use crate::spec::model::{Cluster, Process};
 
 impl RuntimePlanner for Process {
     /// Checks that a responding member is the process run from its directory.

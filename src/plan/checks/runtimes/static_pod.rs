@@ -1,30 +1,19 @@
 //! Plans for members that the kubelet runs as static pods.
 
 use super::RuntimePlanner;
-use crate::facts::inventory::PodFacts;
+use crate::facts::inventory::{HostFacts, MemberFacts, PodFacts};
 use crate::facts::settings::SettingsKind;
+use crate::facts::survey::{MemberState, SurveyedMember};
 use crate::health::traces;
-use crate::plan::images::declared_images;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::SurveyedMember;
 use crate::knowledge::Knowledge;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
-use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
-use crate::spec::model::SettingsPolicy;
-use crate::units::Version;
+use crate::plan::findings::{Finding, Findings};
+use crate::plan::images::declared_images;
 use crate::plan::preparation::settings;
-use crate::settings::RequiredOptions;
-use crate::settings::adapted_probes;
-use crate::settings::rewrite;
-use crate::site::CreateSpec;
-use crate::site::SiteError;
-use crate::site::render_manifest;
-use crate::spec::model::StaticPod;
-use crate::units::image;
+use crate::plan::rules::PlanRule;
+use crate::settings::{RequiredOptions, adapted_probes, rewrite};
+use crate::site::{CreateSpec, SiteError, render_manifest};
+use crate::spec::model::{Cluster, SettingsPolicy, StaticPod};
+use crate::units::{Version, image};
 
 impl RuntimePlanner for StaticPod {
     fn check_member(

@@ -1,27 +1,18 @@
 //! Plans for members that a systemd unit runs.
 
 use super::RuntimePlanner;
-use crate::facts::inventory::EtcdProcess;
-use crate::facts::inventory::UnitFacts;
+use crate::facts::inventory::{EtcdProcess, HostFacts, MemberFacts, UnitFacts};
 use crate::facts::settings::SettingsKind;
+use crate::facts::survey::{MemberState, SurveyedMember};
 use crate::health::traces;
+use crate::knowledge::Knowledge;
 use crate::plan::checks::advice::IN_A_CONTAINER;
 use crate::plan::checks::hosts::election_timeout;
-use crate::facts::inventory::HostFacts;
-use crate::facts::inventory::MemberFacts;
-use crate::facts::survey::MemberState;
-use crate::facts::survey::SurveyedMember;
-use crate::knowledge::Knowledge;
-use crate::plan::findings::Finding;
-use crate::plan::findings::Findings;
+use crate::plan::findings::{Finding, Findings};
 use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
+use crate::site::{CreateSpec, SiteError, render_unit};
+use crate::spec::model::{Cluster, Member, Systemd};
 use crate::units::Span;
-use crate::site::CreateSpec;
-use crate::site::SiteError;
-use crate::site::render_unit;
-use crate::spec::model::Member;
-use crate::spec::model::Systemd;
 
 impl RuntimePlanner for Systemd {
     fn check_member(

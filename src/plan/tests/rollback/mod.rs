@@ -3,8 +3,7 @@
 mod interrupted;
 mod points;
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use insta::assert_snapshot;
@@ -12,36 +11,16 @@ use proptest::prelude::*;
 
 use super::builders::*;
 use crate::facts::inventory::*;
-use crate::plan::Creation;
-use crate::plan::Input;
-use crate::plan::model::Action;
-use crate::plan::model::Kind;
-use crate::plan::model::Operation;
-use crate::plan::model::Plan;
-use crate::plan::model::Refusal;
-use crate::plan::model::ReleasePin;
-use crate::plan::model::Replacement;
-use crate::plan::model::ReplacementKind;
-use crate::plan::model::ReplacementPhase;
-use crate::plan::model::Step;
-use crate::plan::plan_backup;
-use crate::plan::rollback::BackupTaken;
-use crate::plan::rollback::LastRun;
-use crate::plan::rollback::Rollback;
-use crate::plan::rollback::RollbackInput;
-use crate::plan::rollback::RollbackMethod;
-use crate::plan::rollback::RollbackRequest;
-use crate::plan::rollback::plan as plan_rollback;
+use crate::plan::model::{
+    Action, Kind, Operation, Plan, Refusal, ReleasePin, Replacement, ReplacementKind, ReplacementPhase, Step,
+};
+use crate::plan::rollback::{
+    BackupTaken, LastRun, Rollback, RollbackInput, RollbackMethod, RollbackRequest, plan as plan_rollback,
+};
+use crate::plan::{Creation, Input, plan_backup};
 use crate::runtime::Templates;
-use crate::units::ClusterId;
-use crate::units::MemberId;
-use crate::units::RaftIndex;
-use crate::units::Revision;
-use crate::units::Version;
-use crate::view::Again;
-use crate::view::Style;
-use crate::view::choices_text;
-use crate::view::refusals_text;
+use crate::units::{ClusterId, MemberId, RaftIndex, Revision, Version};
+use crate::view::{Again, Style, choices_text, refusals_text};
 
 /// A situation and a rollback request.
 #[derive(Clone)]

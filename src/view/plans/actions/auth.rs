@@ -1,11 +1,7 @@
 //! The texts for changes to users and roles.
 
-use super::Description;
-use super::Marker;
-use crate::plan::model::Action;
-use crate::plan::model::AuthAction;
-use crate::plan::model::AuthChange;
-use crate::plan::model::Step;
+use super::{Description, Marker};
+use crate::plan::model::{Action, AuthAction, AuthChange, Step};
 use crate::view::terminal::words::count;
 
 /// Returns the marker and the text of each change.

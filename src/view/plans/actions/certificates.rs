@@ -1,13 +1,7 @@
 //! Describes the steps that change or check certificate files.
 
-use super::Description;
-use super::Marker;
-use super::member_list;
-use super::names_or_count;
-use crate::plan::model::Action;
-use crate::plan::model::CertificateAction;
-use crate::plan::model::CertificateChange;
-use crate::plan::model::Plan;
+use super::{Description, Marker, member_list, names_or_count};
+use crate::plan::model::{Action, CertificateAction, CertificateChange, Plan};
 use crate::units::MemberName;
 use crate::view::terminal::words::names;
 

@@ -1,21 +1,10 @@
 //! Describes the actions that back up or compare the data, or make it fit for the next version.
 
-use super::Description;
-use super::Marker;
-use super::member_list;
-use super::names_or_count;
-use crate::plan::model::BackupAction;
-use crate::plan::model::FIRST_KEY;
-use crate::plan::model::FirstWrite;
-use crate::plan::model::Moment;
-use crate::plan::model::RaftSnapshots;
+use super::{Description, Marker, member_list, names_or_count};
+use crate::plan::model::{BackupAction, FIRST_KEY, FirstWrite, Moment, Plan, RaftSnapshots};
 use crate::spec::model::Verify;
-use crate::plan::model::Plan;
 use crate::units::MemberName;
-use crate::view::terminal::words::count;
-use crate::view::terminal::words::grouped;
-use crate::view::terminal::words::listed;
-use crate::view::terminal::words::span;
+use crate::view::terminal::words::{count, grouped, listed, span};
 
 pub(super) fn back_up(action: &BackupAction) -> Description {
     let member = &action.member;

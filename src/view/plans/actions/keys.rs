@@ -1,12 +1,8 @@
 //! Describes the restore of chosen keys. It shows their names, and never a value.
 
-use super::Description;
-use super::Marker;
-use crate::plan::model::KeyDiff;
-use crate::plan::model::KeyRestore;
-use crate::plan::model::KeySource;
-use crate::view::terminal::words::count;
-use crate::view::terminal::words::grouped;
+use super::{Description, Marker};
+use crate::plan::model::{KeyDiff, KeyRestore, KeySource};
+use crate::view::terminal::words::{count, grouped};
 
 fn keys(number: usize) -> String {
     count(number, "key", "keys")

@@ -1,20 +1,9 @@
 //! Describes the actions that create, stop, start or restart members.
 
-use super::Description;
-use super::Marker;
-use super::member_list;
-use super::names_or_count;
-use super::role_name;
-use crate::plan::model::CreateAction;
-use crate::plan::model::Kind;
-use crate::plan::model::MemberAction;
-use crate::plan::model::Operation;
-use crate::plan::model::Role;
-use crate::units::Span;
-use crate::view::plans::phrases::joined;
-use crate::view::plans::phrases::operation;
-use crate::plan::model::Plan;
-use crate::units::MemberName;
+use super::{Description, Marker, member_list, names_or_count, role_name};
+use crate::plan::model::{CreateAction, Kind, MemberAction, Operation, Plan, Role};
+use crate::units::{MemberName, Span};
+use crate::view::plans::phrases::{joined, operation};
 use crate::view::terminal::words::span;
 
 pub(super) fn change(plan: &Plan, action: &MemberAction) -> Description {

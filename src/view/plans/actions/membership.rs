@@ -1,21 +1,13 @@
 //! The texts for adding, removing and replacing members.
 
-use super::Description;
-use super::Marker;
+use super::{Description, Marker};
 use crate::facts::settings::SettingsChange;
-use crate::plan::model::Action;
-use crate::plan::model::MembershipAction;
-use crate::plan::model::MembershipChange;
-use crate::plan::model::MembershipOperation;
-use crate::plan::model::Operation;
-use crate::plan::model::PeerUrlChange;
-use crate::plan::model::Plan;
-use crate::plan::model::Retirement;
+use crate::plan::model::{
+    Action, MembershipAction, MembershipChange, MembershipOperation, Operation, PeerUrlChange, Plan, Retirement,
+};
 use crate::units::MemberName;
 use crate::view::plans::phrases::joined;
-use crate::view::terminal::words::count;
-use crate::view::terminal::words::listed;
-use crate::view::terminal::words::names;
+use crate::view::terminal::words::{count, listed, names};
 
 /// Returns each changing member with its diff marker.
 pub fn changed_members(plan: &Plan) -> Vec<(&'static str, &MemberName)> {

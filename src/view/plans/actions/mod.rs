@@ -13,10 +13,7 @@ mod version;
 
 use std::collections::BTreeMap;
 
-use crate::plan::model::Role;
-use crate::plan::model::Action;
-use crate::plan::model::Plan;
-use crate::plan::model::StepId;
+use crate::plan::model::{Action, Plan, Role, StepId};
 use crate::units::MemberName;
 use crate::view::terminal::words::names;
 

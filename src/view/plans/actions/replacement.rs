@@ -2,22 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::Description;
-use super::Marker;
-use super::member_list;
-use super::names_or_count;
-use crate::plan::model::MemberReplacement;
-use crate::plan::model::ReplaceAction;
-use crate::plan::model::Replacement;
-use crate::plan::model::ReplacementPhase;
-use crate::plan::model::RestoreAction;
-use crate::plan::model::RestoreSource;
-use crate::view::plans::phrases::joined;
-use crate::view::plans::restore::RUN_ID_PLACEHOLDER;
-use crate::view::plans::restore::expected;
-use crate::view::plans::restore::staging_rows;
-use crate::plan::model::Plan;
+use super::{Description, Marker, member_list, names_or_count};
+use crate::plan::model::{
+    MemberReplacement, Plan, ReplaceAction, Replacement, ReplacementPhase, RestoreAction, RestoreSource,
+};
 use crate::units::MemberName;
+use crate::view::plans::phrases::joined;
+use crate::view::plans::restore::{RUN_ID_PLACEHOLDER, expected, staging_rows};
 use crate::view::terminal::words::names;
 
 pub(super) fn stage_rollback_points(

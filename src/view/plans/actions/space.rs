@@ -2,20 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use super::Description;
-use super::Marker;
-use crate::plan::model::DefragAction;
-use crate::plan::model::Operation;
-use crate::plan::model::Role;
-use crate::units::Bytes;
-use crate::units::Revision;
-use crate::units::Span;
+use super::{Description, Marker};
+use crate::plan::model::{DefragAction, Operation, Role};
+use crate::units::{Bytes, MemberName, Revision, Span};
 use crate::view::plans::hooks;
-use crate::view::plans::phrases::joined;
-use crate::view::plans::phrases::operation;
-use crate::units::MemberName;
-use crate::view::terminal::words::grouped;
-use crate::view::terminal::words::span;
+use crate::view::plans::phrases::{joined, operation};
+use crate::view::terminal::words::{grouped, span};
 
 const NO_KEY_CHANGES: &str = "nothing to undo: no key changes";
 

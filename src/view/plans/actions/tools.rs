@@ -1,13 +1,9 @@
 //! Describes the replacement of `etcdctl` and `etcdutl`.
 
-use std::collections::BTreeMap;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::Description;
-use super::Marker;
-use crate::plan::model::ToolChange;
-use crate::plan::model::ToolSource;
-use crate::plan::model::Action;
+use super::{Description, Marker};
+use crate::plan::model::{Action, ToolChange, ToolSource};
 use crate::units::Version;
 use crate::view::terminal::words::listed;
 

@@ -1,18 +1,9 @@
 //! Describes the actions that prepare or complete a change of version.
 
-use super::Description;
-use super::Marker;
-use super::member_list;
-use super::names_or_count;
-use crate::plan::model::BinaryRepair;
-use crate::plan::model::DowngradeOrder;
-use crate::plan::model::ReleasePin;
-use crate::units::Minor;
-use crate::plan::model::Plan;
-use crate::units::MemberName;
-use crate::units::Version;
-use crate::view::terminal::words::listed;
-use crate::view::terminal::words::span;
+use super::{Description, Marker, member_list, names_or_count};
+use crate::plan::model::{BinaryRepair, DowngradeOrder, Plan, ReleasePin};
+use crate::units::{MemberName, Minor, Version};
+use crate::view::terminal::words::{listed, span};
 
 pub(super) fn stage(
     plan: &Plan,

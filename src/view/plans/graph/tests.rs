@@ -8,9 +8,7 @@ use regex::Regex;
 use super::*;
 use crate::units::escape::is_hidden;
 use crate::view::testing::fixtures;
-use crate::view::testing::hostile::HOSTILE;
-use crate::view::testing::hostile::hostile_everywhere;
-use crate::view::testing::hostile::two_rung_upgrade;
+use crate::view::testing::hostile::{HOSTILE, hostile_everywhere, two_rung_upgrade};
 
 /// The contents of a graph in either language.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -155,13 +153,7 @@ fn an_upgrade_as_dot() {
 
 #[test]
 fn every_plan_is_a_graph_of_its_steps() {
-    use fixtures::creation;
-    use fixtures::mixed;
-    use fixtures::nothing_to_do;
-    use fixtures::paused_upgrade;
-    use fixtures::upgrade;
-    use fixtures::upgrade_with_settle;
-    use fixtures::whole_rollback;
+    use fixtures::{creation, mixed, nothing_to_do, paused_upgrade, upgrade, upgrade_with_settle, whole_rollback};
     for plan in
         [upgrade(), paused_upgrade(), upgrade_with_settle(), mixed(), creation(), whole_rollback(), nothing_to_do()]
     {

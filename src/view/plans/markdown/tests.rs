@@ -2,17 +2,12 @@
 
 use insta::assert_snapshot;
 use proptest::prelude::*;
-use pulldown_cmark::Event;
-use pulldown_cmark::Options;
-use pulldown_cmark::Parser;
-use pulldown_cmark::Tag;
+use pulldown_cmark::{Event, Options, Parser, Tag};
 
 use super::*;
 use crate::units::escape::is_hidden;
 use crate::view::testing::fixtures;
-use crate::view::testing::hostile::HOSTILE;
-use crate::view::testing::hostile::hostile_everywhere;
-use crate::view::testing::hostile::two_rung_upgrade;
+use crate::view::testing::hostile::{HOSTILE, hostile_everywhere, two_rung_upgrade};
 
 fn parsed(markdown: &str) -> Vec<Event<'_>> {
     let options = Options::ENABLE_TABLES
@@ -97,12 +92,7 @@ fn nothing_to_do_for_a_pull_request() {
 
 #[test]
 fn every_plan_is_well_formed_and_lists_its_steps_in_order() {
-    use fixtures::creation;
-    use fixtures::mixed;
-    use fixtures::paused_upgrade;
-    use fixtures::upgrade;
-    use fixtures::upgrade_with_settle;
-    use fixtures::whole_rollback;
+    use fixtures::{creation, mixed, paused_upgrade, upgrade, upgrade_with_settle, whole_rollback};
     for plan in [upgrade(), paused_upgrade(), upgrade_with_settle(), mixed(), creation(), whole_rollback()] {
         let shown = check(&plan_markdown(&plan));
         let mut rest = shown.as_str();
