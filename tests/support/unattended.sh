@@ -31,6 +31,7 @@ taken_out() { find "$SPEC/out" -type f -printf '%f\n' | sort | xargs; }
 assert_no_overlap() { [[ ! -s $SPEC/overlaps ]] || fail "a member was taken out while $(<"$SPEC/overlaps") was out"; }
 
 # Starts a webhook that is also an Alertmanager, and sets $RECEIVERS to their `drift` block.
+# shellcheck disable=SC2034 # for the caller
 start_receiver() {
   local port
   port=$("$TESTS/tools/free-ports" 1)
@@ -54,10 +55,10 @@ job_notified() {
   webhook_got "$filter" && alertmanager_got ".labels | $filter"
 }
 
-# start_maintain [ARG...]: starts the service, and sets $SERVICE to its process.
+# Starts the service, and sets $SERVICE to its process.
 start_maintain() {
   SERVICE_PORT=${SERVICE_PORT:-$("$TESTS/tools/free-ports" 1)}
-  "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" maintain -auto-approve -every=2s -listen="127.0.0.1:$SERVICE_PORT" "$@" \
+  "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" maintain -auto-approve -every=2s -listen="127.0.0.1:$SERVICE_PORT" \
     >>"$WORK/service.log" 2>&1 </dev/null &
   SERVICE=$!
   on_exit stop_child "$SERVICE"

@@ -345,7 +345,7 @@ fn until_the_running_version_makes_every_change_before_the_upgrade() {
 
 #[test]
 fn a_rollback_reports_the_settings_that_it_leaves() {
-    let half_upgraded = || editable("3.5.37", 3).runs("m1", "3.6.18");
+    let half_upgraded = || editable("3.4.23", 3).by(&["3.4.23"]).runs("m1", "3.5.37");
     let rollback = half_upgraded().apply(&[]).0.unwrap();
     assert!(rollback.kind.rolls_back());
     assert_eq!(rollback.differences_left, 0);

@@ -63,11 +63,11 @@ plain_reboot() {
   await_reboot
   if paged member-running || paged host-reachable; then fail "a planned reboot was paged: $(<"$WORK/received")"; fi
 }
+is_small() { etcdctl put small x && etcdctl endpoint status -w json | jq -e 'all(.Status.dbSize < 4000000)'; }
 defragmentation() {
   next_day
   for _ in {1..8}; do head -c 1000000 /dev/zero | tr '\0' x | etcdctl put filler >/dev/null; done
   etcdctl compact --physical "$(etcdctl put filler small -w json | jq .header.revision)" >/dev/null
-  is_small() { etcdctl put small x && etcdctl endpoint status -w json | jq -e 'all(.Status.dbSize < 4000000)'; }
   wait_for 180 "every database is small again" is_small
 }
 broken_hook() {
