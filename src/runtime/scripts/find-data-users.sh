@@ -1,6 +1,7 @@
 # Reports the processes besides etcd that have a member's data open, or work in its directory. Arguments: DATA-DIR WAL-DIR.
 main() {
-    data=$(readlink -f -- "$1") && wal=$(readlink -f -- "$2") || finish ok
+    data=$(readlink -f -- "$1") || finish ok
+    wal=$(readlink -f -- "$2") || finish ok
     first=$(data_users)
     [ -n "$first" ] || finish ok
     # A check of the cluster reads these files too, but only for a moment.
@@ -27,6 +28,7 @@ belongs_to_etcd() { # PID
     ! is_etcd "$1" || return 0
     own_group=$(grep -s '[.]service$' "/proc/$1/cgroup") || return 1
     set +f
+    # shellcheck disable=SC2013 # these paths have no spaces
     for status in $(grep -ls '^etcd' /proc/[0-9]*/comm); do
         other=${status%/comm}
         if is_etcd "${other#/proc/}" && [ "$(grep -s '[.]service$' "$other/cgroup")" = "$own_group" ]; then
