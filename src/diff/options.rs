@@ -18,11 +18,16 @@ pub(crate) fn differs(facts: &MemberFacts, name: &str, declared: &str, knowledge
 }
 
 pub(super) fn compare(cluster: &Cluster, member: &SurveyedMember<'_>, knowledge: &Knowledge) -> Judged {
-    let facts = facts(member)?;
-    let (guessed, known): (Vec<_>, Vec<_>) = cluster.settings.iter().partition(|(name, _)| facts.is_guessed(name));
+    let options = match &member.view.pod {
+        Some(pod) if member.view.is_external && member.etcd().is_some() => &pod.options,
+        _ => &facts(member)?.options,
+    };
+    let is_guessed = |name: &str| member.facts().is_some_and(|facts| facts.is_guessed(name));
+    let (guessed, known): (Vec<_>, Vec<_>) = cluster.settings.iter().partition(|(name, _)| is_guessed(name));
     let mut problems = Vec::new();
-    for (name, declared) in known.into_iter().filter(|(name, declared)| differs(facts, name, declared, knowledge)) {
-        let found = match live(facts, name, knowledge) {
+    for (name, declared) in known {
+        let found = match crate::settings::live_among(options, name, knowledge) {
+            live if is_as_declared(name, live, declared) => continue,
             Some(value) => format!("{name} = \"{value}\""),
             None => format!("{name} is not set"),
         };

@@ -149,6 +149,15 @@ pub enum Holds {
 }
 
 impl Inventory {
+    /// Whether the members were observed without their hosts.
+    pub(crate) fn is_external(&self) -> bool {
+        self.members.iter().any(|view| view.is_external)
+    }
+
+    pub(crate) fn stateful_set(&self) -> Option<&super::pod::SetFacts> {
+        self.members.iter().find_map(|view| Some(&view.pod.as_ref()?.set))
+    }
+
     /// Returns the inventory of some of the members.
     pub(crate) fn only(&self, is_wanted: impl Fn(&MemberName) -> bool) -> Self {
         let mut some = self.clone();

@@ -3,6 +3,10 @@
 use std::collections::BTreeSet;
 
 use super::inventory::OptionFact;
+use crate::units::Sha256;
+
+/// The process ID of etcd in its container.
+pub(crate) const POD_PID: u32 = 1;
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct MemberPod {
@@ -17,6 +21,57 @@ pub struct MemberPod {
     pub(crate) user: Option<String>,
     /// The Secrets that were read to connect to the member.
     pub(crate) secrets: BTreeSet<String>,
+    pub(crate) set: SetFacts,
+    /// What would take its place, if the template has changed since it was created.
+    pub(crate) successor: Option<Successor>,
+    pub(crate) hazard: Option<PodHazard>,
+    /// Bitnami's script starts etcd in this pod, whatever the template has now.
+    pub(crate) has_start_script: bool,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct SetFacts {
+    pub manager: Option<SetManager>,
+    /// The names of the pods that it is to have.
+    pub pods: Vec<String>,
+    pub first_ordinal: u64,
+    pub is_bitnami_chart: bool,
+    /// A run has set its strategy to `OnDelete`.
+    pub is_taken_over: bool,
+    /// Kubernetes deletes a pod's claims when it is scaled down.
+    pub deletes_claims: bool,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum SetManager {
+    Operator { kind: String, name: String },
+    Helm,
+    ArgoCd,
+    Flux,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Successor {
+    pub image: String,
+    pub options: Vec<OptionFact>,
+}
+
+/// A script that makes any stop of a pod unsafe.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PodHazard {
+    LeavesAtStop,
+    RestoresAtStart,
+    OwnScript,
+}
+
+/// The pod as the service of a member whose host is a helper pod.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct PodService {
+    pub pod: String,
+    pub set_id: Sha256,
+    /// It exists, and no run has stopped it.
+    pub is_enabled: bool,
+    pub lacks_claims: bool,
 }
 
 /// Why a pod is not ready.
@@ -30,6 +85,7 @@ pub(crate) struct PodTrouble {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum PodTroubleKind {
     Missing,
+    StoppedByRun,
     NodeLost,
     Terminating,
     Pending,

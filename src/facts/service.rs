@@ -66,6 +66,7 @@ impl HostFacts {
         match (&self.unit, &self.managed) {
             (Some(unit), _) => Some(unit),
             (None, Some(process)) => Some(process),
+            (None, None) if self.launch.in_set.is_some() => Some(self.launch.in_set.as_ref()?),
             (None, None) if self.pod.is_none() => Some(self.launch.compose.as_ref()?),
             (None, None) => Some(self.pod.as_ref()?),
         }
@@ -75,6 +76,7 @@ impl HostFacts {
         match (&mut self.unit, &mut self.managed) {
             (Some(unit), _) => Some(unit),
             (None, Some(process)) => Some(process),
+            (None, None) if self.launch.in_set.is_some() => Some(self.launch.in_set.as_mut()?),
             (None, None) if self.pod.is_none() => Some(self.launch.compose.as_mut()?),
             (None, None) => Some(self.pod.as_mut()?),
         }
@@ -207,6 +209,45 @@ impl ServiceFacts for PodFacts {
 
     fn assume_running(&mut self, _pid: u32) {
         self.parked = None;
+    }
+}
+
+impl ServiceFacts for super::pod::PodService {
+    fn needs_root_to_inspect(&self) -> bool {
+        false
+    }
+
+    /// A saved plan is thus refused in another Kubernetes cluster, where every other fact may be the same.
+    fn definition_sha256(&self) -> Option<Sha256> {
+        Some(self.set_id)
+    }
+
+    fn is_enabled(&self) -> bool {
+        self.is_enabled
+    }
+
+    fn describe_existing(&self) -> Option<String> {
+        Some(format!("the pod {}", self.pod))
+    }
+
+    fn describe_missing(&self) -> Option<String> {
+        None
+    }
+
+    fn describe_status(&self, _member_found: bool) -> Option<String> {
+        Some(format!("pod {}", self.pod))
+    }
+
+    fn describe_stopped(&self) -> String {
+        format!("its container is not running; its log: kubectl logs {}", self.pod)
+    }
+
+    fn set_variable_hint(&self, assignment: &str, _started_by_wrapper: bool) -> String {
+        format!("set {assignment} under `env` in the StatefulSet")
+    }
+
+    fn assume_running(&mut self, _pid: u32) {
+        self.is_enabled = true;
     }
 }
 

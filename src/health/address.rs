@@ -103,7 +103,8 @@ impl<'a> Locator<'a> {
 
     /// Returns `None` if the member's peer URL has the host that the spec has.
     pub fn mismatch(&self, member: &SurveyedMember<'_>) -> Option<Mismatch> {
-        let Located { declared, facts } = self.find(member)?;
+        // The address of a member of a StatefulSet only names its pod.
+        let Located { declared, facts } = self.find(member).filter(|_| member.view.pod.is_none())?;
         let urls = url_list::urls(facts, ADVERTISE_PEER);
         let declared = peer_host(declared);
         let live = urls.iter().find_map(|url| host_of(url)).filter(|_| !url_list::has_host(&urls, declared))?;

@@ -34,13 +34,16 @@ pub enum HostError {
     Dial { host: String, address: String, port: u16, reason: String },
     #[error("{host}: {path}: {reason}")]
     Transfer { host: String, path: String, reason: String },
+    /// A request about the member's pod has failed.
+    #[error("{host}: {reason}")]
+    Kubernetes { host: String, reason: String, fix: String },
 }
 
 impl Hinted for HostError {
     fn fixes(&self) -> Vec<Fix> {
         let hint: &str = match self {
             Self::Connect { fix, .. } => fix,
-            Self::Access { fix, .. } => fix,
+            Self::Access { fix, .. } | Self::Kubernetes { fix, .. } => fix,
             Self::Lost { .. } => "check that the host is up and reachable, then continue",
             _ => return Vec::new(),
         };

@@ -43,6 +43,7 @@ impl Host {
         }
         let dial = async {
             match self.link() {
+                Link::Pod(_) => Err(dial_error("a helper pod forwards no connections".to_owned())),
                 Link::Local => match TcpStream::connect((address, port)).await {
                     Ok(stream) => {
                         // With Nagle's algorithm, each small request would be delayed by about 40 ms.

@@ -1,4 +1,4 @@
-//! A common interface to local and SSH execution: it takes an argument list, and returns three streams and an exit
+//! A common interface to execution on this machine, over SSH and in a pod: it takes an argument list, and returns three streams and an exit
 //! status.
 
 use std::future::Future;
@@ -9,10 +9,13 @@ use std::process::{ExitStatus, Stdio};
 use tokio::io::{AsyncRead, AsyncWrite};
 
 use super::reconnect::Reconnecting;
+use crate::kubernetes::Helper;
+use crate::units::Hinted;
 
 pub(super) enum Link {
     Local,
     Ssh(Box<Reconnecting>),
+    Pod(Box<Helper>),
 }
 
 /// A process that runs on a host. Dropping this does not stop it.
@@ -43,6 +46,7 @@ impl Link {
         match self {
             Self::Local => spawn_local(words),
             Self::Ssh(ssh) => ssh.current().spawn(words).await,
+            Self::Pod(helper) => spawn_in_pod(helper, words).await,
         }
     }
 }
@@ -53,6 +57,7 @@ impl Link {
         match self {
             Self::Local => spawn_local(words),
             Self::Ssh(ssh) => ssh.current().spawn_resident(words).await,
+            Self::Pod(helper) => spawn_in_pod(helper, words).await,
         }
     }
 }
@@ -64,6 +69,19 @@ impl From<ExitStatus> for Exit {
             (None, _) => Self::Signal,
         }
     }
+}
+
+async fn spawn_in_pod(helper: &Helper, words: &[String]) -> Result<Running, LinkError> {
+    let process = Box::pin(helper.exec(words)).await.map_err(|error| LinkError::Start(error.with_inline_hints()))?;
+    let exit_code = process.exit_code;
+    Ok(Running {
+        stdin: Box::new(process.stdin),
+        stdout: Box::new(process.stdout),
+        stderr: Box::new(process.stderr),
+        ended: Box::pin(
+            async move { exit_code.await.map(Exit::Code).map_err(|error| LinkError::Lost(error.to_string())) },
+        ),
+    })
 }
 
 pub(super) fn spawn_local(words: &[String]) -> Result<Running, LinkError> {

@@ -17,6 +17,7 @@ use super::framing::{Marker, MarkerFinder, Progress, words};
 use super::link::{Exit, Link, LinkError, Running};
 use super::reconnect::Reconnecting;
 use super::{Host, HostError};
+use crate::kubernetes::Lease;
 use crate::spec::model::Become;
 use crate::units::{Fix, Hinted};
 
@@ -108,12 +109,22 @@ impl Hinted for LockError {
 pub struct HostLock {
     host: String,
     path: String,
-    request: LockRequest,
+    kind: LockKind,
     state: watch::Receiver<State>,
     heartbeat_request: Arc<Notify>,
-    /// Dropping this releases the lock.
-    hold: Option<oneshot::Sender<()>>,
     task: JoinHandle<()>,
+}
+
+#[derive(Debug)]
+enum LockKind {
+    Script {
+        request: LockRequest,
+        /// Dropping this releases the lock.
+        hold: Option<oneshot::Sender<()>>,
+    },
+    Lease {
+        _held: Arc<Lease>,
+    },
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -128,6 +139,14 @@ enum State {
 }
 
 impl HostLock {
+    /// Keeps renewing a Lease, which locks all pods of a StatefulSet.
+    pub(crate) fn of_lease(lease: Lease, host: String, path: String) -> Self {
+        let (sender, state) = watch::channel(State::LockProcess { at: since_boot() });
+        let lease = Arc::new(lease);
+        let task = tokio::spawn(keep_renewed(Arc::downgrade(&lease), sender));
+        Self { host, path, state, task, heartbeat_request: Arc::default(), kind: LockKind::Lease { _held: lease } }
+    }
+
     pub fn host(&self) -> &str {
         &self.host
     }
@@ -138,8 +157,8 @@ impl HostLock {
     }
 
     /// Returns the request that takes the same lock again.
-    pub(crate) fn request(&self) -> &LockRequest {
-        &self.request
+    pub(crate) fn request(&self) -> Option<&LockRequest> {
+        if let LockKind::Script { request, .. } = &self.kind { Some(request) } else { None }
     }
 
     /// Checks that the lock is still held. This only sends a heartbeat if the last response is too old.
@@ -164,7 +183,8 @@ impl HostLock {
 
     /// Releases the lock, and waits for the host to do so.
     pub async fn release(mut self) {
-        drop(self.hold.take());
+        let LockKind::Script { hold, .. } = &mut self.kind else { return };
+        drop(hold.take());
         // A timeout is harmless, because the lock expires without heartbeats.
         let _ = timeout(RELEASE_TIMEOUT, &mut self.task).await;
     }
@@ -253,10 +273,9 @@ impl Host {
         HostLock {
             host: self.label().to_owned(),
             path: request.path(),
-            request: request.clone(),
+            kind: LockKind::Script { request: request.clone(), hold: Some(hold) },
             state,
             heartbeat_request,
-            hold: Some(hold),
             task,
         }
     }
@@ -265,6 +284,20 @@ impl Host {
 impl LockRequest {
     fn path(&self) -> String {
         format!("{}/{}.lock", self.folder, self.name)
+    }
+}
+
+async fn keep_renewed(lease: std::sync::Weak<Lease>, state: watch::Sender<State>) {
+    loop {
+        tokio::time::sleep(HEARTBEAT_INTERVAL).await;
+        let Some(lease) = lease.upgrade() else { return };
+        let at = since_boot();
+        match lease.renew().await {
+            Ok(true) => drop(state.send(State::LockProcess { at })),
+            Ok(false) => return drop(state.send(State::Lost { why: "another run has taken it".to_owned() })),
+            // Until a renewal succeeds, a check of the lock waits, and then fails.
+            Err(error) => tracing::debug!(%error, "cannot renew the Lease"),
+        }
     }
 }
 

@@ -1,4 +1,4 @@
-//! Access to one machine, over SSH or locally. Commands are argument lists, and nothing from a spec or a host is ever
+//! Access to one machine, over SSH, locally or in a pod. Commands are argument lists, and nothing from a spec or a host is ever
 //! pasted into shell text. This module knows nothing about etcd or plans.
 //!
 //! The inputs are a declared connection, commands, constant scripts and files. The outputs are exit codes, bytes and
@@ -50,8 +50,9 @@ use self::link::Link;
 use self::perform::{CommandInput, Job};
 use self::reconnect::Reconnecting;
 use self::spare::Loan;
+use crate::kubernetes::{Helper, KubeError};
 use crate::spec::model::{Become, Connection, Ssh};
-use crate::units::Bytes;
+use crate::units::{Bytes, Hinted};
 
 /// A byte stream to an address as seen from a host.
 pub trait ByteStream: AsyncRead + AsyncWrite + Send + Unpin {}
@@ -103,6 +104,21 @@ impl Host {
         };
         let round_trips = AtomicU64::new(0);
         Ok(Self(Arc::new(Inner { label, become_, link, ssh_settings, round_trips })))
+    }
+
+    pub(crate) fn of_helper(helper: Helper) -> Self {
+        let label = format!("{}/{}", helper.set.namespace.name, helper.member);
+        let link = Link::Pod(Box::new(helper));
+        Self(Arc::new(Inner { label, become_: Become::No, link, ssh_settings: None, round_trips: AtomicU64::new(0) }))
+    }
+
+    /// Returns the pod that this host is, for a member of a StatefulSet.
+    pub(crate) fn helper(&self) -> Option<&Helper> {
+        if let Link::Pod(helper) = self.link() { Some(helper) } else { None }
+    }
+
+    pub(crate) fn kubernetes_error(&self, error: &KubeError) -> HostError {
+        HostError::Kubernetes { host: self.label().to_owned(), reason: error.to_string(), fix: error.hints().concat() }
     }
 
     /// Returns the host's name for messages: `deploy@10.0.0.11`, `local`.

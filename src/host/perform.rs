@@ -211,7 +211,7 @@ impl Host {
             tries += 1;
             self.count_round_trip();
             let (spawned, ssh) = match self.link() {
-                Link::Local => (Ok(spawn_local(words)), None),
+                Link::Local | Link::Pod(_) => (Ok(self.link().spawn(words).await), None),
                 Link::Ssh(ssh) => {
                     let link = ssh.current();
                     (tokio::time::timeout(deadline, link.spawn(words)).await, Some((ssh, link)))

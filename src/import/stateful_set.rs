@@ -66,7 +66,9 @@ fn cluster_block(request: &ImportRequest, set: &StatefulSet, version: &Version, 
     out.push_str(&format!("cluster {} {{\n  version = \"{version}\"\n\n", quoted(request.cluster.as_str())));
     out.push_str("  runtime \"statefulset\" {\n");
     out.extend(set.context.iter().map(|context| format!("    context = {}\n", quoted(context))));
-    out.push_str(&format!("    namespace = {}\n    name = {}\n  }}\n\n", quoted(&set.namespace), quoted(&set.name)));
+    out.push_str(&format!("    namespace = {}\n    name = {}\n", quoted(&set.namespace), quoted(&set.name)));
+    out.extend(set.uid.iter().map(|uid| format!("    uid = {}\n", quoted(uid))));
+    out.push_str("  }\n\n");
     if let Some(url) = &request.release_url {
         out.push_str(&format!("  release {{\n    url = {}\n  }}\n\n", quoted(url).replace("$${", "${")));
     }

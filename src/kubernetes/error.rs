@@ -17,15 +17,53 @@ pub(crate) enum KubeError {
     Forbidden(String),
     #[error("a request to Kubernetes failed: {0}")]
     Failed(String),
+    /// Another writer has created, changed or deleted the object.
+    #[error("a request to Kubernetes failed: {0}")]
+    Conflict(String),
+    #[error("{obstacle} after {} s", waited.as_secs())]
+    TimedOut { obstacle: String, waited: std::time::Duration },
+    #[error("namespace {namespace} has no StatefulSet {name}")]
+    NoSet { namespace: String, name: String },
+    #[error("StatefulSet {name} is not the declared one: its UID is {uid}")]
+    OtherSet { name: String, uid: String },
+    #[error("the pod has no container of the declared name")]
+    NoContainer,
+    #[error("the data directory {0} is not on a persistent volume, so a new pod would lose it")]
+    NoVolume(String),
+    #[error("the helper pod does not start: {0}")]
+    Helper(String),
+    #[error("{image}: {why}")]
+    Image { image: String, why: String },
 }
 
 impl Hinted for KubeError {
     fn fixes(&self) -> Vec<Fix> {
         vec![Fix::from(match self {
             Self::Login(_) => "check that `kubectl` works with the same KUBECONFIG and context",
-            Self::Forbidden(_) => "give this account the Role in docs/how-to/statefulsets.md",
-            Self::Failed(_) => "check that `kubectl` reaches the API server, and that the pod's node is ready",
+            Self::Forbidden(_) => {
+                "give this account the Role for reading or for changing in docs/how-to/statefulsets.md"
+            }
+            Self::NoSet { .. } => "check the name, the namespace and the context with `kubectl get statefulsets -A`",
+            Self::OtherSet { .. } => {
+                "switch to the right context. Only if this StatefulSet has taken the place of the declared one, set \
+                 `uid` in the runtime block to its UID"
+            }
+            Self::NoContainer => "correct `container` in the runtime block",
+            Self::NoVolume(_) => "take a backup, and restore it into a StatefulSet that has volumeClaimTemplates",
+            Self::Helper(_) => {
+                "correct that. If the image cannot be pulled, set `helper_image` in the runtime block to a mirror"
+            }
+            Self::Image { .. } => "check the image's name, and the pods' pull secrets",
+            Self::Failed(_) | Self::Conflict(_) | Self::TimedOut { .. } => {
+                "check that `kubectl` reaches the API server, and that the pod's node is ready"
+            }
         })]
+    }
+}
+
+impl From<serde_json::Error> for KubeError {
+    fn from(error: serde_json::Error) -> Self {
+        Self::Failed(format!("an object is malformed: {error}"))
     }
 }
 
@@ -44,8 +82,11 @@ impl From<kube::Error> for KubeError {
         match error {
             kube::Error::Api(status) if StatusCode::UNAUTHORIZED == status.code => Self::Login(status.message),
             kube::Error::Api(status) if StatusCode::FORBIDDEN == status.code => Self::Forbidden(status.message),
+            kube::Error::Api(status) if StatusCode::CONFLICT == status.code || StatusCode::NOT_FOUND == status.code => {
+                Self::Conflict(status.message)
+            }
             kube::Error::UpgradeConnection(UpgradeConnectionError::ProtocolSwitch(StatusCode::FORBIDDEN)) => {
-                Self::Forbidden("this account cannot use pods/portforward".to_owned())
+                Self::Forbidden("this account cannot use pods/portforward, or pods/exec for a change".to_owned())
             }
             other => {
                 let chain = || std::iter::successors(Some(&other as &dyn Error), |&error| error.source());

@@ -1,21 +1,31 @@
-//! Requests to the API server of Kubernetes, and connections to the ports of pods.
+//! Requests to the API server of Kubernetes: for the pods of a StatefulSet, their ports, and the helper pods beside them.
 //!
 //! The requests run on a runtime of their own, so that all clusters and observations share one login. An exec plugin may
 //! take seconds.
 
 mod error;
+mod exec;
+mod helper;
+mod lease;
+mod objects;
+mod set;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 
 pub(crate) use error::KubeError;
+pub(crate) use exec::PodProcess;
+pub(crate) use helper::{Helper, PATIENT_REASONS};
 use k8s_openapi::NamespaceResourceScope;
 use k8s_openapi::api::core::v1::{Event, Pod};
 use kube::api::{ListParams, LogParams};
 use kube::config::KubeConfigOptions;
 use kube::{Api, Client, Config, Resource};
+pub(crate) use lease::{Lease, LeaseOutcome};
+pub(crate) use objects::{items, named, text};
 use serde::de::DeserializeOwned;
+pub(crate) use set::{Launch, PodSet, STOPPED_SUFFIX, SetObject, SetPod, Settled};
 use tokio::io::DuplexStream;
 use tokio::runtime::Runtime;
 use tokio::sync::OnceCell;
@@ -28,6 +38,9 @@ const MAX_LOGIN_AGE: Duration = Duration::from_secs(600);
 const MAX_LOG_LINES: i64 = 200;
 const MAX_LOG_BYTES: i64 = 1 << 20;
 const MAX_EVENTS: u32 = 100;
+const MIN_POLL_INTERVAL: Duration = Duration::from_millis(30);
+const MAX_POLL_INTERVAL: Duration = Duration::from_millis(500);
+const CLEANUP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// One namespace of one Kubernetes cluster. Nothing is contacted until the first request.
 #[derive(Debug, Clone)]
@@ -71,15 +84,21 @@ impl Namespace {
 
     /// Returns the last lines of a container's log.
     pub async fn log(&self, pod: &str, container: &str, which: ContainerRun) -> Result<Vec<String>, KubeError> {
+        let previous = which == ContainerRun::Previous;
+        self.read_log(pod, container, LogParams { previous, tail_lines: Some(MAX_LOG_LINES), ..LogParams::default() })
+            .await
+    }
+
+    /// Like [`Self::log`], with the time at the start of each line.
+    pub async fn timed_log(&self, pod: &str, container: &str, max_lines: u32) -> Result<Vec<String>, KubeError> {
+        let params = LogParams { timestamps: true, tail_lines: Some(max_lines.into()), ..LogParams::default() };
+        self.read_log(pod, container, params).await
+    }
+
+    async fn read_log(&self, pod: &str, container: &str, params: LogParams) -> Result<Vec<String>, KubeError> {
         let api = self.api::<Pod>().await?;
         let pod = pod.to_owned();
-        let params = LogParams {
-            container: Some(container.to_owned()),
-            previous: which == ContainerRun::Previous,
-            tail_lines: Some(MAX_LOG_LINES),
-            limit_bytes: Some(MAX_LOG_BYTES),
-            ..LogParams::default()
-        };
+        let params = LogParams { container: Some(container.to_owned()), limit_bytes: Some(MAX_LOG_BYTES), ..params };
         let text = run(REQUEST_TIMEOUT, async move { Ok(api.logs(&pod, &params).await?) }).await?;
         Ok(text.lines().map(str::to_owned).collect())
     }
@@ -137,15 +156,53 @@ async fn run<T: Send + 'static>(
     timeout: Duration,
     request: impl Future<Output = Result<T, KubeError>> + Send + 'static,
 ) -> Result<T, KubeError> {
-    static RUNTIME: OnceLock<std::io::Result<Runtime>> = OnceLock::new();
-    let built =
-        RUNTIME.get_or_init(|| tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build());
-    let runtime = built.as_ref().map_err(|error| KubeError::Failed(format!("cannot start threads: {error}")))?;
+    let runtime = background()?;
     let limited = async move { tokio::time::timeout(timeout, request).await };
     // An exec plugin blocks the task, so the caller has a timer too.
     match tokio::time::timeout(timeout, runtime.spawn(limited)).await {
         Ok(Ok(Ok(result))) => result,
         Ok(Err(error)) => Err(KubeError::Failed(error.to_string())),
         _ => Err(KubeError::Failed(format!("no response within {} s", timeout.as_secs()))),
+    }
+}
+
+fn background() -> Result<&'static Runtime, KubeError> {
+    static RUNTIME: OnceLock<std::io::Result<Runtime>> = OnceLock::new();
+    let built =
+        RUNTIME.get_or_init(|| tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build());
+    built.as_ref().map_err(|error| KubeError::Failed(format!("cannot start threads: {error}")))
+}
+
+/// Blocks a destructor until its request is done, because the process may be about to exit. Whatever it fails to release
+/// expires by itself.
+fn finish_now(request: impl Future<Output = Result<(), KubeError>> + Send + 'static) {
+    let Ok(runtime) = background() else { return };
+    let (sender, receiver) = std::sync::mpsc::channel();
+    runtime.spawn(async move { sender.send(request.await) });
+    let outcome = receiver.recv_timeout(CLEANUP_TIMEOUT);
+    tracing::debug!(?outcome, "cleaned up in Kubernetes");
+}
+
+/// The pace and the limit of a loop that polls the API server.
+pub(crate) struct Wait {
+    since: Instant,
+    timeout: Duration,
+}
+
+impl Wait {
+    pub fn up_to(timeout: Duration) -> Self {
+        Self { since: Instant::now(), timeout }
+    }
+
+    fn elapsed(&self) -> Duration {
+        self.since.elapsed()
+    }
+
+    pub async fn pause(&self, obstacle: impl FnOnce() -> String) -> Result<(), KubeError> {
+        if self.elapsed() > self.timeout {
+            return Err(KubeError::TimedOut { obstacle: obstacle(), waited: self.timeout });
+        }
+        tokio::time::sleep((self.elapsed() / 8).clamp(MIN_POLL_INTERVAL, MAX_POLL_INTERVAL)).await;
+        Ok(())
     }
 }

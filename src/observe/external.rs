@@ -25,7 +25,7 @@ pub(super) async fn observe(
     view_of(member, url.clone(), answer.await)
 }
 
-pub(super) fn view_of(
+fn view_of(
     member: &Member,
     host_label: String,
     answer: Result<(Client, EtcdFacts), Unobserved>,
@@ -52,7 +52,7 @@ pub(super) fn view_of(
 }
 
 /// The reason also goes where that of an unreachable host is, because the member is as unknown.
-fn set_unobserved(view: &mut MemberView, unobserved: Unobserved) {
+pub(super) fn set_unobserved(view: &mut MemberView, unobserved: Unobserved) {
     view.host = Observed::Unknown { why: unobserved.why.clone() };
     view.set_unobserved(unobserved);
 }

@@ -201,14 +201,14 @@ pub(crate) async fn observe_member_for(
         client: None,
         seen_files: FileCache::default(),
     };
+    if let Runtime::StatefulSet(set) = &cluster.runtime {
+        let (view, client) = Box::pin(super::stateful_set::observe(cluster, set, member, host, options)).await;
+        return MemberObservation { view, client, seen_files: FileCache::default() };
+    }
     let host = match host {
         Ok(host) => host,
         Err(why) => return unknown(declared_label(member), why.clone()),
     };
-    if let Runtime::StatefulSet(set) = &cluster.runtime {
-        let (view, client) = Box::pin(super::stateful_set::observe(cluster, set, member, options)).await;
-        return MemberObservation { view, client, seen_files: FileCache::default() };
-    }
     if let Runtime::External(runtime) = &cluster.runtime {
         let (view, client) = Box::pin(external::observe((cluster, runtime), member, host, options)).await;
         return MemberObservation { view, client, seen_files: FileCache::default() };

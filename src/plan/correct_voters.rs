@@ -23,7 +23,7 @@ use crate::spec::listed;
 use crate::units::{MemberName, Problem, Span, fix, quorate};
 
 pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> PlanResult {
-    if input.cluster.runtime.is_external() {
+    if input.is_external() {
         external::check_command(input.cluster, HostCommand::Restart)?;
     }
     data_swap::check(input.inventory)?;

@@ -46,7 +46,7 @@ pub(crate) fn decide(input: &Input<'_>, job: Job, gathered: &Gathered) -> PlanRe
 }
 
 pub(super) fn without_hooks(input: &Input<'_>, job: Job, gathered: &Gathered) -> PlanResult {
-    if input.cluster.runtime.is_external() {
+    if input.is_external() {
         if job == Job::Restart {
             external::check_command(input.cluster, HostCommand::Restart)?;
         }

@@ -51,6 +51,7 @@ pub mod restore;
 pub mod rollback;
 pub mod rules;
 mod stages;
+pub(crate) mod stateful_set;
 pub(crate) mod steps;
 mod stopped;
 pub(crate) mod summary;

@@ -35,7 +35,8 @@ impl<'a> Definition<'a> {
         if let Some(bare) = super::bare::Bare::at(host, &path) {
             bare.write_definition().await?;
         }
-        let response = run_script(host, scripts::READ_DEFINITION, &[&path, store], MARGIN).await?;
+        let on_host = if host.helper().is_some() { "" } else { &path };
+        let response = run_script(host, scripts::READ_DEFINITION, &[on_host, store], MARGIN).await?;
         let text = STANDARD.decode(response.all("text").concat()).ok().and_then(|bytes| String::from_utf8(bytes).ok());
         let text = text.ok_or_else(|| response.malformed("the file is not text", ""))?;
         let record = |line: &str| {
@@ -45,7 +46,11 @@ impl<'a> Definition<'a> {
             Some(ImageRecord { sha256, image: name.to_owned(), binary: words.next()?.to_owned() })
         };
         let records = response.all("image").into_iter().filter_map(record).collect();
-        Ok(Self { host, file: SettingsFile { path: response.require("path")?.to_owned(), kind, text }, records })
+        let file = match host.helper() {
+            Some(helper) => super::stateful_set::files::read(host, helper, path, kind).await?,
+            None => SettingsFile { path: response.require("path")?.to_owned(), kind, text },
+        };
+        Ok(Self { host, file, records })
     }
 
     pub fn refuse(&self, refusal: Refusal, seen: &str) -> RuntimeError {

@@ -34,8 +34,22 @@ fn check_image(name: &str) -> Result<&str, RuntimeError> {
     image::is_valid(name).then_some(name).ok_or_else(invalid)
 }
 
+/// Checks the name of an image for a script. The scripts in a helper pod cannot pull it themselves.
+pub(super) async fn usable_image<'n>(host: &Host, name: &'n str) -> Result<&'n str, RuntimeError> {
+    if host.helper().is_some() {
+        pull_image(host, Engine::Kubelet, name).await?;
+    }
+    check_image(name)
+}
+
 /// Pulls an image unless the host has it, and returns its digest.
 pub(crate) async fn pull_image(host: &Host, engine: Engine, name: &str) -> Result<Sha256, RuntimeError> {
+    if let Some(helper) = host.helper() {
+        let id =
+            Box::pin(helper.open_image(check_image(name)?)).await.map_err(|error| host.kubernetes_error(&error))?;
+        let digest = id.rsplit(':').next().and_then(|digest| digest.parse().ok());
+        return Ok(digest.unwrap_or_else(|| Sha256::of(id.as_bytes())));
+    }
     let response = run_script(host, scripts::PULL_IMAGE, &[engine.word(), check_image(name)?], PULL_DEADLINE).await?;
     response.digest("id").ok_or_else(|| response.malformed("it has no digest", ""))
 }
@@ -116,7 +130,7 @@ impl<'a> ImageInstaller<'a> {
         trial: &Trial,
         timeout: Duration,
     ) -> Result<TrialOutcome, RuntimeError> {
-        let name = check_image(self.image.observed.as_deref().unwrap_or_default())?;
+        let name = usable_image(self.host, self.image.observed.as_deref().unwrap_or_default()).await?;
         let own = [self.image.engine.word(), name, &self.image.store, trial.arch()];
         trial.run((self.host, site), scripts::TRY_IMAGE, (&own, &trial.arguments), timeout).await
     }
@@ -125,7 +139,7 @@ impl<'a> ImageInstaller<'a> {
     async fn save(&self, name: &str, digest: Sha256, keep: &Keep<'_>) -> Result<Kept, RuntimeError> {
         let digest = digest.to_string();
         let version = keep.version.to_string();
-        let args = [self.image.engine.word(), check_image(name)?, &digest, keep.store, &version];
+        let args = [self.image.engine.word(), usable_image(self.host, name).await?, &digest, keep.store, &version];
         let response = run_script(self.host, scripts::SAVE_IMAGE, &args, PULL_DEADLINE).await?;
         Ok(Kept { path: response.require("path")?.to_owned(), copied: response.require("copied")? == "yes" })
     }
@@ -198,7 +212,7 @@ impl Installer for ImageInstaller<'_> {
     }
 
     async fn stage_image(&self, name: &str, version: &Version, programs: &[Program]) -> Result<(), RuntimeError> {
-        let fixed = [self.image.engine.word(), check_image(name)?, &self.image.store];
+        let fixed = [self.image.engine.word(), usable_image(self.host, name).await?, &self.image.store];
         let mut args: Vec<String> = fixed.into_iter().map(str::to_owned).chain([version.to_string()]).collect();
         args.extend(programs.iter().flat_map(|program| [program.name.clone(), program.digest.to_string()]));
         let args: Vec<&str> = args.iter().map(String::as_str).collect();

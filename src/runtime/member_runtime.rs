@@ -8,6 +8,7 @@ use super::container::ContainerMember;
 use super::external::ExternalMember;
 use super::image::ImageInstaller;
 use super::process::ProcessMember;
+use super::stateful_set::SetMember;
 use super::static_pod::PodMember;
 use super::systemd::SystemdMember;
 use super::{
@@ -98,7 +99,10 @@ pub(crate) fn member_runtime<'a>(host: &'a Host, site: &'a Site) -> Box<dyn Memb
         Service::Systemd { unit } => Box::new(SystemdMember { host, site, unit }),
         Service::Process { dir } => Box::new(ProcessMember { host, site, dir }),
         Service::StaticPod { image } => Box::new(PodMember { site, installer: ImageInstaller { host, image } }),
-        Service::External => Box::new(ExternalMember { host }),
+        Service::StatefulSet { image } if let Some(helper) = host.helper() => {
+            Box::new(SetMember { site, helper, installer: ImageInstaller { host, image } })
+        }
+        Service::StatefulSet { .. } | Service::External => Box::new(ExternalMember { host }),
         Service::Container { container } => {
             Box::new(ContainerMember { site, container, installer: ImageInstaller { host, image: &container.image } })
         }

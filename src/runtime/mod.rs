@@ -46,6 +46,7 @@ mod service;
 mod settings;
 pub(crate) mod setup;
 mod stage;
+mod stateful_set;
 mod static_pod;
 mod systemd;
 mod templates;

@@ -96,6 +96,10 @@ scripts! {
     TRY_PROCESS = "trial start", ["lib-data-swap.sh", "lib-trial.sh", "try-process.sh"];
     TRY_SYSTEMD = "trial start", ["lib-systemd.sh", "lib-once.sh", "lib-data-swap.sh", "lib-trial.sh", "try-systemd.sh"];
     TRY_IMAGE = "trial start", ["../../observe/probe/image.sh", "lib-image.sh", "lib-data-swap.sh", "lib-trial.sh", "try-image.sh"];
+    CHECK_SPACE = "check the disk", ["check-space.sh"];
+    RECORD_EDIT = "record the edit", ["lib-data-swap.sh", "record-edit.sh"];
+    DIGEST_IN_HELPER = "identify the binary", ["../../observe/probe/image.sh", "digest-in-helper.sh"];
+    START_IN_HELPER = "forced start", ["../../observe/probe/image.sh", "lib-data-swap.sh", "start-in-helper.sh"];
     PULL_IMAGE = "pull the image", ["../../observe/probe/image.sh", "lib-image.sh", "pull-image.sh"];
     UNPACK_IMAGE = "check the image", ["../../observe/probe/image.sh", "lib-image.sh", "unpack-image.sh"];
     STAGE_IMAGE = "stage the image", ["../../observe/probe/image.sh", "lib-image.sh", "stage-image.sh"];

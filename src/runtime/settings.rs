@@ -69,6 +69,9 @@ pub(super) async fn apply_edit(
     keep: Option<&KeepSettings>,
     reserve: Option<&str>,
 ) -> Result<SettingsState, RuntimeError> {
+    if let Some(helper) = host.helper() {
+        return Box::pin(super::stateful_set::files::apply(host, helper, edit, mode == "place", keep)).await;
+    }
     let path = check_path("settings file", &edit.path)?;
     let kept = keep.map(|keep| check_path("saved file", &keep.path)).transpose()?.unwrap_or_default();
     let reserve = reserve.map(|path| check_path("saved file", path)).transpose()?.unwrap_or_default();

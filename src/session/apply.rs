@@ -17,6 +17,7 @@ impl Session {
         frontend.show_planning(async |_| self.attach_rehearsal(&mut planned.plan)).await?;
         frontend.report(Progress::Planned(&planned.plan));
         if planned.plan.is_empty() && planned.plan.later.is_empty() {
+            frontend.show_planning(async |events| self.settle_stateful_set(&planned.live, true, events).await).await?;
             let changed = self.accept_baseline(&planned.live);
             self.mark_hosts(&planned.live, &|_| ()).await;
             if !changed.is_empty() {

@@ -57,7 +57,7 @@ impl Session {
     /// Checks the hosts and the state, and decides what can be removed. Requires the lock.
     pub async fn find_leftovers(&self, extent: Extent) -> Result<Cleaning, SessionError> {
         self.check_hosts_are_ours(super::HostCommand::Clean)?;
-        let live = self.observe(Toggle::Off).await?;
+        let live = self.observe_hosts(super::observe::Scope::Present, Toggle::Off).await?;
         self.require_identity(&live, live.intent)?;
         let mut unseen = live.locks.missing.iter().map(ToString::to_string).collect::<Vec<_>>();
         let mut sites = BTreeMap::new();

@@ -12,7 +12,6 @@ use crate::import::{
 };
 use crate::kubernetes::Namespace;
 use crate::observe::Purpose;
-use crate::observe::stateful_set::pod_names;
 use crate::session::{Session, SessionError};
 use crate::spec::Inputs;
 use crate::spec::model::{StatefulSet, Toggle};
@@ -85,8 +84,17 @@ pub(crate) async fn import_stateful_set(
     let obstacle = |problem: Problem| Obstacles(vec![problem]);
     let default = Namespace::default_of(named.context).await.map_err(|error| obstacle(error.problem()))?;
     let namespace = named.namespace.unwrap_or(default.name);
-    let set = StatefulSet { context: default.context, namespace, name: named.name, container: None };
-    let pods = pod_names(&set).await.map_err(obstacle)?;
+    let mut set = StatefulSet {
+        context: default.context,
+        namespace,
+        name: named.name,
+        container: None,
+        uid: None,
+        helper_image: None,
+    };
+    let found = crate::kubernetes::PodSet::new(&set).read().await.map_err(|error| obstacle(error.problem()))?;
+    set.uid = Some(found.uid().to_owned());
+    let pods = found.pod_names();
     if pods.is_empty() {
         let problem = Problem::observed(format!("StatefulSet {} has no replicas", set.name)).fix("scale it up first");
         return Err(obstacle(problem).into());
@@ -219,7 +227,8 @@ async fn plan_problems(session: &Session) -> Result<Vec<String>, SessionError> {
 
 fn open(scratch: &Path, text: &str, inputs: &Inputs) -> Result<Session, SessionError> {
     std::fs::write(scratch.join("cluster.hcl"), text).map_err(|reason| SessionError::Scratch { reason })?;
-    Session::open(scratch, inputs, None).map_err(|error| match error {
+    let opened = Session::open(scratch, inputs, None).map(|session| Session { may_start_pods: false, ..session });
+    opened.map_err(|error| match error {
         // The user never sees this temporary file, so report the problems without their locations.
         SessionError::Spec(diagnostics) => {
             let each = diagnostics.0.into_iter().map(|one| format!("{}: {}", one.summary, one.detail));

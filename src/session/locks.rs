@@ -136,7 +136,7 @@ pub fn run_under_way(state: &State) -> Result<Option<String>, SessionError> {
     })
 }
 
-fn lock_error(error: LockError) -> SessionError {
+pub(super) fn lock_error(error: LockError) -> SessionError {
     let LockError::Taken { host, path, record } = error else {
         return SessionError::from_causes(&[error.problem()], |missing| SessionError::HostsNotLocked { missing });
     };

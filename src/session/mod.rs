@@ -55,6 +55,7 @@ mod salvage;
 pub(crate) mod search_changes;
 mod sources;
 pub(crate) mod state_clusters;
+mod stateful_set;
 mod stored_ids;
 mod tools;
 mod unlisted;
@@ -135,6 +136,8 @@ pub struct Session {
     pub(crate) must_exist: bool,
     /// The user has said that the cluster is new, although the store has backups with its name.
     pub(crate) is_new_cluster: bool,
+    /// A plan may start helper pods.
+    may_start_pods: bool,
 }
 
 /// The etcd knowledge and the templates for new members: built in, optionally overlaid with the user's directory.
@@ -180,6 +183,9 @@ impl Session {
 
     /// Refuses a command that needs the hosts of an external cluster.
     fn check_hosts_are_ours(&self, command: HostCommand) -> Result<(), SessionError> {
+        if self.cluster.runtime.has_helper_pods() && !matches!(command, HostCommand::Reboot | HostCommand::Destroy) {
+            return Ok(());
+        }
         check_command(&self.cluster, command).map_err(SessionError::Refused)
     }
 
@@ -227,6 +233,7 @@ impl Session {
             is_for_recorder: false,
             must_exist: false,
             is_new_cluster: false,
+            may_start_pods: true,
         }
     }
 }

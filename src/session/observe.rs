@@ -14,6 +14,7 @@ use crate::facts::survey::Survey;
 use crate::health::address::Locator;
 use crate::health::cluster::is_cheap_to_hash;
 use crate::health::identity::{Evidence, moved};
+use crate::host::Host;
 use crate::observe::{
     FileCache, Observation, ObserveOptions, Purpose, addresses, combine_observations, links, observe_member_for,
     progress,
@@ -24,7 +25,7 @@ use crate::plan::needs::Gathered;
 use crate::session::connect::Hosts;
 use crate::session::locks::HostLocks;
 use crate::session::{Session, SessionError};
-use crate::spec::model::{Cluster, Toggle};
+use crate::spec::model::{Cluster, Connection, Runtime, Toggle};
 use crate::state::new_id;
 use crate::units::{Bytes, MemberName, Span};
 
@@ -38,6 +39,14 @@ pub(super) enum Scope {
     Present,
     /// Also the absent members.
     Membership,
+}
+
+/// How an observation reaches the members' hosts.
+pub(super) enum Reach {
+    /// By the connections in the spec. A StatefulSet has none.
+    Declared,
+    /// By helper pods, beside the pods of this observation.
+    Helpers(std::sync::Arc<crate::kubernetes::PodSet>, Box<Inventory>),
 }
 
 /// Open connections, and the observation made over them.
@@ -111,6 +120,16 @@ impl Session {
         scope: Scope,
         hashes: Toggle,
     ) -> Result<Live, SessionError> {
+        self.observe_by(Reach::Declared, purpose, scope, hashes).await
+    }
+
+    pub(super) async fn observe_by(
+        &self,
+        reach: Reach,
+        purpose: Purpose,
+        scope: Scope,
+        hashes: Toggle,
+    ) -> Result<Live, SessionError> {
         let cluster = if scope == Scope::Membership { self.cluster.with_absent() } else { self.cluster.clone() };
         let seen_files = FileCache::read(&self.state.seen_files());
         let nonce = new_id();
@@ -122,22 +141,30 @@ impl Session {
         let last_seen = earlier.as_ref().map(Baseline::last_seen).unwrap_or_default();
         let peers = links::expected_peers(&self.cluster, &last_seen);
         tracing::debug!("connecting to the hosts and observing each one");
-        let (hosts, locks, observations) = self
-            .connect(&cluster, async |connection, host| {
-                let host = Ok(host.clone());
-                let options = options();
-                let on_host = cluster.members.iter().filter(|member| member.connection == *connection);
-                join_all(on_host.map(|member| observe_member_for(purpose, &cluster, member, &host, &peers, &options)))
-                    .await
-            })
-            .await?;
+        let observe_on = async |connection: &Connection, host: &Host| {
+            let host = Ok(host.clone());
+            let options = options();
+            let on_host = cluster.members.iter().filter(|member| member.connection == *connection);
+            join_all(on_host.map(|member| observe_member_for(purpose, &cluster, member, &host, &peers, &options))).await
+        };
+        let (hosts, locks, observations) = match &cluster.runtime {
+            Runtime::StatefulSet(set) => {
+                let locks = Box::pin(self.lock_stateful_set(set, &reach)).await?;
+                let hosts = match &reach {
+                    Reach::Helpers(set, pods) => Box::pin(self.start_helpers(&cluster, set, pods)).await?,
+                    Reach::Declared => self.connect_without_locks(&cluster).await,
+                };
+                (hosts, locks, Vec::new())
+            }
+            _ => self.connect(&cluster, observe_on).await?,
+        };
         let mut observations: Vec<_> = observations.into_iter().flatten().collect();
         let options = options();
-        for member in &cluster.members {
-            if let Some(unreached @ Err(_)) = hosts.get(&member.name) {
-                observations.push(observe_member_for(purpose, &cluster, member, unreached, &[], &options).await);
-            }
-        }
+        let remaining = cluster.members.iter().filter_map(|member| {
+            let host = hosts.get(&member.name).filter(|host| host.is_err() || cluster.runtime.has_helper_pods())?;
+            Some(observe_member_for(purpose, &cluster, member, host, &[], &options))
+        });
+        observations.extend(join_all(remaining).await);
         let mut observation = combine_observations(&cluster, observations, &options).await;
         if hashes_if_cheap && is_cheap_to_hash(&observation.inventory) {
             Box::pin(observation.compare_hashes(&self.modules.knowledge)).await;
@@ -250,7 +277,7 @@ impl Session {
         }
         // A lock ends with its connection, and the run must not take that for a lost one.
         let is_connected = |label: &str| live.hosts.values().flatten().any(|host| host.label() == label);
-        if !self.cluster.absent.is_empty() {
+        if !self.cluster.absent.is_empty() && !self.cluster.runtime.has_helper_pods() {
             live.locks.held.keep_hosts(is_connected);
         }
     }

@@ -54,7 +54,7 @@ impl Session {
         let cache = self.state.cache_dir();
         let platform = Platform::of_controller();
         let (live, ()) = tokio::join!(
-            self.observe_in(Purpose::Plan, Scope::Membership, self.cluster.rollout.compare_hashes),
+            self.observe_for_apply(replace),
             warm_up(&self.cluster.releases, &self.cluster.version, &platform, &cache),
         );
         let mut live = live?;
@@ -76,6 +76,7 @@ impl Session {
             ApplyRequest { replace, history: &history, is_partly_destroyed, certificates: certificates.as_ref(), past };
         let plan = self.decide(&mut live, events, |input, gathered| apply::plan(input, &request, gathered)).await;
         let mut plan = plan.map_err(|error| self.with_diagnosis(error, &live))?;
+        self.review_for_stateful_set(&mut plan, &live)?;
         self.warn_if_partly_destroyed(&mut plan, &live);
         self.warn_of_undone_runs(&mut plan, &live.observation.inventory);
         self.warn_of_pending_work(&mut plan);
@@ -97,17 +98,19 @@ impl Session {
 
     /// Observes the cluster, and plans a rolling restart or a defragmentation.
     pub(crate) async fn plan_maintenance(&self, job: Job, events: Events<'_>) -> Result<Planned, SessionError> {
-        let mut live = self.observe(self.cluster.rollout.compare_hashes).await?;
+        let mut live =
+            self.observe_hosts_if(|_| job == Job::Restart, Scope::Present, self.cluster.rollout.compare_hashes).await?;
         self.require_not_partly_destroyed(&live).map_err(SessionError::Refused)?;
         let plan = self.decide(&mut live, events, |input, gathered| maintenance::decide(input, job, gathered)).await;
         let mut plan = plan.map_err(|error| self.with_diagnosis(error, &live))?;
+        self.review_for_stateful_set(&mut plan, &live)?;
         self.warn_of_pending_work(&mut plan);
         Ok(Planned { plan: self.with_adjusted_estimates(plan), live })
     }
 
     /// Observes the cluster, and plans the restart of the members whose raft counts stale voters.
     pub(crate) async fn plan_voter_correction(&self, events: Events<'_>) -> Result<Planned, SessionError> {
-        let mut live = self.observe(Toggle::Off).await?;
+        let mut live = self.observe_hosts(Scope::Present, Toggle::Off).await?;
         let plan = self.decide(&mut live, events, correct_voters::decide).await;
         Ok(Planned { plan: plan.map_err(|error| self.with_diagnosis(error, &live))?, live })
     }
@@ -136,7 +139,8 @@ impl Session {
             return Err(SessionError::Stale(vec!["the spec has changed since the plan was made".to_owned()]));
         }
         let scope = if saved.kind.changes_members() { Scope::Membership } else { Scope::Present };
-        let mut live = self.observe_in(Purpose::Plan, scope, Toggle::Off).await?;
+        let had_hosts = saved.basis.members.values().any(|member| member.binary_path.is_some());
+        let mut live = self.observe_hosts_if(|_| had_hosts, scope, Toggle::Off).await?;
         if saved.kind.rolls_back() {
             live.intent = rollback_intent(saved.steps().any(|step| matches!(step.action, Action::ReplaceData(_))));
         }

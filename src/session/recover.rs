@@ -38,7 +38,7 @@ impl Session {
         events: Events<'_>,
     ) -> Result<Planned, SessionError> {
         self.check_hosts_are_ours(super::HostCommand::Recover)?;
-        let mut live = self.observe_in(Purpose::Plan, Scope::Membership, Toggle::Off).await?;
+        let mut live = self.observe_hosts(Scope::Membership, Toggle::Off).await?;
         // Members that crash in a loop would count as running, and so as a quorum that may be serving.
         for _ in 0..CRASH_LOOP_RETRIES {
             let unsettled = crash_loop::unsettled(&live.observation.inventory);
@@ -47,7 +47,7 @@ impl Session {
             }
             live.close().await;
             tokio::time::sleep(crash_loop::DELAY).await;
-            live = self.observe_in(Purpose::Plan, Scope::Membership, Toggle::Off).await?;
+            live = self.observe_hosts(Scope::Membership, Toggle::Off).await?;
             if crash_loop::unsettled(&live.observation.inventory) == unsettled {
                 break;
             }
@@ -67,7 +67,9 @@ impl Session {
         let newest = log.and_then(|mut log| log.ranges.pop());
         let log_end = newest.map(|range| (range.timeline.cluster_id, range.last, range.until));
         let request = RecoveryRequest { from, lost, logs, forced, verdicts, retired, has_moved_back, log_end };
-        let plan = self.decide(&mut live, events, |input, gathered| recover::decide(input, &request, gathered)).await?;
+        let mut plan =
+            self.decide(&mut live, events, |input, gathered| recover::decide(input, &request, gathered)).await?;
+        self.review_for_stateful_set(&mut plan, &live)?;
         Box::pin(self.check_ca_of_new_members(&plan, &mut live, events)).await?;
         Ok(Planned { plan, live })
     }

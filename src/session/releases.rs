@@ -12,6 +12,7 @@ use crate::plan::model::{PinnedBinary, ReleasePin, StepId};
 use crate::plan::releases::MissingRelease;
 use crate::session::observe::Live;
 use crate::session::{Events, Session, SessionError};
+use crate::spec::model::ReleaseSource;
 use crate::units::Version;
 
 /// Returns the releases that were fetched, and why the others could not be.
@@ -49,8 +50,13 @@ pub async fn get(
                 }
             };
             let platform = Platform::linux(&arch);
-            let sources = &session.cluster.releases;
-            let resolved = resolve(sources, &version, &platform, &cache, |_| None, &progress).await;
+            let mut sources = session.cluster.releases.clone();
+            // Without helper pods, no image can be read.
+            let is_image = |source: &ReleaseSource| matches!(source, ReleaseSource::Image(_));
+            if live.observation.inventory.is_external() && sources.iter().all(is_image) {
+                sources = vec![ReleaseSource::Upstream];
+            }
+            let resolved = resolve(&sources, &version, &platform, &cache, |_| None, &progress).await;
             resolved.map_err(|error| missing(&error.to_string(), !matches!(error, ArtifactError::NoSource { .. })))
         }
     });

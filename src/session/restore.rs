@@ -109,7 +109,8 @@ impl Session {
         let source = &request.source;
         let bump_revision = request.bump_revision;
         let kubernetes = has_kubernetes_keys(&opened).await;
-        let mut live = self.observe_to(Intent::ReplaceData).await?;
+        let mut live = self.observe_hosts(super::observe::Scope::Present, crate::spec::model::Toggle::Off).await?;
+        live.intent = Intent::ReplaceData;
         Box::pin(self.consult_backups(&mut live)).await;
         if !self.is_named_by_path(source) && !opened.is_snapshot_file() {
             Box::pin(self.adopt_identity_of(&mut live, &opened.kept.manifest)).await;
@@ -138,6 +139,7 @@ impl Session {
                 .decide_restore(&mut live, &source(&examined, Proof::Trial), request, rebuild.as_ref(), events)
                 .await?;
         }
+        self.review_for_stateful_set(&mut plan, &live)?;
         live.restore =
             Some(RestoreWorld { opened, examined, packed_dir: self.state.restores_dir(&self.cluster.name)? });
         Ok(Planned { plan, live })
@@ -251,7 +253,8 @@ impl Session {
             } else {
                 TrialListens::Loopback
             },
-            login: declared_login(&self.cluster),
+            login: declared_login(&self.cluster)
+                .or_else(|| live.observation.clients.values().find_map(|client| client.login().cloned())),
         };
         let examined = backup::examine(opened, &tools, &self.state.scratch_dir()?).await;
         examined.map_err(SessionError::NotRestorable)

@@ -81,6 +81,7 @@ impl Session {
             Box::pin(self.mark_after_run(plan, live, &run.id, events)).await;
             self.report_lost_passwords(plan, live, events).await;
         }
+        Box::pin(self.settle_stateful_set(live, ending == Ending::Succeeded, events)).await?;
         Ok(Ran { run, ending })
     }
 
@@ -151,7 +152,7 @@ impl Session {
             let host = live.observation.inventory.member(&declared.name).and_then(|view| view.host.known());
             let etcd = live.observation.inventory.member(&declared.name).and_then(|view| view.etcd.known());
             if ((plan.kind.recovers() || plan.subject() == StageSubject::Start) && host.is_none())
-                || ((plan.kind.is_only_a_client() || self.cluster.runtime.is_external()) && etcd.is_none())
+                || ((plan.kind.is_only_a_client() || live.observation.inventory.is_external()) && etcd.is_none())
             {
                 continue;
             }

@@ -20,7 +20,8 @@ use crate::units::{Problem, fix, quorate};
 impl Session {
     /// Returns what to restore: a copy of that file, or the source of a restore that has already begun.
     pub(super) async fn salvage(&self, events: Events<'_>) -> Result<String, SessionError> {
-        let live = self.observe_to(Intent::ReplaceData).await?;
+        let mut live = self.observe_hosts(super::observe::Scope::Present, crate::spec::model::Toggle::Off).await?;
+        live.intent = Intent::ReplaceData;
         let found = match notes(&live.observation.inventory) {
             Notes::One(note) => Ok(note.backup().to_owned()),
             _ => self.copy_newest_database(&live, events).await.map(|path| path.display().to_string()),

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::facts::inventory::MemberFacts;
+use crate::facts::inventory::{MemberFacts, OptionFact};
 use crate::knowledge::{ConfigRuleKind, Flag, FlagKind, FlagState, Knowledge, Replacement};
 use crate::units::{GoDuration, Version, without_secrets};
 
@@ -189,18 +189,25 @@ fn with_declared_value(name: String, value: String, context: &Context<'_>) -> (S
 /// Returns a member's value for an option, also under its earlier or later name. `feature-gates` is only found under
 /// its own name.
 pub fn live<'f>(facts: &'f MemberFacts, name: &str, knowledge: &Knowledge) -> Option<&'f str> {
+    live_among(&facts.options, name, knowledge)
+}
+
+pub(crate) fn live_among<'f>(options: &'f [OptionFact], name: &str, knowledge: &Knowledge) -> Option<&'f str> {
     let is_older = |flag: &&Flag| matches!(&flag.replacement, Some(Replacement::Renamed { to }) if to == name);
-    let older = || knowledge.flags().iter().filter(is_older).find_map(|flag| facts.option(&flag.name));
-    let own = facts.option(name).or_else(older).map(|option| option.value.as_str());
-    own.or_else(|| newer(facts, name, knowledge).map(|(_, value)| value))
+    let older = || knowledge.flags().iter().filter(is_older).find_map(|flag| value_of(options, &flag.name));
+    value_of(options, name).or_else(older).or_else(|| newer(options, name, knowledge).map(|(_, value)| value))
+}
+
+fn value_of<'f>(options: &'f [OptionFact], name: &str) -> Option<&'f str> {
+    options.iter().find(|option| option.name == name && option.effective).map(|option| option.value.as_str())
 }
 
 /// Returns the name and value of the option or feature gate that replaces an option that the member does not set.
-fn newer<'f>(facts: &'f MemberFacts, name: &str, knowledge: &Knowledge) -> Option<(String, &'f str)> {
+fn newer<'f>(options: &'f [OptionFact], name: &str, knowledge: &Knowledge) -> Option<(String, &'f str)> {
     match knowledge.flag(name)?.replacement.as_ref()? {
-        Replacement::Renamed { to } => Some((to.clone(), facts.option(to)?.value.as_str())),
+        Replacement::Renamed { to } => Some((to.clone(), value_of(options, to)?)),
         Replacement::FeatureGate { gate } => {
-            let mut set = gates(&facts.option(FEATURE_GATES)?.value);
+            let mut set = gates(value_of(options, FEATURE_GATES)?);
             set.find(|(name, _)| name == gate).map(|(name, value)| (name.to_owned(), value))
         }
         Replacement::Options { .. } | Replacement::Url(_) | Replacement::Remove => None,
@@ -219,7 +226,7 @@ pub fn by_live_names(
     let mut all = BTreeMap::new();
     let mut gate_values: Vec<String> = Vec::new();
     for (name, value) in declared {
-        let newer = newer(facts, name, knowledge).filter(|_| facts.option(name).is_none());
+        let newer = newer(&facts.options, name, knowledge).filter(|_| facts.option(name).is_none());
         let is_gate = matches!(
             knowledge.flag(name).and_then(|flag| flag.replacement.as_ref()),
             Some(Replacement::FeatureGate { .. })

@@ -4,7 +4,7 @@ use super::{ContainerSite, ImageSite, Service, Site, SiteError, check_path, chec
 use crate::facts::inventory::{ContainerFacts, Engine};
 use crate::facts::settings::SettingsKind;
 use crate::spec::capabilities::DEFAULT_DATA_DIR;
-use crate::spec::model::{Container, External, Process, Runtime, StaticPod, Systemd};
+use crate::spec::model::{Container, External, Process, Runtime, StatefulSet, StaticPod, Systemd};
 use crate::units::MemberName;
 
 /// The paths of a member that were observed or declared. The runtime supplies defaults for the others.
@@ -44,7 +44,7 @@ pub(crate) fn layout(runtime: &Runtime) -> &dyn Layout {
         Runtime::StaticPod(pod) => pod,
         Runtime::Container(container) => container,
         Runtime::External(external) => external,
-        Runtime::StatefulSet(_) => &External::DIRECT,
+        Runtime::StatefulSet(set) => set,
     }
 }
 
@@ -93,6 +93,20 @@ impl Layout for StaticPod {
             None => ImageSite::unobserved(store, Engine::Kubelet, SettingsKind::Manifest),
         };
         known.site(Service::StaticPod { image }, ("manifest", &self.manifest), DEFAULT_DATA_DIR)
+    }
+}
+
+impl Layout for StatefulSet {
+    fn store_dir(&self) -> Result<String, SiteError> {
+        Ok(Self::STORE.to_owned())
+    }
+
+    fn site(&self, _name: &MemberName, known: KnownPaths<'_>) -> Result<Site, SiteError> {
+        let service = match known.container {
+            Some(facts) => Service::StatefulSet { image: ImageSite::new(Self::STORE.to_owned(), facts) },
+            None => Service::External,
+        };
+        known.site(service, ("image", &self.path_of("image")), DEFAULT_DATA_DIR)
     }
 }
 

@@ -65,6 +65,8 @@ pub enum Service {
     StaticPod { image: ImageSite },
     /// Docker or podman.
     Container { container: ContainerSite },
+    /// The controller of a StatefulSet. The host is a helper pod.
+    StatefulSet { image: ImageSite },
     /// Another tool.
     External,
 }

@@ -16,7 +16,8 @@ impl Runtime {
             Self::Systemd(systemd) => systemd.store_dir.clone(),
             Self::StaticPod(pod) => pod.store_dir.clone(),
             Self::Container(container) => container.store_dir.clone(),
-            Self::External(_) | Self::StatefulSet(_) => store_dir(),
+            Self::External(_) => store_dir(),
+            Self::StatefulSet(_) => super::model::StatefulSet::STORE.to_owned(),
             Self::Process(Process { dir }) => format!("{}/.quorate", dir.trim_end_matches('/')),
         }
     }
@@ -53,8 +54,8 @@ impl Runtime {
     /// Whether a member keeps running when the files that set its options are edited.
     pub(crate) fn edits_without_restart(&self) -> bool {
         match self {
-            Self::Systemd(_) | Self::Process(_) | Self::Container(_) => true,
-            Self::StaticPod(_) | Self::External(_) | Self::StatefulSet(_) => false,
+            Self::Systemd(_) | Self::Process(_) | Self::Container(_) | Self::StatefulSet(_) => true,
+            Self::StaticPod(_) | Self::External(_) => false,
         }
     }
 
@@ -101,12 +102,18 @@ impl Runtime {
     /// Whether a member runs from an image instead of a binary on its host.
     pub(crate) fn uses_images(&self) -> bool {
         match self {
-            Self::Systemd(_) | Self::Process(_) | Self::External(_) | Self::StatefulSet(_) => false,
-            Self::StaticPod(_) | Self::Container(_) => true,
+            Self::Systemd(_) | Self::Process(_) | Self::External(_) => false,
+            Self::StaticPod(_) | Self::Container(_) | Self::StatefulSet(_) => true,
         }
     }
 
-    /// Whether another tool runs the members, so that quorate neither observes nor changes their hosts.
+    /// Whether a command that needs the members' files starts pods that take the place of their hosts.
+    pub(crate) fn has_helper_pods(&self) -> bool {
+        matches!(self, Self::StatefulSet(_))
+    }
+
+    /// Whether quorate has no access to the machines of the members. With [helper pods](Self::has_helper_pods), the inventory
+    /// says whether it has their files.
     pub(crate) fn is_external(&self) -> bool {
         matches!(self, Self::External(_) | Self::StatefulSet(_))
     }

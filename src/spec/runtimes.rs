@@ -152,9 +152,23 @@ pub struct StatefulSet {
     pub(crate) name: String,
     /// The container that runs etcd. If unset, it is detected.
     pub(crate) container: Option<String>,
+    /// Tells it from a StatefulSet of the same name in another Kubernetes cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) uid: Option<String>,
+    /// The image of the helper pods, if it is not Debian's.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) helper_image: Option<String>,
 }
 
 impl StatefulSet {
+    /// Where a helper pod has the store, which is on the member's volume.
+    pub(crate) const STORE: &str = "/quorate/volume/store";
+
+    /// The path under which plans show a field of etcd's container.
+    pub(crate) fn path_of(&self, field: &str) -> String {
+        format!("/statefulset/{}/{field}", self.name)
+    }
+
     pub(crate) fn parse_name(name: &str) -> Result<String, &'static str> {
         let is_plain = name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-');
         if is_plain && (1..=63).contains(&name.len()) && !name.starts_with('-') {

@@ -22,6 +22,13 @@
 . "$TESTS/matrix/advice.sh"
 # shellcheck source=tests/matrix/clients.sh
 . "$TESTS/matrix/clients.sh"
+# shellcheck source=tests/support/statefulset.sh
+. "$TESTS/support/statefulset.sh"
+
+statefulset_boot() {
+  start_kubernetes "$@"
+  allow_changes
+}
 
 # boot_lab RUNTIME VERSION...: starts a lab for cases with these versions, and shuts it down at exit.
 boot_lab() {

@@ -6,7 +6,7 @@ TABLE=${QUORATE_MATRIX_TABLE:-$TESTS/matrix/cases}
 # One entry for each column of the table but the last. `kill` stands for every kill point.
 # shellcheck disable=SC2034 # for the coverage check
 DIMENSIONS=(
-  'flags env file file-vars systemd-219 non-root mount static-pod container-unit compose bare external'
+  'flags env file file-vars systemd-219 non-root mount static-pod container-unit compose bare external statefulset'
   'data-gone db-truncated wal-corrupt disk-full host-gone unstarted-voter leftover-learner
    data-gone-majority db-truncated-majority wal-corrupt-majority disk-full-majority host-gone-majority
    unstarted-voter-majority'
@@ -33,6 +33,7 @@ read_case() {
 runtime_of() {
   case $1 in
     static-pod) echo pods ;;
+    statefulset) echo statefulset ;;
     container-unit | compose | bare) echo containers ;;
     *) echo systemd ;;
   esac

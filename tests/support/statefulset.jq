@@ -1,20 +1,20 @@
-# A StatefulSet $name of three members, which serve clients by $scheme, with its Service and its volumes.
+# A StatefulSet $name of three members of $version, which speak $scheme, with its Service and five volumes.
 def host(pod): "\(pod).\($name).default.svc.cluster.local";
 def pods: range(3) | "\($name)-\(.)";
 
 def container: {
   name: "etcd",
-  image: "10.77.0.1:5000/etcd:3.5.37-0",
+  image: "10.77.0.1:5000/etcd:\($version)-0",
   command: ["etcd"],
   args: [
     "--name=$(POD)",
     "--data-dir=/data/etcd",
-    "--listen-peer-urls=http://0.0.0.0:2380",
+    "--listen-peer-urls=\($scheme)://0.0.0.0:2380",
     "--listen-client-urls=\($scheme)://0.0.0.0:2379",
     "--listen-metrics-urls=http://0.0.0.0:2381",
     "--advertise-client-urls=\($scheme)://\(host("$(POD)")):2379",
-    "--initial-advertise-peer-urls=http://\(host("$(POD)")):2380",
-    "--initial-cluster=\([pods | "\(.)=http://\(host(.)):2380"] | join(","))"
+    "--initial-advertise-peer-urls=\($scheme)://\(host("$(POD)")):2380",
+    "--initial-cluster=\([pods | "\(.)=\($scheme)://\(host(.)):2380"] | join(","))"
   ],
   env: [{name: "POD", valueFrom: {fieldRef: {fieldPath: "metadata.name"}}}],
   readinessProbe: {httpGet: {path: "/health", port: 2381}, periodSeconds: 1, timeoutSeconds: 10},
@@ -24,9 +24,9 @@ def container: {
 def stateful_set: {
   apiVersion: "apps/v1", kind: "StatefulSet", metadata: {name: $name},
   spec: {
-    serviceName: $name, replicas: 3, podManagementPolicy: "Parallel", updateStrategy: {type: "OnDelete"},
+    serviceName: $name, replicas: 3, podManagementPolicy: "Parallel",
     selector: {matchLabels: {app: $name}},
-    template: {metadata: {labels: {app: $name}}, spec: {terminationGracePeriodSeconds: 3, containers: [container]}},
+    template: {metadata: {labels: {app: $name}}, spec: {terminationGracePeriodSeconds: 10, containers: [container]}},
     volumeClaimTemplates: [{metadata: {name: "data"}, spec: {accessModes: ["ReadWriteOnce"], resources: {requests: {storage: "200Mi"}}}}]
   }
 };
@@ -44,4 +44,17 @@ def volume: {
   }
 };
 
-{apiVersion: "v1", kind: "List", items: [stateful_set, service, (pods | volume)]}
+def with_tls: .spec.template.spec |= (
+  .volumes = [{name: "tls", secret: {secretName: "kv-tls"}}]
+  | .containers[0].volumeMounts += [{name: "tls", mountPath: "/tls/"}]
+  | .containers[0].env += [
+      "ETCD_", "ETCD_PEER_" |
+      {name: "\(.)CERT_FILE", value: "/tls/tls.crt"}, {name: "\(.)KEY_FILE", value: "/tls/tls.key"},
+      {name: "\(.)TRUSTED_CA_FILE", value: "/tls/ca.crt"}, {name: "\(.)CLIENT_CERT_AUTH", value: "true"}
+    ]
+);
+
+{
+  apiVersion: "v1", kind: "List",
+  items: [(stateful_set | if $scheme == "https" then with_tls else . end), service, (range(5) | "\($name)-\(.)" | volume)]
+}

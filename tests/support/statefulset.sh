@@ -3,17 +3,16 @@
 
 kubectl() { on_host h1 "kubectl $(printf '%q ' "$@")"; }
 
-# start_kubernetes: starts one node with DNS. Sets KUBECONFIG to an account that has only the Role of the manual, and
-# logs in by an exec plugin.
+# start_kubernetes [IMAGE...]: starts one node with DNS, which has etcd 3.5.37, the helper image and these images.
 start_kubernetes() {
   start_lab 1 --containers
-  lab_install kubernetes 3.5.37
+  lab_install kubernetes 3.5.37 "$("$TESTS/fixtures/helper-image")" "$@"
   on_host h1 'cat >/root/coredns' <"$("$TESTS/fixtures/conda" coredns=1.8.4)/coredns"
   on_host h1 sh -e <<'HOST'
 cat >/root/Corefile <<CONFIG
-cluster.local:53 {
+.:53 {
   bind 10.96.0.10
-  kubernetes cluster.local {
+  kubernetes cluster.local in-addr.arpa {
     kubeconfig /root/.kube/config kubernetes-admin@kubernetes
   }
 }
@@ -23,27 +22,111 @@ ip addr add 10.96.0.10/32 dev lo
 systemd-run -u coredns /root/coredns -conf /root/Corefile
 kubectl create serviceaccount quorate
 kubectl create rolebinding quorate --role=quorate --serviceaccount=default:quorate
+iptables -P FORWARD ACCEPT
 HOST
-  awk '/^```/ { ours = $0 == "```yaml"; next } ours' "$REPO/docs/how-to/statefulsets.md" | kubectl apply -f -
+  awk '/^```/ { ours = $0 == "```yaml"; if (ours) print "---"; next } ours' "$REPO/docs/how-to/statefulsets.md" | kubectl apply -f -
+  "${IN_NET[@]}" ip route add 10.244.0.0/24 via 10.77.0.11
+  "${IN_NET[@]}" ip route add 10.96.0.10 via 10.77.0.11
+  use_kubernetes
+}
+
+# Sets KUBECONFIG to an account that has only the manual's Role for reading, and logs in by an exec plugin. Commands behind
+# WITH_POD_NAMES resolve the pods' names, which quorate itself cannot.
+use_kubernetes() {
+  echo "nameserver 10.96.0.10" >"$WORK/resolv.conf"
+  # shellcheck disable=SC2016 # the inner shell expands these
+  WITH_POD_NAMES=("${IN_NET[@]}" env no_proxy='*' NO_PROXY='*' unshare -m sh -c 'mount --bind "$0" /etc/resolv.conf && exec "$@"' "$WORK/resolv.conf")
   local api=client.authentication.k8s.io/v1
-  kubectl create token quorate | jq -R --arg api $api '{apiVersion: $api, kind: "ExecCredential", status: {token: .}}' >"$WORK/token.json"
+  kubectl create token quorate --duration=6h | jq -R --arg api $api '{apiVersion: $api, kind: "ExecCredential", status: {token: .}}' >"$WORK/token.json"
   export KUBECONFIG=$WORK/kubeconfig no_proxy=10.77.0.11 NO_PROXY=10.77.0.11
   kubectl config view --raw -o json | jq --arg api $api --arg file "$WORK/token.json" \
     '.users[0].user = {exec: {apiVersion: $api, command: "cat", args: [$file], interactiveMode: "Never"}}' >"$KUBECONFIG"
 }
 
-# create_statefulset NAME SCHEME [JQ_FILTER]: starts three members. The filter changes the pods' spec. Each volume is a small
-# file system of its own, at /volumes/POD.
+# Adds the manual's Role for changing.
+allow_changes() { kubectl create rolebinding quorate-changes --role=quorate-changes --serviceaccount=default:quorate; }
+
+# create_statefulset NAME SCHEME [JQ_FILTER]: starts three members of $VERSION. The filter changes the StatefulSet, and may use
+# `pod` and `etcd` for the paths of the pods' spec and container. Each volume is a file system of its own, at /volumes/POD.
 create_statefulset() {
-  on_host h1 "for n in 0 1 2; do mkdir -p /volumes/$1-\$n && mount -t tmpfs -o size=200m none /volumes/$1-\$n; done"
-  jq -n --arg name "$1" --arg scheme "$2" -f "$TESTS/support/statefulset.jq" |
-    jq ".items[0].spec.template.spec |= (${3:-.})" | kubectl apply -f -
+  SET=$1 SCHEME=$2 SET_TLS=() SET_LOGIN=()
+  [[ $SCHEME == http ]] || create_certificates
+  on_host h1 "for n in 0 1 2 3 4; do mkdir -p /volumes/$1-\$n && mount -t tmpfs -o size=2g none /volumes/$1-\$n; done"
+  jq -n --arg name "$1" --arg scheme "$2" --arg version "${VERSION:-3.5.37}" -f "$TESTS/support/statefulset.jq" |
+    jq "def pod: .spec.template.spec; def etcd: pod.containers[0]; .items[0] |= (${3:-.}) | .items |= reverse" | kubectl apply -f -
   wait_for 180 "the pods of $1 are ready" has_ready_pods "$1" 3
+}
+
+delete_statefulset() {
+  kubectl delete --ignore-not-found "statefulset/$1" "service/$1" secret/kv-{tls,password}
+  kubectl delete pods --all --grace-period=1
+  kubectl delete pvc,pv --all
+  on_host h1 "umount -l /volumes/$1-* || true"
+}
+
+# etcd's gateway, which the writer uses, rejects a client certificate with a common name.
+create_certificates() {
+  local request=(openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes)
+  "${request[@]}" -subj /CN=ca -keyout "$WORK/ca.key" -out "$WORK/ca.crt" 2>/dev/null
+  "${request[@]}" -subj /O=members -keyout "$WORK/tls.key" -out "$WORK/tls.crt" -CA "$WORK/ca.crt" -CAkey "$WORK/ca.key" \
+    -addext basicConstraints=CA:FALSE -addext "subjectAltName=IP:127.0.0.1,DNS:*.$SET.default.svc.cluster.local" 2>/dev/null
+  tar -C "$WORK" -c ca.crt tls.crt tls.key | on_host h1 tar -x
+  kubectl create secret generic kv-tls --from-file={ca.crt,tls.crt,tls.key}
+  SET_TLS=(--cacert "$WORK/ca.crt" --cert "$WORK/tls.crt" --key "$WORK/tls.key")
+}
+
+# A filter that gives the pods the password of `enable_login`.
+# shellcheck disable=SC2034 # for the caller
+WITH_PASSWORD='etcd.env += [{name: "ETCD_BCRYPT_COST", value: "4"},
+  {name: "ETCD_ROOT_PASSWORD", valueFrom: {secretKeyRef: {name: "kv-password", key: "root", optional: true}}}]'
+enable_login() {
+  kubectl create secret generic kv-password --from-literal=root=hush
+  pod_etcdctl "$SET-0" user add root:hush
+  pod_etcdctl "$SET-0" auth enable
+  SET_LOGIN=(--user root:hush)
 }
 has_ready_pods() { [[ $(kubectl get statefulset "$1" -o 'jsonpath={.status.readyReplicas}') == "$2" ]] || { sleep 1 && false; }; }
 
 # pod_etcdctl POD ARG...
-pod_etcdctl() { kubectl exec -i "$1" -- etcdctl "${@:2}"; }
+pod_etcdctl() {
+  "${WITH_POD_NAMES[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints="$(pod_url "$1")" "${SET_TLS[@]}" "${SET_LOGIN[@]}" "${@:2}"
+}
+pod_url() { echo "$SCHEME://$1.$SET.default.svc.cluster.local:${2:-2379}"; }
+
+# write_to_pods start_writer|launch_writer NAME [OPTION...]
+write_to_pods() {
+  local IN_NET=("${WITH_POD_NAMES[@]}")
+  "$1" "$2" "$(pod_url "$SET-0"),$(pod_url "$SET-1"),$(pod_url "$SET-2")" --api v3 "${SET_TLS[@]/--cacert/--ca}" "${SET_LOGIN[@]}" "${@:3}"
+}
+
+set_field() { kubectl get statefulset "$SET" -o json | jq -cr "$1"; }
+pod_uids() { kubectl get pods "$@" -o json | jq -r '(.items // [.])[].metadata.uid' | xargs; }
+
+# assert_settled COUNT VERSION: asks etcd for that many voters of the version, and Kubernetes for a StatefulSet with nothing of a
+# run left, and no rollout pending.
+assert_settled() {
+  local voters
+  voters=$(pod_etcdctl "$SET-0" endpoint status --cluster -w json | jq -r 'map(.Status | select(.isLearner | not).version) | "\(length) \(unique[])"')
+  assert_eq "$voters" "$1 $2" "the voters"
+  wait_for 30 "$1 pods are ready" has_ready_pods "$SET" "$1"
+  assert_eq "$(set_field '[.spec.replicas, .status.updatedReplicas, .spec.updateStrategy.type, .metadata.annotations["quorate/rollout"]]')" \
+    "[$1,$1,\"${STRATEGY:-RollingUpdate}\",null]" "the StatefulSet"
+  assert_not_contains "$(kubectl get statefulsets,pods -o json)" force-new-cluster
+  assert_eq "$(kubectl get pods -l quorate/helper-of -o json | jq '[.items[] | select(.metadata.deletionTimestamp | not)] | length')" 0 "helper pods"
+  run_expect 0 quorate plan -detailed-exitcode
+}
+
+# kill_at PATTERN DELAY COMMAND...: kills quorate that many seconds after its journal has a line with the pattern.
+kill_at() {
+  in_background "${@:3}" -auto-approve
+  journal_reaches "$RUN" 1 "$1"
+  sleep "$2"
+  kill -9 "$RUN" || true
+  run_ended 137
+}
+
+declare_pod() { add_to_cluster "member \"$1\" { address = \"$1\" }"; }
+declare_pod_absent() { sed -i "s/member \"$1\" {\(.*\)}/member \"$1\" {\n\1\nstate = \"absent\"\n  }/" "$SPEC/cluster.hcl"; }
 
 # import_statefulset NAME [OPTION...]: sets SPEC.
 import_statefulset() {
@@ -51,6 +134,8 @@ import_statefulset() {
   mkdir "$SPEC"
   run_expect 0 quorate import -namespace=default "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz" "${@:2}" "statefulset/$1"
   run_expect 0 quorate plan -detailed-exitcode
+  sed -i 's|runtime "statefulset" {|&\n    helper_image = "10.77.0.1:5000/debian:slim"|' "$SPEC/cluster.hcl"
+  add_to_cluster 'rollout {\n    settings = "rewrite"\n    soak = "0s"\n  }'
 }
 
 # wait_for_cause KIND MEMBER TEXT: waits until that is the only cause, with TEXT in its evidence.

@@ -15,7 +15,10 @@ pub(super) fn checks(input: &Input<'_>, member: &SurveyedMember<'_>) -> Vec<(Che
         Runtime::Systemd(systemd) => systemd::checks(systemd, input, member),
         Runtime::Process(_) => process::checks(member),
         Runtime::StaticPod(_) => static_pod::checks(input, member),
-        Runtime::StatefulSet(_) => vec![(Check::PodReady, crate::health::pods::ready(member))],
+        Runtime::StatefulSet(_) => vec![
+            (Check::PodReady, crate::health::pods::ready(member)),
+            (Check::PodTemplate, crate::health::pods::template_kept(input.cluster, member)),
+        ],
         Runtime::External(_) => Vec::new(),
         Runtime::Container(container) => {
             container.as_systemd().map(|systemd| systemd::checks(&systemd, input, member)).unwrap_or_default()

@@ -86,7 +86,7 @@ pub(in crate::execute) async fn clear_logs(
         .filter(|(name, _)| is_wanted(name))
         .filter(|(_, facts)| world.knowledge.features(&facts.server_version).has(Feature::KeepsStaleVoters))
         .collect();
-    if world.cluster.runtime.is_external() {
+    if world.members.values().all(|member| member.site.service == crate::site::Service::External) {
         return Ok(Cleared::NotNeeded);
     }
     let Some((_, model)) = affected.first() else { return Ok(Cleared::NotNeeded) };

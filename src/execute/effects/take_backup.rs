@@ -53,7 +53,7 @@ async fn database_missing(
     action: &BackupAction,
 ) -> Result<Option<EffectResult>, ExecuteError> {
     let member = world.member(&action.member)?;
-    let is_visible = action.v3.is_some() && !world.cluster.runtime.is_external();
+    let is_visible = action.v3.is_some() && member.site.service != crate::site::Service::External;
     if !is_visible || !member.host.database_is_missing(member.site).await? {
         return Ok(None);
     }

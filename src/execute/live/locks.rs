@@ -31,8 +31,10 @@ impl Locks {
     pub(crate) async fn take_again(&self, host: &Host) -> Result<(), LockError> {
         for lock in self.0.iter() {
             let mut lock = lock.lock().await;
-            if lock.host() == host.label() {
-                *lock = host.lock(lock.request()).await?;
+            if lock.host() == host.label()
+                && let Some(request) = lock.request()
+            {
+                *lock = host.lock(request).await?;
             }
         }
         Ok(())

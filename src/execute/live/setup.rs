@@ -45,7 +45,8 @@ pub(super) async fn record(world: &World) -> Recorded {
 
 async fn record_member(world: &World, declared: &Member) -> Result<Option<MemberSetup>, RuntimeError> {
     let Some((host, host_facts)) = world.observed_hosts.get(&declared.name) else { return Ok(None) };
-    let Some(facts) = &host_facts.member else { return Ok(None) };
+    // A StatefulSet is installed from its own manifest or chart.
+    let Some(facts) = host_facts.member.as_ref().filter(|_| host.helper().is_none()) else { return Ok(None) };
     let Some(version) = facts.binary.version.clone() else { return Ok(None) };
     let with_keys = world.cluster.backup.include_keys;
     let unit = host_facts.unit.as_ref().map(|unit| unit.name.clone());

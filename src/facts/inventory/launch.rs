@@ -30,6 +30,7 @@ pub struct LaunchFacts {
     /// Every file that another host needs to start the member, as it is. Empty if one was not read in full.
     pub(crate) files: Vec<SettingsFile>,
     pub(crate) start_script: Option<StartScript>,
+    pub(crate) in_set: Option<crate::facts::pod::PodService>,
 }
 
 /// Bitnami's start script, which acts on the member's data and the member list before it starts etcd.

@@ -298,6 +298,10 @@ catalogue! {
         "The pod of each member of a StatefulSet is ready.",
         "A Service sends no clients to a pod that is not ready, even if its etcd is healthy.",
         "See `kubectl describe pod`.";
+    PodTemplate: "pod-template", drift Warning Undeclared,
+        "A StatefulSet has its own update strategy, a pod for each member, and the image and options that they run.",
+        "A sync by Helm, Argo CD or Flux may have undone a run. A new pod would then start with the old image or options.",
+        "Correct the values or the manifest that the StatefulSet comes from.";
     NodesSpread: "nodes-spread", doctor Advice,
         "The pods of a StatefulSet are spread, so that the cluster keeps its quorum without any one node.",
         "One failed node would stop all writes.",
@@ -859,6 +863,18 @@ catalogue! {
         "A cluster with runtime \"external\" is only used through its API.",
         "Another tool runs its members, so quorate can neither stop nor start one, nor read its files.",
         "Make the change with that tool, and then update the spec.";
+    StatefulSetOwner: "statefulset-owner", plan Check,
+        "No operator controls the StatefulSet. If Helm, Argo CD or Flux manages it, the plan says what to change there.",
+        "An operator would act during the run, and the next sync would undo it.",
+        "Make the change through the operator, or change the values after the run.";
+    StatefulSetSize: "statefulset-size", plan Check,
+        "The members are the first pods of their StatefulSet, and each keeps its volume.",
+        "A StatefulSet adds and removes only its last pod.",
+        "Declare the members without a gap.";
+    StatefulSetAccess: "statefulset-access", plan Check,
+        "Quorate can lock and change the StatefulSet, and start a helper pod beside each member.",
+        "The image of etcd has no shell, so only another pod can read and move a member's files.",
+        "Use the Role for changing and the helper image that docs/how-to/statefulsets.md describes.";
     ContainerMembership: "container-membership", plan Check,
         "A new container is made from the unit or Compose file of a member on another host, or already exists.",
         "Quorate copies those files, but does not invent services, volumes or ports.",

@@ -21,7 +21,9 @@ pub(super) fn causes(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Vec<Cau
     if causes.is_empty() {
         causes.extend(network::repeated_elections(survey, input.now));
     }
-    causes.iter_mut().for_each(|cause| leave_to_own_tool(&mut cause.cures));
+    if !super::pods::is_changeable(input.inventory) {
+        causes.iter_mut().for_each(|cause| leave_to_own_tool(&mut cause.cures));
+    }
     causes
 }
 

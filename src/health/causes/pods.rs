@@ -37,15 +37,34 @@ pub(super) fn causes(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Vec<Cau
         let members: Vec<MemberName> = group.iter().map(|troubled| troubled.member.clone()).collect();
         let step = CureStep::on_hosts(HostAction::UseOwnTool, &members, advice(trouble, set, group[0].pod));
         let crowded = crowded_node(survey).filter(|_| trouble == Trouble::NodeLost);
+        let repair = repair(trouble, &members, has_quorum).filter(|_| is_changeable(input.inventory));
         let cause = Cause::new(kind_of(trouble), members)
             .evidence(group.iter().map(|troubled| format!("{}: {}", troubled.member, troubled.evidence)))
             .evidence(
                 crowded.map(|node| format!("quorum depends on node {}, which has {}", node.name, names(&node.members))),
             );
-        causes.push(cause.cure(Cure::of([step])).affecting_others(!has_quorum));
+        let mut cause = cause.cure(Cure::of([step])).affecting_others(!has_quorum);
+        cause.cures.extend(repair);
+        causes.push(cause);
     }
     causes.extend(inaccessible(survey));
     causes
+}
+
+/// Whether the members are in a StatefulSet that quorate may change.
+pub(crate) fn is_changeable(inventory: &crate::facts::inventory::Inventory) -> bool {
+    inventory
+        .stateful_set()
+        .is_some_and(|set| !matches!(set.manager, Some(crate::facts::pod::SetManager::Operator { .. })))
+}
+
+fn repair(trouble: Trouble, members: &[MemberName], has_quorum: bool) -> Option<Cure> {
+    let cure = match trouble {
+        Trouble::CrashLoop if has_quorum => Cure::of([CureStep::apply(members)]),
+        Trouble::CrashLoop => Cure::of([CureStep::recover([])]).risk("writes that only those members had are lost"),
+        _ => return None,
+    };
+    Some(cure.when("if the data is lost or damaged, or the cluster rejects it"))
 }
 
 pub(super) fn has_trouble(member: &SurveyedMember<'_>) -> bool {
@@ -64,6 +83,7 @@ fn inaccessible(survey: &Survey<'_>) -> Option<Cause> {
 
 fn kind_of(trouble: Trouble) -> CauseKind {
     match trouble {
+        Trouble::StoppedByRun => CauseKind::Stopped,
         Trouble::Missing => CauseKind::PodMissing,
         Trouble::NodeLost => CauseKind::NodeLost,
         Trouble::Terminating => CauseKind::PodTerminating,
@@ -89,6 +109,7 @@ fn advice(trouble: Trouble, set: &StatefulSet, pod: &MemberPod) -> String {
             "bring node {} back. Do not force the deletion of its pods, which may still run",
             pod.node.as_deref().unwrap_or_default()
         ),
+        Trouble::StoppedByRun => "repeat the command that stopped it, unless that is still running".to_owned(),
         Trouble::Terminating => format!("wait for the new pod. If the old one stays, see {describe}"),
         Trouble::Pending => format!("provide what the pod waits for, which {describe} shows"),
         Trouble::ImageNotPulled => "make the image available, or correct its name or its pull secret".to_owned(),

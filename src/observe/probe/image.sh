@@ -4,6 +4,10 @@
 # Sets $image_tool to the program that reads the images of ENGINE: kubelet, docker or podman.
 find_image_tool() { # ENGINE
     image_tool=$1
+    if [ -n "${QUORATE_HELPER:-}" ]; then
+        image_tool=helper
+        return 0
+    fi
     if [ "$1" = kubelet ]; then
         if [ -S /run/cri-dockerd.sock ] || [ -S /run/dockershim.sock ]; then
             image_tool=docker
@@ -16,6 +20,16 @@ find_image_tool() { # ENGINE
     fi
     output="$image_tool is not installed, and is needed to read the image"
     command -v "$image_tool" >/dev/null 2>&1
+}
+
+# In a helper pod, each image runs as an idle container. Sets $image_process to its directory in /proc.
+find_open_image() { # IMAGE
+    set +f
+    image_process=$(grep -lsxzF "QUORATE_IMAGE=$1" /proc/[0-9]*/environ | head -n 1)
+    set -f
+    image_process=${image_process%/environ}
+    output="the helper pod does not run $1"
+    [ -n "$image_process" ]
 }
 
 # Sets $full_name to the name under which containerd stores an image. Unlike the kubelet, ctr does not complete short names.
@@ -56,6 +70,10 @@ image_id() { # IMAGE
 # Pulls an image unless the host has it, and sets $image_id.
 image_pull() { # ENGINE IMAGE
     find_image_tool "$1" || return 1
+    if [ "$image_tool" = helper ]; then
+        find_open_image "$2"
+        return
+    fi
     ! image_id "$2" || return 0
     # crictl pulls with the kubelet's mirrors and credentials.
     if [ "$1" = kubelet ] && command -v crictl >/dev/null 2>&1; then
@@ -92,6 +110,8 @@ image_copy() { # IMAGE DIR PROGRAM...
     if [ "$image_tool" = ctr ]; then
         complete_image_name "$copy_image"
         output=$(mkdir -- "$copy_dir/root" 2>&1 && ctr -n k8s.io images mount "$full_name" "$copy_dir/root" 2>&1) || return 1
+    elif [ "$image_tool" = helper ]; then
+        find_open_image "$copy_image" || return 1
     else
         output=$("$image_tool" create --network none --entrypoint etcd -- "$copy_image" 2>&1) || return 1
         copy_container=$(printf '%s\n' "$output" | grep -xE '[0-9a-f]{64}')
@@ -106,7 +126,7 @@ image_copy() { # IMAGE DIR PROGRAM...
     done
     if [ "$image_tool" = ctr ]; then
         ctr -n k8s.io images unmount --rm "$copy_dir/root" && rmdir -- "$copy_dir/root"
-    else
+    elif [ "$image_tool" != helper ]; then
         "$image_tool" rm -v "$copy_container"
     fi >/dev/null 2>&1
     output=${copy_errors:-"$copy_image has no $1 in /usr/local/bin or /usr/bin"}
@@ -118,13 +138,14 @@ copy_program() { # PATH-IN-IMAGE TO
         docker) docker cp -L "$copy_container:$1" "$2" ;;
         podman) podman cp "$copy_container:$1" "$2" ;;
         *)
-            inner=$1
+            inner=$1 copy_root=$copy_dir/root
+            [ "$image_tool" != helper ] || copy_root=$image_process/root
             # An absolute link points into the image, not into the host.
             for _ in 1 2 3 4; do
-                target=$(readlink -- "$copy_dir/root$inner") || break
+                target=$(readlink -- "$copy_root$inner") || break
                 case $target in /*) inner=$target ;; *) inner=${inner%/*}/$target ;; esac
             done
-            cp -- "$copy_dir/root$inner" "$2"
+            cp -- "$copy_root$inner" "$2"
             ;;
     esac && [ -f "$2" ] && chmod 0755 -- "$2"
 }

@@ -130,7 +130,7 @@ main() {
     IFS=$nl
     set -f
     nonce=$1 mode=$2 name=$3 object=$4 dir=$5 store=$6 lock='' container='' brief='' own_uid=''
-    dials='' network_of='' silent='' elections=''
+    dials='' network_of='' silent='' elections='' with_store=''
     shift 6
     wanted='' wanted_count=0 main_pid='' file_pid='' base='' names='' unit_files='' systemd_version=''
     reported_pids='' runs_etcd='' live_containers='' running='' running_words='' spaces=''
@@ -145,6 +145,8 @@ main() {
         case $item in
             data=/* | binary=/* | config=/* | cert=/* | key=/* | secret=/* | env=/* | image=?*) want "${item%%=*}" "${item#*=}" ;;
             brief) brief=yes ;;
+            store) with_store=yes ;;
+            running) running=elsewhere$nl ;;
             dial=?*) dials=$dials${item#*=}$nl ;;
             network-of=?*) network_of=${item#*=} ;;
             silent=?*) silent=${item#*=} ;;
@@ -182,6 +184,7 @@ main() {
             case $mode:$nl$unit_state in systemd:*"${nl}LoadState=not-found$nl"*) report_member_traces ;; esac
         }
     fi
+    [ -z "$with_store" ] || report_store
     report_wanted
     report_profile
     start_dials

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
+use std::sync::Arc;
 
 use k8s_openapi::api::core::v1::{ConfigMap, Container, EnvVar, KeyToPath, Pod, Secret, Volume};
 
@@ -9,7 +10,7 @@ use crate::facts::inventory::OptionFact;
 use crate::formats::config_file;
 use crate::formats::options::Sources;
 use crate::knowledge::Knowledge;
-use crate::kubernetes::{KubeError, Namespace};
+use crate::kubernetes::{KubeError, Namespace, SetPod};
 
 type Texts = BTreeMap<String, String>;
 
@@ -28,16 +29,18 @@ struct Projection<'a> {
 
 pub(super) struct ContainerView<'a> {
     namespace: &'a Namespace,
-    pod: &'a Pod,
-    container: &'a Container,
+    pod: Arc<Pod>,
+    container: Container,
     variables: Texts,
     objects: BTreeMap<Object, Texts>,
 }
 
 impl<'a> ContainerView<'a> {
-    pub async fn read(namespace: &'a Namespace, pod: &'a Pod, container: &'a Container) -> Result<Self, KubeError> {
+    pub async fn read(namespace: &'a Namespace, of_set: &SetPod) -> Result<Self, KubeError> {
+        let pod: Arc<Pod> = Arc::new(serde_json::from_value(of_set.json.clone())?);
+        let container: Container = serde_json::from_value(of_set.etcd().clone())?;
         let variables = pod.metadata.name.iter().map(|name| ("HOSTNAME".to_owned(), name.clone())).collect();
-        let mut view = Self { namespace, pod, container, variables, objects: BTreeMap::new() };
+        let mut view = Self { namespace, pod, container: container.clone(), variables, objects: BTreeMap::new() };
         for source in container.env_from.iter().flatten() {
             let secret = source.secret_ref.as_ref().map(|secret| Object::Secret(secret.name.clone()));
             let config_map = source.config_map_ref.as_ref().map(|map| Object::ConfigMap(map.name.clone()));
@@ -63,12 +66,20 @@ impl<'a> ContainerView<'a> {
         self.objects.keys().filter_map(name).collect()
     }
 
+    /// Returns etcd's arguments and variables, without the variables of start scripts.
+    pub fn sources(&self, knowledge: &Knowledge) -> Sources {
+        let words = self.container.command.iter().chain(&self.container.args).flatten();
+        let words: Vec<String> = words.map(|word| expand(word, &self.variables)).collect();
+        let is_known = |option: &str| knowledge.flag(&option.to_ascii_lowercase().replace('_', "-")).is_some();
+        let mut variables = self.variables.clone();
+        variables.retain(|name, _| name == "ETCD_UNSUPPORTED_ARCH" || name.strip_prefix("ETCD_").is_some_and(is_known));
+        Sources { args: etcd_arguments(&words), environment: Vec::from_iter(variables) }
+    }
+
     /// Returns the options in effect. That leaves out the variables of start scripts, such as passwords, and the values
     /// that only a script can compute.
     pub async fn options(&mut self, knowledge: &Knowledge) -> Result<Vec<OptionFact>, KubeError> {
-        let words = self.container.command.iter().chain(&self.container.args).flatten();
-        let words: Vec<String> = words.map(|word| expand(word, &self.variables)).collect();
-        let sources = Sources { args: etcd_arguments(&words), environment: Vec::from_iter(self.variables.clone()) };
+        let sources = self.sources(knowledge);
         let text = match sources.config_file(None, knowledge) {
             Some(path) => self.file(&path).await?,
             None => None,
@@ -88,7 +99,8 @@ impl<'a> ContainerView<'a> {
         let Some((mount, rest)) = above.max_by_key(|(mount, _)| mount.mount_path.len()) else { return Ok(None) };
         let from_expression = mount.sub_path_expr.as_ref().map(|expression| expand(expression, &self.variables));
         let in_volume = Path::new(&from_expression.or(mount.sub_path.clone()).unwrap_or_default()).join(rest);
-        let mut volumes = self.pod.spec.iter().flat_map(|spec| spec.volumes.iter().flatten());
+        let pod = self.pod.clone();
+        let mut volumes = pod.spec.iter().flat_map(|spec| spec.volumes.iter().flatten());
         let Some(volume) = volumes.find(|volume| volume.name == mount.name) else { return Ok(None) };
         for Projection { object, items } in projections(volume) {
             let key = match items {
@@ -118,7 +130,11 @@ impl<'a> ContainerView<'a> {
         Ok(match source.field_ref.as_ref().map(|field| field.field_path.as_str()) {
             Some("metadata.name") => self.pod.metadata.name.clone(),
             Some("metadata.namespace") => self.pod.metadata.namespace.clone(),
-            Some("status.podIP") => self.pod.status.as_ref().and_then(|status| status.pod_ip.clone()),
+            Some("status.podIP") => {
+                let address = self.pod.status.as_ref().and_then(|status| status.pod_ip.as_deref());
+                // A trial start needs some address for a pod that does not exist yet.
+                Some(address.unwrap_or("127.0.0.1").to_owned())
+            }
             _ => None,
         })
     }
@@ -187,7 +203,13 @@ fn etcd_arguments(command: &[String]) -> Vec<String> {
         let script = command.join("\n").replace("\\\n", " ").replace(['"', '\''], "");
         script.lines().rev().find_map(|line| after_etcd(&Vec::from_iter(line.split_whitespace().map(str::to_owned))))
     };
-    after_etcd(command).or_else(in_script).unwrap_or_default()
+    after_etcd(command).or_else(|| in_script().map(without_computed)).unwrap_or_default()
+}
+
+/// Drops the options whose values only the script knows.
+fn without_computed(words: Vec<String>) -> Vec<String> {
+    let options = words.chunk_by(|_, next| !next.starts_with("--"));
+    options.filter(|option| option.iter().all(|word| !word.contains(['$', '`']))).flatten().cloned().collect()
 }
 
 #[cfg(test)]

@@ -1,59 +1,52 @@
 //! Observes a member of a StatefulSet: its pod through the API server, and its etcd through a forwarded port.
 
+mod chart;
 mod container;
 mod credentials;
+pub(crate) mod files;
+mod host;
 mod trouble;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use container::ContainerView;
-use k8s_openapi::api::apps::v1 as apps;
-use k8s_openapi::api::core::v1::{Container, Pod, PodSpec};
 
 use crate::etcd::{Client, Dialer, Endpoint};
-use crate::facts::inventory::{EtcdFacts, Failure, FailureKind, MemberView, Unobserved};
-use crate::facts::pod::{MemberPod, PodTrouble, PodTroubleKind};
-use crate::host::ByteStream;
-use crate::kubernetes::{KubeError, Namespace};
+use crate::facts::inventory::{EtcdFacts, Failure, FailureKind, MemberView, Observed, Unobserved};
+use crate::facts::pod::{MemberPod, PodTrouble, PodTroubleKind, Successor};
+use crate::host::{ByteStream, Host};
+use crate::kubernetes::{KubeError, Launch, Namespace, PodSet, SetObject, SetPod, Wait};
 use crate::observe::endpoint::not_asked;
 use crate::observe::{ObserveOptions, access, external};
 use crate::spec::model::{Cluster, Member, StatefulSet};
 use crate::units::{Fix, Hinted, Problem};
 
 const CLIENT_PORT: i32 = 2379;
+/// How long a plan waits for a pod that is just being stopped or started.
+const TRANSITION_TIMEOUT: Duration = Duration::from_secs(20);
 
+/// `host` is the member's helper pod, why that did not start, or this machine if the command needs none.
 pub(super) async fn observe(
     cluster: &Cluster,
     set: &StatefulSet,
     member: &Member,
+    host: &Result<Host, Unobserved>,
     options: &ObserveOptions<'_>,
 ) -> (MemberView, Option<Client>) {
-    let mut pod = None;
-    let observer = Observer { cluster, set, member, options, namespace: namespace_of(set) };
-    let answer = observer.query(&mut pod).await;
-    let label = format!("{}/{}", set.namespace, StatefulSet::pod_of(member));
-    let (view, client) = external::view_of(member, label, answer);
-    (MemberView { pod: pod.map(Box::new), ..view }, client)
-}
-
-/// Returns the names of the pods that the StatefulSet is to have.
-pub(crate) async fn pod_names(set: &StatefulSet) -> Result<Vec<String>, Problem> {
-    let spec = read_set(set).await?.spec.unwrap_or_default();
-    let first = spec.ordinals.and_then(|ordinals| ordinals.start).unwrap_or(0);
-    let ordinals = first..first.saturating_add(spec.replicas.unwrap_or(1));
-    Ok(ordinals.map(|ordinal| format!("{}-{ordinal}", set.name)).collect())
-}
-
-async fn read_set(set: &StatefulSet) -> Result<apps::StatefulSet, Problem> {
-    let found = namespace_of(set).get(&set.name).await.map_err(|error| error.problem())?;
-    found.ok_or_else(|| {
-        Problem::observed(format!("namespace {} has no StatefulSet {}", set.namespace, set.name))
-            .fix("check the name, the namespace and the context with `kubectl get statefulsets -A`")
-    })
-}
-
-fn namespace_of(set: &StatefulSet) -> Namespace {
-    Namespace { context: set.context.clone(), name: set.namespace.clone() }
+    let observer = Observer { cluster, set, member, options, pods: PodSet::new(set) };
+    let mut view = MemberView {
+        name: member.name.clone(),
+        host_label: format!("{}/{}", set.namespace, StatefulSet::pod_of(member)),
+        host: Observed::Unknown { why: crate::facts::inventory::NO_HOST_ACCESS.to_owned() },
+        etcd: Observed::Unknown { why: String::new() },
+        failure: Failure::default(),
+        pod: None,
+        is_external: host.as_ref().is_ok_and(|host| host.helper().is_none()),
+    };
+    let client = observer.fill_in(&mut view, host).await;
+    let client = client.map_err(|unobserved| external::set_unobserved(&mut view, unobserved)).ok();
+    (view, client)
 }
 
 /// Nothing is known of the member, which may well serve its clients.
@@ -73,67 +66,125 @@ struct Observer<'a> {
     set: &'a StatefulSet,
     member: &'a Member,
     options: &'a ObserveOptions<'a>,
-    namespace: Namespace,
+    pods: PodSet,
+}
+
+struct Found {
+    set: SetObject,
+    pod: SetPod,
+    /// What the member's next start runs.
+    launch: Launch,
+}
+
+impl Found {
+    /// Returns the pod of the next start. It keeps the present address, which options may refer to.
+    fn next_pod(&self) -> SetPod {
+        let mut next = self.set.new_pod(self.pod.name()).with_launch(&self.launch);
+        next.json["status"] = self.pod.json["status"].clone();
+        next
+    }
 }
 
 impl Observer<'_> {
-    /// Leaves what it has learned of the pod in `found`, even if etcd does not answer.
-    async fn query(&self, found: &mut Option<MemberPod>) -> Result<(Client, EtcdFacts), Unobserved> {
-        let name = StatefulSet::pod_of(self.member);
-        let Some(pod) = self.namespace.get::<Pod>(name).await? else {
-            let evidence = self.why_missing(name).await.map_err(inaccessible)?;
-            let trouble = PodTrouble { kind: PodTroubleKind::Missing, evidence: evidence.clone() };
-            *found = Some(MemberPod { name: name.to_owned(), trouble: Some(trouble), ..MemberPod::default() });
-            return Err(Unobserved::no_answer(evidence));
-        };
-        let spec = pod.spec.clone().unwrap_or_default();
-        let container = self.etcd_container(&spec).map_err(inaccessible)?;
-        let facts = found.insert(MemberPod {
-            name: name.to_owned(),
-            container: container.name.clone(),
-            node: spec.node_name.clone(),
-            is_running: trouble::is_running(&pod, &container.name),
-            trouble: trouble::find(&self.namespace, &pod, &container.name, self.options.knowledge).await,
-            ..MemberPod::default()
-        });
-        if let Some(trouble) = facts.trouble.as_ref().filter(|_| !facts.is_running) {
-            return Err(Unobserved::no_answer(trouble.evidence.clone()));
+    /// Leaves what it has learned in `view`, even if it fails.
+    async fn fill_in(&self, view: &mut MemberView, host: &Result<Host, Unobserved>) -> Result<Client, Unobserved> {
+        let found = self.find(!view.is_external && host.is_ok()).await?;
+        let pod = view.pod.insert(Box::new(self.pod_facts(&found).await?));
+        let mut container = ContainerView::read(&self.pods.namespace, &found.pod).await?;
+        pod.options = container.options(self.options.knowledge).await?;
+        let host = host.as_ref().map_err(Unobserved::clone)?;
+        let why_down = pod.trouble.as_ref().filter(|_| !pod.is_running);
+        let why_down = why_down.map(|trouble| Unobserved::no_answer(trouble.evidence.clone()));
+        if let Some(why) = why_down.clone().filter(|_| view.is_external) {
+            return Err(why);
         }
-        let mut view = ContainerView::read(&self.namespace, &pod, container).await?;
-        facts.options = view.options(self.options.knowledge).await?;
-        let endpoint = self.endpoint(&mut view, facts).await?;
-        facts.user = endpoint.login.as_ref().map(|login| login.user.clone());
-        facts.secrets = view.secrets_read();
-        match external::query(Client::new(endpoint), self.options).await {
-            Err(unobserved) if unobserved.failure.kind.is_unresponsive() => {
-                // A port that cannot be forwarded says nothing about the member.
-                self.namespace.forward(name, self.target(facts)?.port).await?;
-                Err(unobserved)
+        let endpoint = self.endpoint(&mut container, pod).await?;
+        pod.user = endpoint.login.as_ref().map(|login| login.user.clone());
+        pod.secrets = container.secrets_read();
+        if let Some(helper) = host.helper() {
+            view.host = Observed::Known(Box::pin(self.host_facts(host, helper, &found, pod)).await?);
+        }
+        let client = Client::new(endpoint);
+        let answer = match why_down {
+            Some(why) => Err(why),
+            None => self.query(client.clone(), pod).await,
+        };
+        match answer {
+            Ok((client, facts)) => {
+                view.etcd = Observed::Known(facts);
+                Ok(client)
             }
-            answer => answer,
+            Err(why) if view.is_external => Err(why),
+            Err(why) => {
+                view.set_unobserved(why);
+                Ok(client)
+            }
         }
     }
 
-    async fn why_missing(&self, pod: &str) -> Result<String, Problem> {
-        let set = read_set(self.set).await?;
-        let replicas = set.spec.and_then(|spec| spec.replicas).unwrap_or(1);
-        let warnings = self.namespace.warnings(&set.metadata.uid.unwrap_or_default()).await.unwrap_or_default();
-        let warning = warnings.into_iter().filter_map(|event| event.message).rfind(|message| message.contains(pod));
-        Ok(warning.unwrap_or_else(|| format!("there is no pod {pod}, and the StatefulSet has replicas: {replicas}")))
+    /// An interrupted run may have just stopped or replaced the pod. What counts for a change is the state that follows.
+    async fn find(&self, is_for_change: bool) -> Result<Found, KubeError> {
+        let wait = Wait::up_to(TRANSITION_TIMEOUT);
+        loop {
+            let set = self.pods.read().await?;
+            let pod = self.pods.pod(&set, StatefulSet::pod_of(self.member)).await?;
+            let is_in_transition = match pod.is_stopped() {
+                _ if pod.is_terminating() => true,
+                true => pod.is_running(),
+                false => set.is_taken_over() && pod.exists() && !pod.is_ready() && pod.age() < TRANSITION_TIMEOUT,
+            };
+            if !is_for_change || !is_in_transition || wait.pause(String::new).await.is_err() {
+                return Ok(Found { launch: set.launch_of(&pod), set, pod });
+            }
+        }
     }
 
-    fn etcd_container<'p>(&self, spec: &'p PodSpec) -> Result<&'p Container, Problem> {
-        let named = |name: &str| spec.containers.iter().find(|container| container.name == name);
-        let has_client_port =
-            |container: &&Container| container.ports.iter().flatten().any(|port| port.container_port == CLIENT_PORT);
-        let found = match &self.set.container {
-            Some(name) => named(name),
-            None => named("etcd").or_else(|| spec.containers.iter().find(has_client_port)).or(spec.containers.first()),
+    async fn pod_facts(&self, found: &Found) -> Result<MemberPod, KubeError> {
+        let Found { set, pod, .. } = found;
+        let namespace = &self.pods.namespace;
+        let knowledge = self.options.knowledge;
+        let trouble = match pod.exists() {
+            true => {
+                trouble::find(namespace, &serde_json::from_value(pod.json.clone())?, &pod.container, knowledge).await
+            }
+            false => {
+                Some(PodTrouble { kind: PodTroubleKind::Missing, evidence: self.why_missing(set, pod.name()).await })
+            }
         };
-        found.ok_or_else(|| {
-            Problem::observed("the pod has no container of the declared name")
-                .fix("correct `container` in the runtime block")
+        let next = found.next_pod();
+        let mut successor = None;
+        if !set.is_current(pod) {
+            let options = ContainerView::read(namespace, &next).await?.options(knowledge).await?;
+            successor = Some(Successor { image: next.image().to_owned(), options });
+        }
+        Ok(MemberPod {
+            name: pod.name().to_owned(),
+            container: pod.container.clone(),
+            node: pod.json["spec"]["nodeName"].as_str().map(str::to_owned),
+            is_running: pod.is_running(),
+            trouble,
+            set: chart::set_facts(set),
+            successor,
+            hazard: chart::hazard(pod, &next),
+            has_start_script: chart::start_script(&Launch::of(pod.etcd())).is_some(),
+            ..MemberPod::default()
         })
+    }
+
+    async fn query(&self, client: Client, pod: &MemberPod) -> Result<(Client, EtcdFacts), Unobserved> {
+        let answer = external::query(client, self.options).await;
+        if answer.as_ref().is_err_and(|unobserved| unobserved.failure.kind.is_unresponsive()) {
+            // A port that cannot be forwarded says nothing about the member.
+            self.pods.namespace.forward(&pod.name, self.target(pod)?.port).await?;
+        }
+        answer
+    }
+
+    async fn why_missing(&self, set: &SetObject, pod: &str) -> String {
+        let replicas = set.pod_names().len();
+        let warnings = self.pods.namespace.warnings(set.uid()).await.unwrap_or_default();
+        let warning = warnings.into_iter().filter_map(|event| event.message).rfind(|message| message.contains(pod));
+        warning.unwrap_or_else(|| format!("there is no pod {pod}, and the StatefulSet has replicas: {replicas}"))
     }
 
     /// Takes the port on which the member listens, and the name that it advertises, for which its certificate is.
@@ -165,7 +216,7 @@ impl Observer<'_> {
         };
         Ok(Endpoint {
             label: format!("{} (port {} of its pod)", self.member.name, target.port),
-            dial: dialer(self.namespace.clone(), pod.name.clone(), target.port),
+            dial: dialer(self.pods.namespace.clone(), pod.name.clone(), target.port),
             tls,
             http: Vec::new(),
             login,

@@ -11,7 +11,7 @@ const PULL_FAILURES: [&str; 4] = ["ErrImagePull", "ImagePullBackOff", "ErrImageN
 /// An older exit does not explain why a container that runs is not ready.
 const RECENT_EXIT_SECONDS: i64 = 600;
 
-pub(super) fn is_running(pod: &Pod, container: &str) -> bool {
+fn is_running(pod: &Pod, container: &str) -> bool {
     status_of(pod, container).and_then(|status| status.state.as_ref()).is_some_and(|state| state.running.is_some())
 }
 
@@ -78,6 +78,12 @@ impl Reports<'_> {
         }
         if self.pod.metadata.deletion_timestamp.is_some() {
             return trouble(Kind::Terminating, "its pod is being deleted");
+        }
+        let mut containers = self.pod.spec.iter().flat_map(|spec| &spec.containers);
+        if containers
+            .any(|own| own.image.as_ref().is_some_and(|image| image.ends_with(crate::kubernetes::STOPPED_SUFFIX)))
+        {
+            return trouble(Kind::StoppedByRun, "a run has stopped its container");
         }
         let of_init = self.pod.status.iter().flat_map(|status| status.init_container_statuses.iter().flatten());
         for waiting in of_init.chain(status).filter_map(|status| status.state.as_ref()?.waiting.as_ref()) {

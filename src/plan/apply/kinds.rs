@@ -215,10 +215,12 @@ impl<'a> Planner<'_, 'a> {
         match kind {
             ChangeKind::Users => differs || diff.why_unknown(Aspect::Users).is_some(),
             ChangeKind::Versions => differs || self.is_unchecked,
-            ChangeKind::Members if input.cluster.runtime.is_external() => {
+            ChangeKind::Members if input.is_external() => {
                 !self.input.cluster.absent.is_empty() && (differs || self.is_unchecked)
             }
-            _ if input.cluster.runtime.is_external() => false,
+            _ if input.is_external() => false,
+            // All pods get their URLs from one template.
+            ChangeKind::Urls if input.cluster.runtime.has_helper_pods() => false,
             ChangeKind::ExpiredCertificates => {
                 self.facts.certificates.is_some_and(|observed| certificates::any_expired(input, observed))
             }
@@ -304,7 +306,7 @@ impl<'a> Planner<'_, 'a> {
 
     fn versions(&self, input: &Input<'_>) -> PlanResult<Planned<'a>> {
         let planned = |plan, role, after| Planned::new(ChangeKind::Versions, plan, role, after);
-        if input.cluster.runtime.is_external() {
+        if input.is_external() {
             return Ok(planned(external::plan(input, &self.facts.replace)?, StageRole::Independent, None));
         }
         // The options that name certificates come with those, in the stages of the move to TLS.

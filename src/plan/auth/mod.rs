@@ -88,7 +88,7 @@ fn project(change: AuthChange, users: &mut AuthFacts) {
 fn with_backup(input: &Input<'_>, changes: Vec<Step>, findings: Findings, gathered: &Gathered) -> PlanResult {
     let cluster = input.cluster;
     let wanted = wanted_releases(input.inventory);
-    gathered.require(needs(&wanted, if cluster.runtime.is_external() { &[] } else { FOR_BACKUP }))?;
+    gathered.require(needs(&wanted, if input.is_external() { &[] } else { FOR_BACKUP }))?;
     let plan = gathered.with_releases(input, &wanted, |input| {
         let survey = Survey::from_inventory(input.inventory);
         let mut findings = findings;

@@ -69,7 +69,11 @@ fn edit(input: &Input<'_>, changes: &Changes<'_>, facts: &MemberFacts, list: &st
     if !cluster.runtime.edits_without_restart() {
         return Err("the edit would restart the member".to_owned());
     }
-    if !cluster.runtime.is_managed() && cluster.rollout.settings == SettingsPolicy::Keep {
+    // A StatefulSet is edited anyway, and its list must fit its replicas.
+    if !cluster.runtime.is_managed()
+        && !cluster.runtime.has_helper_pods()
+        && cluster.rollout.settings == SettingsPolicy::Keep
+    {
         return Err("the `rollout` block does not have settings = \"rewrite\"".to_owned());
     }
     set_list(input, changes, facts, list)?.ok_or_else(|| "it did not find the file that sets them".to_owned())

@@ -59,7 +59,7 @@ pub(crate) fn decide(input: &Input<'_>, replace: &[MemberName], gathered: &Gathe
         findings.stop_if_refused()?;
         return Ok(None);
     };
-    if input.cluster.runtime.is_external() {
+    if input.is_external() {
         findings.refusals.extend(external::refusals(&survey, &changes));
     }
     // At its next start, such a member would expel the ones that this plan adds.
@@ -67,7 +67,7 @@ pub(crate) fn decide(input: &Input<'_>, replace: &[MemberName], gathered: &Gathe
     findings.stop_if_refused()?;
     gathered.require([Need::Lookup(Lookup::NewMembers)])?;
     let wanted = releases::for_each_host(input.inventory, std::slice::from_ref(&changes.version));
-    let lookups = if input.cluster.runtime.is_external() { &[] } else { FOR_BACKUP };
+    let lookups = if input.is_external() { &[] } else { FOR_BACKUP };
     let plan = gathered.plan(input, &wanted, lookups, |input| plan_changes(input, &changes, Purpose::Apply))?;
     let is_repair = changes.all.iter().any(|change| change.entry.is_some() && !change.is_up());
     let after = projection::afterwards(input, &changes, &plan);

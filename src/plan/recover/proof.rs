@@ -27,13 +27,17 @@ impl Survivor<'_> {
         match verdict {
             // A copy with stale voters would never elect itself.
             None if self.facts.data_dir.free >= self.space_for_copy() && self.member.stale_snapshot().is_none() => {
-                let arch = self.member.host().map_or("", |host| host.arch.as_str());
-                let member = Existing { facts: self.facts, version: self.version, arch, knowledge };
-                Some(Proof::Trial(member.of_forced_start(&self.forced_arguments(knowledge))))
+                Some(Proof::Trial(self.forced_trial(knowledge)))
             }
             None | Some(ProofVerdict::NotTried) => Some(Proof::ReadOnly(self.id)),
             Some(_) => None,
         }
+    }
+
+    pub fn forced_trial(&self, knowledge: &Knowledge) -> crate::site::Trial {
+        let arch = self.member.host().map_or("", |host| host.arch.as_str());
+        let member = Existing { facts: self.facts, version: self.version, arch, knowledge };
+        member.of_forced_start(&self.forced_arguments(knowledge))
     }
 
     /// Returns whether a copy of its data fits next to the original.

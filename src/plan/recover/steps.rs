@@ -72,7 +72,11 @@ fn suspend(member: &SurveyedMember<'_>, may_resume: bool, why: &str) -> Step {
 
 fn force(input: &Input<'_>, request: &RecoveryRequest, survivor: &Survivor<'_>) -> Step {
     let name = survivor.name();
-    let arguments = survivor.forced_arguments(input.knowledge);
+    let arguments = match input.cluster.runtime.has_helper_pods() {
+        // The start is made outside the member's pod, as a trial is.
+        true => survivor.forced_trial(input.knowledge).arguments,
+        false => survivor.forced_arguments(input.knowledge),
+    };
     let cluster_id = survivor.cluster_id;
     let lost = request.lost.clone();
     let force = action(name, MembershipChange::ForceNewCluster { arguments, cluster_id, lost });

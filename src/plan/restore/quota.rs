@@ -89,7 +89,7 @@ pub(super) fn check_keys(input: &Input<'_>, survey: &Survey<'_>, added: Bytes, f
     });
     let Some((member, in_use, quota)) = shortage else { return };
     let alarm = if is_full { ", and NOSPACE is active" } else { "" };
-    let raise = match input.cluster.runtime.is_external() {
+    let raise = match input.is_external() {
         true => "with the tool that runs the cluster".to_owned(),
         false => format!("in `settings`{} and apply that", rewrite_policy(input.cluster)),
     };

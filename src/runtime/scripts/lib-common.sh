@@ -205,6 +205,8 @@ find_holder() {
 
 # Sets $holder_name to a description of $holder for the user, including its systemd unit if it has one.
 describe_holder() {
+    holder_name="the member's pod"
+    [ -n "$holder" ] || return 0
     read_exe "$holder"
     holder_name="process $holder ($exe)"
     holder_unit=$(sed -n 's|^.*/\([^/]*\.service\).*$|\1|p' "/proc/$holder/cgroup" 2>/dev/null | tail -n 1)
@@ -215,6 +217,11 @@ describe_holder() {
 # /proc/locks is cheap to read, so all open files are scanned only if it lists one of them.
 is_busy() { # DATA [WAL]
     holder=
+    # A helper pod does not see the member's process, only its lock.
+    if [ -n "${QUORATE_HELPER:-}" ]; then
+        [ -r "$1/member/snap/db" ] && ! flock -s -n "$1/member/snap/db" true
+        return
+    fi
     set +f
     found=$(ls -i "$1"/member/snap/db "$1"/member/wal/*.wal ${2:+"$2"/*.wal} 2>/dev/null |
         awk 'locks { for (i = 1; i <= NF; i++) if (split($i, part, ":") == 3 && (part[3] in used)) { print "yes"; exit } next }

@@ -125,7 +125,12 @@ impl Rewriter<'_> {
         }
         let command = unit::find(&self.paths_and_texts(&self.of_kind(SettingsKind::Unit)));
         let Some(&file) = self.of_kind(SettingsKind::Environment).last() else { return false };
-        let is_added = command.is_ok_and(|command| command.is_behind_shell() && !from_variables::uses(&command, &name))
+        // An argument would replace the command of the image, in a pod that has none.
+        let is_pod_without_arguments =
+            self.facts.container.is_some() && self.of_kind(SettingsKind::Arguments).is_empty();
+        let is_behind_shell =
+            command.is_ok_and(|command| command.is_behind_shell() && !from_variables::uses(&command, &name));
+        let is_added = (is_pod_without_arguments || is_behind_shell)
             && environment::add_variable(&self.texts[file].text, &name, &value)
                 .and_then(|text| self.commit(file, text))
                 .is_ok();

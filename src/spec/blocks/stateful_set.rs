@@ -7,7 +7,8 @@ use crate::spec::model::{Runtime, StatefulSet};
 use crate::spec::rule::SpecRule;
 use crate::spec::section::{Schema, Section};
 
-const SCHEMA: Schema = Schema { attributes: &["namespace", "name", "context", "container"], blocks: &[] };
+const SCHEMA: Schema =
+    Schema { attributes: &["namespace", "name", "context", "container", "uid", "helper_image"], blocks: &[] };
 
 pub fn read(section: &Section, cx: &mut Cx) -> Runtime {
     let section = &section.checked_against(&SCHEMA, cx);
@@ -17,8 +18,15 @@ pub fn read(section: &Section, cx: &mut Cx) -> Runtime {
         namespace: checked(section, "namespace", cx, StatefulSet::parse_name).unwrap_or_default(),
         name: checked(section, "name", cx, StatefulSet::parse_name).unwrap_or_default(),
         container: checked(section, "container", cx, StatefulSet::parse_name),
+        uid: section.text("uid", cx).map(|uid| uid.value),
+        helper_image: checked(section, "helper_image", cx, parse_image),
         context: section.text("context", cx).map(|context| context.value),
     })
+}
+
+fn parse_image(name: &str) -> Result<String, &'static str> {
+    let is_valid = crate::units::image::is_valid(name);
+    is_valid.then(|| name.to_owned()).ok_or("Write an image's name like \"registry.example/debian:13-slim\".")
 }
 
 pub fn check_members(set: &StatefulSet, members: &[DecodedMember], cx: &mut Cx) {

@@ -61,7 +61,9 @@ report_image() { # "ENGINE IMAGE STORE"
     image_store=${image#* } image=${image%% *}
     emit binary "image:$image"
     program='' work=''
-    if find_image_tool "${1%% *}" && image_id "$image" &&
+    if [ -n "${QUORATE_HELPER:-}" ]; then
+        ! find_open_image "$image" || program=$image_process/exe
+    elif find_image_tool "${1%% *}" && image_id "$image" &&
         work=$(mktemp -d "$image_store/.image.XXXXXX" 2>/dev/null || mktemp -d /var/tmp/quorate-image.XXXXXX) &&
         image_copy "$image" "$work" etcd; then
         program=$work/etcd
@@ -73,9 +75,9 @@ report_image() { # "ENGINE IMAGE STORE"
         set -f
     fi
     if [ -f "$program" ]; then
-        emit file image "$(stat -c '%s %a %u %U' "$program")"
-        report_digest image "$program"
-        report_version image "$program"
+        emit file "image:$image" "$(stat -L -c '%s %a %u %U' "$program")"
+        report_digest "image:$image" "$program"
+        report_version "image:$image" "$program"
     fi
     [ -z "$work" ] || rm -rf -- "$work"
 }

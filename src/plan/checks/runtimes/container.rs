@@ -20,6 +20,10 @@ const DELETES_AFTER_FATAL_ERROR: Minor = Minor::new(3, 6);
 const BYPASS_SCRIPT: &str = "have the containers run etcd itself, one at a time: give them the entrypoint `etcd \
                              --data-dir=/bitnami/etcd/data`, set both client URL variables, and remove ETCD_DATA_DIR";
 
+/// etcd would log the password, as it does every variable that it does not know.
+const BYPASS_SCRIPT_IN_CHART: &str = "have the pods run etcd itself: in the chart's values, set command to \
+     [env, -u, ETCD_ROOT_PASSWORD, etcd], and updateStrategy to {type: OnDelete, rollingUpdate: null} so that no pod restarts yet";
+
 impl RuntimePlanner for Container {
     fn service_definition(&self, spec: &CreateSpec) -> Result<Option<String>, SiteError> {
         match &spec.runtime {
@@ -87,6 +91,10 @@ fn check_shared_image(cluster: &Cluster, member: &SurveyedMember<'_>, findings: 
     }
 }
 
+fn bypass_hint(member: &SurveyedMember<'_>) -> &'static str {
+    if member.view.pod.is_some() { BYPASS_SCRIPT_IN_CHART } else { BYPASS_SCRIPT }
+}
+
 fn refuse_script(member: &SurveyedMember<'_>, danger: &str, hint: impl Into<Fix>, findings: &mut Findings) {
     findings.rule(PlanRule::StartScript).member(member.view).refuse(
         Problem::observed(format!("{} is started by Bitnami's script, and {danger}", member.view.name))
@@ -104,10 +112,9 @@ pub(in crate::plan) fn check_start_scripts(survey: &Survey<'_>, is_restore: bool
     {
         let danger =
             "that deletes its data and adds it to the cluster again if a peer rejects its member or cluster ID";
-        let hint = fix!(
-            "{BYPASS_SCRIPT}. Keys can be restored as it is, with ",
-            quorate!("restore", "-prefix=PREFIX", "BACKUP")
-        );
+        let bypass = bypass_hint(member);
+        let hint =
+            fix!("{bypass}. Keys can be restored as it is, with ", quorate!("restore", "-prefix=PREFIX", "BACKUP"));
         refuse_script(member, danger, &hint, findings);
     }
 }
@@ -133,7 +140,7 @@ pub(in crate::plan) fn check_untried_starts(plan: &Plan, inventory: &Inventory) 
     if let Some(member) = survey.members.iter().filter(has_script).find(is_endangered) {
         let danger =
             format!("from {DELETES_AFTER_FATAL_ERROR} on, that deletes the member's data if etcd fails to start");
-        refuse_script(member, &danger, BYPASS_SCRIPT, &mut findings);
+        refuse_script(member, &danger, bypass_hint(member), &mut findings);
     }
     findings.stop_if_refused()
 }

@@ -40,7 +40,26 @@ pub(in crate::plan) fn planner(runtime: &Runtime) -> &dyn RuntimePlanner {
         Runtime::StaticPod(pod) => pod,
         Runtime::Container(container) => container,
         Runtime::External(external) => external,
-        Runtime::StatefulSet(_) => &External::DIRECT,
+        Runtime::StatefulSet(set) => set,
+    }
+}
+
+/// Its checks concern all members at once, and are in [`crate::plan::stateful_set`].
+impl RuntimePlanner for crate::spec::model::StatefulSet {
+    fn check_member(
+        &self,
+        cluster: &Cluster,
+        member: &SurveyedMember<'_>,
+        knowledge: &Knowledge,
+        findings: &mut Findings,
+    ) {
+        if member.view.is_external {
+            External::DIRECT.check_member(cluster, member, knowledge, findings);
+        }
+    }
+
+    fn read_only_store_hint(&self, _store: &str, _host: &HostFacts) -> String {
+        "let the pods' account write to the directory .quorate on the member's volume".to_owned()
     }
 }
 

@@ -20,7 +20,7 @@ recreate_pod() {
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_kubernetes
-create_statefulset kv http
+create_statefulset kv http '.spec.updateStrategy.type = "OnDelete"'
 import_statefulset kv
 ORIGINAL=$(kubectl get statefulset kv -o json | jq .spec.template.spec)
 pod_etcdctl kv-0 put kept yes
@@ -48,14 +48,15 @@ wait_for_cause pod-pending kv-2 selector
 recreate_pod '.containers[0].readinessProbe.httpGet.port = 1'
 wait_for_cause probe-fails kv-2 "Readiness probe failed"
 recreate_pod '.nodeSelector = {disk: "fast"}'
-on_host h1 'rm -r /volumes/kv-2/etcd && ! cat /dev/zero >/volumes/kv-2/filler'
+on_host h1 'rm -r /volumes/kv-2/etcd && mount -o remount,size=1m /volumes/kv-2 && ! cat /dev/zero >/volumes/kv-2/filler'
 recreate_pod .
 wait_for_cause disk-full kv-2 "no space left"
 
 log "scaled down"
 kubectl scale statefulset kv --replicas=2
 wait_for_cause pod-missing kv-2 "replicas: 2"
-sed -i 's/member "kv-2" {\(.*\)}/member "kv-2" {\n\1\nstate = "absent"\n}/' "$SPEC/cluster.hcl"
+allow_changes
+declare_pod_absent kv-2
 run_expect 0 quorate apply -auto-approve
 assert_eq "$(pod_etcdctl kv-0 member list | wc -l) $(pod_etcdctl kv-0 get kept --print-value-only)" "2 yes" "the members and the key"
 run_expect 0 quorate plan -detailed-exitcode

@@ -1,0 +1,70 @@
+//! Finds what else acts on a StatefulSet and its members: the tool that manages it, and the scripts in its pods. No I/O.
+
+use crate::facts::inventory::StartScript;
+use crate::facts::pod::{PodHazard, SetFacts, SetManager};
+use crate::kubernetes::{Launch, SetObject, SetPod, items, text};
+
+pub(super) fn set_facts(set: &SetObject) -> SetFacts {
+    SetFacts {
+        manager: manager(set),
+        pods: set.pod_names(),
+        first_ordinal: set.ordinals().start,
+        is_bitnami_chart: is_bitnami(&set.template()),
+        is_taken_over: set.is_taken_over(),
+        deletes_claims: set.deletes_claims(),
+    }
+}
+
+fn manager(set: &SetObject) -> Option<SetManager> {
+    let metadata = &set.json["metadata"];
+    if let Some(owner) = items(&metadata["ownerReferences"]).iter().find(|owner| owner["controller"] == true) {
+        return Some(SetManager::Operator {
+            kind: text(&owner["kind"]).to_owned(),
+            name: text(&owner["name"]).to_owned(),
+        });
+    }
+    let has = |key: &str| metadata["labels"][key].is_string() || metadata["annotations"][key].is_string();
+    if has("argocd.argoproj.io/tracking-id") || has("argocd.argoproj.io/instance") {
+        Some(SetManager::ArgoCd)
+    } else if has("helm.toolkit.fluxcd.io/name") || has("kustomize.toolkit.fluxcd.io/name") {
+        Some(SetManager::Flux)
+    } else if has("meta.helm.sh/release-name") || metadata["labels"]["app.kubernetes.io/managed-by"] == "Helm" {
+        Some(SetManager::Helm)
+    } else {
+        None
+    }
+}
+
+fn is_bitnami(launch: &Launch) -> bool {
+    launch.variable("ETCD_ON_K8S").is_some() || launch.variable("BITNAMI_DEBUG").is_some()
+}
+
+fn is_on(launch: &Launch, variable: &str) -> bool {
+    launch.variable(variable).is_some_and(|value| ["yes", "true", "1"].contains(&value.to_lowercase().as_str()))
+}
+
+/// Bitnami's image runs its script unless the container's command is etcd itself.
+pub(super) fn start_script(launch: &Launch) -> Option<StartScript> {
+    let has_script = (is_bitnami(launch) || launch.image.contains("bitnami")) && launch.arguments().is_none();
+    has_script.then(|| StartScript {
+        has_peers: launch.variable("ETCD_INITIAL_CLUSTER").is_none_or(|list| list.is_empty() || list.contains(',')),
+        recovers: is_on(launch, "ETCD_DISASTER_RECOVERY"),
+    })
+}
+
+pub(super) fn hazard(pod: &SetPod, next: &SetPod) -> Option<PodHazard> {
+    let is_destructive =
+        |script: &str| ["member remove", "member add", "rm -r"].iter().any(|words| script.contains(words));
+    let leaves_at_stop = |pod: &SetPod| {
+        let hook = pod.etcd()["lifecycle"]["preStop"]["exec"]["command"].to_string().replace("\",\"", " ");
+        is_destructive(&hook) || (hook.contains("/prestop") && !is_on(&Launch::of(pod.etcd()), "ETCD_DISABLE_PRESTOP"))
+    };
+    let launch = Launch::of(next.etcd());
+    if leaves_at_stop(pod) || leaves_at_stop(next) {
+        Some(PodHazard::LeavesAtStop)
+    } else if start_script(&launch).is_some_and(|script| script.recovers) {
+        Some(PodHazard::RestoresAtStart)
+    } else {
+        is_destructive(&launch.words().join(" ")).then_some(PodHazard::OwnScript)
+    }
+}

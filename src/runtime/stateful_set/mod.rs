@@ -1,0 +1,256 @@
+//! Members that are the pods of a StatefulSet. The API server stops and starts them, and scripts run in a helper pod.
+
+pub(super) mod files;
+
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::time::{Duration, Instant};
+
+use serde_json::Value;
+use tonic::async_trait;
+
+use super::data_swap::{RENAME_DEADLINE, check_id, checked};
+use super::image::{ImageInstaller, usable_image};
+use super::response::{run_script, sanitize};
+use super::service::{LAST_LINES, MARGIN};
+use super::{
+    CreateSpec, DataPaths, Death, Digest, Exit, Installer, LogCursor, LogLines, MemberNow, MemberRuntime, ProcessNow,
+    RetiredService, Room, RuntimeError, Site, StartOutcome, Started, StopOutcome, Templates, Trial, TrialOutcome,
+    scripts,
+};
+use crate::facts::pod::POD_PID;
+use crate::kubernetes::{ContainerRun, Helper, KubeError, PATIENT_REASONS, SetPod, Wait, text};
+
+/// How long a new pod may take to get a node, its volume and its image.
+const START_TIMEOUT: Duration = Duration::from_secs(300);
+/// A caller that watches for less than this starts members that cannot be ready on their own.
+const MIN_READINESS_WATCH: Duration = Duration::from_secs(1);
+const MAX_LINES_OF_DEATH: usize = 20;
+
+pub(super) struct SetMember<'a> {
+    pub site: &'a Site,
+    pub helper: &'a Helper,
+    pub installer: ImageInstaller<'a>,
+}
+
+impl SetMember<'_> {
+    fn error(&self, error: KubeError) -> RuntimeError {
+        self.installer.host.kubernetes_error(&error).into()
+    }
+
+    async fn pod(&self) -> Result<SetPod, RuntimeError> {
+        self.helper.member_pod().await.map_err(|error| self.error(error))
+    }
+
+    async fn start_pod(&self, options: &[String], watch: Duration) -> Result<StartOutcome, KubeError> {
+        let set = &self.helper.set;
+        let pod = self.helper.member_pod().await?;
+        if options.is_empty() && set.runs_its_launch(&set.read().await?, &pod).await? {
+            return Ok(self.started(&pod, true));
+        }
+        set.recreate(pod.name(), options).await?;
+        let mut wait = Wait::up_to(START_TIMEOUT);
+        let mut has_started = false;
+        loop {
+            let pod = self.helper.member_pod().await?;
+            self.helper.make_way_for(&pod).await;
+            let reason = text(&pod.etcd_status()["state"]["waiting"]["reason"]);
+            if last_exit(&pod).is_some() || !PATIENT_REASONS.contains(&reason) {
+                return Ok(self.death(&pod).await);
+            }
+            // A Service sends clients only to ready pods, so the next member must not stop before this one is ready.
+            if pod.is_running() && (pod.is_ready() || watch < MIN_READINESS_WATCH) {
+                return Ok(self.started(&pod, false));
+            }
+            if pod.is_running() && !has_started {
+                has_started = true;
+                wait = Wait::up_to(watch + pod.probe_delay());
+            }
+            if wait.pause(String::new).await.is_err() {
+                // An alarm makes every pod fail its probe, and then no client is lost by going on.
+                let is_alone_unready = set.pods(&set.read().await?).await?.iter().any(SetPod::is_ready);
+                return Ok(match has_started && !is_alone_unready {
+                    true => self.started(&pod, false),
+                    false => self.death(&pod).await,
+                });
+            }
+        }
+    }
+
+    fn started(&self, pod: &SetPod, already: bool) -> StartOutcome {
+        StartOutcome::Running(Started {
+            pid: POD_PID,
+            started: container_number(pod),
+            ready: pod.is_ready(),
+            exe: self.site.binary.clone(),
+            exe_replaced: false,
+            already,
+            unit: None,
+        })
+    }
+
+    async fn death(&self, pod: &SetPod) -> StartOutcome {
+        let namespace = &self.helper.set.namespace;
+        let has_restarted = pod.is_running() && last_exit(pod).is_some();
+        let run = if has_restarted { ContainerRun::Previous } else { ContainerRun::Current };
+        let lines = namespace.log(pod.name(), &pod.container, run).await.unwrap_or_default();
+        let log =
+            lines.iter().skip(lines.len().saturating_sub(MAX_LINES_OF_DEATH)).map(|line| sanitize(line)).collect();
+        let newest = namespace.warnings(pod.uid()).await.unwrap_or_default().pop();
+        let said = newest.and_then(|event| event.message).iter().map(|message| sanitize(message)).collect();
+        StartOutcome::Died(Death { exit: last_exit(pod), said, log, unit: None })
+    }
+
+    fn not_created_here(&self) -> RuntimeError {
+        let value = self.helper.member.clone();
+        RuntimeError::Value { what: "member", value, rule: "comes from the template of its StatefulSet" }
+    }
+}
+
+#[async_trait]
+impl MemberRuntime for SetMember<'_> {
+    fn installer(&self) -> &dyn Installer {
+        &self.installer
+    }
+
+    /// The helper has the member's own account.
+    fn has_service_account(&self) -> bool {
+        false
+    }
+
+    fn start_watch(&self, ready_timeout: Duration) -> Duration {
+        ready_timeout.max(MIN_READINESS_WATCH)
+    }
+
+    async fn is_running(&self, digest: Digest) -> Result<MemberNow, RuntimeError> {
+        let pod = self.pod().await?;
+        if !pod.is_running() || pod.is_stopped() {
+            return Ok(MemberNow::Stopped { last_exit: last_exit(&pod), unit: None });
+        }
+        let host = self.installer.host;
+        let exe_sha256 = match digest {
+            Digest::Skip => None,
+            Digest::Compute => {
+                let image = usable_image(host, pod.image()).await?;
+                run_script(host, scripts::DIGEST_IN_HELPER, &[image], MARGIN).await?.digest("digest")
+            }
+        };
+        Ok(MemberNow::Running(ProcessNow {
+            pid: POD_PID,
+            started: container_number(&pod),
+            exe: self.site.binary.clone(),
+            exe_replaced: false,
+            exe_sha256,
+            uptime: pod.uptime(),
+            unit: None,
+        }))
+    }
+
+    /// The pod's grace period takes the place of `_timeout`. The kubelet kills a member that exceeds it.
+    async fn stop(&self, _timeout: Duration, room: Room) -> Result<StopOutcome, RuntimeError> {
+        let pod = self.pod().await?;
+        if pod.is_ready() && room != Room::Whatever {
+            let args = [&self.site.data_dir, self.site.wal_dir.as_deref().unwrap_or_default(), room.word()];
+            run_script(self.installer.host, scripts::CHECK_SPACE, &args, MARGIN).await?;
+        }
+        let since = Instant::now();
+        self.helper.set.stop(&pod).await.map_err(|error| self.error(error))?;
+        let exit = last_exit(&self.pod().await?);
+        Ok(match pod.is_running() {
+            true => StopOutcome::Stopped { exit, took: since.elapsed() },
+            false => StopOutcome::AlreadyStopped { last_exit: exit },
+        })
+    }
+
+    async fn start(&self, watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        self.start_pod(&[], watch).await.map_err(|error| self.error(error))
+    }
+
+    /// The options stay in this pod, where etcd no longer reads them. A learner may fail its probe, so that is not awaited.
+    async fn start_joining(&self, more: &[String], _watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        self.start_pod(more, Duration::ZERO).await.map_err(|error| self.error(error))
+    }
+
+    /// The kubelet would repeat these arguments at every restart of a pod. So this start is made in the helper, with `more` as
+    /// all its arguments, and the pod follows as it always is.
+    async fn start_once(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        let host = self.installer.host;
+        let image = usable_image(host, self.installer.image.observed.as_deref().unwrap_or_default()).await?;
+        let seconds = watch.as_secs().to_string();
+        let mut args = vec![image, &self.site.data_dir, &seconds, LAST_LINES];
+        args.extend(more.iter().map(String::as_str));
+        let response = run_script(host, scripts::START_IN_HELPER, &args, watch + MARGIN * 2).await?;
+        if response.require("outcome")? != "served" {
+            return Ok(StartOutcome::Died(Death {
+                exit: None,
+                said: Vec::new(),
+                log: response.texts("log"),
+                unit: None,
+            }));
+        }
+        self.start(Duration::ZERO).await
+    }
+
+    async fn end_joining(&self) -> Result<(), RuntimeError> {
+        Ok(())
+    }
+
+    async fn start_dependents(&self) -> Result<(), RuntimeError> {
+        Ok(())
+    }
+
+    /// The cursor is the kubelet's time of a line. Those sort as text.
+    async fn read_log(&self, cursor: &str, limit: u32) -> Result<LogLines, RuntimeError> {
+        let pod = self.pod().await?;
+        let mut read = LogLines { lines: Vec::new(), cursor: LogCursor(cursor.max("0").to_owned()) };
+        if pod.etcd_status()["containerID"].is_null() || pod.is_stopped() {
+            return Ok(read);
+        }
+        let lines = self.helper.set.namespace.timed_log(pod.name(), &pod.container, limit).await;
+        for line in lines.map_err(|error| self.error(error))? {
+            if let Some((time, line)) = line.split_once("Z ").filter(|(time, _)| *time > cursor) {
+                read.cursor = LogCursor(time.to_owned());
+                read.lines.push(sanitize(line));
+            }
+        }
+        Ok(read)
+    }
+
+    async fn create(&self, _spec: &CreateSpec, _templates: &Templates) -> Result<(), RuntimeError> {
+        Err(self.not_created_here())
+    }
+
+    async fn remove(&self) -> Result<(), RuntimeError> {
+        Err(self.not_created_here())
+    }
+
+    /// Its pod stays stopped until it joins again, or until the end of the run scales the StatefulSet down.
+    async fn retire(&self, at: DataPaths<'_>, _service: RetiredService, id: &str) -> Result<Vec<String>, RuntimeError> {
+        let (data, wal) = checked(at)?;
+        let args = [data.as_str(), &wal, check_id(id)?, ""];
+        Ok(run_script(self.installer.host, scripts::RETIRE_DATA, &args, RENAME_DEADLINE).await?.texts("aside"))
+    }
+
+    async fn enable(&self) -> Result<(), RuntimeError> {
+        Ok(())
+    }
+
+    async fn try_start(&self, trial: &Trial, timeout: Duration) -> Result<TrialOutcome, RuntimeError> {
+        self.installer.try_start(self.site, trial, timeout).await
+    }
+}
+
+/// Tells one run of the container from the next, as a start time does for processes.
+fn container_number(pod: &SetPod) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    text(&pod.etcd_status()["containerID"]).hash(&mut hasher);
+    hasher.finish()
+}
+
+fn last_exit(pod: &SetPod) -> Option<Exit> {
+    let status = pod.etcd_status();
+    let exit: &Value = status["state"].get("terminated").or(status["lastState"].get("terminated"))?;
+    if exit["reason"] == "OOMKilled" {
+        return Some(Exit::OutOfMemory);
+    }
+    Some(Exit::Code(i32::try_from(exit["exitCode"].as_i64()?).ok()?))
+}

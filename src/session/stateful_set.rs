@@ -1,0 +1,181 @@
+//! Locks a StatefulSet, starts its helper pods, and returns its rollout to Kubernetes after a run.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use futures_util::future::join_all;
+
+use super::connect::Hosts;
+use super::lock_wait::RETRY_DELAY;
+use super::locks::{HostLocks, is_here, lock_error};
+use super::observe::{Reach, Scope};
+use super::{Events, Live, Session, SessionError};
+use crate::execute::event::Event;
+use crate::execute::locks::Locks;
+use crate::facts::inventory::{Inventory, Unobserved};
+use crate::facts::pod::PodTroubleKind;
+use crate::host::{Host, HostLock, LockError};
+use crate::kubernetes::{Helper, KubeError, Lease, LeaseOutcome, PodSet, SetPod, Settled};
+use crate::observe::Purpose;
+use crate::plan::model::Plan;
+use crate::plan::stateful_set;
+use crate::spec::model::{Cluster, Member, Runtime, StatefulSet, Toggle};
+use crate::state::Holder;
+use crate::units::{Hinted, MemberName, Problem, quorate};
+
+impl Session {
+    /// Observes for a command that stops members or reads their files.
+    pub(super) async fn observe_hosts(&self, scope: Scope, hashes: Toggle) -> Result<Live, SessionError> {
+        self.observe_hosts_if(|_| true, scope, hashes).await
+    }
+
+    /// Observes for `apply`. It starts no pod for a StatefulSet whose members are as declared.
+    pub(super) async fn observe_for_apply(&self, replace: &[MemberName]) -> Result<Live, SessionError> {
+        let needs_helpers = |pods: &Inventory| {
+            let differs = stateful_set::needs_helpers(&self.cluster, pods, &self.modules.knowledge);
+            self.may_start_pods && (differs || !replace.is_empty())
+        };
+        self.observe_hosts_if(needs_helpers, Scope::Membership, self.cluster.rollout.compare_hashes).await
+    }
+
+    pub(super) async fn observe_hosts_if(
+        &self,
+        needs_helpers: impl Fn(&Inventory) -> bool,
+        scope: Scope,
+        hashes: Toggle,
+    ) -> Result<Live, SessionError> {
+        let mut reach = Reach::Declared;
+        if let Runtime::StatefulSet(set) = &self.cluster.runtime {
+            let pods = Box::pin(self.observe_without_locks(&self.cluster.with_absent())).await;
+            if needs_helpers(&pods) {
+                stateful_set::check_changeable(&pods).map_err(SessionError::Refused)?;
+                reach = Reach::Helpers(Arc::new(PodSet::new(set)), Box::new(pods));
+            }
+        }
+        Box::pin(self.observe_by(reach, Purpose::Plan, scope, hashes)).await
+    }
+
+    pub(super) fn review_for_stateful_set(&self, plan: &mut Plan, live: &Live) -> Result<(), SessionError> {
+        stateful_set::review(plan, &self.cluster, &live.observation.inventory).map_err(SessionError::Refused)
+    }
+
+    /// Takes the Lease, if this command holds the lock of the state. A command that is only a client of etcd also works for an
+    /// account that may not use Leases.
+    pub(super) async fn lock_stateful_set(&self, set: &StatefulSet, reach: &Reach) -> Result<HostLocks, SessionError> {
+        let Some(lock) = &self.lock else { return Ok(HostLocks::default()) };
+        let pods = PodSet::new(set);
+        let name = format!("quorate-{}", set.name);
+        let host = format!("{}/{}", set.namespace, set.name);
+        let path = format!("Lease {name}");
+        let has_ended = |record: &str| Holder::read(record).is_some_and(|other| is_here(&other) && !other.is_running());
+        let acquire = async || {
+            // Nothing is written to the wrong cluster.
+            pods.read().await?;
+            Lease::acquire(&pods.namespace, &name, &lock.holder.line(), has_ended).await
+        };
+        let since = Instant::now();
+        loop {
+            match acquire().await {
+                Ok(LeaseOutcome::Acquired(lease)) => {
+                    let held = Locks::new(vec![HostLock::of_lease(lease, host, path)]);
+                    return Ok(HostLocks { held, missing: Vec::new() });
+                }
+                Ok(LeaseOutcome::HeldBy(_)) if self.lock_wait.continues(since) => tokio::time::sleep(RETRY_DELAY).await,
+                Ok(LeaseOutcome::HeldBy(record)) => return Err(lock_error(LockError::Taken { host, path, record })),
+                Err(KubeError::Forbidden(_)) if matches!(reach, Reach::Declared) => return Ok(HostLocks::default()),
+                Err(error) if matches!(reach, Reach::Declared) => {
+                    return Ok(HostLocks { held: Locks::default(), missing: vec![error.problem()] });
+                }
+                Err(error) => return Err(failure(&error.problem())),
+            }
+        }
+    }
+
+    pub(super) async fn start_helpers(
+        &self,
+        cluster: &Cluster,
+        set: &Arc<PodSet>,
+        pods: &Inventory,
+    ) -> Result<Hosts, SessionError> {
+        if self.lock.is_some() {
+            Helper::delete_abandoned(set).await.map_err(|error| failure(&error.problem()))?;
+        }
+        let each = cluster
+            .members
+            .iter()
+            .map(async |member| (member.name.clone(), self.start_helper(member, set, pods).await));
+        let hosts: Hosts = join_all(each).await.into_iter().collect();
+        match hosts.values().next() {
+            Some(Err(first)) if hosts.values().all(Result::is_err) => Err(failure(&first.problem())),
+            _ => Ok(hosts),
+        }
+    }
+
+    async fn start_helper(&self, member: &Member, set: &Arc<PodSet>, pods: &Inventory) -> Result<Host, Unobserved> {
+        let view = pods.member(&member.name);
+        let Some(pod) = view.and_then(|view| view.pod.as_ref()) else {
+            let why = view.and_then(|view| view.etcd.why()).unwrap_or_default().to_owned();
+            return Err(Unobserved { why, failure: view.map(|view| view.failure.clone()).unwrap_or_default() });
+        };
+        if let Some(trouble) = pod.trouble.as_ref().filter(|trouble| trouble.kind == PodTroubleKind::NodeLost) {
+            return Err(Unobserved::no_answer(trouble.evidence.clone()));
+        }
+        let Some(data_dir) = pod.option("data-dir") else {
+            let problem =
+                Problem::observed(format!("the definition of pod {} does not show its data directory", pod.name));
+            return Err(Unobserved::host_denied(problem.fix("set --data-dir or ETCD_DATA_DIR in the StatefulSet")));
+        };
+        match Helper::start(set.clone(), &pod.name, data_dir, self.lock.is_some()).await {
+            Ok(helper) => Ok(Host::of_helper(helper)),
+            // The member's own pod has no node either.
+            Err(error @ KubeError::Helper(_)) if pod.node.is_none() => Err(error.problem().into()),
+            Err(error) => Err(Unobserved::host_denied(error.problem())),
+        }
+    }
+
+    /// Call it after every run, however that has ended, and in place of a run that has nothing to do.
+    pub(super) async fn settle_stateful_set(
+        &self,
+        live: &Live,
+        has_succeeded: bool,
+        events: Events<'_>,
+    ) -> Result<(), SessionError> {
+        let Some(helper) = live.hosts.values().flatten().find_map(Host::helper) else { return Ok(()) };
+        // Another run may be at work by now.
+        if live.locks.held.is_empty() || live.locks.held.check().await.is_err() {
+            return Ok(());
+        }
+        let survey = crate::facts::survey::Survey::from_inventory(&live.observation.inventory);
+        let is_present = |name: &str| self.cluster.members.iter().any(|member| member.name.as_str() == name);
+        let were_absent_gone =
+            survey.agreed_list().is_some_and(|list| list.iter().all(|entry| is_present(&entry.name)));
+        let are_absent_gone = has_succeeded && (live.scope == Scope::Membership || were_absent_gone);
+        let has_left = |pod: &SetPod| {
+            let is_among = |members: &[Member]| members.iter().any(|member| StatefulSet::pod_of(member) == pod.name());
+            !is_among(&self.cluster.members)
+                && (pod.is_stopped() || (are_absent_gone && is_among(&self.cluster.absent)))
+        };
+        let notify = |text: String| events(Event::Notice { text });
+        let unfinished = format!("the StatefulSet keeps the strategy OnDelete until the next {}", quorate!("apply"));
+        match helper.set.settle(has_left).await {
+            Ok(Settled::Wholly) => {}
+            Ok(Settled::NotYet) => {
+                notify(
+                    "the StatefulSet keeps the strategy OnDelete while a pod is stopped or the pods differ".to_owned(),
+                );
+            }
+            Err(error) if has_succeeded => {
+                return Err(failure(&Problem::observed(format!("{unfinished}: {error}")).fixes(error.fixes())));
+            }
+            Err(error) => notify(format!("{unfinished}: {error}")),
+        }
+        if has_succeeded && let Err(error) = helper.set.await_readiness().await {
+            notify(format!("{error}, so its Service sends it no clients"));
+        }
+        Ok(())
+    }
+}
+
+fn failure(problem: &Problem) -> SessionError {
+    SessionError::Refused(stateful_set::inaccessible(problem.clone()))
+}
