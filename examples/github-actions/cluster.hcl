@@ -1,4 +1,4 @@
-# The spec that quorate.yml plans and checks. Each job starts from an empty checkout, so the state is in S3.
+# The spec that quorate.yml plans, applies and checks. Each job starts from an empty checkout, so the state is in S3.
 
 quorate {
   state "s3" {

@@ -9,20 +9,22 @@ use clap::{ArgMatches, Args};
 
 use crate::units::{Minor, Span};
 
+const GLOBAL: &str = "Global options";
+
 #[derive(Debug, Args)]
 pub struct Global {
     /// Switch to a different working directory before running the command.
-    #[arg(long, global = true, value_name = "DIR")]
+    #[arg(long, global = true, help_heading = GLOBAL, value_name = "DIR")]
     pub chdir: Option<PathBuf>,
     /// Disable colored output.
-    #[arg(long, global = true)]
+    #[arg(long, global = true, help_heading = GLOBAL)]
     pub no_color: bool,
     /// Set -input=false to fail instead of prompting for input.
-    #[arg(long, global = true, value_name = "BOOL", default_value_t = true, action = clap::ArgAction::Set)]
+    #[arg(long, global = true, help_heading = GLOBAL, value_name = "BOOL", default_value_t = true, action = clap::ArgAction::Set)]
     #[arg(num_args = 0..=1, require_equals = true, default_missing_value = "true", hide_default_value = true, hide_possible_values = true)]
     pub input: bool,
     /// Ask for the password that sudo needs on the hosts.
-    #[arg(long, global = true)]
+    #[arg(long, global = true, help_heading = GLOBAL)]
     pub(super) ask_become_pass: bool,
 }
 

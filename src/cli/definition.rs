@@ -42,7 +42,9 @@ struct CommandLine {
 
 /// Returns the clap definition, with examples at the end of each command's help.
 pub fn definition() -> clap::Command {
-    with_examples(CommandLine::command(), "")
+    let command = CommandLine::command();
+    let globals: Vec<clap::Arg> = command.get_arguments().cloned().collect();
+    with_help(command, "", &globals)
 }
 
 /// Returns the examples of a command such as `backup list`, if it has any. The empty path is quorate itself.
@@ -50,7 +52,7 @@ pub fn examples_of(path: &str) -> &'static [Example] {
     if path.is_empty() { EXAMPLES } else { AnyCommand::examples(path) }
 }
 
-fn with_examples(command: clap::Command, path: &str) -> clap::Command {
+fn with_help(command: clap::Command, path: &str, globals: &[clap::Arg]) -> clap::Command {
     let inner: Vec<String> = command.get_subcommands().map(|inner| inner.get_name().to_owned()).collect();
     let examples = examples_text(examples_of(path));
     let mut command = match path {
@@ -62,9 +64,9 @@ fn with_examples(command: clap::Command, path: &str) -> clap::Command {
     };
     for name in inner {
         let path = format!("{path} {name}").trim_start().to_owned();
-        command = command.mut_subcommand(name, |inner| with_examples(inner, &path));
+        command = command.mut_subcommand(name, |inner| with_help(inner, &path, globals));
     }
-    command
+    super::unlisted_options::hide(command, path, globals)
 }
 
 /// Formats examples for the help: each command line, with its description below.
@@ -213,5 +215,21 @@ mod tests {
         let error = parse(&["quorate", "backup", "prune", "--help"].map(Into::into)).err().unwrap();
         let help = error.to_string();
         assert!(help.trim_end().ends_with(&examples_text(examples_of("backup prune"))), "{help}");
+    }
+
+    #[test]
+    fn the_help_has_own_options_first_and_omits_those_that_only_parse() {
+        let help = |command: &str| parsed(&format!("quorate {command} -help")).err().unwrap().to_string();
+        assert!(help("apply").find("--parallelism").unwrap() < help("apply").find("--chdir").unwrap());
+        for (command, option, rest) in [
+            ("apply", "--shard", "=0/2"),
+            ("fmt", "--input", "=false"),
+            ("state rm", "--cluster", "=a b"),
+            ("clean", "--all", ""),
+            ("import", "--identity", "=key host"),
+        ] {
+            assert!(!help(command).contains(option), "{command} {option}");
+            assert!(parsed(&format!("quorate {command} {option}{rest}")).is_ok(), "{command} {option}");
+        }
     }
 }

@@ -35,7 +35,7 @@ pub(super) struct SshOptions {
     #[arg(long, value_name = "FILE", conflicts_with = "local")]
     pub ssh_config: Option<PathBuf>,
     /// The SSH private key to use.
-    #[arg(long, value_name = "FILE", conflicts_with = "local")]
+    #[arg(long = "ssh-key", alias = "identity", value_name = "FILE", conflicts_with = "local")]
     pub identity: Option<PathBuf>,
 }
 

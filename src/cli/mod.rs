@@ -35,6 +35,7 @@ mod specs;
 #[cfg(test)]
 mod suggestion_tests;
 mod typed;
+mod unlisted_options;
 mod usage;
 mod values;
 mod var_flag;

@@ -184,14 +184,19 @@ pub async fn drift(session: &Session) -> Result<Drift, Failure> {
 /// the spec is read again with the original options, and must declare the same cluster.
 pub fn open_for_saved(context: &Context, plan: &Plan) -> Result<Session, Failure> {
     if plan.declared.has_sealed() {
-        let mut context = context.clone();
-        context.cluster.get_or_insert_with(|| plan.cluster.to_string());
-        context.inputs = [context.saved_with.inputs(), context.inputs].concat();
-        let mut session = open(&context)?;
-        session.add_unlisted_members_of(plan);
-        return Ok(session);
+        return open_spec_of(context, plan);
     }
     Session::of_saved(plan).map_err(|error| failure(error, context))
+}
+
+/// Reads the spec in the context's directory, with the options that the plan was made with.
+pub(super) fn open_spec_of(context: &Context, plan: &Plan) -> Result<Session, Failure> {
+    let mut context = context.clone();
+    context.cluster.get_or_insert_with(|| plan.cluster.to_string());
+    context.inputs = [context.saved_with.inputs(), context.inputs].concat();
+    let mut session = open(&context)?;
+    session.add_unlisted_members_of(plan);
+    Ok(session)
 }
 
 /// Observes the cluster again. Refuses a stale plan, and lists the differences.

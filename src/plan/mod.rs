@@ -46,6 +46,7 @@ pub(crate) mod reboot;
 pub(crate) mod rebuild;
 pub(crate) mod recover;
 pub(crate) mod releases;
+pub(crate) mod relocate;
 mod restartable;
 pub mod restore;
 pub mod rollback;

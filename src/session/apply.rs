@@ -17,7 +17,6 @@ impl Session {
         frontend.show_planning(async |_| self.attach_rehearsal(&mut planned.plan)).await?;
         frontend.report(Progress::Planned(&planned.plan));
         if planned.plan.is_empty() && planned.plan.later.is_empty() {
-            frontend.show_planning(async |events| self.settle_stateful_set(&planned.live, true, events).await).await?;
             let changed = self.accept_baseline(&planned.live);
             self.mark_hosts(&planned.live, &|_| ()).await;
             if !changed.is_empty() {
@@ -35,10 +34,20 @@ impl Session {
             return Ok(Ending::Succeeded);
         }
         self.obtain_approval(&planned, frontend).await?;
-        if !hooks::before_job(&planned.plan).is_empty() {
-            frontend.show_planning(async |events| self.ask_hooks(&planned.plan, &planned.live, events).await).await?;
-        }
+        self.ask_before_job(&planned.plan, &planned.live, frontend).await?;
         self.run_plan(&planned.plan, planned.live, Completed::default(), frontend.stop_signal()?, frontend).await
+    }
+
+    pub(super) async fn ask_before_job<F: Frontend>(
+        &self,
+        plan: &Plan,
+        live: &Live,
+        frontend: &F,
+    ) -> Result<(), F::Error> {
+        if !hooks::before_job(plan).is_empty() {
+            frontend.show_planning(async |events| self.ask_hooks(plan, live, events).await).await?;
+        }
+        Ok(())
     }
 
     async fn obtain_approval<A: Approver>(

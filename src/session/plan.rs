@@ -133,11 +133,27 @@ impl Session {
         plan
     }
 
+    /// Refuses a plan that was made from another declaration of the cluster.
+    pub(crate) fn check_declares(&self, saved: &Plan) -> Result<(), SessionError> {
+        let declared = self.cluster.sealed();
+        if saved.declared == declared {
+            return Ok(());
+        }
+        let before = serde_json::json!(saved.declared);
+        let now = serde_json::json!(declared);
+        let all = [&before, &now].into_iter().filter_map(serde_json::Value::as_object).flat_map(serde_json::Map::keys);
+        let changed: std::collections::BTreeSet<&str> =
+            all.map(String::as_str).filter(|part| before[part] != now[part]).collect();
+        let changed = crate::spec::listed(changed);
+        Err(SessionError::Stale(vec![format!(
+            "the spec has changed since the plan was made, in the {changed} of {}",
+            saved.cluster
+        )]))
+    }
+
     /// Observes the cluster for a saved plan, and refuses the plan if its basis has changed.
     pub async fn reopen(&self, saved: &Plan, events: Events<'_>) -> Result<Live, SessionError> {
-        if saved.declared != self.cluster.sealed() {
-            return Err(SessionError::Stale(vec!["the spec has changed since the plan was made".to_owned()]));
-        }
+        self.check_declares(saved)?;
         let scope = if saved.kind.changes_members() { Scope::Membership } else { Scope::Present };
         let had_hosts = saved.basis.members.values().any(|member| member.binary_path.is_some());
         let mut live = self.observe_hosts_if(|_| had_hosts, scope, Toggle::Off).await?;
@@ -180,9 +196,11 @@ impl Session {
         let digest = saved.digest();
         let applied_plan = |run: &StoredRun| {
             let started = run.journal.lines.first().map(|line| &line.entry);
-            // An earlier release may have serialized the same plan differently, and so recorded another digest.
+            // An earlier release or another checkout may have recorded the same plan with another digest.
             let same = matches!(started, Some(Entry::RunStarted { plan, .. }) if *plan == digest)
-                || run.plan.as_ref() == Ok(saved);
+                || run.plan.as_ref().is_ok_and(|plan| {
+                    plan.basis == saved.basis && plan.kind == saved.kind && plan.summary == saved.summary
+                });
             same && has_succeeded(run)
         };
         let mut runs = changing_runs(&self.state, &self.cluster.name)?;

@@ -12,6 +12,10 @@ impl Session {
     /// Executes an approved plan, and then its later stages.
     pub(crate) async fn apply_approved<F: Frontend>(&self, planned: Planned, frontend: &F) -> Result<Ending, F::Error> {
         let Planned { mut plan, mut live } = planned;
+        if plan.is_empty() && self.cluster.runtime.has_helper_pods() {
+            frontend.show_planning(async |events| self.settle_stateful_set(&live, true, events).await).await?;
+        }
+        self.ask_before_job(&plan, &live, frontend).await?;
         let approved = plan.clone();
         let started = Instant::now();
         let mut stop = frontend.stop_signal()?;

@@ -59,6 +59,7 @@ pub(crate) use blocks::{default_backup_of, tls_settings};
 pub use compat::*;
 pub use diagnostic::{Diagnostic, Diagnostics, Place, Severity};
 pub use format::{format, text_of};
+pub(crate) use load::spec_files;
 pub use load::{Inputs, Loaded, Names, UnfitSetting, VarArgument, check, cluster_names, load, unset_variables};
 pub(crate) use load::{declared_clusters, outputs};
 pub use rule::{RULES, SpecRule};

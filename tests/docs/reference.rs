@@ -95,7 +95,8 @@ fn command(command: &clap::Command, path: &str, page: &mut String) {
         }
         page.push('\n');
     }
-    let arguments: Vec<&clap::Arg> = command.get_arguments().filter(|arg| path.is_empty() || !is_global(arg)).collect();
+    let arguments: Vec<&clap::Arg> =
+        command.get_arguments().filter(|arg| !arg.is_hide_set() && (path.is_empty() || !is_global(arg))).collect();
     if !arguments.is_empty() {
         page.push_str("| argument | description |\n|---|---|\n");
         for arg in arguments {
@@ -118,7 +119,7 @@ fn anchor(above: &str, inner: &clap::Command) -> String {
 }
 
 fn is_global(arg: &clap::Arg) -> bool {
-    ["chdir", "no_color", "input", "help", "version"].contains(&arg.get_id().as_str())
+    ["chdir", "no_color", "input", "ask_become_pass", "help", "version"].contains(&arg.get_id().as_str())
 }
 
 /// Formats an argument: `-out=FILE`, `[PLANFILE]`, `ID`.

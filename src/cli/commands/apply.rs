@@ -13,6 +13,7 @@ use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::fleet::args::FleetOptions;
 use crate::cli::fleet::driver::{Driver, RUNS};
+use crate::cli::fleet::plan::FleetJob;
 use crate::cli::fleet::{self, report};
 use crate::cli::frontend::TerminalFrontend;
 use crate::cli::session::runtime;
@@ -33,6 +34,9 @@ pub(in crate::cli) struct ApplyArgs {
     /// A plan saved by `plan -out`. It is applied without asking for approval.
     #[arg(value_name = "PLANFILE", conflicts_with_all = ["cluster", "all", "select", "shard"])]
     plan_file: Option<PathBuf>,
+    /// Refuse the saved plan unless the spec in this directory still declares what it was made for.
+    #[arg(long, requires = "plan_file")]
+    check_spec: bool,
     /// Do not ask for confirmation.
     #[arg(long)]
     auto_approve: bool,
@@ -65,6 +69,7 @@ impl Command for ApplyArgs {
     const EXAMPLES: &[Example] = &[
         example("quorate apply", "Plan and apply after approval, or resume an interrupted run."),
         example("quorate apply prod.plan", "Apply a saved plan without asking for approval."),
+        example("quorate apply -check-spec pr.plan", "After a merge: apply the plan of the pull request."),
         example("quorate apply -auto-approve -json", "In a pipeline: skip approval, and print one event per line."),
         example("quorate apply -until=3.4", "Stop at 3.4."),
         example("quorate apply -select=env=prod", "Apply the clusters with this label, wave by wave."),
@@ -78,8 +83,8 @@ impl Command for ApplyArgs {
         // A saved plan contains its variable values, so there are no prompts.
         let context = &invocation.context(&self.declared)?;
         match plan_file::load_any(path)? {
-            Saved::One(plan) => apply_saved(*plan, path, &self.fleet, context),
-            Saved::Fleet(plan) => apply_saved_fleet(&plan, &self.fleet, context),
+            Saved::One(plan) => apply_saved(*plan, path, self, context),
+            Saved::Fleet(plan) => apply_saved_fleet(plan, self, context),
         }
     }
 }
@@ -115,10 +120,11 @@ fn request(args: &ApplyArgs, options: Vec<String>) -> ApprovalRequest {
 }
 
 /// Applies a saved plan, which needs no further approval.
-fn apply_saved(plan: Plan, path: &Path, options: &FleetOptions, context: &Context) -> Result<Exit, Failure> {
+fn apply_saved(mut plan: Plan, path: &Path, args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
     // Refuses -parallelism.
-    options.is_fleet(context)?;
-    let reads_spec = plan.declared.has_sealed();
+    args.fleet.is_fleet(context)?;
+    adapt_to_checkout(&mut plan, args, context)?;
+    let reads_spec = args.check_spec || plan.declared.has_sealed();
     let saved_with = Given { words: plan.given.clone(), untold: plan.untold.clone() };
     let context = &Context { saved_with, ..for_saved(context, plan.spec_dir.as_deref(), reads_spec)? };
     let applied = runtime()?.block_on(async {
@@ -137,6 +143,23 @@ fn apply_saved(plan: Plan, path: &Path, options: &FleetOptions, context: &Contex
     applied.map(|ending| Exit::of(&ending)).map_err(|failure| again::in_failure(context, failure))
 }
 
+/// Gives the plan the files and the state of this directory, if it needs the spec or if its own directory is gone. With
+/// `-check-spec`, also compares it with the spec.
+fn adapt_to_checkout(plan: &mut Plan, args: &ApplyArgs, context: &Context) -> Result<(), Failure> {
+    let is_gone = plan.spec_dir.as_ref().is_some_and(|dir| !dir.is_dir());
+    let has_spec = || crate::spec::spec_files(&context.dir).is_ok_and(|files| !files.is_empty());
+    let is_checkout = || has_spec() && crate::session::check_cluster(&context.dir, plan.cluster.as_str()).is_ok();
+    if args.check_spec || plan.declared.has_sealed() || (is_gone && is_checkout()) {
+        crate::plan::relocate::relocate(plan, &context.dir);
+    }
+    if args.check_spec {
+        let saved_with = Given { words: plan.given.clone(), untold: plan.untold.clone() };
+        let session = session::open_spec_of(&Context { saved_with, ..context.clone() }, plan)?;
+        session.check_declares(plan).map_err(session::failure_of)?;
+    }
+    Ok(())
+}
+
 /// Returns the context for a saved plan, which takes variables only if it must read the spec again.
 fn for_saved(context: &Context, spec_dir: Option<&Path>, reads_spec: bool) -> Result<Context, Failure> {
     if !context.inputs.is_empty() && !reads_spec {
@@ -149,56 +172,31 @@ fn for_saved(context: &Context, spec_dir: Option<&Path>, reads_spec: bool) -> Re
 }
 
 fn run_fleet(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
-    if args.fleet.shard.is_some() {
-        return Err(Failure::Usage(fleet::plan::NO_SHARDS.to_owned()));
-    }
     if !args.replace.is_empty() {
         return Err(Failure::Usage("-replace works on one cluster: use -cluster=NAME".to_owned()));
     }
     if args.no_create || args.new_cluster {
         return Err(Failure::Usage("-no-create and -new-cluster work on one cluster: use -cluster=NAME".to_owned()));
     }
-    let fleet = args.fleet.open(context)?;
-    let screen = &context.screen;
-    if !args.auto_approve {
-        let request = request(args, fleet::plan::options(&args.fleet, args.until));
-        let hints = request.non_interactive_hints(context, &fleet.sensitive());
-        approve::can_ask_for("apply requires approval of the plan", &hints, screen)?;
-    }
-    let driver = Driver::of_fleet(context, &args.fleet, &fleet)?;
-    let (plan, reports) = fleet::plan::make(&driver, &fleet, &args.fleet, args.until);
-    if plan.clusters.is_empty() {
-        return Ok(report::exit_of(&report::show(screen, FleetCommand::Apply, reports, None)));
-    }
-    let mut rows = report::show(screen, FleetCommand::Plan, reports, None);
-    if !args.auto_approve {
-        let _entered = driver.runtime.enter();
-        driver.release_interrupts();
-        approve::ask_about(&approval_scope(&plan.clusters, driver.parallelism(RUNS)), "apply", screen)?;
-    }
-    rows.retain(|row| row.outcome != ClusterOutcome::Changes);
-    let open = |_: &mut Context, plan: &Plan| {
-        let place = fleet.clusters.binary_search_by(|selected| selected.cluster.name.cmp(&plan.cluster));
-        // Every plan was made from one of these clusters.
-        let mut session = fleet.session(&fleet.clusters[place.expect("a planned cluster is selected")]);
-        session.stop_at_minor(args.until);
-        session.add_unlisted_members_of(plan);
-        Ok(session)
-    };
-    fleet::waves::apply(&driver, &plan, rows, open)
+    let request = request(args, fleet::plan::options(&args.fleet, args.until));
+    fleet::change::run(FleetJob::Apply { until: args.until }, &args.fleet, &request, context)
 }
 
-fn apply_saved_fleet(plan: &FleetPlan, options: &FleetOptions, context: &Context) -> Result<Exit, Failure> {
+fn apply_saved_fleet(mut plan: FleetPlan, args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
+    for cluster in &mut plan.clusters {
+        adapt_to_checkout(&mut cluster.plan, args, context)?;
+    }
+    let plan = &plan;
     let declared = || plan.clusters.iter().map(|cluster| &cluster.plan.declared);
-    let reads_spec = declared().any(|cluster| cluster.has_sealed());
-    let context = &for_saved(context, Some(&plan.spec_dir), reads_spec)?;
-    let driver = Driver::new(context, options, declared())?;
+    let reads_spec = args.check_spec || declared().any(|cluster| cluster.has_sealed());
+    let context = &for_saved(context, Some(plan.spec_dir.as_path()).filter(|dir| dir.is_dir()), reads_spec)?;
+    let driver = Driver::new(context, &args.fleet, declared())?;
     let latest = latest_of_saved(plan.clusters.iter().map(|cluster| &cluster.plan));
     fleet::plan::show(plan, latest, false, &context.screen);
     if plan.clusters.is_empty() {
         return Ok(Exit::Success);
     }
-    fleet::waves::apply(&driver, plan, Vec::new(), |context, plan| {
+    fleet::waves::apply(&driver, FleetJob::Apply { until: None }, plan, Vec::new(), |context, plan| {
         context.saved_with = Given { words: plan.given.clone(), untold: plan.untold.clone() };
         session::open_for_saved(context, plan).map(Session::in_fleet)
     })

@@ -19,8 +19,8 @@ use crate::view::{CleanReport, Left, clean_done_text, clean_json, clean_text};
 #[derive(Debug, Args)]
 pub(in crate::cli) struct CleanArgs {
     /// Also remove the files needed to roll back the last upgrade.
-    #[arg(long)]
-    all: bool,
+    #[arg(long, alias = "all")]
+    include_rollback: bool,
     /// Show what would be removed, without removing it.
     #[arg(long)]
     dry_run: bool,
@@ -56,7 +56,7 @@ fn run(args: &CleanArgs, context: &Context) -> Result<Exit, Failure> {
     }
     let mut session = session::open(context)?;
     session::lock_for_task(context, &mut session, "clean")?;
-    let extent = if args.all { Extent::All } else { Extent::Usual };
+    let extent = if args.include_rollback { Extent::All } else { Extent::Usual };
     runtime()?.block_on(async {
         let cleaning = session.find_leftovers(extent).await.map_err(failure_of)?;
         let result = clean(args, context, &session, &cleaning).await;

@@ -9,12 +9,19 @@ use crate::cli::command::{Command, Example, Invocation, example};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
 use crate::cli::failure::{Failure, session_failure};
+use crate::cli::fleet::args::FleetOptions;
+use crate::cli::fleet::driver::{Driver, RUNS};
+use crate::cli::fleet::report::{self, Report};
+use crate::cli::screen::Format;
 use crate::cli::session::runtime;
 use crate::cli::{again, session, specs};
-use crate::session::CommandRule;
+use crate::doctor::DoctorReport;
+use crate::session::fleet::pool;
+use crate::session::{CommandRule, Session};
 use crate::state::plan_file as file;
 use crate::units::Span;
 use crate::view::ProgressFormat;
+use crate::view::fleet::{FleetCommand, Row};
 use crate::view::health::doctor::{doctor_json, doctor_text};
 use crate::view::health::doctor_page::doctor_html;
 
@@ -40,12 +47,15 @@ pub(in crate::cli) struct DoctorArgs {
     json: Json,
     #[command(flatten)]
     declared: SpecOptions,
+    #[command(flatten)]
+    fleet: FleetOptions,
 }
 
 impl Command for DoctorArgs {
     const EXAMPLES: &[Example] = &[
         example("quorate doctor", "Sample for ten seconds. Exits with 2 if there is a warning."),
         example("quorate doctor -for=1m -html=doctor.html", "Sample for a minute, and write a page with charts."),
+        example("quorate doctor -all", "Sample every cluster of the spec."),
         example("quorate doctor -verbose -backup=20260131T101500Z-1f0a", "Show what fills a backup."),
     ];
 
@@ -55,6 +65,9 @@ impl Command for DoctorArgs {
 }
 
 fn run(args: &DoctorArgs, context: &Context) -> Result<Exit, Failure> {
+    if args.fleet.is_fleet(context)? {
+        return run_fleet(args, context);
+    }
     let mut session = session::open(context)?;
     session.identity_files = args.identity.iter().map(|path| specs::expand_home(path)).collect();
     // In a file or a pipe, the report stands alone.
@@ -63,14 +76,52 @@ fn run(args: &DoctorArgs, context: &Context) -> Result<Exit, Failure> {
         session.doctor(args.window, args.backup.as_deref(), if is_live { events } else { &|_| () }).await
     });
     let mut report = runtime()?.block_on(examine).map_err(|error| session_failure(error, &session))?;
-    again::in_findings(context, &mut report.status.wrong, &session.sensitive);
-    again::in_causes(context, &mut report.status.causes, &session.sensitive);
-    let cures = report.findings.iter_mut().flat_map(|finding| &mut finding.cures);
-    again::in_cures(&again::command(context, &["plan"], &session.sensitive), cures);
+    add_options_to_fixes(&mut report, context, &session);
     context.screen.print(|| doctor_json(&report), |style| doctor_text(&report, args.verbose, style));
     if let Some(path) = &args.html {
         let html = doctor_html(&report).map_err(|message| Failure::ruled(CommandRule::FileUsable, message))?;
         file::write(html.as_bytes(), path)?;
     }
     Ok(if report.is_healthy() { Exit::Success } else { Exit::Found })
+}
+
+fn run_fleet(args: &DoctorArgs, context: &Context) -> Result<Exit, Failure> {
+    if args.html.is_some() || args.backup.is_some() {
+        return Err(Failure::Usage("-html and -backup work on one cluster: use -cluster=NAME".to_owned()));
+    }
+    let fleet = args.fleet.open(context)?;
+    let driver = Driver::of_fleet(context, &args.fleet, &fleet)?;
+    let screen = &context.screen;
+    let progress = driver.progress(fleet.clusters.len());
+    // Each cluster's keys are read on this machine, as for a backup.
+    let reports = pool::each(&fleet.clusters, driver.parallelism(RUNS), |selected| {
+        let name = &selected.cluster.name;
+        progress.start(name);
+        let session = fleet.session(selected);
+        let context = driver.context_of(name, &progress);
+        let examine = async {
+            session.doctor(args.window, None, &|_| ()).await.map_err(|error| session_failure(error, &session))
+        };
+        let report = match driver.run(examine) {
+            Ok(mut found) => {
+                add_options_to_fixes(&mut found, &context, &session);
+                let text = match screen.format {
+                    Format::Json => screen.json(doctor_json(&found)),
+                    Format::Human if found.is_healthy() && !args.verbose => String::new(),
+                    Format::Human => doctor_text(&found, args.verbose, screen.style()),
+                };
+                Report::new(Row::of_doctor(&found), text)
+            }
+            Err(failure) => Report::of_failure(name, failure, &context, &session.sensitive),
+        };
+        report.finished(&progress, screen)
+    });
+    Ok(report::exit_of(&report::show(screen, FleetCommand::Doctor, reports, None)))
+}
+
+fn add_options_to_fixes(report: &mut DoctorReport, context: &Context, session: &Session) {
+    again::in_findings(context, &mut report.status.wrong, &session.sensitive);
+    again::in_causes(context, &mut report.status.causes, &session.sensitive);
+    let cures = report.findings.iter_mut().flat_map(|finding| &mut finding.cures);
+    again::in_cures(&again::command(context, &["plan"], &session.sensitive), cures);
 }

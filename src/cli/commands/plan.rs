@@ -151,7 +151,8 @@ fn run_fleet(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
     }
     let fleet = args.fleet.open(context)?;
     let driver = Driver::of_fleet(context, &args.fleet, &fleet)?;
-    let (plan, reports) = fleet::plan::make(&driver, &fleet, &args.fleet, args.until);
+    let (plan, reports) =
+        fleet::plan::make(&driver, &fleet, &args.fleet, fleet::plan::FleetJob::Apply { until: args.until });
     let is_complete = reports.iter().all(|report| report.row.error.is_none());
     // Save before printing, so that the file exists once the output says so.
     let saved = args.out.as_deref().filter(|_| is_complete).map(|path| file::save_fleet(&plan, path));

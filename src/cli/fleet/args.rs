@@ -22,7 +22,7 @@ pub(crate) struct FleetOptions {
     /// Work on up to N clusters at a time. Defaults to 10, or to 4 for changes and backups.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=MAX_PARALLELISM))]
     pub parallelism: Option<u16>,
-    /// Take share I of N of the selected clusters, counting from 0. Not for apply.
+    /// Take share I of N of the selected clusters, counting from 0.
     #[arg(long, value_name = "I/N")]
     pub shard: Option<Shard>,
 }

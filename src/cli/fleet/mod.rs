@@ -2,6 +2,7 @@
 //! several at a time, and keeps only what it prints.
 
 pub(super) mod args;
+pub(super) mod change;
 pub(super) mod driver;
 pub(super) mod plan;
 pub(super) mod report;

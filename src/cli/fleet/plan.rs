@@ -22,6 +22,33 @@ use crate::view::rehearsal::with_verdict;
 pub(in crate::cli) const NO_SHARDS: &str = "shards do not wait for each other's waves or shared hosts, so changes cannot be \
                                     split with -shard; use -parallelism, or select fewer clusters";
 
+/// What is planned for each cluster.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::cli) enum FleetJob {
+    Apply { until: Option<Minor> },
+    Restart,
+}
+
+impl FleetJob {
+    pub(super) fn until(self) -> Option<Minor> {
+        if let Self::Apply { until } = self { until } else { None }
+    }
+
+    pub(super) fn command(self) -> FleetCommand {
+        match self {
+            Self::Apply { .. } => FleetCommand::Apply,
+            Self::Restart => FleetCommand::Restart,
+        }
+    }
+
+    pub(super) fn command_name(self) -> &'static str {
+        match self {
+            Self::Apply { .. } => "apply",
+            Self::Restart => "restart",
+        }
+    }
+}
+
 /// Returns the options that make the same plan again, apart from the variables and `-cluster`.
 pub(in crate::cli) fn options(fleet: &FleetOptions, until: Option<Minor>) -> Vec<String> {
     fleet.words().into_iter().chain(until.map(|minor| format!("-until={minor}"))).collect()
@@ -33,8 +60,9 @@ pub(in crate::cli) fn make(
     driver: &Driver<'_>,
     fleet: &Fleet,
     selected_by: &FleetOptions,
-    until: Option<Minor>,
+    job: FleetJob,
 ) -> (FleetPlan, Vec<Report>) {
+    let until = job.until();
     let screen = &driver.context.screen;
     let progress = driver.progress(fleet.clusters.len());
     let planned = pool::each(&fleet.clusters, driver.parallelism(READS), |selected| {
@@ -44,7 +72,7 @@ pub(in crate::cli) fn make(
         let mut session = fleet.session(selected);
         let context = driver.context_of(name, &progress);
         session.stop_at_minor(until);
-        let (change, mut report) = match driver.run(make_one(&context, &mut session, wave, until)) {
+        let (change, mut report) = match driver.run(make_one(&context, &mut session, wave, job)) {
             Ok((one, rehearsal)) => {
                 let report = report_on(&one.plan, rehearsal.as_ref(), &context.screen);
                 ((!one.plan.is_empty()).then_some(one), report)
@@ -76,18 +104,28 @@ async fn make_one(
     context: &Context,
     session: &mut Session,
     wave: Wave,
-    until: Option<Minor>,
+    job: FleetJob,
 ) -> Result<(ClusterPlan, Option<Rehearsal>), Failure> {
     session::await_active_run(context, session)?;
-    session::add_unlisted_members(context, session).await;
     let reporter = context.screen.reporter(None);
-    let Planned { mut plan, live } = session::make_plan(session, &[], &|event| reporter.event(&event)).await?;
+    let events = |event| reporter.event(&event);
+    let Planned { mut plan, live } = match job {
+        FleetJob::Apply { .. } => {
+            session::add_unlisted_members(context, session).await;
+            session::make_plan(session, &[], &events).await?
+        }
+        FleetJob::Restart => {
+            let planned = Box::pin(session.plan_maintenance(crate::plan::maintenance::Job::Restart, &events)).await;
+            planned.map_err(|error| crate::cli::failure::session_failure(error, session))?
+        }
+    };
     // A cluster that needs no change may be beyond -until.
-    let stopped = if plan.is_empty() { Ok(()) } else { stop_at(&mut plan, until) };
+    let stopped = if plan.is_empty() { Ok(()) } else { stop_at(&mut plan, job.until()) };
     let hosts = if plan.is_empty() { Default::default() } else { session.host_ids(&live).await };
     live.close().await;
     stopped?;
-    let rehearsal = session.attach_rehearsal(&mut plan).map_err(failure_of)?;
+    let rehearsal =
+        if job == FleetJob::Restart { None } else { session.attach_rehearsal(&mut plan).map_err(failure_of)? };
     let given = again::given(context, &session.sensitive);
     plan.given = given.words;
     plan.untold = given.untold;
@@ -110,7 +148,7 @@ pub(in crate::cli) fn show(
     let report = |(cluster, latest): (&ClusterPlan, Option<Rehearsal>)| {
         let row = Row { wave: cluster.wave.0, ..Row::of_plan(&with_verdict(&cluster.plan, latest.as_ref())) };
         let text = match markdown {
-            true => rehearsed_plan_markdown(&cluster.plan, latest.as_ref()),
+            true => rehearsed_plan_markdown(&cluster.plan, latest.as_ref(), plan.clusters.len()),
             false => screen.render_plan(&cluster.plan, latest.as_ref()),
         };
         Report::new(row, text)

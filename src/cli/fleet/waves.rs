@@ -3,6 +3,7 @@
 use std::time::Instant;
 
 use super::driver::{Driver, RUNS};
+use super::plan::FleetJob;
 use super::report::{self, Report};
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
@@ -23,6 +24,7 @@ use crate::view::fleet::{ClusterOutcome, FleetCommand, Row, resume_text};
 /// Runs the waves, and prints the table with `others`, the clusters that the plan does not change.
 pub(in crate::cli) fn apply(
     driver: &Driver<'_>,
+    job: FleetJob,
     plan: &FleetPlan,
     others: Vec<Row>,
     open: impl Fn(&mut Context, &Plan) -> Result<Session, Failure> + Sync,
@@ -37,7 +39,7 @@ pub(in crate::cli) fn apply(
         progress.start(name);
         let mut context = driver.context_of(name, &progress);
         let (verdict, mut report) = match open(&mut context, &cluster.plan) {
-            Ok(session) => run_one(driver, &context, session, &cluster.plan, &signals),
+            Ok(session) => run_one(driver, job, &context, session, &cluster.plan, &signals),
             Err(failure) => {
                 // The spec could not be read, so any value may be a secret.
                 let context = Context { inputs: Vec::new(), ..context };
@@ -55,14 +57,24 @@ pub(in crate::cli) fn apply(
     reports.extend(others.into_iter().map(|row| Report::new(row, String::new())));
     reports.sort_by_cached_key(|report| (Wave(report.row.wave), report.row.cluster.clone()));
     blank_line();
-    let rows = report::show(screen, FleetCommand::Apply, reports, None);
+    let rows = report::show(screen, job.command(), reports, None);
     // A cluster that still has `Changes` differs in a way that no apply removes.
-    let is_done = rows.iter().all(|row| {
+    let is_finished = |row: &Row| {
         matches!(row.outcome, ClusterOutcome::Applied | ClusterOutcome::NoChanges | ClusterOutcome::Changes)
-    });
+    };
+    let is_done = rows.iter().all(is_finished);
     if !is_done && screen.format == Format::Human {
         let mut again = again::program(driver.context.chdir.as_deref());
-        again.words.extend(["apply".to_owned()].into_iter().chain(plan.given.iter().cloned()));
+        again.words.extend([job.command_name().to_owned()].into_iter().chain(plan.given.iter().cloned()));
+        if job == FleetJob::Restart {
+            // The same selection would restart the finished clusters again.
+            again
+                .words
+                .retain(|word| word != "-all" && !word.starts_with("-select=") && !word.starts_with("-cluster="));
+            again
+                .words
+                .extend(rows.iter().filter(|row| !is_finished(row)).map(|row| format!("-cluster={}", row.cluster)));
+        }
         again.untold.clone_from(&plan.untold);
         screen.out.write(&resume_text(&again, screen.style()));
     }
@@ -72,6 +84,7 @@ pub(in crate::cli) fn apply(
 
 fn run_one(
     driver: &Driver<'_>,
+    job: FleetJob,
     context: &Context,
     mut session: Session,
     plan: &Plan,
@@ -81,7 +94,7 @@ fn run_one(
     let mut has_begun = false;
     session.lock_wait.stop = Some(signals.stop());
     let ending = driver.run(async {
-        session::lock_for_run(context, &mut session, "apply")?;
+        session::lock_for_run(context, &mut session, job.command_name())?;
         let reporter = context.screen.reporter(None);
         let live = session::open_saved(&session, plan, &|event| reporter.event(&event)).await.map_err(as_unapproved)?;
         has_begun = true;

@@ -59,7 +59,7 @@ impl Host<'_> {
         target.port = port.transpose()?;
         target.user = self.get_or_flag(&["ansible_ssh_user", "ansible_user"], "-user", overrides.user)?;
         let keys = ["ansible_ssh_private_key_file", "ansible_private_key_file"];
-        target.identity_file = self.get_or_flag(&keys, "-identity", overrides.identity)?;
+        target.identity_file = self.get_or_flag(&keys, "-ssh-key", overrides.identity)?;
         target.sudo = !overrides.sudo && self.uses_sudo()?;
         let is_set = |name: &&str| self.variables.get(*name).is_some_and(|value| *value != Variable::Null);
         let passwords = ["ansible_password", "ansible_ssh_pass", "ansible_become_password", "ansible_become_pass"];

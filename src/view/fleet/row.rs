@@ -148,6 +148,21 @@ impl Row {
         Self { exposure: drift.exposure.clone(), ..Self::new(&drift.cluster, outcome, joined(&drift.running), detail) }
     }
 
+    pub(crate) fn of_doctor(report: &crate::doctor::DoctorReport) -> Self {
+        let mut row = Self::of_status(&report.status);
+        if !report.is_healthy() {
+            row.outcome = ClusterOutcome::Unhealthy;
+        }
+        let checks: Vec<&str> = report.findings.iter().map(|finding| finding.check.name()).collect();
+        if !checks.is_empty() {
+            row.detail.push_str(&format!("; {}", checks.join(", ")));
+        }
+        if !report.unchecked.is_empty() {
+            row.detail.push_str(&format!("; {} not measured", report.unchecked.len()));
+        }
+        row
+    }
+
     pub(crate) fn of_plan(plan: &Plan) -> Self {
         let (outcome, detail) = match plan.is_empty() {
             true if plan.finds_differences() => {

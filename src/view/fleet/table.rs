@@ -37,6 +37,8 @@ pub(crate) enum FleetCommand {
     Apply,
     Backup,
     Maintain,
+    Restart,
+    Doctor,
 }
 
 pub(crate) fn fleet_json(command: FleetCommand, rows: &[Row], shards: Option<&Shards>) -> Value {

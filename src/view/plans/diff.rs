@@ -63,6 +63,18 @@ pub fn plan_text(plan: &Plan, style: Style) -> String {
     page.finish()
 }
 
+/// Renders only what changes, without steps or warnings.
+pub(super) fn changes_text(plan: &Plan, style: Style) -> String {
+    let mut page = Page::new(style);
+    write_version(&mut page, plan);
+    write_members(&mut page, 2, plan);
+    write_changes(&mut page, plan);
+    for (index, later) in plan.later.iter().enumerate() {
+        write_later_stage(&mut page, plan, index, later);
+    }
+    page.finish()
+}
+
 /// Renders a plan that follows another in the same run.
 pub fn rung_text(plan: &Plan, style: Style) -> String {
     format!("\n{}", plan_text(plan, style))

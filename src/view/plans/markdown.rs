@@ -1,6 +1,6 @@
 //! A plan as GitHub Markdown, for review in a pull request.
 //!
-//! Text from specs and hosts is escaped by [`text`]. Long sections are folded, so that steps and warnings stand out.
+//! Text from specs and hosts is escaped by [`text`]. The diff and the warnings come first, and the rest is folded.
 
 use crate::plan::model::{Action, CheckOutcome, CreateAction, Kind, Note, Plan, RehearsalVerdict, Rung, Step};
 use crate::session::rehearse::Rehearsal;
@@ -22,10 +22,14 @@ const MAX_UNFOLDED: usize = 5;
 
 /// GitHub's limit for the body of a pull request, an issue or a comment.
 const MAX_CHARACTERS: usize = 65_536;
+/// What each plan leaves for its row in the table of a fleet.
+const ROW_CHARACTERS: usize = 200;
+const DIFF_WIDTH: usize = 110;
 
-/// How much is shown of later rungs. The first rung is always shown in full.
+/// How much is folded below the diff. If there are steps, the first rung has them in full.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Detail {
+    Nothing,
     /// Only the table of steps.
     Steps,
     /// Everything except the details of each step.
@@ -35,20 +39,23 @@ enum Detail {
 
 /// Renders a plan. If it exceeds GitHub's size limit, later rungs are shortened and the text says so.
 pub fn plan_markdown(plan: &Plan) -> String {
-    rehearsed_plan_markdown(plan, None)
+    rehearsed_plan_markdown(plan, None, 1)
 }
 
-/// Like [`plan_markdown`], with the verdict of a rehearsal that may be newer than the plan.
-pub(crate) fn rehearsed_plan_markdown(plan: &Plan, latest: Option<&Rehearsal>) -> String {
+/// Like [`plan_markdown`], with the verdict of a rehearsal that may be newer than the plan. That many plans are `sharing` one
+/// comment.
+pub(crate) fn rehearsed_plan_markdown(plan: &Plan, latest: Option<&Rehearsal>, sharing: usize) -> String {
     let verdict = latest.map(Rehearsal::verdict).or_else(|| plan.rehearsal.as_deref().cloned());
-    let render = |plan, detail| render(plan, verdict.as_ref(), detail);
-    let all = render(plan, Detail::All);
-    let shorter = [Detail::WithoutStepDetails, Detail::Steps].into_iter().map(|detail| render(plan, detail));
-    std::iter::once(all).chain(shorter).reduce(|kept, next| if fits(&kept) { kept } else { next }).unwrap_or_default()
-}
-
-fn fits(text: &str) -> bool {
-    text.chars().count() <= MAX_CHARACTERS
+    let limit = (MAX_CHARACTERS / sharing.max(1)).saturating_sub(ROW_CHARACTERS);
+    let details = [Detail::All, Detail::WithoutStepDetails, Detail::Steps, Detail::Nothing];
+    let pages = details.into_iter().map(|detail| render(plan, verdict.as_ref(), detail));
+    let pointer = format!(
+        "{}: {} warnings. Run {} to read the plan.\n",
+        text(plan.cluster.as_str()),
+        plan.warnings.len(),
+        quorate!("show", "FILE")
+    );
+    pages.chain([pointer]).find(|page| page.chars().count() <= limit).unwrap_or_default()
 }
 
 fn render(plan: &Plan, verdict: Option<&RehearsalVerdict>, detail: Detail) -> String {
@@ -62,33 +69,33 @@ fn render(plan: &Plan, verdict: Option<&RehearsalVerdict>, detail: Detail) -> St
         let source = source_rows(plan, backup);
         page.list(source.iter().map(|(label, what)| format!("**{}**: {}", text(label), text(what))));
     }
+    let changes = super::diff::changes_text(plan, crate::view::Style::plain(DIFF_WIDTH));
+    if !changes.trim().is_empty() {
+        page.verbatim(&changes);
+    }
     page.paragraph(&format!("**{}**", text(&last_line(plan))));
     if let Some(verdict) = verdict {
         page.callout(if verdict.failure.is_some() { "CAUTION" } else { "NOTE" }, &[text(&mention(verdict))]);
     }
-    if !plan.warnings.is_empty() {
-        page.callout("WARNING", &note_sentences(&plan.warnings).iter().map(|note| text(note)).collect::<Vec<_>>());
+    let failed_checks = plan.checks.iter().filter(|check| check.outcome == CheckOutcome::Warning);
+    let mut warnings: Vec<String> = failed_checks.map(|check| text(&check.text)).collect();
+    warnings.extend(note_sentences(&plan.warnings).iter().map(|note| text(note)));
+    if !warnings.is_empty() {
+        page.callout("WARNING", &warnings);
     }
     for rung in &plan.rungs {
-        if plan.rungs.len() > 1 {
-            page.heading(3, &rung_title(rung));
+        if let Some(no_return) = &rung.no_return {
+            let title = sentence(no_return_title(plan, rung));
+            page.callout("CAUTION", &[format!("**{title}:** {}", text(&what_completes(rung, no_return)))]);
         }
-        write_rung(&mut page, plan, rung, no_return_title(plan, rung), Detail::All);
     }
-    for (index, later) in plan.later.iter().enumerate() {
-        page.heading(3, &later_title(plan, index, later));
-        page.paragraph(&text(FORECAST_NOTE));
-        write_rung(&mut page, &alone(plan, later), &later.rung, no_return_title(plan, &later.rung), detail);
-    }
-    write_checks(&mut page, plan);
-    if plan.warnings.is_empty() {
-        page.heading(3, "Warnings");
-        page.paragraph("none");
+    if detail > Detail::Nothing {
+        page.fold("Steps, client impact and checks", |page| write_stages(page, plan, detail));
     }
     page.rule();
     if detail < Detail::All {
         page.paragraph(&format!(
-            "The whole plan exceeds GitHub's limit of {} characters, so any later stages are shortened. Run {} \
+            "The whole plan exceeds GitHub's limit of {} characters, so this is shortened. Run {} \
              to see everything.",
             grouped(MAX_CHARACTERS as u64),
             quorate!("show", "-verbose", "FILE")
@@ -107,6 +114,21 @@ fn render(plan: &Plan, verdict: Option<&RehearsalVerdict>, detail: Detail) -> St
     let digest = plan.digest().short();
     page.paragraph(&format!("Plan {digest}, made by quorate {made_by}.{how}"));
     page.out
+}
+
+fn write_stages(page: &mut Markdown, plan: &Plan, detail: Detail) {
+    for rung in &plan.rungs {
+        if plan.rungs.len() > 1 {
+            page.heading(3, &rung_title(rung));
+        }
+        write_rung(page, plan, rung, no_return_title(plan, rung), Detail::All);
+    }
+    for (index, later) in plan.later.iter().enumerate() {
+        page.heading(3, &later_title(plan, index, later));
+        page.paragraph(&text(FORECAST_NOTE));
+        write_rung(page, &alone(plan, later), &later.rung, no_return_title(plan, &later.rung), detail);
+    }
+    write_checks(page, plan);
 }
 
 fn write_rung(page: &mut Markdown, plan: &Plan, rung: &Rung, line_title: &str, detail: Detail) {
@@ -140,7 +162,8 @@ fn write_rung(page: &mut Markdown, plan: &Plan, rung: &Rung, line_title: &str, d
         lines.extend(
             no_return_rows(no_return).iter().map(|(label, what)| format!("**{}**: {}", text(label), text(what))),
         );
-        page.callout("CAUTION", &lines);
+        // GitHub renders no alert inside a fold.
+        page.list(lines);
     }
     let backups = rung.steps.iter().filter(|step| matches!(step.action, Action::Backup(_)));
     for step in backups {

@@ -129,11 +129,21 @@ fn a_long_upgrade_path_is_shortened_to_fit() {
         }
         let text = plan_markdown(&plan);
         let (now, later) = text.split_once("\n### ").unwrap();
-        assert!(fits(&text) && now.contains("Step details"), "{}", text.chars().count());
-        assert!(text.contains("GitHub's limit of 65,536 characters, so any later stages are shortened"));
+        assert!(text.chars().count() <= MAX_CHARACTERS && now.contains("Step details"), "{}", text.chars().count());
+        assert!(text.contains("GitHub's limit of 65,536 characters, so this is shortened"));
         assert!(times == 5 || (later.contains(kept) && !later.contains(left_out)), "{later}");
         check(&text);
     }
+}
+
+#[test]
+fn the_diff_comes_before_the_fold_and_stays_when_many_plans_share_a_comment() {
+    let plan = fixtures::upgrade();
+    let alone = plan_markdown(&plan);
+    let (visible, folded) = alone.split_once("<details>").unwrap();
+    assert!(visible.contains("~ version") && !visible.contains("| # |") && folded.contains("| # |"), "{alone}");
+    let shared = rehearsed_plan_markdown(&plan, None, 20);
+    assert!(shared.starts_with(visible) && shared.len() * 20 < MAX_CHARACTERS, "{shared}");
 }
 
 #[test]

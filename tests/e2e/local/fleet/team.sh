@@ -26,10 +26,21 @@ assert_eq "$(outcomes)" "etcd=backed-up staging=backed-up"
 assert_contains "$(json "$WORK/OUT" 'select(.type == "fleet").spec_warnings[0].help')" QUORATE_VAR_release
 run_expect 1 fleet status -cluster=etcd -cluster=stagin
 assert_contains "$ERR" 'did you mean "staging"'
-run_expect 1 fleet restart -cluster=etcd -cluster=staging -auto-approve
+run_expect 1 fleet defrag -cluster=etcd -cluster=staging -auto-approve
 assert_contains "$ERR" "works on one cluster"
 run_expect 2 fleet drift -all -var release=3.2.32
 assert_row etcd "3.1.20 +drifted"
+
+log "restart and doctor take -all"
+pids=("$(pid_in etcd)" "$(pid_in staging)")
+run_expect 0 fleet restart -all -dry-run
+assert_eq "$(pid_in etcd) $(pid_in staging)" "${pids[*]}" "the processes after a dry run"
+run_expect 0 fleet restart -all -auto-approve -json
+assert_eq "$(outcomes)" "etcd=applied staging=applied"
+[[ $(pid_in etcd) != "${pids[0]}" && $(pid_in staging) != "${pids[1]}" ]] || fail "a member was not restarted"
+# A busy machine has slow disks, which is a finding.
+fleet doctor -all -for=1s -json >"$WORK/OUT" || assert_eq $? 2 "the exit code"
+assert_eq "$(outcomes | sed s/unhealthy/healthy/g)" "etcd=healthy staging=healthy"
 
 log "a failed rehearsal shows wherever the plan does, even in one that was saved before it"
 new=(-var release=3.2.32)

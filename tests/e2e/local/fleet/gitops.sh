@@ -1,0 +1,74 @@
+#!/usr/bin/env bash
+# Runs the steps of examples/github-actions/quorate.yml, each in a fresh checkout at a path of its own, with the state in S3. A
+# script stands in for gh.
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/fleet.sh
+. "$TESTS/support/fleet.sh"
+# shellcheck source=tests/support/s3.sh
+. "$TESTS/support/s3.sh"
+
+mkdir "$WORK/bin"
+ln -s "$QUORATE" "$WORK/bin/quorate"
+cat >"$WORK/bin/gh" <<'GH'
+#!/bin/sh
+case "$1 $2" in
+  'pr comment') cat >"$GITHUB/comment" ;;
+  'run list') echo 1 ;;
+  'run download') cp "$GITHUB/pr.plan" "${5#--dir=}/" ;;
+  *) exit 1 ;;
+esac
+GH
+chmod +x "$WORK/bin/gh"
+export GITHUB=$WORK PULL_REQUEST=1 PLAN_NAME=plan REVIEWED=commit
+
+# job NAME: runs the step of that name, and removes its checkout.
+job() {
+  local dir script status=0
+  dir=$(mktemp -d "$WORK/job.XXXX")
+  mkdir "$dir/checkout"
+  cp "$SPEC"/*.hcl "$SPEC/hook" "$dir/checkout/"
+  script=$(awk -v name="$1" '/^ *- / { ours = $NF == name; runs = 0 } runs && /^          / { print } /run: \|/ { runs = ours }' \
+    "$REPO/examples/github-actions/quorate.yml")
+  (cd "$dir/checkout" && PATH=$WORK/bin:$PATH RUNNER_TEMP=$dir bash -ec "${script:?}") || status=$?
+  [[ ! -f $dir/pr.plan ]] || cp "$dir/pr.plan" "$WORK/"
+  rm -r "$dir"
+  return "$status"
+}
+declare_release() { sed -i "s/default = .*/default = \"$1\"/" "$SPEC/variables.hcl"; }
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
+start_s3
+use_fleet_spec
+use_s3_state
+printf '#!/bin/sh\ntouch "%s/hooked"\n' "$WORK" >"$SPEC/hook"
+chmod +x "$SPEC/hook"
+# shellcheck disable=SC2016 # for HCL
+add_cluster prod 'hook "before_stop" {' 'on = "controller"' 'command = ["${path.module}/hook"]' '}'
+run_expect 0 fleet apply -auto-approve
+
+log "a refusal and a plan are posted"
+declare_release 3.2.31
+run_expect 1 job Plan
+assert_contains "$(<"$WORK/comment")" release-available
+declare_release 3.2.32
+run_expect 0 job Plan
+assert_contains "$(sed '/<details>/q' "$WORK/comment")" "~ version 3.1.20 -> 3.2.32"
+run_expect 2 job Drift
+
+log "the plan is refused if another merge has reverted it"
+declare_release 3.1.20
+run_expect 1 job Apply
+assert_contains "$ERR" "in the version of prod"
+assert_eq "$(version_of prod)" 3.1.20
+
+log "otherwise it is applied, with the files of the new checkout"
+declare_release 3.2.32
+run_expect 0 job Apply
+assert_eq "$(version_of prod)" 3.2.32
+assert_file "$WORK/hooked"
+assert_eq "$(compgen -G "$WORK/job.*")" "" "checkouts that were created again"
+run_expect 0 job Drift
+run_expect 1 job Apply
