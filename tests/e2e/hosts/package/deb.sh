@@ -6,11 +6,13 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
 . "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/package.sh
+. "$TESTS/support/package.sh"
 
 dist=$WORK/dist home=/var/lib/quorate
 build=(--binary "$QUORATE")
 [[ -z ${QUORATE_TEST_EXHAUSTIVE:-} ]] || build=()
-run_expect 0 "$REPO/.ci/package" --out "$dist" "${build[@]}"
+run_expect 0 "$REPO/.ci/package" --out "$dist" "${build[@]}" tarball deb
 [[ -z ${QUORATE_TEST_EXHAUSTIVE:-} ]] || assert_contains "$OUT" "The binary is static."
 assert_eq "$(cd "$dist" && sha256sum -c SHA256SUMS | grep -c ': OK$')" 2 "verified artifacts"
 mkdir "$WORK/prefix"
@@ -27,19 +29,7 @@ on_host h4 'cd /usr/share && ls man/man1/quorate-plan.1.gz zsh/vendor-completion
 assert_contains "$(on_host h4 "bash -c '. /usr/share/bash-completion/completions/quorate && complete -p quorate'")" quorate
 
 log "upgrade from h4"
-use_spec prod adopt <<<$'release = "3.2.32"\nreleases = "/var/lib/quorate/releases"'
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.2.32
-cp "$LAB_DIR"/{id_root,known_hosts} "$SPEC/"
-cat >"$SPEC/ssh_config" <<CONFIG
-User root
-IdentityFile $home/prod/id_root
-UserKnownHostsFile $home/prod/known_hosts
-CONFIG
-while read -r host address; do printf 'Host %s\n  HostKeyAlias %s\n' "$address" "$host"; done <"$LAB_DIR/hosts" >>"$SPEC/ssh_config"
-tar -C "$WORK" -chf - prod releases | on_host h4 "tar -C $home -xf - && chown -R quorate: $home"
-run_expect 0 on_host h4 "cd $home/prod && sudo -u quorate quorate apply -auto-approve"
-assert_contains "$OUT" "is at 3.2.32"
-lab_cluster_version_is 3.2 >/dev/null || fail "the cluster version is not 3.2"
+upgrade_as_service_account 3.2.32
 
 log "the drift timer"
 on_host h4 'systemctl enable --now quorate-drift@prod.timer && systemctl start quorate-drift@prod.service'
