@@ -18,28 +18,34 @@ jobs:
     runs-on: ${{ matrix.runner }}
     steps:
       - uses: actions/checkout@v4
-      - run: sudo apt-get update && sudo apt-get install -y musl-tools
+      - run: sudo apt-get update && sudo apt-get install -y musl-tools rpm mmdebstrap debian-archive-keyring
       - run: rustup toolchain install 1.95 --profile minimal && rustup default 1.95
-      - run: .ci/package --out dist
+      # mmdebstrap needs root here, because Ubuntu restricts user namespaces.
+      - run: sudo env "PATH=$PATH" "RUSTUP_HOME=$HOME/.rustup" .ci/package --out dist
       - name: Check that the tag is the crate's version
         run: ls "dist/quorate-${GITHUB_REF_NAME#v}-linux-"*.tar.gz
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.runner }}
-          path: dist
+          path: dist/quorate*
 
   publish:
     needs: [test, package]
     runs-on: ubuntu-24.04
+    environment: release
     permissions:
       contents: write
     steps:
+      - uses: actions/checkout@v4
       - uses: actions/download-artifact@v4
         with:
           path: dist
-      - env:
+          merge-multiple: true
+      - name: Sign the checksums
+        env:
+          RELEASE_SIGNING_KEY: ${{ secrets.RELEASE_SIGNING_KEY }}
+        run: .ci/sign dist .ci/allowed_signers
+      - name: Publish
+        env:
           GH_TOKEN: ${{ github.token }}
-          GH_REPO: ${{ github.repository }}
-        run: |
-          cat dist/*/SHA256SUMS >SHA256SUMS
-          gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes dist/*/quorate* SHA256SUMS
+        run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes dist/*
