@@ -233,7 +233,10 @@ impl Session {
             ClientSubject::CommonName(name) => request(name)?,
             ClientSubject::Organization(name) => request(name)?.without_common_name(),
         };
-        sign(&authority, &request).await.map_err(unusable_ca)
+        sign(&authority, &request).await.map_err(|error| match authority.sign_command() {
+            Some(_) => SessionError::Refused(certificates::failed_signer(error.to_string())),
+            None => unusable_ca(error),
+        })
     }
 }
 

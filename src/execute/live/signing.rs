@@ -1,16 +1,17 @@
 //! Has a request signed, by the CA's key or by its `sign_command`.
 
-use std::process::Stdio;
+use std::process::{Output, Stdio};
 use std::time::Duration;
 
 use time::OffsetDateTime;
 use tokio::io::AsyncWriteExt as _;
 
-use crate::pki::{Authority, KeyAndCertificate, PkiError, SigningRequest};
+use crate::pki::{Authority, Certificate, KeyAndCertificate, PkiError, SigningRequest};
 use crate::units::one_line;
 
 const TIMEOUT: Duration = Duration::from_secs(120);
-const MAX_ERROR_LINES: usize = 8;
+/// How many characters a long message keeps of its start, and of its end.
+const KEPT_CHARS: usize = 400;
 
 pub(crate) async fn sign(authority: &Authority, request: &SigningRequest) -> Result<KeyAndCertificate, PkiError> {
     let Some([program, args @ ..]) = authority.sign_command() else {
@@ -31,19 +32,40 @@ pub(crate) async fn sign(authority: &Authority, request: &SigningRequest) -> Res
     };
     let problem = match tokio::time::timeout(TIMEOUT, run).await {
         Ok(Ok(output)) if output.status.success() => {
-            return request.accept(&String::from_utf8_lossy(&output.stdout), authority, OffsetDateTime::now_utc());
+            let answer = String::from_utf8_lossy(&output.stdout);
+            if !Certificate::all_in(&answer).is_empty() {
+                return request.accept(&answer, authority, OffsetDateTime::now_utc());
+            }
+            // A pipeline, or curl without --fail, exits with 0 although the CA has refused.
+            format!("has printed no valid PEM certificate: {}", message_of(&output))
         }
-        Ok(Ok(output)) => {
-            let errors = String::from_utf8_lossy(&output.stderr);
-            let lines: Vec<&str> = errors.lines().filter(|line| !line.trim().is_empty()).collect();
-            format!(
-                "has failed ({}): {}",
-                output.status,
-                lines[lines.len().saturating_sub(MAX_ERROR_LINES)..].join(" ")
-            )
-        }
+        Ok(Ok(output)) => format!("has failed ({}): {}", output.status, message_of(&output)),
         Ok(Err(error)) => format!("cannot run {program}: {error}"),
         Err(_) => format!("has not finished within {} s", TIMEOUT.as_secs()),
     };
     Err(PkiError::CommandFailed(one_line(&problem)))
+}
+
+/// Returns the command's own error: its standard error, or else its standard output if that is text.
+fn message_of(output: &Output) -> String {
+    let errors = String::from_utf8_lossy(&output.stderr);
+    let text = match errors.trim() {
+        "" => std::str::from_utf8(&output.stdout).unwrap_or_default(),
+        errors => errors,
+    };
+    if text.contains("PRIVATE KEY") {
+        return "its output has a private key, and is not shown".to_owned();
+    }
+    let message = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    if message.is_empty() {
+        return "it gave no reason".to_owned();
+    }
+    let length = message.chars().count();
+    if length <= 2 * KEPT_CHARS {
+        return message;
+    }
+    // The cause comes before a usage text, but after a log.
+    let start: String = message.chars().take(KEPT_CHARS).collect();
+    let end: String = message.chars().skip(length - KEPT_CHARS).collect();
+    format!("{start} … {end}")
 }

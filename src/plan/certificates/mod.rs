@@ -107,6 +107,16 @@ pub(crate) fn unusable_ca(problem: String) -> Vec<Refusal> {
     findings.refusals
 }
 
+pub(crate) fn failed_signer(problem: String) -> Vec<Refusal> {
+    let mut findings = Findings::default();
+    findings.rule(PlanRule::CaUsable).refuse(
+        Problem::observed(problem)
+            .expected("sign_command must print a certificate that fits the request")
+            .fix("check sign_command, its login, and the names and usages that the CA allows"),
+    );
+    findings.refusals
+}
+
 /// Returns the plan for the existing members, or every reason to refuse.
 pub(crate) fn plan(input: &Input<'_>, observed: &Observed) -> Result<Plan, Vec<Refusal>> {
     let survey = Survey::from_inventory(input.inventory);
