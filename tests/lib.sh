@@ -113,6 +113,27 @@ wait_for() {
 
 json() { jq -r "$2" "$1"; }
 
+# page_text PAGE: prints a page of the docs. PAGE is a path under docs/ without .md, and PATH#ANCHOR is one section with its
+# subsections. The other lines are printed empty, so that line numbers stay those of the file.
+page_text() {
+  local path anchor
+  IFS='#' read -r path anchor <<<"$1"
+  awk -v wanted="$anchor" '
+    /^```/ { fenced = !fenced }
+    !fenced && /^#+ / {
+      if (length($1) <= level) level = 0
+      anchor = tolower(substr($0, length($1) + 2))
+      gsub(/[^a-z0-9_ -]/, "", anchor)
+      gsub(/ /, "-", anchor)
+      if (anchor == wanted) found = level = length($1)
+    }
+    { print (wanted == "" || level ? $0 : "") }
+    END { exit wanted != "" && !found }' "$REPO/docs/$path.md" || fail "the docs have no $1"
+}
+
+# page_blocks PAGE LANGUAGE: prints the content of the code blocks in that language.
+page_blocks() { page_text "$1" | awk -v fence="\`\`\`$2" '/^```/ { ours = $0 == fence; next } ours'; }
+
 # text_field NAME: prints the first string field NAME in the JSON on standard input. Starts no process, because it is
 # used for polling and jq starts more slowly than etcd responds.
 text_field() {

@@ -252,14 +252,14 @@ lab_at_version() {
   done
 }
 
-# assert_pages_show FILE PAGE...: checks that FILE has each line of the `text` blocks in these how-to pages, apart from
+# assert_pages_show FILE PAGE...: checks that FILE has each line of the `text` blocks in these how-to pages or sections, apart from
 # numbers, times, IDs, member names and paths.
 assert_pages_show() {
   local page
   for page in "${@:2}"; do
-    awk '/^```/ { ours = $0 == "```text"; next } ours && NF' "$REPO/docs/how-to/$page.md" | without_particulars >"$WORK/shown"
-    [[ $(wc -l <"$WORK/shown") -gt 5 ]] || fail "too little output was found in $page.md"
-    assert_eq "$(without_particulars <"$1" | comm -13 - "$WORK/shown")" "" "lines of $page.md that were not printed"
+    page_blocks "how-to/$page" text | awk NF | without_particulars >"$WORK/shown"
+    [[ $(wc -l <"$WORK/shown") -gt 5 ]] || fail "too little output was found in $page"
+    assert_eq "$(without_particulars <"$1" | comm -13 - "$WORK/shown")" "" "lines of $page that were not printed"
   done
 }
 without_particulars() {

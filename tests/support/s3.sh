@@ -108,8 +108,8 @@ from() { SPEC=$WORK/$1 "${@:2}"; }
 # run_page PAGE: runs all quorate commands of a how-to in the spec's directory, with $BACKUP as the ID.
 run_page() {
   local commands command words
-  mapfile -t commands < <(sed -n 's/^    quorate //p' "$REPO/docs/how-to/$1.md")
-  [[ ${#commands[@]} -gt 0 ]] || fail "docs/how-to/$1.md has no commands"
+  mapfile -t commands < <(page_text "how-to/$1" | sed -n 's/^    quorate //p')
+  [[ ${#commands[@]} -gt 0 ]] || fail "docs/how-to/$1 has no commands"
   for command in "${commands[@]}"; do
     read -ra words <<<"${command/ ID/ ${BACKUP-}}"
     [[ ${words[0]} != restore ]] || words+=(-auto-approve)
