@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the playbook of docs/how-to/prepare-stop.md with Ansible, which reboots the lab's hosts under a writing client.
+# Runs the playbook of docs/how-to/hooks.md with Ansible, which reboots the lab's hosts under a writing client.
 # suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
@@ -19,7 +19,7 @@ tar -chf "$WORK/python.tar" --exclude='config-*' /usr/bin/python3 "/usr/lib/${py
 for host in h1 h2 h3; do on_host "$host" "tar -xC / --skip-old-files --keep-directory-symlink" <"$WORK/python.tar"; done
 mkdir "$WORK/bin"
 ln -s "$QUORATE" "$WORK/bin/quorate"
-awk '/^```/ { ours = $0 == "```yaml"; next } ours' "$REPO/docs/how-to/prepare-stop.md" >"$WORK/reboot.yml"
+awk '/^```/ { ours = $0 == "```yaml"; next } ours' "$REPO/docs/how-to/hooks.md" >"$WORK/reboot.yml"
 printf '%s\n' '[etcd]' h1 h2 h3 >"$WORK/inventory"
 play() {
   PATH=$WORK/bin:$PATH LC_ALL=C.UTF-8 ANSIBLE_HOME=$WORK/ansible ANSIBLE_SSH_ARGS="-F $LAB_DIR/ssh_config" \

@@ -4,6 +4,8 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
 . "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/pages.sh
+. "$TESTS/support/pages.sh"
 # shellcheck source=tests/support/maintenance.sh
 . "$TESTS/support/maintenance.sh"
 # shellcheck source=tests/support/certificates.sh
@@ -29,6 +31,8 @@ log "renewal restarts nothing"
 before=$(running)
 chmod 440 "$SPEC/members/m1/pki/server.crt"
 declare_ca ca 'validity = "900d"' 'renew_before = "400d"' 'names = ["etcd.example.com"]'
+run_expect 0 briefly plan
+page_shows how-to/certificates#renew "quorate plan" "$HOW_TO_APPLY"
 run_expect 0 quorate plan -out="$WORK/renew.plan"
 assert_contains "$OUT" "lacks etcd.example.com"
 run_expect 0 quorate apply "$WORK/renew.plan"
@@ -44,6 +48,8 @@ refused_for ca-rotation "add it to \`trust\`"
 log "rotation"
 declare_ca new-ca 'trust = [file("ca.pem")]' 'hold_before = "reissue"'
 run_expect 0 quorate cert client app -out=new-app
+run_expect 0 briefly plan
+page_shows how-to/certificates#rotate-the-ca "quorate plan" "$HOW_TO_APPLY"
 kill_at outcome stop apply
 run_expect 0 quorate apply -auto-approve
 assert_contains "$OUT" "clients must trust the new CA"

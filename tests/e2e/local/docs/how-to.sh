@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Runs the commands in docs/how-to verbatim over the life of one cluster, except `import`. Checks the
-# transcripts of upgrade, replace-members, recover and restore.
+# Runs the commands in docs/how-to verbatim over the life of one cluster, and checks their output there and in the README.
+# Fails if a page has a command that neither this script nor another runs.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
@@ -16,6 +16,8 @@ WORK=$SHORT use_process_spec test 'release = "3.5.37"' 'hold_before = null' 'ver
 run_expect 0 quorate fmt
 port=$("$TESTS/tools/free-ports" 1)
 BACKUP=
+# Variable files are read in the order of their names, so this one overrides test.auto.hclvars.
+EDIT=$SPEC/unapplied.auto.hclvars
 
 # The wrapper answers the approval prompt with -auto-approve. A plain `recover` only shows its plan.
 mkdir "$WORK/bin"
@@ -29,8 +31,8 @@ chmod +x "$WORK/bin/quorate"
 # commands PAGE: prints the quorate commands in a page's shell code blocks and transcripts.
 commands() {
   {
-    awk '/^ *```/ { fenced = !fenced; ours = /```(sh)?$/; next }
-      fenced ? ours : /^    / { sub(/^ +/, ""); print }' "$REPO/docs/how-to/$1.md"
+    page_text "how-to/$1" | awk '/^ *```/ { fenced = !fenced; ours = /```(sh)?$/; next }
+      fenced ? ours : /^    / { sub(/^ +/, ""); print }'
     page_commands "how-to/$1"
   } | sed -En 's/[0-9]{8}T[0-9]{6}Z-[0-9a-f]{8}/ID/; /^quorate -?[a-z]/p'
 }
@@ -38,8 +40,8 @@ commands() {
 # run_documented PAGE STATUS COMMAND: checks that the page has COMMAND, and runs it in the spec's directory.
 run_documented() {
   local page=$1 status=$2 command=$3
-  commands "$page" | grep -Fx -- "$command" >/dev/null || fail "docs/how-to/$page.md does not contain: $command"
-  echo "$page: $command" >>"$WORK/typed"
+  commands "$page" | grep -Fx -- "$command" >/dev/null || fail "docs/how-to/$page does not contain: $command"
+  echo "${page%#*}: $command" >>"$WORK/typed"
   command=$(sed -E "s/\b(ID|BACKUP)\b/$BACKUP/; s|/var/lib/node_exporter/textfile|$WORK|; s/:9799/:$port/" <<<"$command")
   run_expect "$status" env "PATH=$WORK/bin:$PATH" bash -c "cd '$SPEC' && $command"
 }
@@ -53,24 +55,46 @@ run_shown() {
 # set_variable NAME VALUE: sets a variable of the spec.
 set_variable() { sed -i -E "s/^($1 *=).*/\1 $2/" "$SPEC/test.auto.hclvars"; }
 
-run_documented create 0 "quorate plan"
-run_documented create 0 "quorate apply"
-run_documented adopt-over-ssh 0 "quorate validate"
-run_documented adopt-over-ssh 0 "quorate plan"
-assert_contains "$OUT" "No changes."
-run_documented air-gapped 0 "quorate plan"
+# plan_shown PAGE VARIABLE...: checks the page's plan of an edit, which is not applied.
+plan_shown() {
+  printf '%s\n' "${@:2}" >"$EDIT"
+  run_shown "$1" 0 "quorate plan" '/ --initial-cluster/' "$HOW_TO_APPLY"
+  rm "$EDIT"
+}
+
+# run_elsewhere PAGE...: records that another script runs the commands of these pages.
+run_elsewhere() {
+  local page
+  for page in "$@"; do commands "$page" | sed "s/^/${page%#*}: /" >>"$WORK/typed"; done
+}
+
+# These excerpts are from the snapshots of unit tests.
+assert_pages_show "$REPO"/src/plan/tests/snapshots/*__unavailable_release.snap hardened-hosts
+assert_pages_show "$REPO"/src/view/snapshots/*__a_run_in_which_clients_stalled_too_long_in_a_pipe.snap runs
+
+run_shown create 0 "quorate apply"
+run_shown adopt-over-ssh 0 "quorate validate"
+run_shown adopt-over-ssh 0 "quorate plan"
 # Not run here, because it needs a host with that user. e2e/hosts/observe/import.sh covers the same options with other
 # addresses.
 echo "adopt-over-ssh: quorate import -user=deploy -sudo 10.0.0.11" >>"$WORK/typed"
+run_shown identity 0 "quorate state list"
 
-run_documented backups 0 "quorate backup"
+# e2e/local/members/basic.sh applies such plans.
+mapfile -t ports < <("$TESTS/tools/free-ports" 2)
+sed -i "/^ports/s/ }/, m4_client = ${ports[0]}, m4_peer = ${ports[1]} }/" "$SPEC/test.auto.hclvars"
+plan_shown members 'members = ["m1", "m2", "m3", "m4"]'
+plan_shown members 'absent = ["m3"]'
+plan_shown rewrite-settings 'settings = { snapshot-count = 5000 }' 'settings_policy = "rewrite"'
+
+run_shown backups 0 "quorate backup" '/^  checked /,$'
 BACKUP=$(basename "$(find "$SPEC/.quorate/backups" -name manifest.json -printf '%h\n')")
 run_shown restore 0 "quorate restore ID"
 run_documented restore 0 "quorate restore -from-scratch BACKUP"
 
 stop_manually m2
 rm -r "$SPEC/members/m2/data/member"
-run_shown replace-members 0 "quorate apply -replace=m2"
+run_shown members 0 "quorate apply -replace=m2"
 
 for member in m2 m3; do
   stop_manually "$member"
@@ -85,8 +109,8 @@ run_documented recover 0 "quorate recover -lost=m2 -lost=m3"
 # Pause while versions are mixed, then roll back: first directly, then through a saved plan.
 set_variable release '"3.6.18"'
 set_variable hold_before '"no-return"'
-run_documented resume 0 "quorate apply"
-run_documented rollback 0 "quorate rollback"
+run_shown runs 0 "quorate apply" "$UNMARKED_STEPS" "${PLAN_FOOTNOTES[@]}"
+run_shown rollback 0 "quorate rollback" '/^  mixed versions/'
 run_expect 0 quorate apply -auto-approve
 run_documented rollback 0 "quorate plan -rollback -out=back.plan"
 run_documented rollback 0 "quorate apply back.plan"
@@ -99,19 +123,20 @@ run_documented drift 0 "quorate plan -out=pr.plan"
 run_documented drift 0 "quorate show -markdown pr.plan"
 assert_contains "$OUT" "3.5.37"
 run_shown upgrade 0 "quorate plan -out=upgrade.plan" '/^Saved to/,$'
+page_shows ../README "quorate plan -out=upgrade.plan" '/^ +[0-9]+  (stage|check|save)/' "${PLAN_FOOTNOTES[@]}" '/^Saved to/,$'
 run_shown upgrade 0 "quorate apply upgrade.plan"
 # Refused, as the page explains, because the cluster has changed since.
 run_documented drift 1 "quorate apply pr.plan"
+plan_shown rollback 'release = "3.5.37"'
 set_variable verify '"hash"'
 
-# e2e/local/rehearse/basic.sh rehearses with these options.
-echo "rehearse: quorate rehearse -check=./smoke-test -rollback" >>"$WORK/typed"
+run_shown restart#restart-the-members 0 "quorate restart"
+run_shown restart#defragment 0 "quorate defrag"
+run_documented restart 0 "quorate defrag -compact"
 
-run_documented restart 0 "quorate restart"
-run_documented defrag 0 "quorate defrag"
-run_documented defrag 0 "quorate defrag -compact"
-
-run_documented drift 0 "quorate drift"
+printf '%s\n' 'settings = { snapshot-count = 5000 }' 'settings_policy = "rewrite"' >"$EDIT"
+run_shown drift#check-a-cluster 2 "quorate drift" '/^[0-9]+ checks/,$'
+rm "$EDIT"
 run_documented drift 0 "quorate drift -markdown -junit=drift.xml >drift.md"
 run_documented drift 0 "quorate drift -prometheus=/var/lib/node_exporter/textfile/quorate.prom"
 assert_file "$WORK/quorate.prom"
@@ -120,56 +145,44 @@ assert_file "$WORK/quorate.prom"
 run_documented drift 0 "quorate drift -every=15m -listen=127.0.0.1:9799"
 run_documented rewrite-settings 0 "quorate explain experimental-initial-corrupt-check"
 
-# e2e/local/members/basic.sh adds and removes members with the same commands.
-for page in add-members remove-members; do
-  run_documented "$page" 0 "quorate plan"
-  run_documented "$page" 0 "quorate apply"
-done
-assert_all_shown how-to/{upgrade,replace-members,recover,restore}
-# e2e/hosts/pods/single-node.sh and e2e/hosts/containers/kubespray.sh run these.
-printf '%s: quorate plan\n' static-pods containers >>"$WORK/typed"
-
-run_documented destroy 0 "quorate destroy"
+run_shown create 0 "quorate destroy" '/^  kept /,/^$/'
 BACKUP=$(basename "$(dirname "$(journal)")")
-run_documented destroy 0 "quorate destroy -cluster=test -auto-approve"
-run_documented destroy 0 "quorate restore ID"
-# e2e/local/specs/inventory.sh runs the import, which needs SSH.
-printf 'inventory: quorate import -inventory=hosts.ini -group=etcd%s\n' "" " -dry-run" >>"$WORK/typed"
-SPEC=$REPO/examples/inventory run_documented inventory 0 "quorate validate"
-SPEC=$REPO/examples/inventory run_documented inventory 0 "quorate output -raw orders"
-# These need a store. e2e/local/stores/basic.sh runs all their commands.
-for page in shared-state encrypt-backups; do commands "$page" | sed "s/^/$page: /" >>"$WORK/typed"; done
+run_documented create 0 "quorate destroy -cluster=test -auto-approve"
+run_documented create 0 "quorate restore ID"
 
-# e2e/hosts/statefulsets/basic.sh runs this.
-commands statefulsets | sed "s/^/statefulsets: /" >>"$WORK/typed"
+SPEC=$REPO/examples/inventory run_shown fleets#from-a-spreadsheet 0 "quorate validate"
+SPEC=$REPO/examples/inventory run_shown fleets#from-a-spreadsheet 0 "quorate output -raw orders"
 
-# e2e/local/external/basic.sh imports by URL, and e2e/hosts/observe/unknown-runtime.sh over SSH.
-commands external | sed "s/^/external: /" >>"$WORK/typed"
-
-# The scripts in local/maintenance and hosts/maintenance run these.
-for page in hooks reboot prepare-stop maintain owed-work pause self-healing; do commands "$page" | sed "s/^/$page: /" >>"$WORK/typed"; done
-
-# hosts/members/terraform.sh runs these.
-commands terraform | sed "s/^/terraform: /" >>"$WORK/typed"
-
-# versions/exposure.sh, identity/basic.sh and voters/correct.sh run these.
-for page in exposure identity stale-voters; do commands "$page" | sed "s/^/$page: /" >>"$WORK/typed"; done
-
-# e2e/local/fleet/basic.sh and team.sh run these.
-for page in fleets sweep-in-shards rename; do commands "$page" | sed "s/^/$page: /" >>"$WORK/typed"; done
-
-# e2e/local/certificates/basic.sh applies these.
 use_process_spec certificates 'release = "3.5.37"'
-run_documented certificates 0 "quorate cert init"
-run_documented rotate-ca 0 "quorate cert init -out=new-ca"
+run_shown certificates#issue 0 "quorate cert init" '/^To use this CA/,$'
+run_documented certificates 0 "quorate cert init -out=new-ca"
 declare_ca new-ca
 sed -i 's|"http://|"https://|' "$SPEC"/*.hcl
-run_documented certificates 0 "quorate cert client app"
-run_documented users 0 "quorate cert client patroni -no-common-name"
-run_documented rotate-ca 0 "quorate cert client app -out=new-app"
-printf '%s: quorate apply\n' certificates rotate-ca >>"$WORK/typed"
-# hosts/pods/rebuild.sh runs this one.
-echo "rebuild: quorate restore -identity=key.txt ID" >>"$WORK/typed"
+run_shown certificates#issue 0 "quorate cert client app"
+run_documented authentication 0 "quorate cert client patroni -no-common-name"
+run_documented certificates 0 "quorate cert client app -out=new-app"
+assert_all_shown "${!commands_shown[@]}"
+
+# local/certificates/basic.sh and vault.sh
+run_elsewhere certificates#renew company-ca
+# local/rehearse/basic.sh
+run_elsewhere rehearse
+# hosts/pods/single-node.sh, hosts/containers/kubespray.sh and hosts/pods/rebuild.sh
+run_elsewhere static-pods containers rebuild
+# local/stores/basic.sh
+run_elsewhere shared-state backups#encrypt-backups
+# hosts/statefulsets/basic.sh
+run_elsewhere statefulsets
+# local/external/basic.sh imports by URL, and hosts/observe/unknown-runtime.sh over SSH.
+run_elsewhere external
+# local/maintenance and hosts/maintenance
+run_elsewhere hooks maintain restart#patch-and-reboot-the-hosts
+# hosts/members/terraform.sh
+run_elsewhere terraform
+# local/versions/exposure.sh and local/voters/correct.sh
+run_elsewhere drift#known-flaws-of-a-release troubleshoot#stale-voters
+# local/identity/basic.sh, local/fleet/basic.sh and team.sh, and local/specs/inventory.sh
+run_elsewhere identity fleets
 
 for page in "$REPO"/docs/how-to/*.md; do
   page=$(basename "$page" .md)

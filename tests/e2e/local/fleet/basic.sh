@@ -1,14 +1,18 @@
 #!/usr/bin/env bash
-# Takes three clusters of one spec through the commands of docs/how-to/fleets.md and sweep-in-shards.md: create, status,
+# Takes three clusters of one spec through the commands of docs/how-to/fleets.md: create, status,
 # backup, drift, shards, and an upgrade in waves.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
 . "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/pages.sh
+. "$TESTS/support/pages.sh"
 # shellcheck source=tests/support/fleet.sh
 . "$TESTS/support/fleet.sh"
 
-sed -n 's/^    \(quorate .*\)/\1/p' "$REPO"/docs/how-to/{fleets,sweep-in-shards}.md | sort -u >"$WORK/documented"
+for section in select-clusters apply-in-waves sweep-in-shards; do
+  page_text "how-to/fleets#$section" | sed -En 's/^(    |\$ )(quorate .*)/\2/p'
+done | sort -u >"$WORK/documented"
 # documented STATUS COMMAND [OPTION...]
 documented() {
   echo "$2" >>"$WORK/typed"
@@ -30,6 +34,7 @@ assert_eq "$(runs_in_order)" "+test -test +eu-1 -eu-1 +eu-2 -eu-2"
 
 log "selection"
 documented 0 "quorate status -all"
+page_shows how-to/fleets#select-clusters "quorate status -all"
 assert_row eu-2 "3.1.20 +healthy +1 of 1 member up"
 assert_contains "$OUT" "3 clusters: 3 healthy."
 assert_contains "$ERR" "healthy (3/3)"
@@ -60,6 +65,7 @@ assert_contains "$(cat "$WORK/shards.prom")" 'quorate_drift_shard_up{shard="1"} 
 documented 0 "quorate drift -shard=1/2 -sweep=nightly-17" -json
 assert_eq "$(xargs -n 1 <<<"$first $(outcomes)" | sort | xargs)" "eu-1=no-drift eu-2=no-drift test=no-drift" "both shards"
 documented 0 "quorate drift -collect -junit=drift.xml"
+page_shows how-to/fleets#sweep-in-shards "quorate drift -collect -junit=drift.xml"
 assert_contains "$OUT" "2 of 2 shards reported for sweep nightly-17. 3 clusters: 3 without drift."
 
 log "a cluster that cannot be reached hides no other, and blocks later waves"
@@ -81,6 +87,7 @@ rm "$SPEC/gone.hcl"
 log "a saved plan: a cluster that changed since is left alone"
 echo 'release = "3.2.32"' >"$SPEC/new.auto.hclvars"
 documented 2 "quorate plan -all -out=fleet.plan" -detailed-exitcode
+page_shows how-to/fleets#apply-in-waves "quorate plan -all -out=fleet.plan" '/^CLUSTER/,/^3 clusters/!'
 assert_row eu-1 "last +3.1.20 -> 3.2.32 +to change +1 member to upgrade"
 run_expect 0 fleet apply -cluster=eu-2 -auto-approve
 upgraded=$(pid_in eu-2)

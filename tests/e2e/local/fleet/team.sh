@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # What a team sees of two clusters: a failed rehearsal, a wait for the lock, and a cluster that is renamed, destroyed and
-# removed. Runs the commands of docs/how-to/rename.md.
+# removed. Runs the commands for that in docs/how-to/identity.md.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
@@ -16,7 +16,7 @@ add_cluster etcd
 add_cluster staging
 run_expect 0 fleet apply -all -auto-approve
 page() {
-  grep -qxF "    quorate $*" "$REPO/docs/how-to/rename.md" || fail "not on the page: $*"
+  grep -qxF -e "    quorate $*" -e "\$ quorate $*" "$REPO/docs/how-to/identity.md" || fail "not on the page: $*"
   run_expect 0 fleet "$@"
 }
 

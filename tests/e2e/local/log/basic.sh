@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Records a cluster through a crash, a restart of its members and a second recorder. Then restores deleted keys and the
-# whole cluster, as docs/how-to/continuous-backup.md and deleted-keys.md show.
+# whole cluster, as docs/how-to/backups.md and deleted-keys.md show.
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
@@ -130,4 +130,4 @@ assert_eq "$(value /app/last)" yes "the last key"
 log "the pages"
 cat "$WORK/first.log" >>"$WORK/printed"
 [[ -z ${QUORATE_PRINTED:-} ]] || cp "$WORK/printed" "$QUORATE_PRINTED"
-assert_pages_show "$WORK/printed" continuous-backup deleted-keys
+assert_pages_show "$WORK/printed" backups#back-up-continuously deleted-keys#restore-keys

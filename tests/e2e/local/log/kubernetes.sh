@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Brings back a deleted namespace under a real API server and controller manager, as docs/how-to/deleted-namespace.md shows.
+# Brings back a deleted namespace under a real API server and controller manager, as docs/how-to/deleted-keys.md shows.
 # Then restores the whole cluster under them, which the API server must notice.
 # runs: first
 # shellcheck source=tests/lib.sh
@@ -126,4 +126,4 @@ is_in_cache() { k get --raw '/api/v1/namespaces/shop2/secrets?resourceVersion=0'
 wait_for 60 "the API server's cache has the restored data" is_in_cache
 
 [[ -z ${QUORATE_PRINTED:-} ]] || cp "$WORK/printed" "$QUORATE_PRINTED"
-assert_pages_show "$WORK/printed" deleted-namespace
+assert_pages_show "$WORK/printed" deleted-keys#restore-a-kubernetes-namespace

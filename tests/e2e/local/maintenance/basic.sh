@@ -31,7 +31,7 @@ log prepare-stop
 leads() { curl -fsS "$(endpoint "$1")/metrics" | grep -x 'etcd_server_is_leader 1' >/dev/null; }
 for member in m1 m2 m3; do if leads "$member"; then leader=$member; else follower=$member; fi; done
 run_expect 0 quorate prepare-stop "$leader"
-page_shows how-to/prepare-stop "quorate prepare-stop $leader"
+page_shows how-to/hooks#stop-a-member-with-another-tool "quorate prepare-stop $leader"
 ! leads "$leader" || fail "$leader is still the leader"
 stop_manually "$leader"
 run_expect 1 quorate prepare-stop "$follower"

@@ -34,7 +34,7 @@ later $((40 * DAY))
 run_expect 2 quorate maintain -auto-approve
 assert_eq "$(taken_out)" "$out" "members out of the balancer, 40 days later"
 run_expect 2 env -C "$SPEC" "$QUORATE" drift
-page_shows how-to/owed-work "quorate drift" '/^[0-9]+ checks/,$'
+page_shows how-to/maintain#finish-what-a-run-owes "quorate drift" '/^[0-9]+ checks/,$'
 other=$(large_members | cut -d' ' -f1)
 run_expect 1 quorate prepare-stop "$other"
 assert_contains "$ERR" nothing-owed
@@ -43,7 +43,7 @@ log "the turn is finished outside the window"
 declare_policy "+3 hours" "+4 hours" </dev/null
 rm "$SPEC/broken"
 run_expect 0 briefly maintain -auto-approve
-page_shows how-to/owed-work "quorate maintain -auto-approve"
+page_shows how-to/maintain#finish-what-a-run-owes "quorate maintain -auto-approve"
 assert_eq "$(taken_out)" ""
 assert_eq "$(large_members | wc -w)" 2 "members left for the window"
 job_notified finish applied || fail "no notification of the finished turn: $(<"$WORK/received")"
@@ -99,7 +99,7 @@ later $((80 * DAY))
 run_expect 2 quorate maintain -auto-approve
 assert_eq "$(taken_out):$(large_members)" ":$other" "members out of the balancer, and fragmented"
 run_expect 0 briefly maintain dismiss
-page_shows how-to/owed-work "quorate maintain dismiss"
+page_shows how-to/maintain#finish-what-a-run-owes "quorate maintain dismiss"
 run_expect 0 quorate drift
 run_expect 0 quorate maintain -auto-approve
 assert_eq "$(large_members)" ""

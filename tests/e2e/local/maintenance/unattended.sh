@@ -24,7 +24,7 @@ policy() {
 set_variable release '"3.6.18"'
 policy "+2 hours" "+3 hours" | declare_blocks
 run_expect 0 briefly maintain
-page_shows how-to/maintain "quorate maintain"
+page_shows how-to/maintain#declare-the-jobs "quorate maintain"
 fragment
 revision=$(m1_etcdctl put kept old -w json | jq .header.revision)
 m1_etcdctl put kept new >/dev/null
@@ -37,7 +37,7 @@ m1_etcdctl defrag >/dev/null
 run_expect 1 quorate maintain
 assert_eq "$(large_members)" "m2 m3" "without approval"
 run_expect 0 briefly maintain -auto-approve
-page_shows how-to/maintain "quorate maintain -auto-approve" '/^ *[0-9] /' '/^Plan:/,/^Done/'
+page_shows how-to/maintain#declare-the-jobs "quorate maintain -auto-approve" '/^ *[0-9] /' '/^Plan:/,/^Done/'
 assert_eq "$(large_members)" ""
 assert_eq "$(m1_etcdctl get kept --rev="$revision" --print-value-only)" old "the history"
 at_version 3.5.37
@@ -64,12 +64,12 @@ run_expect 1 quorate maintain -auto-approve
 assert_contains "$ERR" "not applied yet"
 set_variable settings '{}'
 run_expect 0 briefly maintain -auto-approve
-page_shows how-to/self-healing "quorate maintain -auto-approve" '/^ *[0-9]/' '/^Warning/,/^Done/'
+page_shows how-to/maintain#replace-a-damaged-member-automatically "quorate maintain -auto-approve" '/^ *[0-9]/' '/^Warning/,/^Done/'
 at_version 3.5.37
 stop_manually m2
 damage_m2
 run_expect 2 briefly maintain -auto-approve
-page_shows how-to/self-healing "quorate maintain -auto-approve"
+page_shows how-to/maintain#replace-a-damaged-member-automatically "quorate maintain -auto-approve"
 assert_eq "$(size_of m2)" 16384
 
 rest_only_in_full_suite

@@ -87,4 +87,4 @@ run_expect 1 quorate doctor -backup=nonsense
 assert_contains "$ERR" nonsense
 
 log "the page"
-assert_pages_show "$WORK/printed" troubleshoot
+assert_pages_show "$WORK/printed" troubleshoot#common-faults

@@ -4,6 +4,8 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
 . "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/pages.sh
+. "$TESTS/support/pages.sh"
 # shellcheck source=tests/support/rehearse.sh
 . "$TESTS/support/rehearse.sh"
 
@@ -51,6 +53,10 @@ assert_not_contains "$OUT" Rehearsal
 log "a replacement is not rehearsed, and does not hide the verdict"
 run_expect 0 quorate plan -replace=m2
 assert_contains "$OUT" "passed, with a check. Not rehearsed: the replacement of m2."
+
+log "the output in the docs"
+run_expect 0 env -C "$SPEC" "$QUORATE" rehearse -check=./smoke-test
+OUT=${OUT//$SPEC\//} page_shows how-to/rehearse "quorate rehearse -check=./smoke-test" '/^Clone:/'
 
 log "bad input"
 run_expect 1 quorate rehearse -backup=20200101T000000Z-00000000

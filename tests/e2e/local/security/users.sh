@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Declares users and roles for a new cluster, as docs/how-to/users.md shows. Changes them there, and through an imported spec with
+# Declares users and roles for a new cluster, as docs/how-to/authentication.md shows. Changes them there, and through an imported spec with
 # runtime "external".
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
@@ -92,4 +92,4 @@ declare_block auth "$role" "$(user app s3cret-two)" 'user "stranger" { state = "
 converge
 as app:s3cret-two get /app/x >/dev/null
 assert_not_contains "$(as quorate:s3cret-new user list)" stranger
-assert_pages_show "$WORK/printed" users
+assert_pages_show "$WORK/printed" authentication#declare-users-and-roles

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Inventories from a spreadsheet, Terraform and Ansible, with the commands of docs/how-to/inventory.md. A module creates
+# Inventories from a spreadsheet, Terraform and Ansible, with the commands of docs/how-to/fleets.md. A module creates
 # a real cluster from a CSV file, and `import` finds it again through an Ansible inventory.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"

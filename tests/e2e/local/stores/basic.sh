@@ -5,6 +5,8 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
 . "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/pages.sh
+. "$TESTS/support/pages.sh"
 # shellcheck source=tests/support/store.sh
 . "$TESTS/support/store.sh"
 
@@ -22,7 +24,8 @@ use_shared_state
 run_expect 1 quorate plan
 assert_contains "$ERR" "has 2 runs of this cluster that $STORE_URL/team lacks"
 assert_contains "$ERR" "state migrate"
-run_page shared-state
+run_expect 0 env -C "$SPEC" "$QUORATE" state migrate
+[[ ${STORE_KIND:-s3} != s3 ]] || OUT=${OUT//$SPEC\//} page_shows how-to/shared-state "quorate state migrate"
 fresh_checkout job
 from job run_expect 0 quorate runs -json
 assert_eq "$(json "$WORK/OUT" '[.runs[] | [.id, .state]]')" "$local_runs" "the runs in the store"
@@ -66,7 +69,7 @@ run_expect 1 quorate restore -auto-approve "$BACKUP"
 assert_contains "$ERR" "-identity=FILE"
 run_expect 1 quorate restore -identity=key.txt "$BACKUP"
 assert_contains "$(grep -e -auto-approve <<<"$ERR")" "$BACKUP"
-run_page encrypt-backups
+run_page backups#encrypt-backups
 assert_eq "$(etcdctl3 get --print-value-only data/password)" hush-in-etcd "the restored value"
 assert_eq "$(find "$SPEC/.quorate/scratch" -type f)" "" "plaintext left by the restore"
 assert_eq "$(store_keys quorate | grep -E 'probes/|being-restored|incomplete' || true)" "" "temporary objects"

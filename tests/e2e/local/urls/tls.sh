@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Takes a plain cluster to optional and then to required TLS under the writer, through crashes, as docs/how-to/enable-tls.md shows.
+# Takes a plain cluster to optional and then to required TLS under the writer, through crashes, as docs/how-to/tls.md shows.
 # Then corrects the member list, and moves a member to another address.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
@@ -71,4 +71,4 @@ assert_eq "$(listed peerURLs)" "${peers//127.0.0.1/127.0.0.2}" "the peer URLs"
 assert_eq "$(member_ids)" "$ids" "the member IDs"
 run_expect 0 quorate drift
 assert_no_key_in "$SPEC/.quorate/runs"
-assert_pages_show "$WORK/printed" enable-tls change-addresses
+assert_pages_show "$WORK/printed" tls members#change-an-address

@@ -29,10 +29,10 @@ data=$(data_v3)
 
 log "by default, exposure is advice"
 run_expect 0 "$QUORATE" -chdir="$SPEC" drift
-page_shows how-to/exposure "quorate drift" '/ checks: /,/^$/'
+page_shows how-to/drift#known-flaws-of-a-release "quorate drift" '/ checks: /,/^$/'
 run_expect 0 "$QUORATE" -chdir="$SPEC" drift -all
-page_shows how-to/exposure "quorate drift -all"
-assert_all_shown how-to/exposure
+page_shows how-to/drift#known-flaws-of-a-release "quorate drift -all"
+assert_all_shown how-to/drift#known-flaws-of-a-release
 run_expect 0 quorate drift -json -prometheus="$WORK/metrics"
 assert_eq "$(jq -r '.drift.exposure | [.patch, .flaws[].name] | join(" ")' <<<"$OUT")" \
   "3.5.37 defrag-not-synced snapshot-not-synced empty-range-end"

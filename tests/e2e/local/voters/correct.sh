@@ -26,7 +26,7 @@ restart_by_hand m1 m2 m1 m2 m3
 wait_for 20 "m3 is healthy" responds m3
 assert_eq "$(raft_voters_of m1 | wc -w)" 4 "the voters of m1"
 run_expect 2 briefly status
-assert_pages_show <(sed -E 's/member [0-9a-f]{12,}/member 0/; s/ -chdir=[^ ]*//' <<<"$OUT") stale-voters
+assert_pages_show <(sed -E 's/member [0-9a-f]{12,}/member 0/; s/ -chdir=[^ ]*//' <<<"$OUT") troubleshoot#stale-voters
 run_expect 2 quorate status
 assert_contains "$OUT" "tolerates no further failure"
 run_expect 2 quorate drift
