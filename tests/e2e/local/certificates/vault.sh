@@ -4,6 +4,8 @@
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
 . "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/pages.sh
+. "$TESTS/support/pages.sh"
 # shellcheck source=tests/support/certificates.sh
 . "$TESTS/support/certificates.sh"
 # shellcheck source=tests/support/maintenance.sh
@@ -27,23 +29,34 @@ wait_for 60 "Vault is ready" grep -q 'Root Token' "$WORK/vault.log"
 vault secrets enable -path=etcd -max-lease-ttl=87600h pki >/dev/null
 vault write etcd/root/generate/internal common_name=company ttl=87600h not_before_duration=2000h key_type=ec >/dev/null
 
-documented() { awk -v fence="\`\`\`$1" '/^```/ { ours = $0 == fence; next } ours' "$REPO/docs/how-to/company-ca.md"; }
+documented() { page_blocks how-to/company-ca "$1"; }
 (cd "$SPEC" && documented sh | bash -e >/dev/null)
 documented hcl | declare_blocks
 role() { vault patch etcd/roles/member "$@" >/dev/null; }
 signatures() { grep -c etcd/sign/ "$WORK/calls" || true; }
 served_all() { for port in $PORTS; do served "$port" | openssl x509 -noout "$@"; done; }
 
-log "a plan signs nothing, and one refused certificate leaves all hosts alone"
+log "a plan signs nothing"
 run_expect 0 quorate plan
 assert_eq "$(signatures)" 0
+
+log "the documented role signs for the clients that it lists"
+run_expect 0 quorate cert client app
+page_shows how-to/company-ca "quorate cert client app"
+run_expect 0 quorate cert client patroni -no-common-name
+page_shows how-to/company-ca "quorate cert client patroni -no-common-name"
+run_expect 1 quorate cert client billing
+OUT=$ERR page_shows how-to/company-ca "quorate cert client billing" '/^  Why:/,$'
+assert_all_shown how-to/company-ca
+
+log "one refused certificate leaves all hosts alone"
 role allowed_domains=m1,m2
 run_expect 1 quorate apply -auto-approve
 assert_contains "$ERR" "common name m3 not allowed"
 assert_no_file "$SPEC/members/m1"
 
 log "issuing, with most of the lifetime over"
-role allowed_domains=m1,m2,m3,m4,app not_before_duration=1000h max_ttl=3h
+role allowed_domains=m1,m2,m3,m4 not_before_duration=1000h max_ttl=3h
 run_expect 0 quorate apply -auto-approve
 assert_served_by ca
 assert_contains "$(served_all -text)" rsaEncryption
@@ -60,14 +73,14 @@ served_all -checkend $((70 * 3600)) >"$WORK/expiry" || true
 assert_eq "$(grep -c 'will not expire' "$WORK/expiry")" 6 "renewed certificates"
 assert_eq "$(served_all -pubkey)" "$keys" "the keys"
 
-log "a new member and a client"
+log "a new member, and both clients"
 mapfile -t ports < <("$TESTS/tools/free-ports" 2)
 {
   documented hcl
   printf 'member "m4" {\n address = "127.0.0.1"\n client_url = "https://127.0.0.1:%s"\n peer_url = "https://127.0.0.1:%s"\n}\n' "${ports[@]}"
 } | declare_blocks
 converge
-run_expect 0 quorate cert client app
 cp "$SPEC/ca.pem" "$SPEC/both.pem"
 ENDPOINTS+=,https://127.0.0.1:${ports[0]}
 assert_clients app
+assert_clients patroni
