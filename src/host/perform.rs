@@ -11,7 +11,7 @@ use super::command::{Output, Privilege, STDERR_LIMIT};
 use super::connect_errors::explain_not_started;
 use super::error::reconnect_failed;
 use super::framing::{Marker, MarkerFinder, Progress, RemoteProcess, STOP, words};
-use super::link::{Exit, Link, LinkError, Running, spawn_local};
+use super::link::{Exit, Link, LinkError, Running};
 use super::pace::Pace;
 use super::session_script::run_script;
 use super::spare::{Loan, Spare};

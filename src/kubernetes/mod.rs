@@ -194,7 +194,7 @@ impl Wait {
         Self { since: Instant::now(), timeout }
     }
 
-    fn elapsed(&self) -> Duration {
+    pub fn elapsed(&self) -> Duration {
         self.since.elapsed()
     }
 

@@ -85,6 +85,11 @@ pub(super) fn run_preflight_checks(
 /// Returns the hint for a binary on disk that is neither the running nor the new one. If it matches a binary staged on
 /// the host, it may be left from an interrupted swap, but an operator may also have installed the same release.
 fn unexpected_binary_hint(host: &HostFacts, facts: &MemberFacts, running: &Version, wanted: Option<&Version>) -> Fix {
+    if host.launch.in_set.is_some() {
+        return fix!(
+            "give the StatefulSet the image of {running} again, in the values or the manifest that it comes from"
+        );
+    }
     let known = facts.binary.sha256.and_then(|file| host.staged.iter().find(|(_, digest)| **digest == file));
     let restore_hint = format!("restore the {running} binary at that path, then plan again");
     match known.map(|(version, _)| version).filter(|version| Some(*version) != wanted) {

@@ -12,7 +12,7 @@ use crate::host::Host;
 use crate::journal::{Effect, Entry, FailureCause, Line};
 use crate::knowledge::fatal_message;
 use crate::observe::data_check::{self, ReadError};
-use crate::observe::{Purpose, wal};
+use crate::observe::wal;
 use crate::plan::identity::Intent;
 use crate::plan::model::{MembershipOperation, StepId};
 use crate::plan::needs::{Proof, ProofVerdict};

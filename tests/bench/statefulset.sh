@@ -4,7 +4,7 @@
 #   tests/bench/statefulset.sh [ROUNDS [DELAY PERIOD]]      default 3, and a readiness probe after 10 s and then every 5 s
 #
 # Each run upgrades a new StatefulSet from 3.5.37 to 3.6.18 under the writing client. The node has the images, and quorate has
-# its default settings and an empty cache. Needs root for the lab.
+# an empty cache. Its settings are the default, except that it soaks for SOAK, or not at all. Needs root for the lab.
 set -euo pipefail
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
 # shellcheck source=tests/lib.sh
@@ -31,7 +31,7 @@ measure() {
   local started seconds
   create_statefulset kv http "etcd.readinessProbe += {initialDelaySeconds: $delay, periodSeconds: $period}"
   import_statefulset kv
-  sed -i '/soak =/d' "$SPEC/cluster.hcl"
+  sed -i "s/soak = .*/soak = \"${SOAK:-0s}\"/" "$SPEC/cluster.hcl"
   declare_version 3.6.18
   write_to_pods start_writer load --interval-ms 20
   started=$EPOCHREALTIME

@@ -19,7 +19,7 @@ use crate::plan::model::Plan;
 use crate::session::fleet::waves::{self, WaveVerdict};
 use crate::session::{CommandRule, Planned, Session};
 use crate::units::{fix, quorate};
-use crate::view::fleet::{ClusterOutcome, FleetCommand, Row, resume_text};
+use crate::view::fleet::{ClusterOutcome, Row, resume_text};
 
 /// Runs the waves, and prints the table with `others`, the clusters that the plan does not change.
 pub(in crate::cli) fn apply(

@@ -49,6 +49,10 @@ impl LogWatch {
         });
         let logs: Vec<(MemberName, Vec<String>)> = join_all(each).await.into_iter().flatten().collect();
         self.record(world.knowledge, logs);
+        // Peers reject a new pod only until DNS has its address.
+        if world.cluster.runtime.has_helper_pods() {
+            self.rejections = None;
+        }
     }
 
     fn record(&mut self, knowledge: &Knowledge, logs: Vec<(MemberName, Vec<String>)>) {

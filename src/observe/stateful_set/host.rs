@@ -115,8 +115,9 @@ impl Observer<'_> {
         let mut paths = member::missing_paths(&ProbeOutput::default(), setup, declared);
         for image in images {
             match helper.open_image(image).await {
-                // The planner refuses a member whose image is unknown.
-                Ok(_) | Err(KubeError::Image { .. }) => {}
+                Ok(_) => {}
+                // The planner refuses a next start whose image is unknown.
+                Err(KubeError::Image { .. }) if !found.pod.is_running() || image != found.pod.image() => {}
                 Err(error) => return Err(error.into()),
             }
             paths.push((PathKind::Image, format!("{} {image} {}", Engine::Kubelet.word(), declared.runtime.store())));

@@ -18,12 +18,18 @@ use super::{
     scripts,
 };
 use crate::facts::pod::POD_PID;
+use crate::knowledge::{fatal_message, peer_error};
 use crate::kubernetes::{ContainerRun, Helper, KubeError, PATIENT_REASONS, SetPod, Wait, text};
 
 /// How long a new pod may take to get a node, its volume and its image.
 const START_TIMEOUT: Duration = Duration::from_secs(300);
 /// A caller that watches for less than this starts members that cannot be ready on their own.
 const MIN_READINESS_WATCH: Duration = Duration::from_secs(1);
+/// Peers with TLS reject a new pod until DNS has its address, which a cache may delay by 30 seconds. A joining member then
+/// exits, and the kubelet spreads this many restarts over 70 seconds.
+const MAX_JOIN_RESTARTS: u64 = 4;
+/// By then, the kubelet has reported such an exit.
+const JOIN_WATCH: Duration = Duration::from_secs(3);
 const MAX_LINES_OF_DEATH: usize = 20;
 
 pub(super) struct SetMember<'a> {
@@ -48,32 +54,58 @@ impl SetMember<'_> {
             return Ok(self.started(&pod, true));
         }
         set.recreate(pod.name(), options).await?;
-        let mut wait = Wait::up_to(START_TIMEOUT);
-        let mut has_started = false;
+        let wait = Wait::up_to(START_TIMEOUT + watch);
+        let is_joining = !options.is_empty();
+        let mut running_since = None;
         loop {
             let pod = self.helper.member_pod().await?;
             self.helper.make_way_for(&pod).await;
+            let has_restarts_left = is_joining && pod.etcd_status()["restartCount"].as_u64() < Some(MAX_JOIN_RESTARTS);
             let reason = text(&pod.etcd_status()["state"]["waiting"]["reason"]);
-            if last_exit(&pod).is_some() || !PATIENT_REASONS.contains(&reason) {
-                return Ok(self.death(&pod).await);
+            if pod.is_running() && (is_joining || last_exit(&pod).is_none()) {
+                let running_for = running_since.get_or_insert_with(Instant::now).elapsed();
+                if (pod.is_ready() && !is_joining)
+                    || self.may_stay_unready(&pod, running_for, is_joining, watch).await?
+                {
+                    return Ok(self.started(&pod, false));
+                }
+                if !is_joining && running_for > watch + pod.probe_delay() {
+                    return Ok(StartOutcome::Died(self.death(&pod).await));
+                }
+            } else if last_exit(&pod).is_some() || !PATIENT_REASONS.contains(&reason) {
+                running_since = None;
+                let death = self.death(&pod).await;
+                // The log is empty for a moment while the kubelet restarts the container.
+                let has_other_cause = fatal_message(&death.log).is_some() && peer_error(&death.log).is_none();
+                if !has_restarts_left || death.exit.is_none() || has_other_cause {
+                    return Ok(StartOutcome::Died(death));
+                }
             }
-            // A Service sends clients only to ready pods, so the next member must not stop before this one is ready.
-            if pod.is_running() && (pod.is_ready() || watch < MIN_READINESS_WATCH) {
-                return Ok(self.started(&pod, false));
-            }
-            if pod.is_running() && !has_started {
-                has_started = true;
-                wait = Wait::up_to(watch + pod.probe_delay());
-            }
-            if wait.pause(String::new).await.is_err() {
-                // An alarm makes every pod fail its probe, and then no client is lost by going on.
-                let is_alone_unready = set.pods(&set.read().await?).await?.iter().any(SetPod::is_ready);
-                return Ok(match has_started && !is_alone_unready {
-                    true => self.started(&pod, false),
-                    false => self.death(&pod).await,
-                });
+            let never_started = running_since.is_none() && wait.elapsed() > START_TIMEOUT;
+            if never_started || wait.pause(String::new).await.is_err() {
+                return Ok(StartOutcome::Died(self.death(&pod).await));
             }
         }
+    }
+
+    /// A Service sends clients only to ready pods, so the next member must usually not stop before this one is ready.
+    async fn may_stay_unready(
+        &self,
+        pod: &SetPod,
+        running_for: Duration,
+        is_joining: bool,
+        watch: Duration,
+    ) -> Result<bool, KubeError> {
+        if is_joining {
+            return Ok(running_for > JOIN_WATCH);
+        }
+        if watch < MIN_READINESS_WATCH {
+            return Ok(true);
+        }
+        // An alarm or a lost quorum makes every pod fail its probe, and then no client is lost by going on.
+        let set = &self.helper.set;
+        Ok(running_for > pod.probe_delay() + MARGIN.min(watch)
+            && !set.pods(&set.read().await?).await?.iter().any(SetPod::is_ready))
     }
 
     fn started(&self, pod: &SetPod, already: bool) -> StartOutcome {
@@ -88,7 +120,7 @@ impl SetMember<'_> {
         })
     }
 
-    async fn death(&self, pod: &SetPod) -> StartOutcome {
+    async fn death(&self, pod: &SetPod) -> Death {
         let namespace = &self.helper.set.namespace;
         let has_restarted = pod.is_running() && last_exit(pod).is_some();
         let run = if has_restarted { ContainerRun::Previous } else { ContainerRun::Current };
@@ -97,7 +129,7 @@ impl SetMember<'_> {
             lines.iter().skip(lines.len().saturating_sub(MAX_LINES_OF_DEATH)).map(|line| sanitize(line)).collect();
         let newest = namespace.warnings(pod.uid()).await.unwrap_or_default().pop();
         let said = newest.and_then(|event| event.message).iter().map(|message| sanitize(message)).collect();
-        StartOutcome::Died(Death { exit: last_exit(pod), said, log, unit: None })
+        Death { exit: last_exit(pod), said, log, unit: None }
     }
 
     fn not_created_here(&self) -> RuntimeError {

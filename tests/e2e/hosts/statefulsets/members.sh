@@ -68,7 +68,7 @@ assert_data_aside kv-0
 run_expect 0 quorate drift
 
 log "a recovery from the last pod"
-on_host h1 'truncate -s 16384 /volumes/kv-[01]/etcd/member/snap/db; pkill -9 -f "^etcd --name=kv-[01]" || true'
+on_host h1 'truncate -s 8192 /volumes/kv-[01]/etcd/member/snap/db; pkill -9 -f "^etcd --name=kv-[01]" || true'
 suggests_recovery() { sleep 1 && has_text "$(quorate status || true)" " recover"; }
 wait_for 90 "status suggests a recovery" suggests_recovery
 run_expect 0 quorate recover -auto-approve

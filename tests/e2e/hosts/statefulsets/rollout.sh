@@ -69,7 +69,8 @@ kubectl patch statefulset kv -p '{"spec": {"updateStrategy": {"type": "OnDelete"
 kubectl set image statefulset/kv etcd=10.77.0.1:5000/etcd:3.5.37-0
 run_expect 2 quorate drift
 assert_contains "$OUT" "its next pod would run"
-run_expect 0 quorate apply -auto-approve
+plan_refused binary-on-disk "the image of 3.6.18 again"
+kubectl set image statefulset/kv etcd=10.77.0.1:5000/etcd:3.6.18-0
 assert_settled 3 3.6.18
 
 log "a rollback to the points"

@@ -117,16 +117,16 @@ run_documented rollback 0 "quorate apply back.plan"
 
 set_variable hold_before null
 set_variable verify '"restore"'
-run_documented drift 0 "quorate fmt -check -diff -recursive"
-run_documented drift 0 "quorate validate"
-run_documented drift 0 "quorate plan -out=pr.plan"
-run_documented drift 0 "quorate show -markdown pr.plan"
+run_documented gitops 0 "quorate fmt -check -diff -recursive"
+run_documented gitops 0 "quorate validate"
+run_documented gitops 0 "quorate plan -out=pr.plan"
+run_documented gitops 0 "quorate show -markdown pr.plan"
 assert_contains "$OUT" "3.5.37"
 run_shown upgrade 0 "quorate plan -out=upgrade.plan" '/^Saved to/,$'
 page_shows ../README "quorate plan -out=upgrade.plan" '/^ +[0-9]+  (stage|check|save)/' "${PLAN_FOOTNOTES[@]}" '/^Saved to/,$'
 run_shown upgrade 0 "quorate apply upgrade.plan"
 # Refused, as the page explains, because the cluster has changed since.
-run_documented drift 1 "quorate apply pr.plan"
+run_documented gitops 1 "quorate apply -check-spec pr.plan"
 plan_shown rollback 'release = "3.5.37"'
 set_variable verify '"hash"'
 

@@ -62,6 +62,7 @@ log "the plan is refused if another merge has reverted it"
 declare_release 3.1.20
 run_expect 1 job Apply
 assert_contains "$ERR" "in the version of prod"
+assert_contains "$ERR" "$(page_blocks how-to/gitops text)"
 assert_eq "$(version_of prod)" 3.1.20
 
 log "otherwise it is applied, with the files of the new checkout"
