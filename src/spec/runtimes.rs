@@ -181,4 +181,8 @@ impl StatefulSet {
     pub(crate) fn pod_of(member: &super::model::Member) -> &str {
         member.address.split('.').next().unwrap_or_default()
     }
+
+    pub(crate) fn ordinal_of(member: &super::model::Member) -> Option<u32> {
+        Self::pod_of(member).rsplit('-').next()?.parse().ok()
+    }
 }

@@ -5,7 +5,7 @@ use crate::facts::inventory::{Alarm, EtcdFacts, ListedMember};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::facts::urls::host_of;
 use crate::plan::input::Input;
-use crate::spec::model::{Cluster, Member};
+use crate::spec::model::{Cluster, Member, Runtime, StatefulSet};
 use crate::units::{ClusterId, MemberId, MemberName, Version};
 
 /// What happens to one member.
@@ -92,6 +92,10 @@ impl<'a> Changes<'a> {
             if entry.is_some() || retires {
                 all.push(MemberChange { declared, member, entry, retires, joins: false });
             }
+        }
+        if matches!(input.cluster.runtime, Runtime::StatefulSet(_)) {
+            // A StatefulSet gets a pod only together with all those before it.
+            all.sort_by_key(|change| StatefulSet::ordinal_of(change.declared));
         }
         // An unhealthy member still votes, as all do under a CORRUPT alarm, so quorum may need it until the dead ones have
         // left. The leader goes last within its group, so that leadership moves at most once.

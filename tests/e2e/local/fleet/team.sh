@@ -91,11 +91,11 @@ assert_eq "$(backups_of etcd)" "$backups" "the backups under the old name"
 run_expect 1 fleet state mv etcd staging
 assert_contains "$ERR" "different cluster IDs"
 page state mv etcd prod
-assert_contains "$OUT" "Moved 4 runs, 3 backups"
+assert_contains "$OUT" "Moved 5 runs, 4 backups"
 assert_eq "$(backups_of prod)" "$backups" "the backups under the new name"
 run_expect 0 fleet backup verify all -cluster=prod
 run_expect 0 fleet runs -cluster=prod -json
-assert_eq "$(json "$WORK/OUT" .count)" 4 "runs"
+assert_eq "$(json "$WORK/OUT" .count)" 5 "runs"
 run_expect 0 fleet plan -all "${new[@]}"
 assert_not_contains "$OUT$ERR" "state mv"
 assert_contains "$OUT" "$failed"
