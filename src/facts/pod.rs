@@ -5,6 +5,10 @@ use std::collections::BTreeSet;
 use super::inventory::OptionFact;
 use crate::units::Sha256;
 
+/// Appended to the image, this makes the kubelet stop the container. It cannot start another, and asks no registry, because
+/// the name is invalid. The pod keeps its node and its volumes.
+pub(crate) const STOPPED_SUFFIX: &str = "@stopped-by-quorate";
+
 /// The process ID of etcd in its container.
 pub(crate) const POD_PID: u32 = 1;
 
@@ -97,6 +101,11 @@ pub(crate) enum PodTroubleKind {
 }
 
 impl MemberPod {
+    /// Kubernetes has no command for this.
+    pub fn how_to_stop(&self) -> String {
+        format!("stop it: edit pod {}, and append {STOPPED_SUFFIX} to etcd's image", self.name)
+    }
+
     pub fn option(&self, name: &str) -> Option<&str> {
         self.options.iter().find(|option| option.name == name).map(|option| option.value.as_str())
     }

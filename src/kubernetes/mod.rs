@@ -25,7 +25,7 @@ use kube::{Api, Client, Config, Resource};
 pub(crate) use lease::{Lease, LeaseOutcome};
 pub(crate) use objects::{items, named, text};
 use serde::de::DeserializeOwned;
-pub(crate) use set::{Launch, PodSet, STOPPED_SUFFIX, SetObject, SetPod, Settled};
+pub(crate) use set::{Launch, PodSet, SetObject, SetPod, Settled};
 use tokio::io::DuplexStream;
 use tokio::runtime::Runtime;
 use tokio::sync::OnceCell;

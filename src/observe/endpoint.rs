@@ -91,6 +91,10 @@ pub(crate) fn redirected(
     facts: &MemberFacts,
     knowledge: &Knowledge,
 ) -> Option<Client> {
+    // No run changes the listeners of a pod, and the API server forwards to them.
+    if host.helper().is_some() {
+        return None;
+    }
     let facts = access::as_dialed(cluster, member, facts);
     let grpc = access::target(Some(&facts), &cluster.client_url(member), member, knowledge).ok()?;
     let deadline = client.deadline();

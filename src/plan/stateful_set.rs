@@ -2,6 +2,7 @@
 //! its pods can come and go.
 
 use super::findings::Findings;
+use super::images::images_for;
 use super::model::{Action, Plan, Refusal};
 use super::rules::PlanRule;
 use crate::diff::{Aspect, Diff, DiffInput};
@@ -128,18 +129,23 @@ fn check_pod(plan: &Plan, view: &MemberView, findings: &mut Findings) {
 }
 
 fn warn_of_manager(plan: &Plan, cluster: &Cluster, inventory: &Inventory, set: &SetFacts, findings: &mut Findings) {
-    let mut text = match &set.manager {
-        Some(SetManager::Helm) => "Helm manages this StatefulSet. Do not upgrade its release during the run",
-        Some(SetManager::ArgoCd) => "Argo CD manages this StatefulSet. Turn its automated sync off during the run",
-        Some(SetManager::Flux) => "Flux manages this StatefulSet. Use `flux suspend` during the run",
-        Some(SetManager::Operator { .. }) | None => return,
-    }
-    .to_owned();
-    let changes = changes_at_source(plan, cluster, inventory, set);
-    if !changes.is_empty() {
-        let changes = listed(changes.iter().map(String::as_str));
-        text.push_str(&format!(". The next sync undoes the run, unless you then {changes} in its values or manifest"));
-    }
+    let pause = match &set.manager {
+        Some(SetManager::Helm) => Some("Helm manages this StatefulSet. Do not upgrade its release during the run"),
+        Some(SetManager::ArgoCd) => {
+            Some("Argo CD manages this StatefulSet. Turn its automated sync off during the run")
+        }
+        Some(SetManager::Flux) => Some("Flux manages this StatefulSet. Use `flux suspend` during the run"),
+        Some(SetManager::Operator { .. }) | None => None,
+    };
+    let changes = listed(changes_at_source(plan, cluster, inventory, set).iter().map(String::as_str));
+    let text = match pause {
+        None if changes.is_empty() => return,
+        None => format!("applying the StatefulSet's manifest again undoes the run, unless you {changes} there"),
+        Some(pause) if changes.is_empty() => pause.to_owned(),
+        Some(pause) => {
+            format!("{pause}. The next sync undoes the run, unless you then {changes} in its values or manifest")
+        }
+    };
     findings.rule(PlanRule::StatefulSetOwner).warn(text);
 }
 
@@ -148,7 +154,7 @@ fn changes_at_source(plan: &Plan, cluster: &Cluster, inventory: &Inventory, set:
     let goal = plan.goal();
     let pinned = plan.releases.iter().filter(|pin| pin.version == *goal).find_map(|pin| pin.image()).map(str::to_owned);
     if plan.summary.from.as_ref() != Some(goal)
-        && let Some(new) = pinned.or_else(|| super::images_for(cluster, inventory, goal).into_iter().next())
+        && let Some(new) = pinned.or_else(|| images_for(cluster, inventory, goal).into_iter().next())
     {
         changes.push(match image::tag(&new).filter(|_| set.is_bitnami_chart) {
             Some(tag) => format!("set image.tag to {tag} (of {})", image::repository(&new)),

@@ -54,7 +54,7 @@ create_statefulset() {
   on_host h1 "for n in 0 1 2 3 4; do mkdir -p /volumes/$1-\$n && mount -t tmpfs -o size=2g none /volumes/$1-\$n; done"
   jq -n --arg name "$1" --arg scheme "$2" --arg version "${VERSION:-3.5.37}" -f "$TESTS/support/statefulset.jq" |
     jq "def pod: .spec.template.spec; def etcd: pod.containers[0]; .items[0] |= (${3:-.}) | .items |= reverse" | kubectl apply -f -
-  wait_for 180 "the pods of $1 are ready" has_ready_pods "$1" 3
+  wait_for 180 "the pods of $1 are ready" has_ready_pods "$1" "$(set_field .spec.replicas)"
 }
 
 delete_statefulset() {

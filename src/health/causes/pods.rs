@@ -102,7 +102,8 @@ fn advice(trouble: Trouble, set: &StatefulSet, pod: &MemberPod) -> String {
     let describe = format!("`{kubectl} describe pod {}`", pod.name);
     match trouble {
         Trouble::Missing => format!(
-            "see `{kubectl} describe statefulset {}`. If it was scaled down on purpose, declare the member absent",
+            "see `{kubectl} describe statefulset {}`. If it was scaled down, scale it up again: etcd still counts the \
+             member. To remove one, declare it absent while the cluster has a quorum",
             set.name
         ),
         Trouble::NodeLost => format!(

@@ -5,6 +5,7 @@ use crate::facts::identity::{
     DataDoubt, DataVerdict, IdentityRecord, KeySample, KnownMember, Likeness, Loss, Position,
 };
 use crate::facts::inventory::{EtcdFacts, ListedMember};
+use crate::facts::survey::SurveyedMember;
 use crate::health::member_list::newest;
 use crate::units::Bytes;
 
@@ -34,6 +35,9 @@ pub(super) fn judge(case: &Case<'_>, own: &mut IdentityRecord) -> Result<DataOut
     };
     if is_mixed(case, own, &observed) {
         return unknown(own, DataDoubt::MixedData);
+    }
+    if may_be_stray(case, own, &observed) {
+        return unknown(own, DataDoubt::NoQuorum);
     }
     if case.evidence.rewind.made().is_some() && unrecorded_rewind(case, own)?.is_some() {
         own.begin_history(case.evidence.now);
@@ -113,6 +117,16 @@ fn continues(recorded: &Position, observed: &Position) -> bool {
 fn is_mixed(case: &Case<'_>, own: &IdentityRecord, observed: &Position) -> bool {
     let recorded = own.position.as_ref().map(|position| position.cluster_id).filter(|id| *id != observed.cluster_id);
     recorded.is_some() && case.sightings.iter().any(|sighting| sighting.cluster_id == recorded)
+}
+
+/// Whether one member has formed a cluster of its own, while others that cannot be asked may have the recorded one.
+fn may_be_stray(case: &Case<'_>, own: &IdentityRecord, observed: &Position) -> bool {
+    let has_new_id = own.position.as_ref().is_some_and(|recorded| recorded.cluster_id != observed.cluster_id);
+    let is_hidden = |member: &SurveyedMember<'_>| member.etcd().is_none() && member.host().is_none();
+    let is_recorded = |name: &str| own.members.iter().any(|known| known.name == name);
+    has_new_id
+        && newest(case.survey).is_some_and(|list| list.len() == 1)
+        && case.survey.members.iter().any(|member| is_hidden(member) && is_recorded(member.view.name.as_str()))
 }
 
 /// Returns the latest rewind, if the record was last brought up to date before it.

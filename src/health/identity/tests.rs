@@ -121,6 +121,16 @@ fn owners(found: &Identification) -> Vec<ForeignOwner> {
 }
 
 #[test]
+fn a_member_that_started_empty_and_alone_proves_no_loss_while_the_others_are_hidden() {
+    let alone = with_data(prod(), OTHER, 1).every_etcd(|etcd| {
+        etcd.members = etcd.members[..1].to_vec().into();
+        etcd.leader = Some(member_id(1));
+    });
+    let found = Sources::with_state().keys(Vec::new()).identify(&alone.unreachable("m2").unreachable("m3"));
+    assert_eq!(found.data, DataVerdict::Unknown(DataDoubt::NoQuorum));
+}
+
+#[test]
 fn two_fresh_checkouts_derive_the_same_identity() {
     let found = Sources::fresh().identify(&prod());
     assert_eq!((&found.identity, &found.data), (&IdentityVerdict::Own, &DataVerdict::Kept));

@@ -10,13 +10,14 @@ use std::time::{Duration, Instant};
 use futures_util::future::try_join_all;
 pub(crate) use launch::Launch;
 pub(crate) use object::SetObject;
-pub(crate) use pod::{STOPPED_SUFFIX, SetPod};
+pub(crate) use pod::SetPod;
 use serde_json::{Value, json};
 pub(crate) use settle::Settled;
 use tokio::sync::Mutex;
 
 use super::objects::{ObjectKind, unless_overtaken};
 use super::{KubeError, Namespace, Wait, items, named, text};
+use crate::facts::pod::STOPPED_SUFFIX;
 use crate::spec::model::StatefulSet;
 
 const CLIENT_PORT: u16 = 2379;
@@ -85,9 +86,12 @@ impl PodSet {
             let pod = self.pod(&set, pod.name()).await?;
             let image = format!("{}{STOPPED_SUFFIX}", pod.image());
             if pod.is_stopped() {
-                let has_never_run = pod.etcd_status()["containerID"].is_null() && wait.elapsed() > MAX_CREATION_TIME;
-                let is_refused = pod.etcd_status()["state"]["waiting"]["reason"] == "InvalidImageName";
-                if (is_refused || has_never_run) && !pod.is_terminating() {
+                let status = pod.etcd_status();
+                let reason = &status["state"]["waiting"]["reason"];
+                // Between its attempts with the invalid name, the kubelet reports only its back-off.
+                let is_idle = status["containerID"].is_null() || reason == "CrashLoopBackOff";
+                let is_refused = reason == "InvalidImageName" || (is_idle && wait.elapsed() > MAX_CREATION_TIME);
+                if is_refused && !pod.is_terminating() {
                     return Ok(());
                 }
             } else if pod.exists() {

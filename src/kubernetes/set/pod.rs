@@ -6,11 +6,8 @@ use serde_json::Value;
 
 use super::Launch;
 use super::object::{REVISION_LABEL, write_launch};
+use crate::facts::pod::STOPPED_SUFFIX;
 use crate::kubernetes::{items, named, text};
-
-/// Appended to the image, this makes the kubelet stop the container. It cannot start another, and asks no registry, because
-/// the name is invalid. The pod keeps its node and its volumes.
-pub(crate) const STOPPED_SUFFIX: &str = "@stopped-by-quorate";
 
 fn time_since(time: &Value) -> Duration {
     let now = jiff::Timestamp::now();

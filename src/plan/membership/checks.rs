@@ -151,13 +151,17 @@ fn check_identity(change: &MemberChange<'_>, changes: &Changes<'_>, findings: &m
         );
     }
     if let Some(etcd) = change.member.etcd().filter(|etcd| change.retires && etcd.cluster_id != changes.cluster_id) {
+        let stop = match &change.member.view.pod {
+            Some(pod) => pod.how_to_stop(),
+            None => "stop the member on its host".to_owned(),
+        };
         findings.rule(PlanRule::OneCluster).member(view).refuse(
             Problem::observed(format!(
                 "{name} is serving in cluster {}, not in {}",
                 etcd.cluster_id, changes.cluster_id
             ))
             .expected("quorate never stops a member of another cluster")
-            .fix("check its address. If that is right, stop the member on its host, then plan again"),
+            .fix(format!("check its address. If that is right, {stop}, then plan again")),
         );
     }
     if change.entry.is_some() && !change.retires {

@@ -176,6 +176,14 @@ impl super::Plan {
         })
     }
 
+    /// Like [`Self::removes`], but not for a new pod, which is retired only to keep it from starting too early.
+    pub(crate) fn removes_existing(&self, name: &MemberName) -> bool {
+        let is_listed = self.has_membership_change(name, |change| matches!(change, MembershipChange::Remove { .. }));
+        let has_data = self.basis.members.get(name).is_some_and(|member| member.has_data == Some(true));
+        let is_new_pod = self.declared.runtime.has_helper_pods() && self.adds(name) && !is_listed && !has_data;
+        self.removes(name) && !is_new_pod
+    }
+
     /// Returns whether the plan adds the member to the member list.
     pub(crate) fn adds(&self, name: &MemberName) -> bool {
         self.joining_of(name).is_some()
@@ -188,7 +196,7 @@ impl super::Plan {
     /// Returns a `-replace` option for each member that the plan removes and adds again.
     pub(super) fn replace_options(&self) -> impl Iterator<Item = String> {
         let names = self.declared.members.iter().map(|member| &member.name);
-        let replaced = names.filter(|name| self.kind.only_changes_members() && self.removes(name));
+        let replaced = names.filter(|name| self.kind.only_changes_members() && self.removes_existing(name));
         replaced.chain(&self.replaces_later).map(|name| format!("-replace={name}"))
     }
 

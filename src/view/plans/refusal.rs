@@ -122,7 +122,8 @@ pub fn stale_text(differences: &[String], replan: &str, style: Style) -> String 
 
 pub(crate) fn stale_plan_text(differences: &[String], replan: Fix, style: Style) -> String {
     let mut page = Page::new(style);
-    let headline = format!("the cluster or its spec has changed since the plan was saved, so it was not applied ({STALE})");
+    let headline =
+        format!("the cluster or its spec has changed since the plan was saved, so it was not applied ({STALE})");
     page.hanging(0, Tone::Bad, "Error:", &headline);
     page.blank();
     for difference in differences {

@@ -12,7 +12,7 @@ use crate::view::terminal::words::{count, listed, names};
 /// Returns each changing member with its diff marker.
 pub fn changed_members(plan: &Plan) -> Vec<(&'static str, &MemberName)> {
     let all = plan.declared.members.iter().chain(&plan.declared.absent);
-    all.filter_map(|member| match (plan.removes(&member.name), plan.adds(&member.name)) {
+    all.filter_map(|member| match (plan.removes_existing(&member.name), plan.adds(&member.name)) {
         (false, true) => Some(("+", &member.name)),
         (true, false) => Some(("-", &member.name)),
         (true, true) => Some(("~", &member.name)),
