@@ -42,6 +42,8 @@ pub(crate) struct SetFacts {
     pub is_bitnami_chart: bool,
     /// A run has set its strategy to `OnDelete`.
     pub is_taken_over: bool,
+    /// The options that the run has changed for only some of the pods.
+    pub uneven_options: std::collections::BTreeSet<String>,
     /// Kubernetes deletes a pod's claims when it is scaled down.
     pub deletes_claims: bool,
 }

@@ -18,7 +18,14 @@ pub(crate) fn template_kept(cluster: &Cluster, member: &SurveyedMember<'_>) -> J
     let pod = member.view.pod.as_ref().ok_or_else(|| NotMade::unknown("its pod was not observed"))?;
     if pod.set.is_taken_over {
         let problem = Problem::new("the StatefulSet has its own strategy", "a run has left the strategy at OnDelete");
-        return one(Some(problem.fix(fix!("finish that run, or run ", quorate!("apply")))));
+        let uneven = crate::spec::listed(pod.set.uneven_options.iter().map(String::as_str));
+        return one(Some(problem.fix(match uneven.is_empty() {
+            true => fix!("finish that run, or run ", quorate!("apply")),
+            false => fix!(
+                "the pods differ in {uneven}. Declare the new value, the old one or etcd's default in `settings`, and run ",
+                quorate!("apply")
+            ),
+        })));
     }
     let mut problems = Vec::new();
     let at_source = "correct the StatefulSet, and the values or the manifest that it comes from";

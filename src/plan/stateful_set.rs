@@ -40,7 +40,10 @@ pub(crate) fn check_changeable(pods: &Inventory) -> Result<(), Vec<Refusal>> {
     if let Some(hazard) = pods.members.iter().find_map(|view| view.pod.as_ref()?.hazard) {
         let problem = match hazard {
             PodHazard::LeavesAtStop => Problem::observed("the pods' preStop hook removes a member whenever it stops")
-                .fix("remove the hook. In Bitnami's chart, set removeMemberOnContainerTermination to false"),
+                .fix(
+                    "take a backup, and remove the hook. Each pod runs it once more when it is replaced. In Bitnami's chart, \
+                     set removeMemberOnContainerTermination to false",
+                ),
             PodHazard::RestoresAtStart => {
                 Problem::observed("Bitnami's script deletes a member's data if too few peers respond at its start")
                     .fix("set disasterRecovery.enabled to false in the chart's values")

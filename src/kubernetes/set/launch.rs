@@ -91,6 +91,16 @@ impl Launch {
         launch
     }
 
+    /// Returns the arguments and variables that `other` lacks, or has with another value, by their names.
+    pub(super) fn options_not_in(&self, other: &Self) -> Vec<String> {
+        let own = self.without_bootstrap();
+        let words = other.words();
+        let arguments = own.words().into_iter().filter(|word| word.starts_with('-') && !words.contains(word));
+        let arguments = arguments.filter_map(|word| word.split('=').next().map(str::to_owned));
+        let variables = own.env.iter().filter(|variable| !other.env.contains(variable));
+        arguments.chain(variables.map(|variable| text(&variable["name"]).to_owned())).collect()
+    }
+
     /// The option must be one that takes a value.
     fn remove_option(&mut self, name: &str) {
         self.env.retain(|variable| variable["name"] != variable_name(name));

@@ -4,7 +4,7 @@
 //! strategy to `OnDelete`, and records in an annotation what each pod is to be started with. The annotation and the template
 //! change in one write, so they agree wherever the controller dies.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
@@ -78,6 +78,17 @@ impl SetObject {
 
     pub fn is_taken_over(&self) -> bool {
         self.json["metadata"]["annotations"][ANNOTATION].is_string()
+    }
+
+    /// Returns the options that a run has changed for only some of the pods.
+    pub fn uneven_options(&self) -> BTreeSet<String> {
+        let Takeover { template, pods, .. } = self.takeover();
+        let mut names = BTreeSet::new();
+        for own in pods.values() {
+            names.extend(own.launch.options_not_in(&template));
+            names.extend(template.options_not_in(&own.launch));
+        }
+        names
     }
 
     pub(super) fn set_launch(&mut self, pod: &SetPod, launch: Launch) {

@@ -11,6 +11,7 @@ pub(super) fn set_facts(set: &SetObject) -> SetFacts {
         first_ordinal: set.ordinals().start,
         is_bitnami_chart: is_bitnami(&set.template()),
         is_taken_over: set.is_taken_over(),
+        uneven_options: set.uneven_options(),
         deletes_claims: set.deletes_claims(),
     }
 }

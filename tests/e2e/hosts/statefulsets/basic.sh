@@ -40,7 +40,9 @@ log "an upgrade"
 allow_changes
 write_to_pods start_writer load
 declare_version 3.6.18
-run_expect 0 quorate apply -auto-approve
+run_expect 0 "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" apply -auto-approve
+assert_contains "$OUT" "unless you set the image"
+assert_pages_show "$WORK/OUT" statefulsets
 stop_writer load
 assert_settled 3 3.6.18
 run_expect 0 quorate drift

@@ -44,3 +44,13 @@ kubectl wait --for=condition=Ready=false pod/kv-2
 run_expect 0 quorate apply -replace=kv-2 -auto-approve
 assert_settled 3 3.5.37
 assert_eq "$(pod_etcdctl kv-2 get key --print-value-only)" kept "the key"
+
+log "an option that only one pod got, and that the spec no longer declares"
+add_to_cluster 'settings = { snapshot-count = 5000 }'
+kill_at "$(entry_of outcome start)" 0 apply
+sed -i '/snapshot-count/d' "$SPEC/cluster.hcl"
+run_expect 2 quorate drift
+assert_contains "$OUT" "the pods differ in --snapshot-count"
+add_to_cluster 'settings = { snapshot-count = 100000 }'
+run_expect 0 quorate apply -auto-approve
+assert_settled 3 3.5.37
