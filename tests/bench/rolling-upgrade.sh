@@ -7,6 +7,9 @@
 # once with quorate. ANSIBLE=1 adds the playbook, which needs 3.1 or later. Soak is off, and the rest is the default. With
 # MEGABYTES, the members start with that much data in values of 8 KB, and each one's downtime is measured too. That needs
 # 3.4 or later, and fifteen times as much disk space. Prints each run, then a table of medians. Needs root for the lab.
+#
+# OTHER_BUILDS="PATH..." adds other binaries of quorate to each round. NO_SHA=1 hides the SHA instructions of an x86 processor
+# from quorate and from openssl on the hosts.
 set -euo pipefail
 QUORATE_PROFILE=release
 # shellcheck source=tests/lib.sh
@@ -16,13 +19,19 @@ runs=${1:-9} from=${2:-3.1.20} to=${3:-3.2.32} megabytes=${4:-}
 need_root
 # shellcheck source=tests/bench/lib.sh
 . "$TESTS/bench/lib.sh"
-kinds=(script quorate)
+read -ra other_builds <<<"${OTHER_BUILDS:-}"
+kinds=(script "${other_builds[@]}" quorate)
 if [[ -n ${ANSIBLE:-} ]]; then
   kinds+=(ansible)
   command -v ansible-playbook >/dev/null || fail "install Ansible first: apt-get install ansible-core"
   export LAB_PACKAGES=python3
 fi
 start_lab 3
+if [[ -n ${NO_SHA:-} ]]; then
+  export OPENSSL_ia32cap='~0:~0x20000000'
+  for host in h1 h2 h3; do on_host "$host" 'cat >>/etc/environment' <<<"OPENSSL_ia32cap=$OPENSSL_ia32cap"; done
+  assert_eq "$("${IN_NET[@]}" ssh -F "$LAB_DIR/ssh_config" h1 printenv OPENSSL_ia32cap)" "$OPENSSL_ia32cap" "the mask on a host"
+fi
 "$TESTS/fixtures/release-dir" "$WORK/releases" "$to" >/dev/null
 
 # Writes $WORK/large.db, with a single member on this machine.
@@ -191,13 +200,16 @@ by_quorate() {
 
 # measure KIND: adds a row with the time, the time until the cluster version changed, the longest stall and the memory.
 measure() {
+  local tool=$1 QUORATE=$QUORATE downtime_of=()
+  [[ $1 != */* ]] || tool=quorate QUORATE=$1
+  [[ -z $megabytes ]] || downtime_of=(downtimes "$1-down" 2379 "h1 h2 h3")
   MEMORY=0
   install
   spec
   # Plans first, as a user would, which also caches the release. The members have only just started.
   sleep 2
-  [[ $1 != quorate ]] || net "$QUORATE" -chdir="$WORK/spec" plan >/dev/null
-  if [[ -n $megabytes ]]; then downtimes "$1-down" 2379 "h1 h2 h3" under_writer "$1" "by_$1"; else under_writer "$1" "by_$1"; fi
+  [[ $tool != quorate ]] || net "$QUORATE" -chdir="$WORK/spec" plan >/dev/null
+  "${downtime_of[@]}" under_writer "$tool" "by_$tool"
   echo "$1 $TOTAL $MOVED $STALL $MEMORY" | tee -a "$WORK/rows"
 }
 

@@ -4,6 +4,7 @@
 kubectl() { on_host h1 "kubectl $(printf '%q ' "$@")"; }
 
 # start_kubernetes [IMAGE...]: starts one node with DNS, which has etcd 3.5.37, the helper image and these images.
+# shellcheck disable=SC2120 # the images are optional
 start_kubernetes() {
   start_lab 1 --containers
   lab_install kubernetes 3.5.37 "$("$TESTS/fixtures/helper-image")" "$@"

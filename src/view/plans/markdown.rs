@@ -84,9 +84,9 @@ fn render(plan: &Plan, verdict: Option<&RehearsalVerdict>, detail: Detail) -> St
         page.callout("WARNING", &warnings);
     }
     for rung in &plan.rungs {
-        if let Some(no_return) = &rung.no_return {
+        if rung.no_return.is_some() {
             let title = sentence(no_return_title(plan, rung));
-            page.callout("CAUTION", &[format!("**{title}:** {}", text(&what_completes(rung, no_return)))]);
+            page.callout("CAUTION", &[format!("**{title}:** when the last member moves to {}", rung.to)]);
         }
     }
     if detail > Detail::Nothing {
