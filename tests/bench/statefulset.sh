@@ -4,7 +4,8 @@
 #   tests/bench/statefulset.sh [ROUNDS [DELAY PERIOD]]      default 3, and a readiness probe after 10 s and then every 5 s
 #
 # Each run upgrades a new StatefulSet from 3.5.37 to 3.6.18 under the writing client. The node has the images, and quorate has
-# an empty cache. Its settings are the default, except that it soaks for SOAK, or not at all. Needs root for the lab.
+# an empty cache. Each member requests a quarter of a processor, as in Bitnami's chart.
+# Quorate has its default settings, except that it soaks for SOAK, or not at all. Needs root for the lab.
 set -euo pipefail
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
 # shellcheck source=tests/lib.sh
@@ -29,7 +30,8 @@ by_quorate() { run_expect 0 quorate apply -auto-approve; }
 
 measure() {
   local started seconds
-  create_statefulset kv http "etcd.readinessProbe += {initialDelaySeconds: $delay, periodSeconds: $period}"
+  create_statefulset kv http "etcd.readinessProbe += {initialDelaySeconds: $delay, periodSeconds: $period}
+    | etcd.resources.requests.cpu = \"250m\""
   import_statefulset kv
   sed -i "s/soak = .*/soak = \"${SOAK:-0s}\"/" "$SPEC/cluster.hcl"
   declare_version 3.6.18

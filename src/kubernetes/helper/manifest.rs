@@ -108,6 +108,9 @@ impl Blueprint<'_> {
             security[setting] = json!(self.security_setting(setting).as_u64().or(of_image).unwrap_or(0));
         }
         let limits = &self.member.etcd()["resources"]["limits"];
+        // Any request would put the helper ahead of a member that has none, which then waits for the processor.
+        let has_requests = self.member.etcd()["resources"]["requests"].is_object() || limits.is_object();
+        let requests = has_requests.then(|| json!({"cpu": "10m", "memory": "32Mi"}));
         json!({
             "name": name,
             "image": self.image,
@@ -115,7 +118,7 @@ impl Blueprint<'_> {
             "command": ["sh", "-c", script.replace('$', "$$"), "sh", argument],
             "env": [{"name": "QUORATE_HELPER", "value": "yes"}],
             "securityContext": security,
-            "resources": {"requests": {"cpu": "10m", "memory": "32Mi"}, "limits": limits},
+            "resources": {"requests": requests, "limits": limits},
             "terminationMessagePolicy": "FallbackToLogsOnError",
         })
     }

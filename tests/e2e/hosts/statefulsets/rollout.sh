@@ -57,6 +57,7 @@ sleep 10
 assert_at_most "$(kubectl get pods -l app=kv -o json | jq '[.items[].spec.containers[0].image | select(test("3.6"))] | length')" 1 "upgraded pods"
 in_background apply -auto-approve
 journal_reaches "$RUN" 1 "$(entry_of intent start)"
+assert_eq "$(kubectl get pods -o json | jq -c '[.items[].status.qosClass] | unique')" '["BestEffort"]' "the classes of members and helpers"
 kubectl delete pods -l quorate/helper-of --wait=false
 run_ended 0
 assert_settled 3 3.6.18
