@@ -39,7 +39,7 @@ const MAX_LOG_LINES: i64 = 200;
 const MAX_LOG_BYTES: i64 = 1 << 20;
 const MAX_EVENTS: u32 = 100;
 const MIN_POLL_INTERVAL: Duration = Duration::from_millis(30);
-const MAX_POLL_INTERVAL: Duration = Duration::from_millis(500);
+const MAX_POLL_INTERVAL: Duration = Duration::from_millis(200);
 const CLEANUP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// One namespace of one Kubernetes cluster. Nothing is contacted until the first request.
