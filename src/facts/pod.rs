@@ -4,10 +4,7 @@ use std::collections::BTreeSet;
 
 use super::inventory::OptionFact;
 use crate::units::Sha256;
-
-/// Appended to the image, this makes the kubelet stop the container. It cannot start another, and asks no registry, because
-/// the name is invalid. The pod keeps its node and its volumes.
-pub(crate) const STOPPED_SUFFIX: &str = "@stopped-by-quorate";
+use crate::units::image::STOPPED_SUFFIX;
 
 /// The process ID of etcd in its container.
 pub(crate) const POD_PID: u32 = 1;

@@ -7,6 +7,10 @@ use regex::Regex;
 
 use super::Version;
 
+/// Appended to the image, this makes the kubelet stop the container. It cannot start another, and asks no registry, because
+/// the name is invalid. The pod keeps its node and its volumes.
+pub(crate) const STOPPED_SUFFIX: &str = "@stopped-by-quorate";
+
 /// Stands for the image's name in the text of a file that also sets options. Edits of the options then do not depend on the image,
 /// which changes in a separate operation.
 pub const MASK: &str = "__IMAGE__";

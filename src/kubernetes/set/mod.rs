@@ -17,8 +17,8 @@ use tokio::sync::Mutex;
 
 use super::objects::{ObjectKind, unless_overtaken};
 use super::{KubeError, Namespace, Wait, items, named, text};
-use crate::facts::pod::STOPPED_SUFFIX;
 use crate::spec::model::StatefulSet;
+use crate::units::image::STOPPED_SUFFIX;
 
 const CLIENT_PORT: u16 = 2379;
 /// How long a controller or a kubelet may take to react.

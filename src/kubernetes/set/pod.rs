@@ -6,8 +6,8 @@ use serde_json::Value;
 
 use super::Launch;
 use super::object::{REVISION_LABEL, write_launch};
-use crate::facts::pod::STOPPED_SUFFIX;
 use crate::kubernetes::{items, named, text};
+use crate::units::image::STOPPED_SUFFIX;
 
 fn time_since(time: &Value) -> Duration {
     let now = jiff::Timestamp::now();

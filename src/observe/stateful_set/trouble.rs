@@ -81,7 +81,7 @@ impl Reports<'_> {
         }
         let mut containers = self.pod.spec.iter().flat_map(|spec| &spec.containers);
         if containers
-            .any(|own| own.image.as_ref().is_some_and(|image| image.ends_with(crate::facts::pod::STOPPED_SUFFIX)))
+            .any(|own| own.image.as_ref().is_some_and(|image| image.ends_with(crate::units::image::STOPPED_SUFFIX)))
         {
             return trouble(Kind::StoppedByRun, "a run has stopped its container");
         }

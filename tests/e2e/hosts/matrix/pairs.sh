@@ -25,7 +25,8 @@ assert_eq "$(table_rows | cut -d' ' -f1 | sort | uniq -d)" "" "names that severa
 log "every layout and fault that is written has cases"
 functions() { compgen -A function "$1_" | sed "s/^$1_//; s/_/-/g" | sort; }
 values() { xargs -n 1 <<<"$1" | sed 's/-majority$//' | sort -u; }
-assert_eq "$(functions layout)" "$(values "${DIMENSIONS[0]}")" layouts
+# A StatefulSet has a script of its own.
+assert_eq "$(functions layout)" "$(values "${DIMENSIONS[0]/statefulset/}")" layouts
 assert_eq "$(functions fault)" "$(values "${DIMENSIONS[1]} $(table_rows | awk '$NF == "advised" { print $3 }')")" faults
 
 # in_parts [OPTION...]: lists the cases of all part scripts.

@@ -151,7 +151,7 @@ assert_eq "$(json "$WORK/OUT" 'select(.type == "fleet").spec_warnings[].summary'
 run_expect 0 fleet backup list
 assert_contains "$OUT" "$backups"
 page state list
-assert_row staging "no +[0-9a-f]+ +[0-9a-f-]+ +2 "
+assert_row staging "no +[0-9a-f]+ +[0-9a-f-]+ +3 "
 page state rm staging
 run_expect 0 fleet plan -all
 assert_not_contains "$OUT$ERR" staging
