@@ -48,8 +48,6 @@ measure() {
 
 start_kubernetes 3.6.18
 allow_changes
-# A real client has a processor of its own. This one must not measure how long it waits for the node's.
-WITH_POD_NAMES+=(chrt --rr 1)
 for ((round = 1; round <= rounds; round++)); do
   measure kubectl
   measure quorate
