@@ -1,6 +1,7 @@
 //! Why a request to Kubernetes failed.
 
 use std::error::Error;
+use std::io::{self, ErrorKind};
 
 use http::StatusCode;
 use kube::client::{AuthError, UpgradeConnectionError};
@@ -17,6 +18,8 @@ pub(crate) enum KubeError {
     Forbidden(String),
     #[error("a request to Kubernetes failed: {0}")]
     Failed(String),
+    #[error("a request to Kubernetes failed: {0}")]
+    Disconnected(String),
     /// Another writer has created, changed or deleted the object.
     #[error("a request to Kubernetes failed: {0}")]
     Conflict(String),
@@ -54,7 +57,7 @@ impl Hinted for KubeError {
                 "correct that. If the image cannot be pulled, set `helper_image` in the runtime block to a mirror"
             }
             Self::Image { .. } => "check the image's name, and the pods' pull secrets",
-            Self::Failed(_) | Self::Conflict(_) | Self::TimedOut { .. } => {
+            Self::Failed(_) | Self::Disconnected(_) | Self::Conflict(_) | Self::TimedOut { .. } => {
                 "check that `kubectl` reaches the API server, and that the pod's node is ready"
             }
         })]
@@ -90,15 +93,32 @@ impl From<kube::Error> for KubeError {
             }
             other => {
                 let chain = || std::iter::successors(Some(&other as &dyn Error), |&error| error.source());
+                let cause = chain().last().map(ToString::to_string).unwrap_or_default();
                 match chain().find_map(<dyn Error>::downcast_ref) {
                     // Its own text has the plugin's environment and output.
                     Some(AuthError::AuthExecRun { out, .. }) => {
                         Self::Login(format!("the exec plugin failed: {}", sanitize(&out.stderr)))
                     }
                     Some(error) => Self::Login(error.to_string()),
-                    None => Self::Failed(chain().last().map(ToString::to_string).unwrap_or_default()),
+                    None if chain().any(is_disconnection) => Self::Disconnected(cause),
+                    None => Self::Failed(cause),
                 }
             }
         }
     }
+}
+
+fn is_disconnection(error: &(dyn Error + 'static)) -> bool {
+    if let Some(error) = error.downcast_ref::<hyper::Error>() {
+        return error.is_incomplete_message() || error.is_canceled() || error.is_closed();
+    }
+    matches!(
+        error.downcast_ref().map(io::Error::kind),
+        Some(
+            ErrorKind::ConnectionRefused
+                | ErrorKind::ConnectionReset
+                | ErrorKind::BrokenPipe
+                | ErrorKind::UnexpectedEof
+        )
+    )
 }

@@ -4,11 +4,13 @@ use futures_util::future::BoxFuture;
 use k8s_openapi::api::core::v1::Pod;
 use kube::api::AttachParams;
 use serde_json::json;
-use tokio::io::{ReadHalf, SimplexStream, WriteHalf};
+use tokio::io::{AsyncWriteExt, ReadHalf, SimplexStream, WriteHalf};
 
-use super::{KubeError, Namespace, REQUEST_TIMEOUT, items, run, text};
+use super::{KubeError, Namespace, items, send, text};
 
 const BUFFER_SIZE: usize = 256 * 1024;
+/// A command that was started by a request whose response was lost never gets this line, so a repeated request runs it once.
+const AWAIT_FIRST_LINE: [&str; 4] = ["sh", "-c", r#"read -r _ && exec "$@""#, "sh"];
 
 pub(crate) struct PodProcess {
     pub stdin: WriteHalf<SimplexStream>,
@@ -22,18 +24,23 @@ impl Namespace {
     pub(super) async fn exec(&self, pod: &str, container: &str, words: &[String]) -> Result<PodProcess, KubeError> {
         let api = self.api::<Pod>().await?;
         let pod = pod.to_owned();
-        let words = words.to_vec();
-        let params = AttachParams::default()
-            .container(container)
-            .stdin(true)
-            .max_stdin_buf_size(BUFFER_SIZE)
-            .max_stdout_buf_size(BUFFER_SIZE)
-            .max_stderr_buf_size(BUFFER_SIZE);
-        let mut attached = run(REQUEST_TIMEOUT, async move { Ok(api.exec(&pod, words, &params).await?) }).await?;
+        let words = [&AWAIT_FIRST_LINE.map(str::to_owned), words].concat();
+        let container = container.to_owned();
+        let params = move || {
+            AttachParams::default()
+                .container(container)
+                .stdin(true)
+                .max_stdin_buf_size(BUFFER_SIZE)
+                .max_stdout_buf_size(BUFFER_SIZE)
+                .max_stderr_buf_size(BUFFER_SIZE)
+        };
+        let mut attached = send(move || async move { Ok(api.exec(&pod, words, &params()).await?) }).await?;
         let closed = || KubeError::Failed("the connection to the pod was closed".to_owned());
         let status = attached.take_status().ok_or_else(closed)?;
+        let mut stdin = attached.stdin().ok_or_else(closed)?;
+        stdin.write_all(b"\n").await.map_err(|_| closed())?;
         Ok(PodProcess {
-            stdin: attached.stdin().ok_or_else(closed)?,
+            stdin,
             stdout: attached.stdout().ok_or_else(closed)?,
             stderr: attached.stderr().ok_or_else(closed)?,
             exit_code: Box::pin(async move {

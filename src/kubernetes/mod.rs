@@ -8,6 +8,7 @@ mod exec;
 mod helper;
 mod lease;
 mod objects;
+mod retry;
 mod set;
 
 use std::collections::BTreeMap;
@@ -24,6 +25,7 @@ use kube::config::KubeConfigOptions;
 use kube::{Api, Client, Config, Resource};
 pub(crate) use lease::{Lease, LeaseOutcome};
 pub(crate) use objects::{items, named, text};
+use retry::send;
 use serde::de::DeserializeOwned;
 pub(crate) use set::{Launch, PodSet, SetObject, SetPod, Settled};
 use tokio::io::DuplexStream;
@@ -70,14 +72,14 @@ impl Namespace {
     {
         let api = self.api::<K>().await?;
         let name = name.to_owned();
-        run(REQUEST_TIMEOUT, async move { Ok(api.get_opt(&name).await?) }).await
+        send(move || async move { Ok(api.get_opt(&name).await?) }).await
     }
 
     /// Returns the warnings about the object with this UID, oldest first.
     pub async fn warnings(&self, uid: &str) -> Result<Vec<Event>, KubeError> {
         let api = self.api::<Event>().await?;
         let params = ListParams::default().fields(&format!("involvedObject.uid={uid},type=Warning")).limit(MAX_EVENTS);
-        let mut events = run(REQUEST_TIMEOUT, async move { Ok(api.list(&params).await?.items) }).await?;
+        let mut events = send(move || async move { Ok(api.list(&params).await?.items) }).await?;
         events.sort_by(|one, other| one.last_timestamp.cmp(&other.last_timestamp));
         Ok(events)
     }
@@ -99,7 +101,7 @@ impl Namespace {
         let api = self.api::<Pod>().await?;
         let pod = pod.to_owned();
         let params = LogParams { container: Some(container.to_owned()), limit_bytes: Some(MAX_LOG_BYTES), ..params };
-        let text = run(REQUEST_TIMEOUT, async move { Ok(api.logs(&pod, &params).await?) }).await?;
+        let text = send(move || async move { Ok(api.logs(&pod, &params).await?) }).await?;
         Ok(text.lines().map(str::to_owned).collect())
     }
 
@@ -107,7 +109,7 @@ impl Namespace {
     pub async fn forward(&self, pod: &str, port: u16) -> Result<DuplexStream, KubeError> {
         let api = self.api::<Pod>().await?;
         let pod = pod.to_owned();
-        run(REQUEST_TIMEOUT, async move {
+        send(move || async move {
             let stream = api.portforward(&pod, &[port]).await?.take_stream(port);
             stream.ok_or_else(|| KubeError::Failed(format!("port {port} was not forwarded")))
         })

@@ -7,7 +7,7 @@ use kube::api::{
 };
 use serde_json::{Value, json};
 
-use super::{KubeError, Namespace, REQUEST_TIMEOUT, run, shared_client};
+use super::{KubeError, Namespace, send, shared_client};
 
 const FIELD_MANAGER: &str = "quorate";
 
@@ -24,14 +24,13 @@ impl Namespace {
     pub(super) async fn read(&self, kind: ObjectKind, name: &str) -> Result<Option<Value>, KubeError> {
         let api = self.untyped(kind).await?;
         let name = name.to_owned();
-        run(REQUEST_TIMEOUT, async move { Ok(api.get_opt(&name).await?.map(|object| json!(object))) }).await
+        send(move || async move { Ok(api.get_opt(&name).await?.map(|object| json!(object))) }).await
     }
 
     pub(super) async fn list(&self, kind: ObjectKind, labels: &str) -> Result<Vec<Value>, KubeError> {
         let api = self.untyped(kind).await?;
         let params = ListParams::default().labels(labels);
-        run(REQUEST_TIMEOUT, async move { Ok(api.list(&params).await?.iter().map(|object| json!(object)).collect()) })
-            .await
+        send(move || async move { Ok(api.list(&params).await?.iter().map(|object| json!(object)).collect()) }).await
     }
 
     /// Replaces an object that was read, or creates a new one. It is a conflict if another writer came first.
@@ -39,7 +38,7 @@ impl Namespace {
         let api = self.untyped(kind).await?;
         let object: DynamicObject = serde_json::from_value(object)?;
         let params = PostParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PostParams::default() };
-        run(REQUEST_TIMEOUT, async move {
+        send(move || async move {
             let written = match (&object.metadata.name, &object.metadata.resource_version) {
                 (Some(name), Some(_)) => api.replace(name, &params, &object).await?,
                 _ => api.create(&params, &object).await?,
@@ -55,7 +54,7 @@ impl Namespace {
         let adds_container = patch["spec"]["ephemeralContainers"].is_array();
         let patch = Patch::Strategic(patch);
         let params = PatchParams::apply(FIELD_MANAGER);
-        run(REQUEST_TIMEOUT, async move {
+        send(move || async move {
             match adds_container {
                 true => api.patch_subresource("ephemeralcontainers", &name, &params, &patch).await?,
                 false => api.patch(&name, &params, &patch).await?,
@@ -71,7 +70,7 @@ impl Namespace {
         let name = text(&pod["metadata"]["name"]).to_owned();
         let uid = Some(text(&pod["metadata"]["uid"]).to_owned());
         let params = DeleteParams::default().preconditions(Preconditions { uid, resource_version: None });
-        let deleted = run(REQUEST_TIMEOUT, async move { Ok(api.delete(&name, &params).await?) }).await;
+        let deleted = send(move || async move { Ok(api.delete(&name, &params).await?) }).await;
         unless_overtaken(deleted).map(drop)
     }
 
