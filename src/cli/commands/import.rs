@@ -49,7 +49,7 @@ pub(in crate::cli) struct ImportArgs {
     #[arg(long, value_name = "NAME", default_value = "etcd", requires = "inventory", conflicts_with_all = ["hosts", "local"])]
     group: String,
     /// Show the hosts and their SSH settings. Nothing is contacted or written.
-    #[arg(long, requires = "inventory")]
+    #[arg(long, requires = "inventory", conflicts_with_all = ["hosts", "local"])]
     dry_run: bool,
     /// The file to write, or `-` for standard output. Creates missing directories, and never overwrites a file.
     #[arg(long, value_name = "FILE", default_value = "cluster.hcl")]

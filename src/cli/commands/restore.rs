@@ -31,7 +31,7 @@ pub(in crate::cli) struct RestoreArgs {
     #[command(flatten)]
     keys: KeyOptions,
     /// With -prefix, -key or -namespace, also reset the keys that have changed. A backup saves their values first.
-    #[arg(long, requires = "keys")]
+    #[arg(long, requires = "keys", conflicts_with_all = ["bump_revision", "from_scratch"])]
     overwrite: bool,
     /// A file with an age identity that decrypts the backup. Can be repeated.
     #[arg(long, value_name = "FILE")]
