@@ -34,7 +34,7 @@ jobs:
       # A refusal is posted too, and then fails the job. The indentation makes it a code block.
       - name: Plan
         run: |
-          if ! quorate plan -out="$RUNNER_TEMP/pr.plan" 2>"$RUNNER_TEMP/refusal.txt"; then
+          if ! quorate plan -all -out="$RUNNER_TEMP/pr.plan" 2>"$RUNNER_TEMP/refusal.txt"; then
             sed 's/^/    /' "$RUNNER_TEMP/refusal.txt" | tail -c 60000 | gh pr comment "$PULL_REQUEST" --body-file -
             exit 1
           fi
@@ -74,4 +74,4 @@ jobs:
       # Exit code 2 means drift, and fails the job.
       - name: Drift
         run: |
-          quorate drift
+          quorate drift -all

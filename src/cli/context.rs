@@ -31,6 +31,10 @@ impl Given {
         }
         inputs
     }
+
+    pub(super) fn values_of(&self, option: &str) -> impl Iterator<Item = &str> {
+        self.words.iter().filter_map(move |word| word.strip_prefix(option)?.strip_prefix('='))
+    }
 }
 
 /// The inputs of a command that reads the spec.

@@ -217,6 +217,14 @@ mod tests {
         assert!(help.trim_end().ends_with(&examples_text(examples_of("backup prune"))), "{help}");
     }
 
+    /// clap waives a requirement for an option that conflicts with another given one.
+    #[test]
+    fn an_option_is_refused_where_it_would_be_ignored() {
+        for words in ["import -dry-run host", "import -dry-run -local", "apply -check-spec -all"] {
+            assert!(parsed(&format!("quorate {words}")).is_err(), "{words}");
+        }
+    }
+
     #[test]
     fn the_help_has_own_options_first_and_omits_those_that_only_parse() {
         let help = |command: &str| parsed(&format!("quorate {command} -help")).err().unwrap().to_string();

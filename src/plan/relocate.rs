@@ -2,14 +2,22 @@
 
 use std::path::{Path, PathBuf};
 
+use super::fleet::FleetPlan;
 use super::model::{Action, Operation, Plan};
 use crate::spec::hooks::{Hook, HookPlace};
 use crate::spec::model::{Cluster, Connection, Pem, ReleaseSource};
 
-/// Makes the paths on the controller that were relative to the spec relative to `to`. Paths on hosts stay.
-pub(crate) fn relocate(plan: &mut Plan, to: &Path) {
-    let Some(from) = plan.spec_dir.replace(to.to_owned()) else { return };
-    let shift = Shift { from: &from, to };
+#[derive(Clone, Copy)]
+pub(crate) struct Checkout<'a> {
+    /// The top of the repository, or the spec's directory if it is in none.
+    pub root: &'a Path,
+    pub spec_dir: &'a Path,
+}
+
+/// Makes the paths on the controller that were in the plan's checkout point into `to`. Paths on hosts stay.
+pub(crate) fn relocate(plan: &mut Plan, to: Checkout<'_>) {
+    let Some(from) = plan.spec_dir.replace(to.spec_dir.to_owned()) else { return };
+    let shift = Shift::new(&from, to);
     shift.path(&mut plan.state_dir);
     plan.modules_dir.iter_mut().for_each(|dir| shift.path(dir));
     plan.given.iter_mut().for_each(|word| shift.text(word));
@@ -24,12 +32,27 @@ pub(crate) fn relocate(plan: &mut Plan, to: &Path) {
     }
 }
 
+/// Like [`relocate`], for the options that a fleet's plan has beside those of its clusters.
+pub(crate) fn relocate_options(plan: &mut FleetPlan, to: Checkout<'_>) {
+    let shift = Shift::new(&plan.spec_dir, to);
+    plan.given.iter_mut().for_each(|word| shift.text(word));
+}
+
 struct Shift<'a> {
     from: &'a Path,
     to: &'a Path,
 }
 
-impl Shift<'_> {
+impl<'a> Shift<'a> {
+    fn new(old_spec_dir: &'a Path, to: Checkout<'a>) -> Self {
+        let inner = to.spec_dir.strip_prefix(to.root).unwrap_or(Path::new(""));
+        let old_root = old_spec_dir.ancestors().find(|root| root.join(inner) == old_spec_dir);
+        match old_root.filter(|root| root.parent().is_some()) {
+            Some(from) => Self { from, to: to.root },
+            None => Self { from: old_spec_dir, to: to.spec_dir },
+        }
+    }
+
     fn cluster(&self, cluster: &mut Cluster) {
         self.path(&mut cluster.backup.dir);
         for member in cluster.members.iter_mut().chain(&mut cluster.absent) {
@@ -65,12 +88,40 @@ impl Shift<'_> {
         }
     }
 
-    /// For a word that is a path, a `file://` URL, or an option whose value is one of those.
+    /// For a path, a `file://` URL, or a shell command that has any number of those.
     fn text(&self, text: &mut String) {
-        if let Some((before, rest)) = text.split_once(&format!("{}/", self.from.display()))
-            && (before.is_empty() || before.ends_with("file://") || before.ends_with(['=', ' ']))
-        {
-            *text = format!("{before}{}/{rest}", self.to.display());
+        let from = self.from.to_string_lossy();
+        let is_in_name = |c: char| c.is_alphanumeric() || "-_.~+@".contains(c);
+        let original = text.clone();
+        for (start, _) in original.rmatch_indices(&*from) {
+            let end = start + from.len();
+            let is_whole = !original[..start].ends_with(is_in_name) && !original[end..].starts_with(is_in_name);
+            if is_whole {
+                text.replace_range(start..end, &self.to.to_string_lossy());
+            }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_path_in_the_checkout_moves_and_no_other() {
+        let to = Checkout { root: Path::new("/new"), spec_dir: Path::new("/new/etcd") };
+        let shifted = |old_spec_dir: &str, text: &str| {
+            let mut text = text.to_owned();
+            Shift::new(Path::new(old_spec_dir), to).text(&mut text);
+            text
+        };
+        for text in ["/old/etcd", "'/old/etcd/hook' --config=/old/etcd/x", "/old/scripts/hook", "file:///old/etcd/x"] {
+            assert_eq!(shifted("/old/etcd", text), text.replace("/old", "/new"));
+        }
+        for text in ["/older/etcd", "/srv/old/etcd", "https://example.com/old/etcd"] {
+            assert_eq!(shifted("/old/etcd", text), text);
+        }
+        assert_eq!(shifted("/old/spec", "/old/spec/hook /old/x"), "/new/etcd/hook /old/x");
+        assert_eq!(shifted("/etcd", "/bin/sh /etcd/hook"), "/bin/sh /new/etcd/hook");
     }
 }

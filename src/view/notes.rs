@@ -47,11 +47,9 @@ pub fn saved_text(plan: &Plan, file: Option<&Path>, again: &Again, style: Style)
 pub fn applying_text(plan: &Plan, file: &Path, style: Style) -> String {
     let mut page = Page::new(style);
     write_mention(&mut page, plan);
-    page.text(
-        0,
-        Tone::Strong,
-        &format!("Applying {} to cluster {}. {}", file.display(), plan.cluster, last_line(plan)),
-    );
+    // The cluster matched the spec when the plan was made, which says nothing about now.
+    let summary = if plan.is_empty() { "No changes were planned.".to_owned() } else { last_line(plan) };
+    page.text(0, Tone::Strong, &format!("Applying {} to cluster {}. {summary}", file.display(), plan.cluster));
     page.finish()
 }
 

@@ -20,6 +20,7 @@ use crate::cli::session::runtime;
 use crate::cli::{again, session};
 use crate::plan::fleet::FleetPlan;
 use crate::plan::model::Plan;
+use crate::plan::relocate::{Checkout, relocate, relocate_options};
 use crate::session::rehearse::latest_of_saved;
 use crate::session::{Planned, Session};
 use crate::state::plan_file::{self, Saved};
@@ -34,7 +35,7 @@ pub(in crate::cli) struct ApplyArgs {
     #[arg(value_name = "PLANFILE", conflicts_with_all = ["cluster", "all", "select", "shard"])]
     plan_file: Option<PathBuf>,
     /// Refuse the saved plan unless the spec in this directory still declares what it was made for.
-    #[arg(long, requires = "plan_file")]
+    #[arg(long, requires = "plan_file", conflicts_with_all = ["cluster", "all", "select", "shard"])]
     check_spec: bool,
     /// Do not ask for confirmation.
     #[arg(long)]
@@ -149,7 +150,7 @@ fn adapt_to_checkout(plan: &mut Plan, args: &ApplyArgs, context: &Context) -> Re
     let has_spec = || crate::spec::spec_files(&context.dir).is_ok_and(|files| !files.is_empty());
     let is_checkout = || has_spec() && crate::session::check_cluster(&context.dir, plan.cluster.as_str()).is_ok();
     if args.check_spec || plan.declared.has_sealed() || (is_gone && is_checkout()) {
-        crate::plan::relocate::relocate(plan, &context.dir);
+        relocate(plan, checkout(context));
     }
     if args.check_spec {
         let saved_with = Given { words: plan.given.clone(), untold: plan.untold.clone() };
@@ -157,6 +158,11 @@ fn adapt_to_checkout(plan: &mut Plan, args: &ApplyArgs, context: &Context) -> Re
         session.check_declares(plan).map_err(session::failure_of)?;
     }
     Ok(())
+}
+
+fn checkout(context: &Context) -> Checkout<'_> {
+    let root = context.dir.ancestors().find(|dir| dir.join(".git").exists());
+    Checkout { root: root.unwrap_or(&context.dir), spec_dir: &context.dir }
 }
 
 /// Returns the context for a saved plan, which takes variables only if it must read the spec again.
@@ -185,17 +191,20 @@ fn apply_saved_fleet(mut plan: FleetPlan, args: &ApplyArgs, context: &Context) -
     for cluster in &mut plan.clusters {
         adapt_to_checkout(&mut cluster.plan, args, context)?;
     }
-    let plan = &plan;
+    if args.check_spec {
+        relocate_options(&mut plan, checkout(context));
+    }
     let declared = || plan.clusters.iter().map(|cluster| &cluster.plan.declared);
     let reads_spec = args.check_spec || declared().any(|cluster| cluster.has_sealed());
     let context = &for_saved(context, Some(plan.spec_dir.as_path()).filter(|dir| dir.is_dir()), reads_spec)?;
     let driver = Driver::new(context, &args.fleet, declared())?;
     let latest = latest_of_saved(plan.clusters.iter().map(|cluster| &cluster.plan));
-    fleet::plan::show(plan, latest, false, &context.screen);
-    if plan.clusters.is_empty() {
+    fleet::plan::show(&plan, latest, false, &context.screen);
+    let others = if args.check_spec { fleet::unchanged::check(&driver, &mut plan)? } else { Vec::new() };
+    if plan.clusters.is_empty() && others.is_empty() {
         return Ok(Exit::Success);
     }
-    fleet::waves::apply(&driver, FleetJob::Apply { until: None }, plan, Vec::new(), |context, plan| {
+    fleet::waves::apply(&driver, FleetJob::Apply { until: None }, &plan, others, |context, plan| {
         context.saved_with = Given { words: plan.given.clone(), untold: plan.untold.clone() };
         session::open_for_saved(context, plan).map(Session::in_fleet)
     })

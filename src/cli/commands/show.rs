@@ -44,7 +44,7 @@ impl Command for ShowArgs {
             Saved::One(plan) => {
                 let latest = latest_of_saved(Some(&*plan).filter(is_local)).next().flatten();
                 screen.out.write(&match self.markdown {
-                    true => rehearsed_plan_markdown(&plan, latest.as_ref(), 1),
+                    true => rehearsed_plan_markdown(&plan, latest.as_ref()),
                     false => screen.render_plan(&plan, latest.as_ref()),
                 });
             }

@@ -2,7 +2,7 @@
 
 use clap::Args;
 
-use crate::cli::context::Context;
+use crate::cli::context::{Context, Given};
 use crate::cli::failure::{Failure, failure_of};
 use crate::cli::{session, specs};
 use crate::drift::sweep::Shard;
@@ -88,6 +88,12 @@ impl FleetOptions {
         let fleet = Fleet::open(&context.dir, &specs::inputs(context)?, &selection).map_err(failure_of)?;
         session::warn(context, &fleet.warnings);
         Ok(fleet)
+    }
+
+    /// The reverse of [`Self::words`].
+    pub(super) fn of_saved(given: &Given) -> Self {
+        let select = given.values_of("-select").filter_map(|label| parse_label(label).ok()).collect();
+        Self { all: given.words.iter().any(|word| word == "-all"), select, parallelism: None, shard: None }
     }
 
     /// Returns the options that select the same clusters again, apart from `-cluster` and `-shard`.

@@ -7,4 +7,5 @@ pub(super) mod driver;
 pub(super) mod plan;
 pub(super) mod report;
 pub(super) mod sweep;
+pub(super) mod unchanged;
 pub(super) mod waves;

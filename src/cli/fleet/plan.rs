@@ -14,8 +14,8 @@ use crate::session::rehearse::Rehearsal;
 use crate::session::upgrade_path::stop_at;
 use crate::session::{Planned, Session};
 use crate::units::Minor;
-use crate::view::fleet::{FleetCommand, Row, fleet_markdown};
-use crate::view::plans::markdown::rehearsed_plan_markdown;
+use crate::view::fleet::{FleetCommand, Row};
+use crate::view::plans::markdown::fleet_plan_markdown;
 use crate::view::rehearsal::with_verdict;
 
 /// Waves and shared hosts are only known within one process.
@@ -145,18 +145,19 @@ pub(in crate::cli) fn show(
     markdown: bool,
     screen: &Screen,
 ) {
-    let report = |(cluster, latest): (&ClusterPlan, Option<Rehearsal>)| {
-        let row = Row { wave: cluster.wave.0, ..Row::of_plan(&with_verdict(&cluster.plan, latest.as_ref())) };
-        let text = match markdown {
-            true => rehearsed_plan_markdown(&cluster.plan, latest.as_ref(), plan.clusters.len()),
-            false => screen.render_plan(&cluster.plan, latest.as_ref()),
-        };
-        Report::new(row, text)
-    };
-    let reports = plan.clusters.iter().zip(latest).map(report).collect();
+    let mut rehearsed_plans = Vec::new();
+    let mut reports = Vec::new();
+    for (cluster, latest) in plan.clusters.iter().zip(latest) {
+        let rehearsed = with_verdict(&cluster.plan, latest.as_ref());
+        let row = Row { wave: cluster.wave.0, ..Row::of_plan(&rehearsed) };
+        let text = if markdown { String::new() } else { screen.render_plan(&cluster.plan, latest.as_ref()) };
+        reports.push(Report::new(row, text));
+        rehearsed_plans.push(rehearsed);
+    }
     if markdown {
-        let rows = report::show_details(screen, reports);
-        screen.out.write(&fleet_markdown(&rows, None));
+        let plans: Vec<&Plan> = rehearsed_plans.iter().map(std::borrow::Borrow::borrow).collect();
+        let rows: Vec<Row> = reports.into_iter().map(|report| report.row).collect();
+        screen.out.write(&fleet_plan_markdown(&plans, &rows));
     } else {
         report::show(screen, FleetCommand::Plan, reports, None);
     }

@@ -153,9 +153,9 @@ impl Row {
         if !report.is_healthy() {
             row.outcome = ClusterOutcome::Unhealthy;
         }
-        let checks: Vec<&str> = report.findings.iter().map(|finding| finding.check.name()).collect();
+        let checks: BTreeSet<&str> = report.findings.iter().map(|finding| finding.check.name()).collect();
         if !checks.is_empty() {
-            row.detail.push_str(&format!("; {}", checks.join(", ")));
+            row.detail.push_str(&format!("; {}", Vec::from_iter(checks).join(", ")));
         }
         if !report.unchecked.is_empty() {
             row.detail.push_str(&format!("; {} not measured", report.unchecked.len()));

@@ -2,7 +2,11 @@
 //!
 //! Text from specs and hosts is escaped by [`text`]. The diff and the warnings come first, and the rest is folded.
 
-use crate::plan::model::{Action, CheckOutcome, CreateAction, Kind, Note, Plan, RehearsalVerdict, Rung, Step};
+mod fleet;
+
+pub(crate) use fleet::fleet_plan_markdown;
+
+use crate::plan::model::{Action, CheckOutcome, CreateAction, Kind, Note, Plan, Rung, Step};
 use crate::session::rehearse::Rehearsal;
 use crate::units::escape::{escape, escape_lines};
 use crate::units::quorate;
@@ -14,7 +18,7 @@ use crate::view::plans::plan::{
 use crate::view::plans::restore::source_rows;
 use crate::view::plans::stages::{FORECAST_NOTE, later_title, no_return_title};
 use crate::view::plans::step::{rows, settings_of};
-use crate::view::rehearsal::mention;
+use crate::view::rehearsal::{mention, with_verdict};
 use crate::view::terminal::words::{grouped, sentence, span};
 
 /// A longer list is folded.
@@ -22,8 +26,6 @@ const MAX_UNFOLDED: usize = 5;
 
 /// GitHub's limit for the body of a pull request, an issue or a comment.
 const MAX_CHARACTERS: usize = 65_536;
-/// What each plan leaves for its row in the table of a fleet.
-const ROW_CHARACTERS: usize = 200;
 const DIFF_WIDTH: usize = 110;
 
 /// How much is folded below the diff. If there are steps, the first rung has them in full.
@@ -39,26 +41,22 @@ enum Detail {
 
 /// Renders a plan. If it exceeds GitHub's size limit, later rungs are shortened and the text says so.
 pub fn plan_markdown(plan: &Plan) -> String {
-    rehearsed_plan_markdown(plan, None, 1)
+    rehearsed_plan_markdown(plan, None)
 }
 
-/// Like [`plan_markdown`], with the verdict of a rehearsal that may be newer than the plan. That many plans are `sharing` one
-/// comment.
-pub(crate) fn rehearsed_plan_markdown(plan: &Plan, latest: Option<&Rehearsal>, sharing: usize) -> String {
-    let verdict = latest.map(Rehearsal::verdict).or_else(|| plan.rehearsal.as_deref().cloned());
-    let limit = (MAX_CHARACTERS / sharing.max(1)).saturating_sub(ROW_CHARACTERS);
+/// Like [`plan_markdown`], with the verdict of a rehearsal that may be newer than the plan.
+pub(crate) fn rehearsed_plan_markdown(plan: &Plan, latest: Option<&Rehearsal>) -> String {
+    let plan = with_verdict(plan, latest);
+    fitted(&plan, MAX_CHARACTERS).unwrap_or_else(|| fleet::digest(&[&plan], ""))
+}
+
+fn fitted(plan: &Plan, max_characters: usize) -> Option<String> {
     let details = [Detail::All, Detail::WithoutStepDetails, Detail::Steps, Detail::Nothing];
-    let pages = details.into_iter().map(|detail| render(plan, verdict.as_ref(), detail));
-    let pointer = format!(
-        "{}: {} warnings. Run {} to read the plan.\n",
-        text(plan.cluster.as_str()),
-        plan.warnings.len(),
-        quorate!("show", "FILE")
-    );
-    pages.chain([pointer]).find(|page| page.chars().count() <= limit).unwrap_or_default()
+    let mut pages = details.into_iter().map(|detail| render(plan, detail));
+    pages.find(|page| page.chars().count() <= max_characters)
 }
 
-fn render(plan: &Plan, verdict: Option<&RehearsalVerdict>, detail: Detail) -> String {
+fn render(plan: &Plan, detail: Detail) -> String {
     let mut page = Markdown::default();
     page.heading(2, &title(plan));
     page.paragraph(&text(&head_facts(plan).join(" · ")));
@@ -69,37 +67,26 @@ fn render(plan: &Plan, verdict: Option<&RehearsalVerdict>, detail: Detail) -> St
         let source = source_rows(plan, backup);
         page.list(source.iter().map(|(label, what)| format!("**{}**: {}", text(label), text(what))));
     }
-    let changes = super::diff::changes_text(plan, crate::view::Style::plain(DIFF_WIDTH));
-    if !changes.trim().is_empty() {
+    if let Some(changes) = changes(plan) {
         page.verbatim(&changes);
     }
     page.paragraph(&format!("**{}**", text(&last_line(plan))));
-    if let Some(verdict) = verdict {
+    if let Some(verdict) = &plan.rehearsal {
         page.callout(if verdict.failure.is_some() { "CAUTION" } else { "NOTE" }, &[text(&mention(verdict))]);
     }
-    let failed_checks = plan.checks.iter().filter(|check| check.outcome == CheckOutcome::Warning);
-    let mut warnings: Vec<String> = failed_checks.map(|check| text(&check.text)).collect();
-    warnings.extend(note_sentences(&plan.warnings).iter().map(|note| text(note)));
+    let warnings = warnings(plan);
     if !warnings.is_empty() {
         page.callout("WARNING", &warnings);
     }
-    for rung in &plan.rungs {
-        if rung.no_return.is_some() {
-            let title = sentence(no_return_title(plan, rung));
-            page.callout("CAUTION", &[format!("**{title}:** when the last member moves to {}", rung.to)]);
-        }
+    for caution in cautions(plan) {
+        page.callout("CAUTION", &[caution]);
     }
     if detail > Detail::Nothing {
         page.fold("Steps, client impact and checks", |page| write_stages(page, plan, detail));
     }
     page.rule();
     if detail < Detail::All {
-        page.paragraph(&format!(
-            "The whole plan exceeds GitHub's limit of {} characters, so this is shortened. Run {} \
-             to see everything.",
-            grouped(MAX_CHARACTERS as u64),
-            quorate!("show", "-verbose", "FILE")
-        ));
+        page.paragraph(&shortening_notice());
     }
     let how = match plan.kind {
         Kind::NothingToDo => String::new(),
@@ -114,6 +101,34 @@ fn render(plan: &Plan, verdict: Option<&RehearsalVerdict>, detail: Detail) -> St
     let digest = plan.digest().short();
     page.paragraph(&format!("Plan {digest}, made by quorate {made_by}.{how}"));
     page.out
+}
+
+fn changes(plan: &Plan) -> Option<String> {
+    let changes = super::diff::changes_text(plan, crate::view::Style::plain(DIFF_WIDTH));
+    (!changes.trim().is_empty()).then_some(changes)
+}
+
+fn warnings(plan: &Plan) -> Vec<String> {
+    let failed_checks = plan.checks.iter().filter(|check| check.outcome == CheckOutcome::Warning);
+    let mut warnings: Vec<String> = failed_checks.map(|check| text(&check.text)).collect();
+    warnings.extend(note_sentences(&plan.warnings).iter().map(|note| text(note)));
+    warnings
+}
+
+fn cautions(plan: &Plan) -> Vec<String> {
+    let caution = |rung: &Rung| {
+        let title = sentence(no_return_title(plan, rung));
+        format!("**{title}:** when the last member moves to {}", rung.to)
+    };
+    plan.rungs.iter().filter(|rung| rung.no_return.is_some()).map(caution).collect()
+}
+
+fn shortening_notice() -> String {
+    format!(
+        "The whole plan exceeds GitHub's limit of {} characters, so this is shortened. Run {} to see everything.",
+        grouped(MAX_CHARACTERS as u64),
+        quorate!("show", "-verbose", "FILE")
+    )
 }
 
 fn write_stages(page: &mut Markdown, plan: &Plan, detail: Detail) {

@@ -128,7 +128,7 @@ pub(in crate::view) fn change_summary(plan: &Plan) -> String {
             changes(|action| !action.only_starts() && action.from == action.to),
             if plan.kind == Kind::Reboot { "to reboot" } else { "to restart" },
         ),
-        (tally(|action| usize::from(matches!(action, Action::EndTurn { .. }))), "to put back into service"),
+        (tally(|action| usize::from(matches!(action, Action::EndTurn { .. }))), "to return to service"),
         (tally(|action| tools::members(tools::of_action(action)).len()), "to get other tools"),
     ]
     .into_iter()

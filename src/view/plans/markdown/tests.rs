@@ -6,6 +6,7 @@ use pulldown_cmark::{Event, Options, Parser, Tag};
 
 use super::*;
 use crate::units::escape::is_hidden;
+use crate::view::fleet::Row;
 use crate::view::testing::fixtures;
 use crate::view::testing::hostile::{HOSTILE, hostile_everywhere, two_rung_upgrade};
 
@@ -124,7 +125,7 @@ fn a_long_upgrade_path_is_shortened_to_fit() {
     let mut plan = two_rung_upgrade();
     let rungs = plan.later.clone();
     for (times, kept, left_out) in [(3, "Client impact", "Step details"), (5, "Step details", "")] {
-        while render(&plan, None, Detail::All).chars().count() <= MAX_CHARACTERS * times / 3 {
+        while render(&plan, Detail::All).chars().count() <= MAX_CHARACTERS * times / 3 {
             plan.later.extend(rungs.clone());
         }
         let text = plan_markdown(&plan);
@@ -142,8 +143,34 @@ fn the_diff_comes_before_the_fold_and_stays_when_many_plans_share_a_comment() {
     let alone = plan_markdown(&plan);
     let (visible, folded) = alone.split_once("<details>").unwrap();
     assert!(visible.contains("~ version") && !visible.contains("| # |") && folded.contains("| # |"), "{alone}");
-    let shared = rehearsed_plan_markdown(&plan, None, 20);
-    assert!(shared.starts_with(visible) && shared.len() * 20 < MAX_CHARACTERS, "{shared}");
+    assert!(comment_on(&vec![plan; 20]).starts_with(visible));
+}
+
+fn comment_on(plans: &[Plan]) -> String {
+    let rows: Vec<Row> = plans.iter().map(Row::of_plan).collect();
+    let comment = fleet_plan_markdown(&plans.iter().collect::<Vec<_>>(), &rows);
+    assert!(comment.chars().count() <= MAX_CHARACTERS);
+    comment
+}
+
+#[test]
+fn a_large_fleet_keeps_each_distinct_warning_or_says_that_some_are_missing() {
+    let mut plans = vec![fixtures::upgrade(); 1000];
+    let warn = |plan: &mut Plan, text: String| {
+        plan.checks[0].outcome = CheckOutcome::Warning;
+        plan.checks[0].text = text;
+    };
+    warn(&mut plans[999], "only in the last".to_owned());
+    let comment = comment_on(&plans);
+    for expected in ["only in the last", "~ version", "[!CAUTION]", "this is shortened"] {
+        assert_eq!(comment.matches(expected).count(), 1, "{expected} in {comment}");
+    }
+    assert!(comment.contains("and 995 more") && !comment.contains("do not fit"), "{comment}");
+
+    for (index, plan) in plans.iter_mut().enumerate() {
+        warn(plan, format!("{index:0100}"));
+    }
+    assert!(comment_on(&plans).contains("do not fit"));
 }
 
 #[test]

@@ -119,7 +119,7 @@ set_variable hold_before null
 set_variable verify '"restore"'
 run_documented gitops 0 "quorate fmt -check -diff -recursive"
 run_documented gitops 0 "quorate validate"
-run_documented gitops 0 "quorate plan -out=pr.plan"
+run_documented gitops 0 "quorate plan -all -out=pr.plan"
 run_documented gitops 0 "quorate show -markdown pr.plan"
 assert_contains "$OUT" "3.5.37"
 run_shown upgrade 0 "quorate plan -out=upgrade.plan" '/^Saved to/,$'

@@ -47,7 +47,9 @@ printf '#!/bin/sh\ntouch "%s/hooked"\n' "$WORK" >"$SPEC/hook"
 chmod +x "$SPEC/hook"
 # shellcheck disable=SC2016 # for HCL
 add_cluster prod 'hook "before_stop" {' 'on = "controller"' 'command = ["${path.module}/hook"]' '}'
-run_expect 0 fleet apply -auto-approve
+add_cluster canary 'wave = 1'
+sed -i 's/var.release/"3.1.20"/' "$SPEC/canary.hcl"
+run_expect 0 fleet apply -all -auto-approve
 
 log "a refusal and a plan are posted"
 declare_release 3.2.31
@@ -65,11 +67,34 @@ assert_contains "$ERR" "in the version of prod"
 assert_contains "$ERR" "$(page_blocks how-to/gitops text)"
 assert_eq "$(version_of prod)" 3.1.20
 
-log "otherwise it is applied, with the files of the new checkout"
+log "it waits for an earlier wave that it does not change, if that needs a change by now"
 declare_release 3.2.32
+sed -i 's/"3.1.20"/var.release/' "$SPEC/canary.hcl"
+run_expect 1 job Apply
+assert_row prod "waits for canary"
+assert_eq "$(version_of canary) $(version_of prod)" "3.1.20 3.1.20"
+sed -i 's/var.release/"3.1.20"/' "$SPEC/canary.hcl"
+
+log "or if that does not respond"
+kill -STOP "$(pid_in canary)"
+run_expect 1 job Apply
+kill -CONT "$(pid_in canary)"
+assert_row prod "waits for canary"
+assert_eq "$(version_of prod)" 3.1.20
+
+log "otherwise it is applied, with the files of the new checkout"
 run_expect 0 job Apply
 assert_eq "$(version_of prod)" 3.2.32
 assert_file "$WORK/hooked"
 assert_eq "$(compgen -G "$WORK/job.*")" "" "checkouts that were created again"
 run_expect 0 job Drift
 run_expect 1 job Apply
+
+log "an empty plan checks only the clusters that it selected, and one of a single cluster claims nothing"
+run_expect 0 fleet plan '-cluster=can*' -out="$WORK/empty.plan"
+declare_release 3.2.31
+run_expect 0 fleet apply -check-spec -json "$WORK/empty.plan"
+assert_eq "$(outcomes)" canary=no-changes
+run_expect 0 fleet plan -cluster=canary -out="$WORK/empty.plan"
+run_expect 0 fleet apply "$WORK/empty.plan"
+assert_not_contains "$OUT" "matches the spec"
