@@ -39,6 +39,7 @@ measure() {
   started=$EPOCHREALTIME
   "by_$1"
   seconds=$(seconds_since "$started")
+  kubectl wait --for=delete pods --selector=quorate/helper-of --timeout=60s
   stop_writer load
   assert_settled 3 3.6.18
   echo "$1 $seconds $(json "$WORK/load/verdict" .longest_stall_ms)" >>"$WORK/rows"

@@ -24,6 +24,12 @@ systemd-run -u coredns /root/coredns -conf /root/Corefile
 kubectl create serviceaccount quorate
 kubectl create rolebinding quorate --role=quorate --serviceaccount=default:quorate
 iptables -P FORWARD ACCEPT
+# On a real node, all services share one weight against the pods. With cgroup v1, a lab host gives that weight to each thread.
+if [ -w /sys/fs/cgroup/cpu/cgroup.procs ]; then
+  cd /sys/fs/cgroup/cpu
+  mkdir -p system.slice
+  for pid in $(cat cgroup.procs); do echo "$pid" >system.slice/cgroup.procs 2>/dev/null || true; done
+fi
 HOST
   awk '/^```/ { ours = $0 == "```yaml"; if (ours) print "---"; next } ours' "$REPO/docs/how-to/statefulsets.md" | kubectl apply -f -
   "${IN_NET[@]}" ip route add 10.244.0.0/24 via 10.77.0.11
