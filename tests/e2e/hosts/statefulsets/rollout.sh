@@ -47,7 +47,12 @@ assert_settled 3 3.5.37
 log "an upgrade with a new setting survives kills, and the loss of its helpers"
 declare_setting 'quota-backend-bytes = 1000000000'
 declare_version 3.6.18
-kill_at "$(entry_of intent stop)" 1 apply
+is_taken_over() { [[ $(set_field .spec.updateStrategy.type) == OnDelete ]]; }
+in_background apply -auto-approve
+journal_reaches "$RUN" 1 "$(entry_of intent stop)"
+wait_for 30 "the run has taken over the rollout" is_taken_over
+kill -9 "$RUN"
+run_ended 137
 assert_contains "$(<"$WORK/run")" "set the image to 10.77.0.1:5000/etcd:3.6.18-0 and add --quota-backend-bytes=1000000000"
 run_expect 2 quorate drift
 assert_contains "$OUT" pod-template

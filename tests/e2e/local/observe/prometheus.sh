@@ -20,16 +20,16 @@ rules() {
   local dir=$WORK/rules change
   log "$("$TOOLS/promtool" --version 2>&1 | sed -n 1p)"
   promtool check rules "$REPO/examples/drift/alerts.yaml" || fail "rules: $(cat "$WORK/promtool")"
-  promtool test rules "$TESTS/specs/alerts-test.yaml" || fail "rules: $(cat "$WORK/promtool")"
+  promtool test rules "$TESTS/specs"/alerts-test*.yaml || fail "rules: $(cat "$WORK/promtool")"
   mkdir -p "$dir/examples/drift" "$dir/tests/specs"
-  cp "$TESTS/specs/alerts-test.yaml" "$dir/tests/specs/"
+  cp "$TESTS/specs"/alerts-test*.yaml "$dir/tests/specs/"
   cp "$REPO/examples/drift/alerts.yaml" "$dir/examples/drift/"
-  promtool test rules "$dir/tests/specs/alerts-test.yaml" || fail "unchanged rules in another directory: $(cat "$WORK/promtool")"
+  promtool test rules "$dir/tests/specs"/alerts-test*.yaml || fail "unchanged rules in another directory: $(cat "$WORK/promtool")"
   while read -r change; do
     sed "$change" "$REPO/examples/drift/alerts.yaml" >"$dir/examples/drift/alerts.yaml"
     ! cmp -s "$REPO/examples/drift/alerts.yaml" "$dir/examples/drift/alerts.yaml" || fail "the mutation changes no rule: $change"
     promtool check rules "$dir/examples/drift/alerts.yaml" || fail "the mutation makes the rules invalid: $change: $(cat "$WORK/promtool")"
-    ! promtool test rules "$dir/tests/specs/alerts-test.yaml" || fail "the tests do not detect the mutation: $change"
+    ! promtool test rules "$dir/tests/specs"/alerts-test*.yaml || fail "the tests do not detect the mutation: $change"
   done <<'CHANGES'
 s/quorate_drift_up == 0/quorate_drift_up <= 1/
 s/quorate_drift_up == 0/quorate_drift_up < 0/
