@@ -67,7 +67,7 @@ ln -s "$(type -P false)" "$WORK/bin/unshare"
 PATH=$WORK/bin:$PATH run_expect 1 quorate recover -from=m2 -auto-approve
 assert_contains "$OUT$ERR" "cannot recover from m2"
 PATH=$WORK/bin:$PATH run_expect 0 quorate recover -auto-approve
-assert_contains "$OUT" "the data of m3 was only checked in place"
+assert_contains "$OUT" "m3: its data was only checked in place"
 is_recovered key second
 
 log "-from finds data that an earlier run moved aside"
