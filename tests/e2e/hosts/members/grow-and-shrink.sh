@@ -76,4 +76,4 @@ log "a unit that cannot be copied"
 on_host h1 'echo "# the password is in the vault" >>/etc/systemd/system/etcd@.service && systemctl daemon-reload'
 sed -i '$i\  member "h5" { address = "10.77.0.15" }' "$SPEC/cluster.hcl"
 run_expect 0 quorate plan
-assert_contains "$OUT" "h5 gets quorate's own unit"
+assert_contains "$OUT" "h5: it gets quorate's own unit"
