@@ -35,7 +35,7 @@ set_backup 'to = "vault"' "encrypt_to = [\"$(age-keygen -y "$WORK/key")\"]"
 take >/dev/null
 dir=$(take)
 assert_eq "$(find "$SPEC/vault" -type f -printf '%f\n' | sort | xargs)" \
-  "manifest.json manifest.json.sha256 snapshot.db.age v2.tar.gz.age" "the files after pruning"
+  "manifest.json manifest.json.sha256 setup.json setup.json.age snapshot.db.age v2.tar.gz.age" "the files after pruning"
 assert_eq "$(grep -rl 'v3 value' "$SPEC/vault" "$SPEC/.quorate" || true)" "" "plaintext on the controller"
 age-keygen -o "$WORK/other-key" 2>/dev/null
 run_expect 1 quorate backup verify all -identity="$WORK/other-key"
