@@ -55,7 +55,7 @@ set_backup 'to = "s3://quorate/my backups"' "endpoint = \"$S3_ENDPOINT\""
 take >/dev/null
 url=$(take)
 assert_eq "$(s3_keys quorate | sed "s|^my backups/test/${url##*/}/||" | xargs)" \
-  "manifest.json manifest.json.sha256 snapshot.db v2.tar.gz" "the objects after pruning"
+  "manifest.json manifest.json.sha256 setup.json snapshot.db v2.tar.gz" "the objects after pruning"
 restores "$url"
 assert_eq "$(etcdctl3 get --keys-only --prefix bulk/ | grep -c .)" 20 "restored large keys"
 

@@ -43,7 +43,7 @@ a_member_that_is_down() {
   # If it was the leader, wait for the election.
   wait_for 30 "a plan without m2" has_a_plan 3.1.20
   run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32
-  assert_contains "$OUT" "m2 is down"
+  assert_contains "$OUT" "m2: it is down"
   assert_contains "$OUT" "stage 2 of 2: version 3.1.20 -> 3.2.32"
   apply 3.1.20
   has_a_plan 3.2.32 || fail "no plan after m2 was started"
