@@ -17,6 +17,8 @@ def container: {
     "--initial-cluster=\([pods | "\(.)=\($scheme)://\(host(.)):2380"] | join(","))"
   ],
   env: [{name: "POD", valueFrom: {fieldRef: {fieldPath: "metadata.name"}}}],
+  # Without a request, a member gets almost no processor time on a busy node.
+  resources: {requests: {cpu: "100m"}},
   readinessProbe: {httpGet: {path: "/health", port: 2381}, periodSeconds: 1, timeoutSeconds: 10},
   volumeMounts: [{name: "data", mountPath: "/data"}]
 };

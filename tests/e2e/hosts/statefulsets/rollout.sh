@@ -21,7 +21,7 @@ start_kubernetes 3.6.18
 allow_changes
 create_statefulset kv http '.metadata.labels["app.kubernetes.io/managed-by"] = "Helm"
   | pod.securityContext = {runAsUser: 1001, runAsNonRoot: true} | etcd.securityContext.readOnlyRootFilesystem = true
-  | etcd.args[1] = "--data-dir=/data"'
+  | etcd.args[1] = "--data-dir=/data" | del(etcd.resources)'
 import_statefulset kv
 write_to_pods start_writer load
 
