@@ -260,7 +260,12 @@ impl<'a> Locator<'a> {
 
     /// Returns the peer URLs of the member's options, if they are the ones that the member list should have.
     pub fn right_urls(&self, member: &SurveyedMember<'_>) -> Option<Vec<String>> {
-        let Located { declared, facts } = self.find(member)?;
+        self.served_urls(member, peer_host(self.declared(member)?))
+    }
+
+    /// Returns the peer URLs of the member's options, if it listens at them, and they have this host or replace loopback.
+    fn served_urls(&self, member: &SurveyedMember<'_>, expected_host: &str) -> Option<Vec<String>> {
+        let facts = self.find(member)?.facts;
         let urls = url_list::urls(facts, ADVERTISE_PEER);
         let listeners = url_list::urls(facts, LISTEN_PEER);
         let is_served = |url: &String| {
@@ -275,14 +280,23 @@ impl<'a> Locator<'a> {
         let is_loopback = |url: &String| host_of(url).is_some_and(url_list::is_loopback);
         let is_listed_on_loopback = self.entry(member).is_some_and(|entry| entry.peer_urls.iter().all(is_loopback));
         let is_right =
-            url_list::has_host(&urls, peer_host(declared)) || (is_listed_on_loopback && !urls.iter().any(is_loopback));
+            url_list::has_host(&urls, expected_host) || (is_listed_on_loopback && !urls.iter().any(is_loopback));
         (url_list::value(facts, ADVERTISE_PEER).is_some() && is_right && urls.iter().all(is_served)).then_some(urls)
     }
 
     /// Returns the change that gives the member list the URLs of the member's options.
     pub fn correction(&self, member: &SurveyedMember<'_>) -> Option<PeerUrlChange> {
+        self.correction_to(member, self.right_urls(member)?)
+    }
+
+    /// Like [`Self::correction`], for a member that stays at its former address until a later stage moves it.
+    pub(crate) fn correction_before_move(&self, member: &SurveyedMember<'_>) -> Option<PeerUrlChange> {
+        let pending = self.moved(member).filter(|moved| moved.is_new_address && !self.has_host_moved(member))?;
+        self.correction_to(member, self.served_urls(member, &pending.from)?)
+    }
+
+    fn correction_to(&self, member: &SurveyedMember<'_>, to: Vec<String>) -> Option<PeerUrlChange> {
         let entry = self.entry(member).filter(|entry| !entry.is_learner && !entry.name.is_empty())?;
-        let to = self.right_urls(member)?;
         let is_own = member.etcd().is_some() || member.facts()?.data_dir.member_id.is_none_or(|id| id == entry.id);
         let has_data = member.facts()?.data_dir.has_member;
         (is_own && has_data && !url_list::are_same(&entry.peer_urls, &to)).then(|| PeerUrlChange {

@@ -7,6 +7,7 @@ use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::facts::urls::host_of;
 use crate::journal::{Detail, EffectResult};
 use crate::plan::layout;
+use crate::plan::model::{MembershipChange, Plan};
 use crate::runtime::PortState;
 use crate::units::{MemberName, fix};
 
@@ -21,10 +22,7 @@ pub(super) async fn check(
     own_urls: &[String],
     peers: &[MemberName],
 ) -> Performed {
-    let listed = performer.plan.basis.member_list.iter();
-    let urls = listed
-        .filter(|listed| peers.iter().any(|peer| listed.name == peer.as_str()))
-        .flat_map(|listed| &listed.peer_urls);
+    let urls = peers.iter().flat_map(|peer| urls_to_try(performer.plan, peer));
     let outbound = join_all(urls.map(|url| attempt(performer, name, url)));
     let inbound = join_all(own_urls.iter().map(|url| repeated_attempts(performer, name, url, peers)));
     let (outbound, inbound) = join(outbound, inbound).await;
@@ -42,6 +40,20 @@ pub(super) async fn check(
     } else {
         skipped("some connections were not tried: that needs bash, and a TCP peer URL that the new host can listen on")
     })
+}
+
+/// Returns the URLs at which a peer must answer. An entry of the member list that the plan replaces may be wrong.
+fn urls_to_try<'a>(plan: &'a Plan, peer: &MemberName) -> &'a [String] {
+    let update = plan.steps().find(|step| step.action.peer_url_change().is_some_and(|(name, _)| name == peer));
+    let Some(update) = update else {
+        let entry = plan.basis.member_list.iter().find(|listed| listed.name == peer.as_str());
+        return entry.map_or(&[], |listed| &listed.peer_urls);
+    };
+    match update.membership_change() {
+        Some((_, MembershipChange::UpdatePeerUrls { change, is_listening: true })) => &change.to,
+        // It does not listen at its new URLs yet. Its own steps check those.
+        _ => &[],
+    }
 }
 
 /// Repeats the attempts after a refusal, because the old member may be in a restart loop, and so listen only at times.

@@ -155,6 +155,22 @@ impl MembershipChange {
     }
 }
 
+impl super::Action {
+    /// Returns the change that it makes to a member's entry in the list.
+    pub(crate) fn peer_url_change(&self) -> Option<(&MemberName, &PeerUrlChange)> {
+        match self {
+            Self::Membership(MembershipAction { member, change: MembershipChange::UpdatePeerUrls { change, .. } }) => {
+                Some((member, change))
+            }
+            Self::Member(restart) => restart.operations.iter().find_map(|operation| match operation {
+                super::Operation::UpdatePeerUrls(change) => Some((&restart.member, change)),
+                _ => None,
+            }),
+            _ => None,
+        }
+    }
+}
+
 impl super::Step {
     pub(crate) fn membership_change(&self) -> Option<(&MemberName, &MembershipChange)> {
         match &self.action {

@@ -6,7 +6,6 @@ use super::{project, renumbered, update_step};
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::url_list;
-use crate::health::address::Locator;
 use crate::plan::findings::Findings;
 use crate::plan::input::Input;
 use crate::plan::membership::Changed;
@@ -23,8 +22,12 @@ pub(crate) fn for_membership(
     let locator = input.locator();
     let survey = Survey::from_inventory(input.inventory);
     let edits = moves(input, &survey, |name| replace.contains(name))?;
-    let corrections =
-        corrections(locator, &survey, |member| !replace.contains(&member.view.name) && survey.has_quorum());
+    let corrections = corrections(&survey, |member| {
+        if replace.contains(&member.view.name) || !survey.has_quorum() {
+            return None;
+        }
+        locator.correction(member).or_else(|| locator.correction_before_move(member))
+    });
     if edits.is_empty() && corrections.is_empty() {
         return plan(input);
     }
@@ -38,7 +41,7 @@ pub(crate) fn for_recovery(input: &Input<'_>, plan: impl FnOnce(&Input<'_>) -> P
     let locator = input.locator();
     let survey = Survey::from_inventory(input.inventory);
     let edits = moves(input, &survey, |_| true)?;
-    let mut corrections = corrections(locator, &survey, |_| true);
+    let mut corrections = corrections(&survey, |member| locator.correction(member));
     if edits.is_empty()
         && corrections.is_empty()
         && !survey.members.iter().any(|member| locator.has_former_address(member))
@@ -74,13 +77,9 @@ fn moves<'a>(
 
 type Corrections = Vec<(MemberName, PeerUrlChange)>;
 
-fn corrections(
-    locator: Locator<'_>,
-    survey: &Survey<'_>,
-    is_wanted: impl Fn(&SurveyedMember<'_>) -> bool,
-) -> Corrections {
-    let serving = survey.members.iter().filter(|member| member.etcd().is_some() && is_wanted(member));
-    serving.filter_map(|member| Some((member.view.name.clone(), locator.correction(member)?))).collect()
+fn corrections(survey: &Survey<'_>, correction: impl Fn(&SurveyedMember<'_>) -> Option<PeerUrlChange>) -> Corrections {
+    let serving = survey.members.iter().filter(|member| member.etcd().is_some());
+    serving.filter_map(|member| Some((member.view.name.clone(), correction(member)?))).collect()
 }
 
 fn projected(inventory: &Inventory, edits: &[Edit<'_>], corrections: &Corrections) -> Inventory {

@@ -238,7 +238,7 @@ fn write_options<'a>(page: &mut Page, indent: usize, steps: impl Iterator<Item =
     for text in steps.iter().flat_map(|step| tools::changes(tools::of_action(&step.action))) {
         write_attribute(page, indent, "~", "tool", &text);
     }
-    for (member, change) in steps.iter().filter_map(|step| membership::peer_urls(&step.action)) {
+    for (member, change) in steps.iter().filter_map(|step| step.action.peer_url_change()) {
         write_attribute(page, indent, "~", "peer URL", &format!("of {member}: {}", membership::url_change(change)));
     }
     let mut blocks: Vec<(Vec<String>, BTreeSet<MemberName>)> = Vec::new();

@@ -135,7 +135,7 @@ pub(in crate::view) fn change_summary(plan: &Plan) -> String {
     .filter(|(number, _)| *number > 0)
     .map(|(number, what)| format!("{} {what}", count(number, "member", "members")))
     .collect();
-    let urls = tally(|action| usize::from(membership::peer_urls(action).is_some()));
+    let urls = tally(|action| usize::from(action.peer_url_change().is_some()));
     let what = match auth::changes(plan.steps()).len() {
         0 if parts.is_empty() && urls > 0 => format!("{} to correct", count(urls, "peer URL", "peer URLs")),
         0 if parts.is_empty() => "no member changes".to_owned(),

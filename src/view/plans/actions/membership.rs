@@ -2,9 +2,7 @@
 
 use super::{Description, Marker};
 use crate::facts::settings::SettingsChange;
-use crate::plan::model::{
-    Action, MembershipAction, MembershipChange, MembershipOperation, Operation, PeerUrlChange, Plan, Retirement,
-};
+use crate::plan::model::{MembershipAction, MembershipChange, MembershipOperation, PeerUrlChange, Plan, Retirement};
 use crate::units::MemberName;
 use crate::view::plans::phrases::joined;
 use crate::view::terminal::words::{count, listed, names};
@@ -33,20 +31,6 @@ pub fn totals(plan: &Plan) -> String {
         recovery.or_else(|| Some(format!("move the data of {} back, then plan the recovery", plan.moves_back()?)));
     let parts: Vec<String> = recovery.into_iter().chain(parts).collect();
     if parts.is_empty() { "no member changes".to_owned() } else { parts.join(", ") }
-}
-
-/// The change that a step makes to a member's entry in the list.
-pub fn peer_urls(action: &Action) -> Option<(&MemberName, &PeerUrlChange)> {
-    match action {
-        Action::Membership(MembershipAction { member, change: MembershipChange::UpdatePeerUrls { change, .. } }) => {
-            Some((member, change))
-        }
-        Action::Member(restart) => restart.operations.iter().find_map(|operation| match operation {
-            Operation::UpdatePeerUrls(change) => Some((&restart.member, change)),
-            _ => None,
-        }),
-        _ => None,
-    }
 }
 
 pub fn url_change(PeerUrlChange { from, to, .. }: &PeerUrlChange) -> String {
