@@ -64,8 +64,11 @@ stop_writer all
 
 log "one goes away too early"
 lab_etcdctl move-leader "$(lab_etcdctl member list | awk -F, '/ h1,/ { print $1 }')" >/dev/null
-on_moved 3 "ip address del 10.77.0.13/24 dev $interface"
+# etcd may open new streams after 5 s and recover. This rule keeps it on its old connections, and leaves other users alone.
+uid=$(on_moved 3 'id -u etcd')
+no_new_streams="uidrange $uid-$uid dport 2380 prohibit"
+on_moved 3 "ip rule add $no_new_streams && ip address del 10.77.0.13/24 dev $interface"
 has_cause() { { quorate status -json || true; } | jq -e '.status.causes[0] | .kind == "source-address-removed" and .members == ["h3"]'; }
 wait_for 60 "status names the cause" has_cause
-on_moved 3 "systemctl restart etcd"
+on_moved 3 "ip rule del $no_new_streams && systemctl restart etcd"
 wait_for 60 "the cluster is healthy" quorate status
