@@ -41,6 +41,8 @@ log "addresses"
 for n in 1 2 3; do
   on_host "h$n" "ip address add 10.77.0.2$n/24 dev \$(ip -o -4 address show to 10.77.0.1$n | cut -d' ' -f2)"
   sed -i "s/^10.77.0.1$n,/10.77.0.2$n,&/" "$LAB_DIR/known_hosts"
+  # The writer has been trying this address, so an ARP lookup that is about to fail may be pending.
+  wait_for 20 "h$n answers at its new address" "${IN_NET[@]}" ssh -n -F "$LAB_DIR/ssh_config" "10.77.0.2$n" true
 done
 declare_moved h1 h2 h3
 kill_at intent update-peer-urls apply
