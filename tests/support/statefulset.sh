@@ -96,7 +96,10 @@ has_ready_pods() { [[ $(kubectl get statefulset "$1" -o 'jsonpath={.status.ready
 
 # pod_etcdctl POD ARG...
 pod_etcdctl() {
-  "${WITH_POD_NAMES[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints="$(pod_url "$1")" "${SET_TLS[@]}" "${SET_LOGIN[@]}" "${@:2}"
+  # The default of 2 s includes the check of the password, which takes longer on a busy node.
+  local patience=(--dial-timeout=20s --command-timeout=20s)
+  "${WITH_POD_NAMES[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints="$(pod_url "$1")" "${patience[@]}" \
+    "${SET_TLS[@]}" "${SET_LOGIN[@]}" "${@:2}"
 }
 pod_url() { echo "$SCHEME://$1.$SET.default.svc.cluster.local:${2:-2379}"; }
 
