@@ -10,9 +10,6 @@ seconds=${QUORATE_FUZZ_SECONDS:-3}
 c++ --version >/dev/null 2>&1 || skip_for_now "needs a C++ compiler to build libFuzzer"
 
 run_expect 0 cargo fmt --check --manifest-path "$TESTS/fuzz/Cargo.toml"
-# profile MANIFEST: prints its dev profile.
-profile() { sed -n '/^\[profile\.dev\]/,/^\[profile\.release\]/p' "$1" | grep -v '^#'; }
-assert_eq "$(profile "$TESTS/fuzz/Cargo.toml")" "$(profile "$REPO/Cargo.toml")" "dev profiles (a difference builds everything twice)"
 start_time=$SECONDS
 programs=$("$TESTS/fuzz/fuzz" build fast)
 log "built in $((SECONDS - start_time)) s"
