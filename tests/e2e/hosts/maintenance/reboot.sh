@@ -85,7 +85,7 @@ log "the controller's own host"
 before=$(boot_ids)
 on_host h1 "install /dev/stdin /root/quorate" <"$QUORATE"
 on_host h1 "cat >/root/cluster.hcl" <<'HCL'
-cluster "own" {
+cluster "adopted" {
   version = "3.5.37"
   connection "local" {}
   runtime "systemd" { adopt = true }
