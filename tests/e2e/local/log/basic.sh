@@ -21,6 +21,7 @@ as_user() {
   printf '%s\n' "$OUT" >>"$WORK/printed"
 }
 keys() { ctl m1 get --prefix / -w json | jq -c .kvs; }
+now() { date -u +%FT%T.%3NZ; }
 value() { ctl m1 get "$1" --print-value-only; }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
@@ -53,13 +54,16 @@ start_service third -follow "-listen=127.0.0.1:$port"
 run_expect 0 quorate restart -auto-approve
 stop_writer load
 SERVICE=$second stop_service
+second_stopped=$(now)
 for n in 1 2 3 4 5 6 7; do ctl m1 put "/app/users/$n" "secret-$n" >/dev/null; done
 kept=$(ctl m1 lease grant 3600 | cut -d' ' -f2) revoked=$(ctl m1 lease grant 3600 | cut -d' ' -f2)
 ctl m1 put /app/leader a "--lease=$kept" >/dev/null
 ctl m1 put /app/session b "--lease=$revoked" >/dev/null
 before=$(revision) original=$(keys)
 log_reaches "$before"
-moment=$(date -u +%FT%T.%3NZ)
+# A recorder that takes over stores the missed revisions first. It can date writes only once it has found that it is current.
+wait_for 60 "the third recorder is current" has_ranges "last.until > \"$second_stopped\""
+moment=$(now)
 has_checkpoint() { quorate backup verify all -json | jq -e '[.backups[].log.checkpoints] | add > 0'; }
 wait_for 60 "a checkpoint is verified" has_checkpoint
 
