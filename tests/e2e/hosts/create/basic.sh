@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Creates a cluster of systemd units on empty hosts and upgrades it by one minor version. The full suite also checks that
+# Creates a cluster of systemd units on empty hosts. The full suite upgrades it by one minor version, and checks that
 # creation is refused on hosts with traces of an existing member.
 # runs: first
 # shellcheck source=tests/lib.sh
@@ -112,11 +112,15 @@ as_declared() {
 }
 
 created() {
-  log "create and upgrade"
+  log "create"
   # Simulate a dedicated data disk.
   on_host h1 mkdir -p /var/lib/etcd/lost+found
   apply 3.1.20
   each_lab_host as_declared
+}
+
+upgraded() {
+  log "upgrade"
   local urls="http://10.77.0.11:2379,http://10.77.0.12:2379,http://10.77.0.13:2379"
   put_data_v2 "http://10.77.0.11:2379"
   start_writer created "$urls"
@@ -148,6 +152,7 @@ log "keys that only root can read"
 keys_of_root
 created
 rest_only_in_full_suite
+upgraded
 log "a creation with a mistake in the spec"
 each_lab_host clear_host
 use_lab_spec fixed create

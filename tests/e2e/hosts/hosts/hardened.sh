@@ -41,10 +41,11 @@ assert_eq "$(each_lab_host failures | wc -l)" 1 "failed attempts on all hosts"
 
 log "an upgrade from a saved plan"
 export QUORATE_VAR_sudo=$password
-sed -i 's/"3.5.37"/"3.6.18"/' "$SPEC/cluster.hcl"
+sed -i -e 's/"3.5.37"/"3.6.18"/' -e '/^  release {$/a tools = "update"' "$SPEC/cluster.hcl"
 run_expect 0 quorate plan -out=saved
 QUORATE_LOG=debug run_expect 0 quorate apply saved
 lab_at_version 3.6.18
+assert_contains "$(on_host h1 "${BINARY%/*}/etcdctl version")" "etcdctl version: 3.6.18"
 assert_not_contains "$OUT$ERR" horse
 ! grep -rlF c0rrect "$SPEC" || fail "the password is stored"
 # sudo logs every command line.

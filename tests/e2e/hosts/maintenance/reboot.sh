@@ -33,6 +33,11 @@ assert_contains "$ERR" "/var/lib/etcd, which would not be mounted"
 on_host h1 "systemctl -q enable etcd"
 on_host h2 "echo '/var/lib/etcd /var/lib/etcd none bind 0 0' >>/etc/fstab"
 
+log "a busy host"
+on_host h3 "shutdown -r +120 2>/dev/null"
+refused_with "shutdown pending"
+on_host h3 "shutdown -c"
+
 log "the hosts that ask for it, as Debian and RHEL do"
 run_expect 0 quorate reboot -if-required -json
 assert_eq "$(jq -r .type <<<"$OUT")" no-reboot

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # An unattended reboot yields to package managers, inhibitors and people, and a second fault during it is paged.
+# suite: full
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
@@ -98,7 +99,6 @@ done < <(grep -ohE 'quorate_maintenance_[a-z_]+' "$REPO"/examples/drift/{alerts.
 stop_maintain
 assert_eq "$(on_host h1 "dpkg-query -W -f '\${Status}' kernel")" "install ok installed"
 
-rest_only_in_full_suite
 log "a host that becomes busy after the stop is not rebooted"
 before=$(boot_id h1)$(boot_id h2)$(boot_id h3)
 declare_policy <<'HCL'

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# OpenTofu replaces all three machines of a cluster through examples/terraform-module, under a writing client.
+# OpenTofu creates a cluster through examples/terraform-module. In the full suite, it then replaces all three machines under a
+# writing client.
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
@@ -11,7 +12,7 @@
 need_root
 "$TESTS/tools/from-conda" tofu version >/dev/null || skip "needs OpenTofu, or micromamba to install it"
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.6.18
-start_lab 6
+if [[ -n ${QUORATE_TEST_FULL:-} ]]; then start_lab 6; else start_lab 3; fi
 root=$WORK/infra SPEC=$WORK/infra/etcd
 mkdir -p "$SPEC" "$root/module" "$WORK/bin"
 cp "$TESTS/specs/machines/main.tf" "$root/"
@@ -24,8 +25,7 @@ install /dev/stdin "$WORK/bin/quorate" <<SCRIPT
 set -o pipefail
 ${IN_NET[*]} "$QUORATE" "\$@" 2>&1 | tee -a "$WORK/printed"
 SCRIPT
-# Only h6 is off, and it comes up once Quorate waits for it.
-"$TESTS/lab/power" h6 off
+# Only h6 will be off, and it comes up once Quorate waits for it.
 install /dev/stdin "$WORK/bin/power" <<SCRIPT
 #!/bin/sh
 [ "\$1" != h6 ] || (timeout 90 sh -c 'until grep -q "for new hosts" "$WORK/printed"; do sleep 1; done' && "$TESTS/lab/power" h6 on) >/dev/null 2>&1 &
@@ -44,6 +44,10 @@ run_expect 0 tofu_apply 0
 assert_eq "$(voters 11)" "m1@11 m2@12 m3@13"
 git -C "$root" init -q
 assert_eq "$(git -C "$root" status --porcelain -uall etcd/.quorate)" "" "files of the state that git sees"
+
+rest_only_in_full_suite
+
+"$TESTS/lab/power" h6 off
 start_writer moving "$(printf 'http://10.77.0.%s:2379\n' 11 12 13 14 15 16 | paste -sd,)" --api v3
 
 log "without Quorate's state, no empty cluster is created, and the old machines stay"
@@ -58,13 +62,11 @@ mv "$WORK/state" "$SPEC/.quorate"
 run_expect 0 "$WORK/bin/quorate" -chdir="$SPEC" plan
 page_shows how-to/terraform "quorate plan" '/^ *[0-9]/' '/^  ~ options|--initial-cluster=/' '/^Warning/,/^$/' '/^Nothing was changed/,$'
 
-if [[ -n ${QUORATE_TEST_FULL:-} ]]; then
-  log "a pause keeps them too"
-  sed -i '/unlisted_members/a hold_before = "remove"' "$SPEC/cluster.hcl"
-  run_expect 1 tofu_apply 1
-  assert_eq "$(voters 11)" "m1@11 m1@14 m2@12 m2@15 m3@13 m3@16" "the voters after $OUT"
-  assert_eq "$(machines)" "11 12 13 14 15 16"
-fi
+log "a pause keeps them too"
+sed -i '/unlisted_members/a hold_before = "remove"' "$SPEC/cluster.hcl"
+run_expect 1 tofu_apply 1
+assert_eq "$(voters 11)" "m1@11 m1@14 m2@12 m2@15 m3@13 m3@16" "the voters after $OUT"
+assert_eq "$(machines)" "11 12 13 14 15 16"
 
 log "the replacement"
 run_expect 0 tofu_apply 1

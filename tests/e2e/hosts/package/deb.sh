@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# The release artifacts match their checksums. The .deb installs on a clean host, upgrades a cluster from there, and its
-# timer's unit checks for drift. It packages the debug build, or with --exhaustive the static release build.
+# The release artifacts match their checksums, and the .deb installs on a clean host. In the full suite, it upgrades a cluster
+# from there, and its units run. It packages the debug build, or with --exhaustive the static release build.
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
@@ -21,14 +21,17 @@ assert_eq "$("$WORK/prefix/bin/quorate" -version)" "$("$QUORATE" -version)" "the
 assert_file "$WORK/prefix/share/man/man1/quorate-apply.1.gz"
 
 start_lab 4
-lab_etcd 3.1.20 --hosts "h1 h2 h3"
 
 log "install on h4"
 on_host h4 'cat >/root/quorate.deb && dpkg -i /root/quorate.deb' <"$(echo "$dist"/*.deb)"
 on_host h4 'cd /usr/share && ls man/man1/quorate-plan.1.gz zsh/vendor-completions/_quorate fish/vendor_completions.d/quorate.fish'
 assert_contains "$(on_host h4 "bash -c '. /usr/share/bash-completion/completions/quorate && complete -p quorate'")" quorate
+assert_eq "$(on_host h4 quorate -version)" "$("$QUORATE" -version)" "the installed version"
+
+rest_only_in_full_suite
 
 log "upgrade from h4"
+lab_etcd 3.1.20 --hosts "h1 h2 h3"
 upgrade_as_service_account 3.2.32
 
 log "the drift timer"

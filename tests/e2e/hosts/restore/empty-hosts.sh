@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Loses the hosts and the state of an imported cluster with TLS and a WAL inside its data directory, and restores it at new addresses.
+# runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

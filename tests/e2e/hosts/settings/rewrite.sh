@@ -3,6 +3,7 @@
 # packaged unit, and in etcd's config file. They are refused, rewritten in place or by a drop-in, and restored by a
 # rollback, with no other change to the files. Options that the spec declares are set in the same places, and the
 # members restart with them.
+# runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -30,12 +30,6 @@ run_expect 0 quorate drift
 run_expect 1 quorate restart -auto-approve
 assert_contains "$OUT$ERR" statefulset-access
 
-log "a backup, and a restore of keys"
-run_expect 0 quorate backup
-ctl del /app/config
-run_expect 0 quorate restore -prefix=/app/ -auto-approve "$(quorate backup list -json | jq -r '.backups[-1].id')"
-assert_eq "$(ctl get --print-value-only /app/config)" original "the restored key"
-
 log "an upgrade"
 allow_changes
 write_to_pods start_writer load
@@ -49,6 +43,12 @@ run_expect 0 quorate drift
 kubectl delete rolebinding quorate-changes
 ! grep -rlE 'hush|PRIVATE KEY' "$SPEC" --exclude-dir=cache || fail "a secret is stored"
 rest_only_in_full_suite
+
+log "a backup, and a restore of keys"
+run_expect 0 quorate backup
+ctl del /app/config
+run_expect 0 quorate restore -prefix=/app/ -auto-approve "$(quorate backup list -json | jq -r '.backups[-1].id')"
+assert_eq "$(ctl get --print-value-only /app/config)" original "the restored key"
 
 log "doctor and defrag"
 assert_contains "$(quorate doctor -for=2s || true)" "if node h1 fails"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # With tools = "update", etcdctl and etcdutl follow the version through an upgrade and its rollback.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
@@ -39,7 +40,6 @@ for host in h1 h2; do assert_eq "$(versions "$host")" "etcdctl version: 3.6.18 e
 assert_eq "$(versions h3)" wrapper
 assert_eq "$(on_host h1 "stat -c '%U %a' $bin/etcdctl")" "deploy 750"
 
-rest_only_in_full_suite
 log "its rollback"
 run_expect 0 quorate rollback -points -auto-approve -var release=3.6.18
 lab_at_version 3.5.37

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Covers the newest versions on lab hosts over SSH. An adopted 3.4.23 cluster is upgraded to 3.7.5 and downgraded to 3.6.18.
-# The exhaustive suite downgrades it to 3.5.37 and upgrades it again. Each takes one apply.
+# That downgrade is cut short by -until. The exhaustive suite goes on to 3.5.37 and upgrades again. Each takes one apply.
 # A client writes throughout and loses nothing.
 # runs: first
 # shellcheck source=tests/lib.sh
@@ -33,6 +33,7 @@ if [[ -n ${QUORATE_TEST_EXHAUSTIVE:-} ]]; then
   reach_version 3.5.37 2
   reach_version 3.7.5 2
 else
-  reach_version 3.6.18 1
+  run_expect 0 quorate apply -auto-approve -var release=3.5.37 -until=3.6
+  lab_at_version 3.6.18
 fi
 stop_writer rungs

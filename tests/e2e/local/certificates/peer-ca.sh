@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Keeps separate peer and client CAs apart, both intermediates of one root, through creation, renewal, rotation and
 # replacement. Then merges them on purpose.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
@@ -64,7 +65,6 @@ refused_for ca-separation "peer {"
 declare_ca clients "$(peer_block peers 'trust = [file("root.pem")]')"
 refused_for ca-separation "pose as a member"
 
-rest_only_in_full_suite
 log "a peer block with mistakes"
 declare_ca clients "$(peer_block peers | sed s/peers-key/root-key/)"
 refused_for ca-usable "in the \`peer\` block, ca_key is not the key"

@@ -61,6 +61,8 @@ run_expect 0 quorate apply -auto-approve
 assert_served_by ca
 assert_contains "$(served_all -text)" rsaEncryption
 
+rest_only_in_full_suite
+
 log "a renewal keeps the keys, and a short lifetime causes no other"
 keys=$(served_all -pubkey) serials=$(served_all -serial)
 role not_before_duration=30s max_ttl=72h client_flag=false

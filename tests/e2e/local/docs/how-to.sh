@@ -1,6 +1,8 @@
 #!/usr/bin/env bash
 # Runs the commands in docs/how-to verbatim over the life of one cluster, and checks their output there and in the README.
 # Fails if a page has a command that neither this script nor another runs.
+# suite: full
+# runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -69,6 +69,8 @@ assert_contains "$OUT" 3.6.18
 declare_version 3.5.37
 assert_eq "$(pids)" "$before" "the members' processes"
 
+rest_only_in_full_suite
+
 log "one endpoint"
 sed -i "s|runtime \"external\" {}|runtime \"external\" { endpoint = \"${ENDPOINTS##*,}\" }|" "$SPEC/cluster.hcl"
 as_user 0 status

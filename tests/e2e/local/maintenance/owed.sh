@@ -79,6 +79,8 @@ assert_contains "$OUT" "has reserved the stop"
 assert_eq "$(large_members)" "$other" "during the reservation"
 run_expect 0 quorate prepare-stop -release "${granted#granted-}"
 
+rest_only_in_full_suite
+
 log "a hook vetoes the job before anything changes"
 controller_hook before_job "echo a deployment is running; exit \$(cat answer)" | declare_policy "-1 hour" "+2 hours"
 runs=$(journals)
@@ -106,7 +108,6 @@ assert_eq "$(large_members)" ""
 job_notified defrag applied || fail "no notification of the finished job: $(<"$WORK/received")"
 assert_no_overlap
 
-rest_only_in_full_suite
 log "a pause during a run is honored before the next member"
 fragment
 controller_hook after_start "$QUORATE maintain pause -reason=incident" | declare_policy "-1 hour" "+2 hours"

@@ -2,6 +2,7 @@
 # `import` writes the first spec of an existing cluster, and that spec plans no changes. This covers plain processes,
 # locally and over SSH, and tests/e2e/hosts/observe/import.sh covers systemd units. Import never overwrites a file, and
 # explains why when it cannot write a spec.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
@@ -118,6 +119,5 @@ for part in imported by_ssh refuses; do
   log "$part"
   "$part"
 done
-rest_only_in_full_suite
 log "an upgrade from the imported spec"
 upgraded

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # `status` reports a cluster that is healthy, has a member down, has no quorum, or is in the middle of an upgrade. It
 # prints text and JSON, uses the documented exit codes, and changes nothing.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
@@ -124,6 +125,5 @@ log "unhealthy"
 unhealthy_cluster
 log "exit reasons"
 exit_reasons
-rest_only_in_full_suite
 log "two versions"
 mixed

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Tests a store behind HTTPS with several kinds of AWS_CA_BUNDLE, and web identity with a mock of STS.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

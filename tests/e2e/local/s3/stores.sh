@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Tests, without a cluster, how stores differ: Object Lock, checksums and the form of ETags. Also resets connections
 # while the lock is written. `backup prune` takes, renews and releases the lock.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -60,6 +60,8 @@ as app:s3cret-one get /app/x >/dev/null
 run_expect 1 as app:s3cret-one get /secret
 assert_contains "$(as quorate:s3cret-admin user list)" stranger
 
+rest_only_in_full_suite
+
 log "a restore from before authentication"
 run_expect 0 quorate restore -auto-approve "$(quorate backup list -json | jq -r '[.backups[].id] | min')"
 assert_contains "$(tr -s ' \n' ' ' <<<"$OUT")" "if authentication was off then"

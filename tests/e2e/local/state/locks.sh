@@ -2,6 +2,7 @@
 # Tests locking. A second apply is refused, from the same state directory or another one, and the error shows who holds
 # the lock and since when. Read-only commands still work. A lock is released when its holder exits, even by kill -9. A
 # run that loses its lock stops at a safe point.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
@@ -141,7 +142,6 @@ log "after kill -9"
 after_kill
 stop_writer locks
 
-rest_only_in_full_suite
 log "SIGHUP, a lost lock, and lock records from other machines"
 "$TESTS/cluster/stop" "$SPEC"
 use_process_spec lost 'verify = "hash"'

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Tests on-demand backups and plans that are saved, shown and applied. Runs the upgrades of both etcd guides from saved
 # plans.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
@@ -110,7 +111,6 @@ put_data_v3
 put_data_v2 "$(endpoint m1)"
 backups_of_3_1
 by_saved_plan v31 3.2.32
-rest_only_in_full_suite
 log "a hidden v2 key that is only in the WAL gets a v2 backup"
 use_process_spec hidden 'settings = { snapshot-count = "20" }' 'verify = "hash"'
 apply 3.2.32

@@ -61,7 +61,8 @@ upgraded() {
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 3.1.20 3.2.32
-log "3.1.20 -> 3.2.32"
-from_3_1_to_3_2
 log "2.1.1 -> 2.2.5"
 from_2_1_to_2_2
+rest_only_in_full_suite
+log "3.1.20 -> 3.2.32"
+from_3_1_to_3_2

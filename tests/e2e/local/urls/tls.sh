@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Takes a plain cluster to optional and then to required TLS under the writer, through crashes, as docs/how-to/tls.md shows.
 # Then corrects the member list, and moves a member to another address.
+# runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
@@ -34,6 +35,8 @@ converge
 stop_writer plain
 assert_not_contains "$(listed peerURLs)" http:
 run_expect 0 quorate drift
+
+rest_only_in_full_suite
 
 log "required"
 start_writer secure "$secure" "${TLS_WRITER[@]}"

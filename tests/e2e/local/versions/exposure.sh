@@ -42,6 +42,8 @@ run_expect 2 quorate drift
 assert_contains "$OUT" "release-exposure (warning)"
 defrag_syncs 3
 
+rest_only_in_full_suite
+
 log "an archive with a wrong digest is not skipped for an older patch"
 archive=$(echo "$RELEASES"/etcd-v3.6.14-*)
 echo damaged >"${archive/3.6.14/3.6.17}"

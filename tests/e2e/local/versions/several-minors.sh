@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Upgrades across several minor versions in one apply, under a writing client. Each rung gets its own backup and run.
-# The upgrade is stopped after a rung by -until. The full suite continues it, through a Ctrl-C.
+# The upgrade is stopped after a rung by -until, and continued through a Ctrl-C.
+# suite: full
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh
@@ -39,12 +40,6 @@ from_3_0_to_3_5() {
   run_expect 0 quorate plan -detailed-exitcode -var release=3.5.37 -until 3.2
   assert_contains "$OUT" "No changes up to 3.2."
   run_expect 0 quorate apply -auto-approve -var release=3.5.37 -until 3.2
-
-  if [[ -z ${QUORATE_TEST_FULL:-} ]]; then
-    stop_writer v3
-    assert_eq "$(data_v3)" "$v3" "v3 data"
-    return
-  fi
 
   log "a saved plan, and Ctrl-C in its second rung"
   run_expect 2 quorate plan -detailed-exitcode -out="$WORK/upgrade.plan" -var release=3.5.37
