@@ -1,19 +1,13 @@
-//! Compiles quorate's trimmed copy of the etcd API in pure Rust, without `protoc`. Also lists the files in
-//! `modules/etcd`, so that new knowledge files are embedded automatically.
+//! Lists the files in `modules/etcd`, so that new knowledge files are embedded automatically.
 
 use std::error::Error;
 use std::fmt::Write as _;
 use std::path::{Path, PathBuf};
 use std::{env, fs};
 
-const PROTO_DIR: &str = "src/etcd/proto";
-const PROTO: &str = "rpc.proto";
 const KNOWLEDGE_DIR: &str = "modules/etcd";
 
 fn main() -> Result<(), Box<dyn Error>> {
-    println!("cargo::rerun-if-changed={PROTO_DIR}/{PROTO}");
-    let descriptors = protox::compile([PROTO], [PROTO_DIR])?;
-    tonic_prost_build::configure().build_server(false).build_transport(false).compile_fds(descriptors)?;
     println!("cargo::rerun-if-changed={KNOWLEDGE_DIR}");
     list_knowledge(&PathBuf::from(env::var("OUT_DIR")?).join("knowledge.rs"))
 }

@@ -24,6 +24,7 @@ pub mod crypto;
 mod diff;
 mod doctor;
 pub mod drift;
+mod erased;
 pub mod etcd;
 pub mod execute;
 mod facts;

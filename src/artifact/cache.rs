@@ -12,6 +12,7 @@ use tempfile::TempDir;
 
 use super::digests::DIGESTS;
 use super::{Platform, Release};
+use crate::erased::json;
 use crate::units::Version;
 
 /// The format version of `release.json`. A release that is recorded in another format is fetched again.
@@ -67,7 +68,7 @@ pub(super) fn load(place: &Path, version: &Version, platform: &Platform) -> Opti
     let place = place.canonicalize().ok()?;
     let mut text = String::new();
     File::open(place.join(RECORD)).ok()?.take(RECORD_LIMIT).read_to_string(&mut text).ok()?;
-    let Record { format: FORMAT, mut release } = serde_json::from_str(&text).ok()? else { return None };
+    let Record { format: FORMAT, mut release } = json::from_str(&text).ok()? else { return None };
     if (&release.version, &release.platform) != (version, platform) {
         return None;
     }

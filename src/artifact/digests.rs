@@ -12,6 +12,7 @@ use std::time::{Duration, SystemTime};
 use serde::{Deserialize, Serialize};
 
 use crate::atomic_file::{self, WriteMode};
+use crate::erased::json;
 use crate::units::{Hasher, Sha256};
 
 /// Device, inode, size, mtime and ctime. Each time is given as seconds and nanoseconds.
@@ -68,7 +69,7 @@ impl Digests {
         let mut text = String::new();
         let read = File::open(cache.join(DIGEST_FILE))
             .and_then(|file| file.take(MAX_DIGEST_FILE_BYTES).read_to_string(&mut text));
-        let record = read.ok().and_then(|_| serde_json::from_str::<Record>(&text).ok());
+        let record = read.ok().and_then(|_| json::from_str::<Record>(&text).ok());
         for (path, fingerprint, digest) in
             record.filter(|record| record.form == FORMAT).map(|record| record.files).unwrap_or_default()
         {

@@ -10,6 +10,7 @@ use super::fetch::{self, DownloadError, DownloadLimits};
 use super::unpack::{self, Limits, UnpackError};
 use super::wanted::{Location, ResolvedSource, Sums, find_in_sums, redact_url, top_dir};
 use super::{ArtifactError, Attempt, Binary, Checked, Fetched, Platform, Release, cache};
+use crate::erased::tasks;
 use crate::spec::model::ReleaseSource;
 use crate::units::{Bytes, Sha256, Version};
 
@@ -153,7 +154,7 @@ impl Search<'_> {
         let platform = self.platform.clone();
         let limits = self.limits;
         let dir = staging_dir.path().join("release");
-        let unpacking = tokio::task::spawn_blocking(move || {
+        let unpacking = tasks::spawn_blocking(move || {
             std::fs::DirBuilder::new().mode(0o700).create(&dir).map_err(UnpackError::Local)?;
             let archive = std::fs::File::open(&archive).map_err(UnpackError::Local)?;
             unpack::unpack(archive, &top, &platform, &dir, limits)
@@ -179,7 +180,7 @@ impl Search<'_> {
         let platform = self.platform.clone();
         let limits = self.limits;
         let dir = staging_dir.path().join("release");
-        let copying = tokio::task::spawn_blocking(move || {
+        let copying = tasks::spawn_blocking(move || {
             std::fs::DirBuilder::new().mode(0o700).create(&dir).map_err(UnpackError::Local)?;
             unpack::copy_from_dir(&path, &platform, &dir, limits)
         });
@@ -276,7 +277,7 @@ impl Search<'_> {
         &self,
         work: impl FnOnce() -> std::io::Result<T> + Send + 'static,
     ) -> Result<T, ArtifactError> {
-        match tokio::task::spawn_blocking(work).await {
+        match tasks::spawn_blocking(work).await {
             Ok(result) => result.map_err(|error| self.cache_error(&error)),
             Err(error) => Err(self.cache_error(&std::io::Error::other(error))),
         }

@@ -9,6 +9,7 @@ use std::path::{Component, Path, PathBuf};
 use flate2::read::GzDecoder;
 
 use crate::backup::BackupError;
+use crate::erased::tasks;
 use crate::etcd::quote_untrusted;
 use crate::units::{Bytes, RaftIndex};
 
@@ -39,7 +40,7 @@ pub(super) async fn read(archive: &Path, into: Destination<'_>) -> Result<Conten
         Destination::Nothing => None,
         Destination::Directory(dir) => Some(dir.to_owned()),
     };
-    tokio::task::spawn_blocking(move || {
+    tasks::spawn_blocking(move || {
         let file = File::open(&archive).map_err(|error| BackupError::file(&archive, &error))?;
         read_from(BufReader::new(file), dir.as_deref())
     })

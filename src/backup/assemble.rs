@@ -32,6 +32,7 @@ use super::test_restore::{
 use super::{Tools, v2_compare};
 use crate::backup::BackupError;
 use crate::backup::test_restore::Release;
+use crate::erased::Order as _;
 use crate::etcd::{Client, Consistency, Endpoint, EtcdError, ListedMember};
 use crate::units::{MemberId, MemberName, Revision};
 
@@ -343,7 +344,7 @@ impl Scratch<'_> {
         let id_of = |name: &MemberName| listed.iter().find(|one| one.name == name.as_str()).map(|one| one.id);
         let mut order: Vec<(MemberId, &[String])> =
             members.iter().filter_map(|(name, urls)| Some((id_of(name)?, urls.as_slice()))).collect();
-        order.sort_by_key(|(id, _)| Some(*id) == status.leader);
+        order.order_by_key(|(id, _)| Some(*id) == status.leader);
         let leader = self.nodes.iter().find(|node| status.leader.is_some() && id_of(&node.name) == status.leader);
         let Some(leader) = leader.filter(|_| order.len() == members.len()) else {
             return Err(first.error(self.release, "not every member is listed, or there is no leader"));
@@ -395,7 +396,7 @@ impl Scratch<'_> {
             node.stop(self.limit).await?;
             data_dirs.push((node.name.clone(), node.data_dir.clone()));
         }
-        data_dirs.sort();
+        data_dirs.order();
         Ok(data_dirs)
     }
 
@@ -417,7 +418,7 @@ fn differs(member: &MemberName, revision: Revision, found: u64, expected: u64) -
 fn are_listed(members: &[(MemberName, Vec<String>)], listed: &[ListedMember]) -> bool {
     let sorted = |urls: &[String]| {
         let mut urls = urls.to_vec();
-        urls.sort();
+        urls.order();
         urls
     };
     members.len() == listed.len()

@@ -12,6 +12,8 @@ use super::identities::Identities;
 use super::manifest::{EncryptedFile, Encryption, Part};
 use crate::backup::BackupError;
 use crate::backup::manifest::Manifest;
+use crate::crypto::DecryptError;
+use crate::erased::tasks;
 use crate::store::StoreError;
 use crate::units::{Bytes, Hasher, Sha256};
 
@@ -46,7 +48,7 @@ pub(super) async fn in_background<T: Send + 'static>(
     }
     let cancel = Cancel(Arc::default());
     let job = cancel.0.clone();
-    let mut task = tokio::task::spawn_blocking(move || work(&job));
+    let mut task = tasks::spawn_blocking(move || work(&job));
     loop {
         let ended = tokio::time::timeout(PROGRESS_INTERVAL, &mut task).await;
         progress(Bytes(cancel.0.done.load(Ordering::Relaxed)));
@@ -104,11 +106,11 @@ impl StoredPart<'_> {
             Some(file) if identities.is_empty() => (stored, file.size, file.sha256, false),
             Some(_) => {
                 let plain = identities.decrypt(stored).map_err(|error| match error {
-                    age::DecryptError::NoMatchingKeys => BackupError::WrongIdentity { path: path.clone() },
-                    age::DecryptError::Io(error) => read_error(error),
-                    other => damaged(other.to_string()),
+                    DecryptError::WrongIdentity => BackupError::WrongIdentity { path: path.clone() },
+                    DecryptError::Io(error) => read_error(error),
+                    DecryptError::Damaged(reason) => damaged(reason),
                 })?;
-                (Box::new(plain) as Box<dyn Read>, part.size, part.sha256, part.has_trailer)
+                (plain, part.size, part.sha256, part.has_trailer)
             }
         };
         let mut to = Digesting { to, hash: Hasher::default(), size: 0 };
@@ -168,7 +170,7 @@ pub(super) fn copy_backup(
         }
         let sink = to.create(&part.encrypted_name())?;
         let path = to.path().join(part.encrypted_name());
-        let encryptor = crate::crypto::age_encryptor(recipients)
+        let encryptor = crate::crypto::Encryptor::new(recipients)
             .map_err(|error| BackupError::File { path: path.clone(), reason: error.to_string() })?;
         let digesting = Digesting { to: sink, hash: Hasher::default(), size: 0 };
         let mut encrypting = encryptor.wrap_output(digesting).map_err(|error| stream_error(&path, error))?;

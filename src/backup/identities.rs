@@ -1,18 +1,16 @@
 //! The private age keys that decrypt backups. They come from the user at each command, and are never stored.
 
-use std::io::{BufReader, Read};
+use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::BackupError;
-use crate::crypto::has_age_identity;
+use crate::crypto::{self, DecryptError, Identity, has_age_identity};
 
 /// Holds the path of an identity file.
 const FILE_VARIABLE: &str = "QUORATE_AGE_IDENTITY_FILE";
 /// Holds the content of one, for CI systems that pass secrets as variables.
 const KEY_VARIABLE: &str = "QUORATE_AGE_IDENTITY";
-
-type Identity = Box<dyn age::Identity + Send + Sync>;
 
 #[derive(Clone, Default)]
 pub(crate) struct Identities(Arc<Vec<Identity>>);
@@ -36,9 +34,8 @@ impl Identities {
     }
 
     /// Returns a reader of the plaintext, which fails where the ciphertext was changed or cut short.
-    pub(super) fn decrypt<R: Read>(&self, encrypted: R) -> Result<impl Read + use<R>, age::DecryptError> {
-        let identities = self.0.iter().map(|identity| &**identity as &dyn age::Identity);
-        age::Decryptor::new_buffered(BufReader::new(encrypted))?.decrypt(identities)
+    pub(super) fn decrypt<'a>(&self, encrypted: impl Read + 'a) -> Result<Box<dyn Read + 'a>, DecryptError> {
+        crypto::decrypt(Box::new(encrypted), &self.0)
     }
 }
 
@@ -54,10 +51,8 @@ fn read_file(path: &Path) -> Result<Vec<Identity>, BackupError> {
     }
 }
 
-/// The parser's errors give a line number, but never its content.
-fn parse(text: impl Read, origin: &str) -> Result<Vec<Identity>, BackupError> {
+fn parse(mut text: impl Read, origin: &str) -> Result<Vec<Identity>, BackupError> {
     let unusable = |reason: String| BackupError::Identity { origin: origin.to_owned(), reason };
-    let file = age::IdentityFile::from_buffer(BufReader::new(text)).map_err(|error| unusable(error.to_string()))?;
-    let identities = file.into_identities().map_err(|error| unusable(error.to_string()))?;
+    let identities = crypto::parse_identities(&mut text).map_err(|error| unusable(error.to_string()))?;
     if identities.is_empty() { Err(unusable("it contains no key".to_owned())) } else { Ok(identities) }
 }

@@ -12,6 +12,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::damage::{self, Stamp};
 use super::{BackupError, directory};
+use crate::erased::Order as _;
 use crate::etcd::{KeyDigest, snapshot};
 use crate::facts::identity::IdentityRecord;
 use crate::spec::model::Verify;
@@ -322,7 +323,7 @@ pub struct Broken {
 
 impl Listing {
     pub(super) fn sort(&mut self) {
-        self.complete.sort_by(|one, other| {
+        self.complete.order_by(|one, other| {
             (&one.manifest.taken_at, &one.manifest.id).cmp(&(&other.manifest.taken_at, &other.manifest.id))
         });
     }

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::manifest::file_digest;
 use super::{BackupError, archive};
+use crate::erased::tasks;
 use crate::units::{Bytes, Sha256};
 
 /// A tar.gz of `member/`.
@@ -26,8 +27,7 @@ pub struct Packed {
 pub(super) async fn pack(data_dir: &Path, to: &Path) -> Result<Packed, BackupError> {
     let from = data_dir.to_owned();
     let path = to.to_owned();
-    let work =
-        tokio::task::spawn_blocking(move || pack_into(&from, &path).map_err(|error| BackupError::file(&path, &error)));
+    let work = tasks::spawn_blocking(move || pack_into(&from, &path).map_err(|error| BackupError::file(&path, &error)));
     let unpacked =
         work.await.map_err(|error| BackupError::File { path: to.to_owned(), reason: error.to_string() })??;
     let (size, sha256) = file_digest(to).await?;

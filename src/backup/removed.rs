@@ -10,6 +10,7 @@ use std::path::Path;
 
 use super::manifest::SNAPSHOT;
 use crate::backup::BackupError;
+use crate::erased::tasks;
 use crate::units::MemberId;
 
 const WORD: &[u8] = b"removed";
@@ -22,7 +23,7 @@ pub async fn removed_members(dir: &Path, members: &[MemberId]) -> Result<Vec<Mem
     let path = dir.join(SNAPSHOT);
     let members = members.to_vec();
     let searched = path.clone();
-    let task = tokio::task::spawn_blocking(move || search(std::fs::File::open(&searched)?, &members, CHUNK));
+    let task = tasks::spawn_blocking(move || search(std::fs::File::open(&searched)?, &members, CHUNK));
     let found = task.await.map_err(std::io::Error::other).and_then(|found| found);
     found.map_err(|error| BackupError::file(&path, &error))
 }

@@ -10,6 +10,7 @@ use prost::Message as _;
 
 use super::BackupError;
 use crate::atomic_file::{self, WriteMode};
+use crate::erased::Order as _;
 use crate::etcd::Record;
 use crate::plan::model::KeyFilter;
 use crate::units::{ClusterId, Revision, Sha256};
@@ -29,7 +30,7 @@ pub(crate) struct SavedKeys {
 impl SavedKeys {
     pub fn of(scratch: &Path, cluster: ClusterId, revision: Revision, filter: &KeyFilter) -> Self {
         let mut options: Vec<String> = filter.options().collect();
-        options.sort();
+        options.order();
         let filter = Sha256::of(options.join("\0").as_bytes());
         Self { path: scratch.join(format!("keys-{cluster}-r{revision}-{}", hex::encode(&filter.0[..8]))) }
     }

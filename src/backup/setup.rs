@@ -143,7 +143,7 @@ fn to_json(setup: &ClusterSetup) -> Vec<u8> {
 
 fn encrypt(plain: &[u8], recipients: &[String]) -> std::io::Result<Vec<u8>> {
     let encryptor =
-        crate::crypto::age_encryptor(recipients).map_err(|error| std::io::Error::other(error.to_string()))?;
+        crate::crypto::Encryptor::new(recipients).map_err(|error| std::io::Error::other(error.to_string()))?;
     let mut writer = encryptor.wrap_output(Vec::new())?;
     writer.write_all(plain)?;
     writer.finish()

@@ -14,6 +14,7 @@ use super::failure::Failure;
 use super::screen::{Format, Screen};
 use super::signals::exit_interrupted;
 use super::{again, session};
+use crate::erased::tasks;
 use crate::plan::model::Plan;
 use crate::session::CommandRule;
 use crate::units::{Fix, fix, quorate};
@@ -159,7 +160,7 @@ fn exit_on_interrupt(command: &str, screen: &Screen) -> Option<InterruptGuard> {
             exit_interrupted();
         }
     };
-    Some(InterruptGuard(tokio::spawn(watch)))
+    Some(InterruptGuard(tasks::spawn(watch)))
 }
 
 pub(super) struct InterruptGuard(JoinHandle<()>);

@@ -7,6 +7,7 @@ use std::time::Duration;
 use clap::parser::ValueSource;
 use clap::{ArgMatches, Args};
 
+use crate::erased::Order as _;
 use crate::units::{Minor, Span};
 
 const GLOBAL: &str = "Global options";
@@ -138,7 +139,7 @@ fn inputs_in_order(matches: &ArgMatches) -> Vec<VariableInput> {
     let mut inputs: Vec<(usize, VariableInput)> = Vec::new();
     collect(matches, "var", &mut inputs, |text: &String| VariableInput::Value(text.clone()));
     collect(matches, "var_file", &mut inputs, |path: &PathBuf| VariableInput::File(path.clone()));
-    inputs.sort_by_key(|(place, _)| *place);
+    inputs.order_by_key(|(place, _)| *place);
     inputs.into_iter().map(|(_, input)| input).collect()
 }
 

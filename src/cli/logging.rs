@@ -1,6 +1,7 @@
 //! Optional debug logging to standard error.
 
-use tracing_subscriber::EnvFilter;
+use tracing_subscriber::filter::Targets;
+use tracing_subscriber::prelude::*;
 
 use super::failure::Failure;
 use super::screen::LOG_VARIABLE;
@@ -10,13 +11,9 @@ pub fn start() -> Result<(), Failure> {
     let to_failure =
         |reason: String| Failure::Usage(format!("{LOG_VARIABLE}: {reason}; use a level, such as \"debug\""));
     let wanted = wanted.into_string().map_err(|_| to_failure("not valid UTF-8".to_owned()))?;
-    let filter = EnvFilter::try_new(directives(&wanted)).map_err(|error| to_failure(error.to_string()))?;
-    tracing_subscriber::fmt()
-        .with_env_filter(filter)
-        .with_writer(std::io::stderr)
-        .with_ansi(false)
-        .try_init()
-        .map_err(|error| to_failure(error.to_string()))
+    let filter = directives(&wanted).parse::<Targets>().map_err(|error| to_failure(error.to_string()))?;
+    let lines = tracing_subscriber::fmt::layer().with_writer(std::io::stderr);
+    tracing_subscriber::registry().with(lines).with(filter).try_init().map_err(|error| to_failure(error.to_string()))
 }
 
 /// A bare level applies only to quorate, because libraries would log the data that passes through them.

@@ -13,6 +13,7 @@ use super::specs;
 pub use super::wait_notice::with_wait_notice;
 use crate::drift::Drift;
 use crate::drift::status::Status;
+use crate::erased::tasks::Runtime;
 use crate::execute::StopSignal;
 use crate::plan::model::Plan;
 use crate::session::fleet::Fleet;
@@ -27,7 +28,7 @@ use crate::view::{BackupSummary, diagnostics_text, stale_lock_text};
 
 /// Builds the async runtime for commands that contact hosts. With two workers, one can compute digests while the other
 /// keeps connections alive. More would only cost memory.
-pub(super) fn runtime() -> Result<tokio::runtime::Runtime, Failure> {
+pub(super) fn runtime() -> Result<Runtime, Failure> {
     /// Limits the threads for file I/O, each of which has its own stack.
     const MAX_BLOCKING_THREADS: usize = 8;
     tokio::runtime::Builder::new_multi_thread()
@@ -35,6 +36,7 @@ pub(super) fn runtime() -> Result<tokio::runtime::Runtime, Failure> {
         .max_blocking_threads(MAX_BLOCKING_THREADS)
         .enable_all()
         .build()
+        .map(Runtime)
         .map_err(|error| Failure::ruled(CommandRule::MachineFit, format!("cannot start threads: {error}")))
 }
 
@@ -137,9 +139,12 @@ fn warn_also(context: &Context, warnings: Vec<Diagnostic>) {
 pub(super) async fn observe<T>(context: &Context, session: &Session, task: impl AsyncFnOnce(Events<'_>) -> T) -> T {
     let reporter = context.screen.reporter(None);
     let events = |event| reporter.event(&event);
-    let result = with_wait_notice(&context.screen, &reporter, session.describe_timeouts(), task(&events)).await;
+    let mut result = None;
+    let observation = Box::pin(async { result = Some(task(&events).await) });
+    with_wait_notice(&context.screen, &reporter, session.describe_timeouts(), observation).await;
     reporter.close();
-    result
+    // `with_wait_notice` returns only after the assignment.
+    result.expect("the observation has finished")
 }
 
 /// Call this before planning what the spec declares.

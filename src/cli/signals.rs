@@ -10,6 +10,7 @@ use tokio::sync::watch;
 
 use super::failure::Failure;
 use super::records;
+use crate::erased::tasks;
 use crate::execute::StopSignal;
 use crate::execute::event::Event;
 use crate::journal::Entry;
@@ -123,7 +124,7 @@ fn stop_on_signals(exit_summary: &Arc<Mutex<ActiveRuns>>) -> Result<StopSignal, 
         })?;
         let sender = sender.clone();
         let exit_summary = exit_summary.clone();
-        tokio::spawn(async move {
+        tasks::spawn(async move {
             let mut last_received: Option<Instant> = None;
             while signals.recv().await.is_some() {
                 if last_received.is_some_and(|last_received| last_received.elapsed() < DEBOUNCE) {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use futures_util::future::LocalBoxFuture;
 use tokio::signal::unix::Signal;
 
 use super::screen::{Format, Screen};
@@ -12,19 +13,19 @@ use crate::state::timestamp;
 use crate::view::{Reporter, TerminalKind};
 
 /// Awaits an observation. If it is slow, reports what it is waiting for and the timeout.
-pub async fn with_wait_notice<T>(
+pub async fn with_wait_notice(
     screen: &Screen,
     reporter: &Reporter,
     timeout_text: String,
-    observation: impl Future<Output = T>,
-) -> T {
+    mut observation: LocalBoxFuture<'_, ()>,
+) {
     const LIVE_NOTICE_DELAY: Duration = Duration::from_millis(500);
     /// The further delay before printing a line to a pipe or a CI log.
     const LINE_NOTICE_DELAY: Duration = Duration::from_secs(2);
-    let mut observation = std::pin::pin!(observation);
+
     tokio::select! {
         biased;
-        done = &mut observation => return done,
+        () = &mut observation => return,
         () = tokio::time::sleep(LIVE_NOTICE_DELAY) => {}
     }
     let what = format!("checking the members; waiting {timeout_text}");
@@ -34,7 +35,7 @@ pub async fn with_wait_notice<T>(
         reporter.event(&Event::slow_operation(StepId(0), what, None));
         tokio::select! {
             biased;
-            done = &mut observation => return done,
+            () = &mut observation => return,
             () = next_signal(interrupts) => {
                 // Otherwise the shell prompt would appear on the live line.
                 reporter.close();
@@ -45,11 +46,11 @@ pub async fn with_wait_notice<T>(
     // Use standard error, because a program may be parsing standard output.
     tokio::select! {
         biased;
-        done = &mut observation => done,
+        () = &mut observation => {}
         () = tokio::time::sleep(LINE_NOTICE_DELAY) => {
             let label = screen.label.as_ref().map(|cluster| format!("{cluster}: ")).unwrap_or_default();
             screen.err.write(&format!("{} {label}{what}\n", timestamp()));
-            observation.await
+            observation.await;
         }
     }
 }

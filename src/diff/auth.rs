@@ -5,6 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use crate::erased::CollectMap as _;
 use crate::facts::auth::AuthFacts;
 use crate::facts::inventory::{Inventory, Observed};
 use crate::health::{Judged, NotMade};
@@ -92,7 +93,8 @@ pub(super) fn compare(cluster: &Cluster, inventory: &Inventory) -> Judged {
 /// Returns each user's roles. The `client` block's user, and the user root that etcd requires, have the root role and keep their
 /// others unless they are declared.
 pub(super) fn wanted_users(cluster: &Cluster, auth: &Auth, live: &AuthFacts) -> BTreeMap<String, BTreeSet<String>> {
-    let mut users: BTreeMap<_, _> = auth.users.iter().map(|(name, user)| (name.clone(), user.roles.clone())).collect();
+    let mut users: BTreeMap<_, _> =
+        auth.users.iter().map(|(name, user)| (name.clone(), user.roles.clone())).collect_map();
     let own = cluster.client.login.iter().map(|login| login.user.as_str());
     for name in own.chain(auth.enabled.then_some(ROOT)) {
         let kept =

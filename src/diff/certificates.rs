@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 
 use super::DiffInput;
+use crate::erased::Order as _;
 use crate::facts::inventory::MemberFacts;
 use crate::facts::kubeadm::KubeadmPaths;
 use crate::facts::survey::{MemberState, SurveyedMember};
@@ -260,7 +261,7 @@ fn required_names(
     let mut names = hosts_with_tls(facts, file.side);
     names.extend(url.into_iter().flat_map(tls_hosts));
     names.extend_from_slice(extra);
-    names.sort();
+    names.order();
     names.dedup();
     names
 }

@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use super::{DoctorFinding, DoctorInput, Latency, Link, Measured, format_latency, names};
+use crate::erased::Order as _;
 use crate::facts::survey::Survey;
 use crate::health::catalogue::{DoctorCheck, DoctorSeverity};
 use crate::health::causes::{Cure, CureStep, HostAction};
@@ -99,11 +100,11 @@ fn disk(member: &Measured) -> Option<DoctorFinding> {
 fn round_trips(links: &[Link]) -> Vec<DoctorFinding> {
     let mut slowest: Vec<(&Link, &Latency)> =
         links.iter().filter_map(|it| Some((it, it.round_trip.as_ref()?))).collect();
-    slowest.sort_by_key(|(_, latency)| std::cmp::Reverse(latency.p99_us));
+    slowest.order_by_key(|(_, latency)| std::cmp::Reverse(latency.p99_us));
     let mut findings: Vec<DoctorFinding> = Vec::new();
     for (link, latency) in slowest {
         let mut members = vec![link.from.clone(), link.to.clone()];
-        members.sort();
+        members.order();
         let Some(severity) = ROUND_TRIP
             .judge(DoctorCheck::RoundTrip, latency)
             .filter(|_| findings.iter().all(|it| it.members != members))
@@ -207,7 +208,7 @@ fn slow_applies(members: &[Measured], slow: &[MemberName]) -> Option<DoctorFindi
 /// Blames the hosts that are far from the median.
 fn clocks(members: &[Measured]) -> Option<DoctorFinding> {
     let mut clocks: Vec<_> = members.iter().filter_map(|member| Some((&member.name, member.clock?))).collect();
-    clocks.sort_by_key(|(_, clock)| clock.ahead_ms);
+    clocks.order_by_key(|(_, clock)| clock.ahead_ms);
     let first = clocks.first()?.1;
     let median = clocks.get(clocks.len() / 2)?.1;
     let last = clocks.last()?.1;

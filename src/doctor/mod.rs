@@ -17,6 +17,7 @@ use time::OffsetDateTime;
 
 use crate::drift::status::Status;
 use crate::drift::{NewestBackup, Outcome};
+use crate::erased::Order as _;
 use crate::facts::inventory::{Inventory, KeyUsage};
 use crate::facts::survey::Survey;
 use crate::health::catalogue::{DoctorCheck, DoctorSeverity};
@@ -118,7 +119,7 @@ pub(crate) fn examine(input: &DoctorInput<'_>, status: Status, keys: Result<Keys
     }
     findings.extend(upkeep::findings(input, &survey, usage));
     findings.extend(exposure.as_ref().and_then(|exposure| upkeep::exposure(input, exposure)));
-    findings.sort_by_key(|finding| finding.severity);
+    findings.order_by_key(|finding| finding.severity);
     if input.cluster.runtime.is_external() {
         unchecked.push(
             "the hosts' clocks, and the members' timeouts and compaction: there is no access to the hosts".to_owned(),

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 
 use crate::drift::{Check, Input};
+use crate::erased::{CollectMap as _, Order as _};
 use crate::facts::identity::{BranchBasis, Identification, IdentityRecord};
 use crate::facts::inventory::{Addresses, BOOTSTRAP_OPTIONS, Inventory, MemberFacts, OptionSource};
 use crate::facts::profile::Profile;
@@ -124,13 +125,13 @@ fn options_of(facts: &MemberFacts, knowledge: &Knowledge) -> BTreeMap<String, St
     let running = facts.options.iter().filter(|option| !is_bootstrap(&option.name));
     let options = running.chain(configured.iter().filter(|option| is_bootstrap(&option.name)));
     let options = options.filter(|option| option.effective && is_known(&option.name));
-    options.map(|option| (option.name.clone(), option.value.clone())).collect()
+    options.map(|option| (option.name.clone(), option.value.clone())).collect_map()
 }
 
 fn peer_urls(member: &SurveyedMember<'_>) -> Vec<String> {
     let listed = member.etcd().and_then(|etcd| etcd.members.iter().find(|listed| listed.id == etcd.member_id));
     let mut urls = listed.map(|listed| listed.peer_urls.clone()).unwrap_or_default();
-    urls.sort();
+    urls.order();
     urls
 }
 
@@ -162,7 +163,7 @@ impl Baseline {
         self.addresses
             .iter()
             .map(|(name, own)| (name.clone(), Addresses { own: own.clone(), ..Addresses::default() }))
-            .collect()
+            .collect_map()
     }
 
     /// Records the declared addresses that are in the members' peer URLs.

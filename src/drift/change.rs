@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::drift::{Check, Drift, Finding, Outcome};
+use crate::erased::CollectMap as _;
 use crate::units::{ClusterName, MemberName};
 
 /// Identifies a finding across checks, regardless of its wording. A certificate that expires in 17 days is the same
@@ -73,7 +74,8 @@ pub fn known(before: &Notified, drift: &Drift) -> BTreeMap<Key, Finding> {
         .filter(|(key, _)| is_unchecked(key))
         .map(|(key, finding)| (key.clone(), finding.clone()));
     let is_reported = |finding: &&Finding| !drift.is_muted(finding) || before.findings.contains_key(&Key::of(finding));
-    open.chain(drift.findings.iter().filter(is_reported).map(|finding| (Key::of(finding), finding.clone()))).collect()
+    open.chain(drift.findings.iter().filter(is_reported).map(|finding| (Key::of(finding), finding.clone())))
+        .collect_map()
 }
 
 /// Compares the last notification with the latest check. A failed check leaves the findings as they were.

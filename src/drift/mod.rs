@@ -39,6 +39,7 @@ use time::OffsetDateTime;
 
 use crate::diff::certificates::Observed;
 use crate::diff::{Aspect, Diff, obsolete};
+use crate::erased::Order as _;
 use crate::facts::inventory::Inventory;
 pub use crate::facts::log_damage::LogDamage;
 use crate::facts::survey::Survey;
@@ -353,7 +354,7 @@ pub(crate) fn find_with(input: &Input<'_>, extras: &Extras<'_>) -> Drift {
     let mut findings = fixes::advise(found, &causes, inventory);
     let causes = causes_of(&findings, causes);
     // Critical findings come first. Otherwise the order of the checks is kept.
-    findings.sort_by_key(|finding| finding.severity != Severity::Critical);
+    findings.order_by_key(|finding| finding.severity != Severity::Critical);
     let last_run = input.memory.last_run.as_ref().ok().and_then(Option::as_ref);
     let newest_backup = input.memory.newest_backup.as_ref().ok().and_then(Option::as_ref);
     Drift {

@@ -4,6 +4,7 @@ use serde::Serialize;
 use time::OffsetDateTime;
 
 use crate::drift::{self, Baseline, Check, CheckResult, Drift, Finding, Memory};
+use crate::erased::Order as _;
 use crate::facts::holds::Hold;
 use crate::facts::identity::CopySource;
 use crate::facts::inventory::{EtcdFacts, Inventory};
@@ -358,7 +359,7 @@ fn alarms(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Vec<String> {
     let its_cluster = survey.serving().filter(|(_, etcd)| etcd.cluster_id == own.cluster_id);
     let raised = its_cluster.flat_map(|(_, etcd)| &etcd.alarms).filter(|alarm| alarm.member == own.member_id);
     let mut kinds: Vec<String> = raised.map(|alarm| alarm.kind.clone()).collect();
-    kinds.sort();
+    kinds.order();
     kinds.dedup();
     kinds
 }

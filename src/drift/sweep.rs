@@ -11,6 +11,7 @@ use time::OffsetDateTime;
 use crate::drift::Drift;
 use crate::drift::latest::{Counts, Last};
 use crate::drift::trouble::Trouble;
+use crate::erased::CollectMap as _;
 use crate::units::{ClusterName, Sha256};
 
 pub(crate) const MAX_SHARDS: u32 = 1024;
@@ -152,7 +153,7 @@ pub(crate) fn merge(
     let (count, newest) = wanted.max_by_key(|(_, result)| result.finished_at)?;
     let mut shards = Shards { count, sweep: newest.sweep.clone(), missing: Vec::new() };
     let same_count = stored.into_iter().filter(|(shard, _)| shard.count == count);
-    let mut by_index: BTreeMap<u32, _> = same_count.map(|(shard, result)| (shard.index, result)).collect();
+    let mut by_index: BTreeMap<u32, _> = same_count.map(|(shard, result)| (shard.index, result)).collect_map();
     let mut clusters = BTreeMap::new();
     for index in 0..count {
         let why = match by_index.remove(&index) {

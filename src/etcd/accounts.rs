@@ -8,8 +8,8 @@ use serde::Serialize;
 use super::AuthState;
 use super::client::Client;
 use super::error::EtcdError;
-use super::grpc::pb;
-use super::v3::origin;
+use super::pb;
+use super::rpc;
 use crate::units::{Access, KeyRange, Permission, Sha256};
 
 /// The number of reads in flight. Each goes through the raft log.
@@ -46,32 +46,23 @@ pub(crate) enum AuthRequest<'a> {
     Disable,
 }
 
-/// Calls a method of etcd's `Auth` service.
-macro_rules! call {
-    ($client:expr, $name:literal, $method:ident, $request:expr) => {
-        $client.call($name, $request, |channel, request| async move {
-            pb::auth_client::AuthClient::with_origin(channel, origin()).$method(request).await
-        })
-    };
-}
-
 impl Client {
     pub(crate) async fn accounts(&self) -> Result<Accounts, EtcdError> {
         let is_enabled = self.auth_state_by_login().await? == AuthState::On;
         let users = stream::iter(self.users().await?).map(|user| self.roles_of(user));
         let users = users.buffered(AT_A_TIME).try_collect().await?;
-        let roles = call!(self, "RoleList", role_list, pb::AuthRequest {}).await?.roles;
+        let roles = self.call(rpc::ROLE_LIST, pb::AuthRequest {}).await?.roles;
         let roles = stream::iter(roles).map(|role| self.permissions_of(role)).buffered(AT_A_TIME).try_collect().await?;
         Ok(Accounts { is_enabled, users, roles })
     }
 
     async fn roles_of(&self, name: String) -> Result<(String, BTreeSet<String>), EtcdError> {
-        let response = call!(self, "UserGet", user_get, pb::AuthUserRequest { name: name.clone() }).await?;
+        let response = self.call(rpc::USER_GET, pb::AuthUserRequest { name: name.clone() }).await?;
         Ok((name, response.roles.into_iter().collect()))
     }
 
     async fn permissions_of(&self, role: String) -> Result<(String, BTreeSet<Permission>), EtcdError> {
-        let response = call!(self, "RoleGet", role_get, pb::AuthRoleRequest { role: role.clone() }).await?;
+        let response = self.call(rpc::ROLE_GET, pb::AuthRoleRequest { role: role.clone() }).await?;
         let permission = |it: pb::Permission| {
             let access = *Access::ALL.get(usize::try_from(it.perm_type).ok()?)?;
             Some(Permission { keys: KeyRange { key: it.key, end: it.range_end }, access })
@@ -87,24 +78,20 @@ impl Client {
                 let options = Some(pb::UserAddOptions { no_password: password.is_none() });
                 let name = user.to_owned();
                 let password = password.unwrap_or_default().to_owned();
-                call!(self, "UserAdd", user_add, pb::AuthUserAddRequest { name, password, options }).await
+                self.call(rpc::USER_ADD, pb::AuthUserAddRequest { name, password, options }).await
             }
             AuthRequest::ChangePassword { user, password } => {
                 let request =
                     pb::AuthUserChangePasswordRequest { name: user.to_owned(), password: password.to_owned() };
-                call!(self, "UserChangePassword", user_change_password, request).await
+                self.call(rpc::USER_CHANGE_PASSWORD, request).await
             }
             AuthRequest::DeleteUser(user) => {
-                call!(self, "UserDelete", user_delete, pb::AuthUserRequest { name: user.to_owned() }).await
+                self.call(rpc::USER_DELETE, pb::AuthUserRequest { name: user.to_owned() }).await
             }
-            AuthRequest::GrantRole { user, role } => {
-                call!(self, "UserGrantRole", user_grant_role, of_both(user, role)).await
-            }
-            AuthRequest::RevokeRole { user, role } => {
-                call!(self, "UserRevokeRole", user_revoke_role, of_both(user, role)).await
-            }
-            AuthRequest::AddRole(role) => call!(self, "RoleAdd", role_add, of_role(role)).await,
-            AuthRequest::DeleteRole(role) => call!(self, "RoleDelete", role_delete, of_role(role)).await,
+            AuthRequest::GrantRole { user, role } => self.call(rpc::USER_GRANT_ROLE, of_both(user, role)).await,
+            AuthRequest::RevokeRole { user, role } => self.call(rpc::USER_REVOKE_ROLE, of_both(user, role)).await,
+            AuthRequest::AddRole(role) => self.call(rpc::ROLE_ADD, of_role(role)).await,
+            AuthRequest::DeleteRole(role) => self.call(rpc::ROLE_DELETE, of_role(role)).await,
             AuthRequest::GrantPermission { role, permission: Permission { keys, access } } => {
                 let perm = Some(pb::Permission {
                     perm_type: *access as i32,
@@ -112,7 +99,7 @@ impl Client {
                     range_end: keys.end.clone(),
                 });
                 let request = pb::AuthRoleGrantPermissionRequest { name: role.to_owned(), perm };
-                call!(self, "RoleGrantPermission", role_grant_permission, request).await
+                self.call(rpc::ROLE_GRANT_PERMISSION, request).await
             }
             AuthRequest::RevokePermission { role, keys: KeyRange { key, end } } => {
                 let request = pb::AuthRoleRevokePermissionRequest {
@@ -120,10 +107,10 @@ impl Client {
                     key: key.clone(),
                     range_end: end.clone(),
                 };
-                call!(self, "RoleRevokePermission", role_revoke_permission, request).await
+                self.call(rpc::ROLE_REVOKE_PERMISSION, request).await
             }
-            AuthRequest::Enable => call!(self, "AuthEnable", auth_enable, pb::AuthRequest {}).await,
-            AuthRequest::Disable => call!(self, "AuthDisable", auth_disable, pb::AuthRequest {}).await,
+            AuthRequest::Enable => self.call(rpc::AUTH_ENABLE, pb::AuthRequest {}).await,
+            AuthRequest::Disable => self.call(rpc::AUTH_DISABLE, pb::AuthRequest {}).await,
         };
         response.map(drop)
     }

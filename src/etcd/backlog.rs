@@ -13,10 +13,11 @@ use tokio::sync::mpsc;
 use super::bolt::{BoltError, Direction};
 use super::client::Client;
 use super::error::EtcdError;
-use super::grpc::pb;
+use super::pb;
 use super::snapshot::{CALL, SnapshotProgress};
 use super::snapshot_db::{SnapshotDb, is_deletion, revision_of};
 use super::watch::{BATCH_SIZE, KeyChange, MAX_REVISION_SIZE, Transaction, WatchEnd, Watched};
+use crate::erased::tasks;
 use crate::units::Revision;
 
 /// etcd sends 32 KiB at a time, and each write to a file is a trip to another thread.
@@ -48,7 +49,7 @@ impl Backlog {
     /// large. Reading stops when this is dropped.
     pub(crate) fn read(snapshot: File, revisions: RangeInclusive<Revision>) -> Self {
         let (sender, receiver) = mpsc::channel(2);
-        tokio::task::spawn_blocking(move || {
+        tasks::spawn_blocking(move || {
             let send = |revisions| match sender.blocking_send(Ok(Watched::Revisions(revisions))) {
                 Ok(()) => ControlFlow::Continue(()),
                 Err(_) => ControlFlow::Break(()),

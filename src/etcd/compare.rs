@@ -3,14 +3,13 @@
 use std::cmp::Ordering;
 use std::collections::VecDeque;
 
-use futures_util::future::try_join_all;
-
 use super::KeyDigest;
 use super::client::Client;
 use super::digest::Digester;
 use super::error::{EtcdError, quote_untrusted};
-use super::grpc::pb;
 use super::pages::{Page, Pages};
+use super::pb;
+use crate::erased::try_join_all;
 use crate::units::Revision;
 
 /// The maximum number of attempts to read one page from all members before its revision is compacted.

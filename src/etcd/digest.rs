@@ -3,8 +3,8 @@
 
 use super::client::Client;
 use super::error::EtcdError;
-use super::grpc::pb;
 use super::pages::Pages;
+use super::pb;
 use super::v3::{FIRST_KEY, NO_END};
 use super::{Consistency, KeyDigest};
 use crate::units::{Hasher, Revision};

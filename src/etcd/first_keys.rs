@@ -2,7 +2,7 @@
 
 use super::client::Client;
 use super::error::EtcdError;
-use super::grpc::pb;
+use super::pb;
 use super::v3::{FIRST_KEY, NO_END};
 use crate::units::Revision;
 

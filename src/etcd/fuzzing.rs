@@ -282,13 +282,13 @@ pub fn status(text: &[u8]) -> Vec<u8> {
 pub fn seeds() -> Vec<Vec<u8>> {
     use prost::Message as _;
 
-    use super::grpc::pb;
+    use super::pb;
     let header = || Some(pb::ResponseHeader { cluster_id: 0xc1, member_id: 0xa1, revision: 7, raft_term: 2 });
     let member = pb::Member {
         id: 0xa1,
         name: "m1".to_owned(),
-        peer_ur_ls: vec!["http://a:2380".to_owned()],
-        client_ur_ls: vec!["http://a:2379".to_owned()],
+        peer_urls: vec!["http://a:2380".to_owned()],
+        client_urls: vec!["http://a:2379".to_owned()],
         is_learner: false,
     };
     let kv = pb::KeyValue { key: b"k".to_vec(), value: b"v".to_vec(), mod_revision: 7, ..pb::KeyValue::default() };

@@ -1,28 +1,29 @@
 //! gRPC to one member. The first call opens one HTTP/2 connection over the dialed stream, and all calls share it. It
 //! can be closed on demand, because a member with open client connections takes a second longer to stop.
 
+use std::marker::PhantomData;
 use std::pin::Pin;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll};
 use std::time::Duration;
 
-use http::{HeaderName, HeaderValue, Request, Response};
+use bytes::{Buf as _, BufMut as _, Bytes};
+use futures_util::{Stream, StreamExt as _};
+use http::uri::PathAndQuery;
+use http::{HeaderName, HeaderValue, Request, Response, Uri};
 use hyper::body::Incoming;
 use hyper::client::conn::http2::{self, SendRequest};
 use hyper_util::rt::TokioIo;
+use prost::Message;
 use tokio::sync::Mutex;
+use tonic::codec::{Codec, DecodeBuf, Decoder, EncodeBuf, Encoder};
 use tonic::{Code, Status};
 
 use super::error::{Denial, EtcdError, quote_untrusted};
+use super::rpc::{Method, Route};
 use super::stream::{self, Fault, Lifetime};
 use super::tls::Protocol;
 use super::{Endpoint, denied};
-
-/// The messages and clients that `build.rs` generates from `proto/rpc.proto`.
-pub(super) mod pb {
-    #![allow(clippy::all, clippy::pedantic)]
-    tonic::include_proto!("etcdserverpb");
-}
 
 /// The receive windows, large enough that a 200 ms round trip does not slow a snapshot at 100 Mbit/s.
 const STREAM_WINDOW: u32 = 2 * 1024 * 1024;
@@ -31,7 +32,7 @@ const CONNECTION_WINDOW: u32 = 4 * 1024 * 1024;
 /// The metadata key for the auth token. etcd has read it since 3.0, but reads "authorization" only since 3.3.
 const TOKEN: HeaderName = HeaderName::from_static("token");
 
-/// One open HTTP/2 connection, in the form that tonic's generated clients need.
+/// One open HTTP/2 connection, in the form that tonic needs.
 #[derive(Clone)]
 pub(super) struct Channel {
     sender: SendRequest<tonic::body::Body>,
@@ -56,6 +57,100 @@ impl tower_service::Service<Request<tonic::body::Body>> for Channel {
             request.headers_mut().insert(TOKEN, token.clone());
         }
         Box::pin(self.sender.send_request(request))
+    }
+}
+
+impl Channel {
+    pub async fn call<In: Message, Out: Message + Default>(
+        self,
+        method: Method<In, Out>,
+        request: In,
+    ) -> Result<Out, Status> {
+        decode(self.call_encoded(method.route, encode(&request)).await?)
+    }
+
+    pub async fn call_encoded(self, route: Route, request: Bytes) -> Result<Bytes, Status> {
+        let (mut client, path) = self.client_for(route).await?;
+        Ok(client.unary(tonic::Request::new(request), path, Encoded).await?.into_inner())
+    }
+
+    pub async fn stream<In: Message + 'static, Out>(
+        self,
+        method: Method<In, Out>,
+        requests: impl Stream<Item = In> + Send + 'static,
+    ) -> Result<Responses<Out>, Status> {
+        let requests = requests.map(|request| encode(&request));
+        let (mut client, path) = self.client_for(method.route).await?;
+        let encoded = client.streaming(tonic::Request::new(requests), path, Encoded).await?.into_inner();
+        Ok(Responses { encoded, message: PhantomData })
+    }
+
+    async fn client_for(self, route: Route) -> Result<(tonic::client::Grpc<Self>, PathAndQuery), Status> {
+        let path = format!("/etcdserverpb.{}/{}", route.service, route.method);
+        let path = PathAndQuery::try_from(path).map_err(|error| Status::internal(error.to_string()))?;
+        // tonic requires a scheme and an authority. etcd ignores both.
+        let client = tonic::client::Grpc::with_origin(self, Uri::from_static("http://etcd"));
+        let mut client = client.max_decoding_message_size(route.max_response.0 as usize);
+        client.ready().await.map_err(|error| Status::unknown(format!("Service was not ready: {error}")))?;
+        Ok((client, path))
+    }
+}
+
+/// The responses to a streaming call.
+pub(super) struct Responses<T> {
+    encoded: tonic::Streaming<Bytes>,
+    message: PhantomData<T>,
+}
+
+impl<T: Message + Default> Responses<T> {
+    /// Returns `None` at the end. Nothing is lost if the wait is canceled.
+    pub async fn message(&mut self) -> Result<Option<T>, Status> {
+        self.encoded.message().await?.map(decode).transpose()
+    }
+}
+
+pub(super) fn encode(message: &impl Message) -> Bytes {
+    message.encode_to_vec().into()
+}
+
+pub(super) fn decode<T: Message + Default>(encoded: Bytes) -> Result<T, Status> {
+    T::decode(&*encoded).map_err(|error| Status::internal(error.to_string()))
+}
+
+/// Passes messages through as bytes. With a typed codec, tonic's client would be compiled once for each method.
+struct Encoded;
+
+impl Codec for Encoded {
+    type Encode = Bytes;
+    type Decode = Bytes;
+    type Encoder = Self;
+    type Decoder = Self;
+
+    fn encoder(&mut self) -> Self {
+        Self
+    }
+
+    fn decoder(&mut self) -> Self {
+        Self
+    }
+}
+
+impl Encoder for Encoded {
+    type Item = Bytes;
+    type Error = Status;
+
+    fn encode(&mut self, message: Bytes, buffer: &mut EncodeBuf<'_>) -> Result<(), Status> {
+        buffer.put(message);
+        Ok(())
+    }
+}
+
+impl Decoder for Encoded {
+    type Item = Bytes;
+    type Error = Status;
+
+    fn decode(&mut self, buffer: &mut DecodeBuf<'_>) -> Result<Option<Bytes>, Status> {
+        Ok(Some(buffer.copy_to_bytes(buffer.remaining())))
     }
 }
 
@@ -97,13 +192,13 @@ impl Grpc {
         call: impl FnOnce(Channel) -> F,
     ) -> Result<(T, Fault), EtcdError>
     where
-        F: Future<Output = Result<tonic::Response<T>, Status>>,
+        F: Future<Output = Result<T, Status>>,
     {
         let work = async {
             let channel = self.channel(endpoint, request).await?;
             let fault = channel.fault.clone();
             match call(channel).await {
-                Ok(response) => Ok((response.into_inner(), fault)),
+                Ok(response) => Ok((response, fault)),
                 Err(status) => Err(explain(endpoint, &fault, request, &status)),
             }
         };

@@ -12,6 +12,7 @@ use tokio::io::AsyncWriteExt as _;
 use tokio_rustls::TlsConnector;
 
 use super::{TlsAccess, tls};
+use crate::erased::Order as _;
 use crate::host::Host;
 use crate::pki::Certificate;
 
@@ -35,8 +36,8 @@ impl Handshake {
     pub fn has_loaded(&self, bundle: &[Certificate]) -> Option<bool> {
         let mut loaded: Vec<&Vec<u8>> = self.accepted.as_ref()?.iter().collect();
         let mut wanted: Vec<&Vec<u8>> = bundle.iter().map(|ca| &ca.subject_der).collect();
-        loaded.sort();
-        wanted.sort();
+        loaded.order();
+        wanted.order();
         Some(loaded == wanted)
     }
 

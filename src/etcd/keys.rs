@@ -4,9 +4,9 @@ use std::ops::Range;
 
 use super::client::Client;
 use super::error::EtcdError;
-use super::grpc::pb;
 use super::pages::Pages;
-use super::v3::origin;
+use super::pb;
+use super::rpc;
 use crate::units::{Bytes, Revision};
 
 /// etcd's default limit of 128 operations covers a transaction and those in it.
@@ -75,10 +75,7 @@ impl Client {
 
     /// Returns the seconds that a lease was granted for, or `None` if it has expired or was revoked.
     pub(crate) async fn lease_ttl(&self, id: i64) -> Result<Option<i64>, EtcdError> {
-        let call = |channel, request| async move {
-            pb::lease_client::LeaseClient::with_origin(channel, origin()).lease_time_to_live(request).await
-        };
-        let response = self.call("LeaseTimeToLive", pb::LeaseTimeToLiveRequest { id }, call).await?;
+        let response = self.call(rpc::LEASE_TIME_TO_LIVE, pb::LeaseTimeToLiveRequest { id }).await?;
         Ok(Some(response.granted_ttl).filter(|granted| *granted > 0))
     }
 
@@ -110,10 +107,7 @@ impl Client {
         const CALL: &str = "Txn";
         let request =
             pb::TxnRequest { compare: Vec::new(), success: puts.iter().map(ConditionalPut::operation).collect() };
-        let call = |channel, request| async move {
-            pb::kv_client::KvClient::with_origin(channel, origin()).txn(request).await
-        };
-        let responses = self.call(CALL, request, call).await?.responses;
+        let responses = self.call(rpc::TXN, request).await?.responses;
         if responses.len() != puts.len() {
             return Err(self.unexpected(CALL, "a response to each operation", responses.len().to_string()));
         }

@@ -16,15 +16,20 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use base64::Engine as _;
+use bytes::Bytes;
+use futures_util::future::BoxFuture;
 use http::HeaderValue;
+use prost::Message;
 use tokio::sync::Mutex;
 use tonic::Status;
 
 use super::client::Client;
 use super::error::{Denial, EtcdError};
-use super::grpc::{Channel, pb};
+use super::grpc::{self, Channel};
+use super::pb;
+use super::rpc;
+use super::rpc::{Method, Route};
 use super::stream::Fault;
-use super::v3::origin;
 use super::{AuthState, Endpoint};
 use crate::units::Minor;
 
@@ -114,18 +119,46 @@ fn secret_header(text: &str) -> Option<HeaderValue> {
 }
 
 impl Client {
-    /// Makes one call, logging in if the member requires it. This takes at most two calls and one login, each within
-    /// `deadline`.
-    pub(super) async fn call_with_login<R, T, F>(
+    pub(super) async fn call<Request: Message, Response: Message + Default>(
+        &self,
+        method: Method<Request, Response>,
+        request: Request,
+    ) -> Result<Response, EtcdError> {
+        self.call_as(method.route.method, method, request, self.deadline()).await
+    }
+
+    /// Like [`Self::call`], with another name for errors and another timeout.
+    pub(super) async fn call_as<Request: Message, Response: Message + Default>(
         &self,
         name: &str,
-        request: R,
+        method: Method<Request, Response>,
+        request: Request,
         deadline: Duration,
-        call: impl Fn(Channel, R) -> F,
+    ) -> Result<Response, EtcdError> {
+        let (response, fault) = self.call_encoded(name, method.route, grpc::encode(&request), deadline).await?;
+        grpc::decode(response).map_err(|status| grpc::explain(&self.inner.endpoint, &fault, name, &status))
+    }
+
+    fn call_encoded<'a>(
+        &'a self,
+        name: &'a str,
+        route: Route,
+        request: Bytes,
+        deadline: Duration,
+    ) -> BoxFuture<'a, Result<(Bytes, Fault), EtcdError>> {
+        Box::pin(self.call_with_login(name, deadline, move |channel| channel.call_encoded(route, request.clone())))
+    }
+
+    /// Makes one call, logging in if the member requires it. This takes at most two calls and one login, each within
+    /// `deadline`.
+    pub(super) async fn call_with_login<T, F>(
+        &self,
+        name: &str,
+        deadline: Duration,
+        call: impl Fn(Channel) -> F,
     ) -> Result<(T, Fault), EtcdError>
     where
-        R: Clone,
-        F: Future<Output = Result<tonic::Response<T>, Status>>,
+        F: Future<Output = Result<T, Status>>,
     {
         let inner = &self.inner;
         let once = async |login_result: &LoginResult| {
@@ -133,7 +166,7 @@ impl Client {
             let on_channel = |mut channel: Channel| {
                 channel.token = login_result.token_on(channel.number);
                 had_token.store(channel.token.is_some(), Ordering::Relaxed);
-                call(channel, request.clone())
+                call(channel)
             };
             let response = inner.grpc.call(&inner.endpoint, name, deadline, on_channel).await;
             (response, had_token.into_inner())
@@ -180,7 +213,7 @@ impl Client {
         let connection = AtomicU64::new(0);
         let on_channel = |channel: Channel| {
             connection.store(channel.number, Ordering::Relaxed);
-            async move { pb::auth_client::AuthClient::with_origin(channel, origin()).authenticate(request).await }
+            channel.call(rpc::AUTHENTICATE, request)
         };
         match self.inner.grpc.call(&self.inner.endpoint, AUTHENTICATE, deadline, on_channel).await {
             Ok((response, _)) => match secret_header(&response.token).filter(|token| !token.is_empty()) {
@@ -218,9 +251,9 @@ impl Client {
     async fn read_with_token(&self, token: Option<HeaderValue>) -> Result<(), EtcdError> {
         let inner = &self.inner;
         let request = pb::RangeRequest { key: b"\0".to_vec(), serializable: true, ..pb::RangeRequest::default() };
-        let read = |mut channel: Channel| async move {
+        let read = |mut channel: Channel| {
             channel.token = token;
-            pb::kv_client::KvClient::with_origin(channel, origin()).range(request).await
+            channel.call(rpc::RANGE, request)
         };
         inner.grpc.call(&inner.endpoint, "Range (one key)", inner.endpoint.deadline, read).await.map(drop)
     }
@@ -239,13 +272,7 @@ impl Client {
 
     /// Returns the names of all users.
     pub async fn users(&self) -> Result<Vec<String>, EtcdError> {
-        let deadline = self.inner.endpoint.deadline;
-        let list = |channel, request| async move {
-            pb::auth_client::AuthClient::with_origin(channel, origin()).user_list(request).await
-        };
-        self.call_with_login("UserList", pb::AuthUserListRequest {}, deadline, list)
-            .await
-            .map(|(response, _)| response.users)
+        Ok(self.call(rpc::USER_LIST, pb::AuthUserListRequest {}).await?.users)
     }
 
     /// Whether this member authenticates the user without a password. Any failure counts as no.

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::client::Client;
 use super::error::EtcdError;
-use super::grpc::pb;
-use super::v3::origin;
+use super::pb;
+use super::rpc;
 use crate::units::{MemberId, Revision};
 
 impl Client {
@@ -14,18 +14,12 @@ impl Client {
     pub(crate) async fn compact_within(&self, revision: Revision, timeout: Duration) -> Result<(), EtcdError> {
         const CALL: &str = "Compact";
         let request = pb::CompactionRequest { revision: self.signed(CALL, revision)?, physical: true };
-        let call = |channel, request| async move {
-            pb::kv_client::KvClient::with_origin(channel, origin()).compact(request).await
-        };
-        self.call_with_login(CALL, request, timeout, call).await.map(drop).map_err(|error| error.for_revision(revision))
+        self.call_as(CALL, rpc::COMPACT, request, timeout).await.map(drop).map_err(|error| error.for_revision(revision))
     }
 
     /// Rewrites this member's database without its free pages. The member serves no requests meanwhile.
     pub(crate) async fn defragment(&self, timeout: Duration) -> Result<(), EtcdError> {
-        let call = |channel, request| async move {
-            pb::maintenance_client::MaintenanceClient::with_origin(channel, origin()).defragment(request).await
-        };
-        self.call_with_login("Defragment", pb::DefragmentRequest {}, timeout, call).await.map(drop)
+        self.call_as("Defragment", rpc::DEFRAGMENT, pb::DefragmentRequest {}, timeout).await.map(drop)
     }
 
     /// Disarms the NOSPACE alarm that `member` raised.
@@ -44,9 +38,6 @@ impl Client {
             member_id: member.0,
             alarm: alarm.into(),
         };
-        let call = |channel, request| async move {
-            pb::maintenance_client::MaintenanceClient::with_origin(channel, origin()).alarm(request).await
-        };
-        self.call_with_login("Alarm (disarm)", request, self.deadline(), call).await.map(drop)
+        self.call_as("Alarm (disarm)", rpc::ALARM, request, self.deadline()).await.map(drop)
     }
 }

@@ -2,8 +2,8 @@
 
 use super::client::Client;
 use super::error::EtcdError;
-use super::grpc::{Channel, pb};
-use super::v3::origin;
+use super::pb;
+use super::rpc;
 use crate::units::MemberId;
 
 /// One change of the member list.
@@ -26,32 +26,20 @@ pub(crate) enum MemberRequest<'a> {
 impl Client {
     /// Requests a change. It may take effect even if this fails, so check the member list afterwards.
     pub(crate) async fn change_members(&self, request: MemberRequest<'_>) -> Result<(), EtcdError> {
-        let api = |channel: Channel| pb::cluster_client::ClusterClient::with_origin(channel, origin());
         match request {
             MemberRequest::Add { peer_urls, as_learner } => {
-                let request = pb::MemberAddRequest { peer_ur_ls: peer_urls.to_vec(), is_learner: as_learner };
-                let call =
-                    |channel, request: pb::MemberAddRequest| async move { api(channel).member_add(request).await };
-                self.call("MemberAdd", request, call).await.map(drop)
+                let request = pb::MemberAddRequest { peer_urls: peer_urls.to_vec(), is_learner: as_learner };
+                self.call(rpc::MEMBER_ADD, request).await.map(drop)
             }
             MemberRequest::Promote(id) => {
-                let call = |channel, request: pb::MemberPromoteRequest| async move {
-                    api(channel).member_promote(request).await
-                };
-                self.call("MemberPromote", pb::MemberPromoteRequest { id: id.0 }, call).await.map(drop)
+                self.call(rpc::MEMBER_PROMOTE, pb::MemberPromoteRequest { id: id.0 }).await.map(drop)
             }
             MemberRequest::Update { id, peer_urls } => {
-                let request = pb::MemberUpdateRequest { id: id.0, peer_ur_ls: peer_urls.to_vec() };
-                let call = |channel, request: pb::MemberUpdateRequest| async move {
-                    api(channel).member_update(request).await
-                };
-                self.call("MemberUpdate", request, call).await.map(drop)
+                let request = pb::MemberUpdateRequest { id: id.0, peer_urls: peer_urls.to_vec() };
+                self.call(rpc::MEMBER_UPDATE, request).await.map(drop)
             }
             MemberRequest::Remove(id) => {
-                let call = |channel, request: pb::MemberRemoveRequest| async move {
-                    api(channel).member_remove(request).await
-                };
-                self.call("MemberRemove", pb::MemberRemoveRequest { id: id.0 }, call).await.map(drop)
+                self.call(rpc::MEMBER_REMOVE, pb::MemberRemoveRequest { id: id.0 }).await.map(drop)
             }
         }
     }

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use super::client::Client;
 use super::error::EtcdError;
-use super::grpc::pb;
 use super::key_ranges::{KeyRange, PageBounds, RangeCursor};
+use super::pb;
 use super::v3::NO_END;
 use crate::units::{Bytes, Revision};
 

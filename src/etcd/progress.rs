@@ -6,6 +6,7 @@ use serde::Deserialize;
 
 use super::http::HttpRequest;
 use super::{Client, EtcdError};
+use crate::erased::CollectMap as _;
 use crate::units::{MemberId, RaftIndex};
 
 #[derive(Deserialize)]
@@ -30,6 +31,6 @@ impl Client {
     pub(crate) async fn replicated_indexes(&self) -> Result<BTreeMap<MemberId, RaftIndex>, EtcdError> {
         let response = self.send_expecting_ok(&HttpRequest::get("/debug/vars")).await?;
         let progress = serde_json::from_slice::<Variables>(&response.body).map(|all| all.status.progress);
-        Ok(progress.unwrap_or_default().into_iter().map(|(id, progress)| (id, progress.matched)).collect())
+        Ok(progress.unwrap_or_default().into_iter().map(|(id, progress)| (id, progress.matched)).collect_map())
     }
 }

@@ -5,6 +5,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::{Health, VersionAnswer};
+use crate::erased::{Order as _, json};
 use crate::etcd::ListedMember;
 use crate::units::{MemberId, Version};
 
@@ -33,7 +34,7 @@ pub(super) fn version(body: &[u8]) -> Result<VersionAnswer, Expected> {
         #[serde(default)]
         storage: String,
     }
-    let response: Response = serde_json::from_str(text).map_err(|_| JSON)?;
+    let response: Response = json::from_str(text).map_err(|_| JSON)?;
     let undecided = |text: &str| matches!(text, "" | "not_decided" | "unknown");
     let optional = |text: &str| -> Result<Option<Version>, Expected> {
         if undecided(text) { Ok(None) } else { text.parse().map(Some).map_err(|_| JSON) }
@@ -110,7 +111,7 @@ pub(super) fn v2_members(body: &[u8]) -> Result<Vec<ListedMember>, Expected> {
         return Err(EXPECTED);
     }
     let mut members = response.members.into_iter().map(V2Member::listed).collect::<Option<Vec<_>>>().ok_or(EXPECTED)?;
-    members.sort();
+    members.order();
     Ok(members)
 }
 

@@ -11,9 +11,10 @@ use tokio::time::Instant;
 
 use super::client::Client;
 use super::error::EtcdError;
-use super::grpc::{self, pb};
+use super::grpc::{self, Channel, Responses};
+use super::pb;
+use super::rpc;
 use super::stream::Fault;
-use super::v3::origin;
 use crate::units::{Bytes, Hasher, Sha256};
 
 /// The size of the trailing digest.
@@ -123,7 +124,7 @@ impl StallDetector {
 /// A snapshot whose first chunk has arrived.
 pub(super) struct Chunks {
     first: Option<pb::SnapshotResponse>,
-    rest: tonic::Streaming<pb::SnapshotResponse>,
+    rest: Responses<pb::SnapshotResponse>,
 }
 
 impl Chunks {
@@ -186,17 +187,11 @@ impl Client {
 
     /// Waits for the first chunk, because over TLS a denial follows the response headers, and must lead to a login.
     pub(super) async fn begin_snapshot(&self) -> Result<(Chunks, Fault), EtcdError> {
-        self.call_with_login(
-            CALL,
-            pb::SnapshotRequest {},
-            self.inner.endpoint.deadline,
-            |channel, request| async move {
-                let mut api = pb::maintenance_client::MaintenanceClient::with_origin(channel, origin());
-                let mut rest = api.snapshot(request).await?.into_inner();
-                Ok(tonic::Response::new(Chunks { first: rest.message().await?, rest }))
-            },
-        )
-        .await
+        let call = |channel: Channel| async move {
+            let mut rest = channel.stream(rpc::SNAPSHOT, futures_util::stream::iter([pb::SnapshotRequest {}])).await?;
+            Ok(Chunks { first: rest.message().await?, rest })
+        };
+        self.call_with_login(CALL, self.deadline(), call).await
     }
 
     fn check_snapshot(&self, hasher: SnapshotHasher, announced: u64) -> Result<SnapshotFacts, EtcdError> {

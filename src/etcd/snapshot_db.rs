@@ -11,8 +11,9 @@ use std::path::Path;
 use prost::Message as _;
 
 use super::bolt::{Bolt, BoltError, Bucket, field};
-use super::grpc::pb;
 use super::key_usage::{Counter, KeyUsage};
+use super::pb;
+use crate::erased::tasks;
 use crate::units::{MemberId, Minor, RaftIndex, Revision};
 
 /// One key is sampled for about this many bytes of records, which is half a page.
@@ -69,7 +70,7 @@ impl SnapshotDb {
         file: File,
         read: impl FnOnce(&Self) -> Result<T, BoltError> + Send + 'static,
     ) -> Result<T, BoltError> {
-        let task = tokio::task::spawn_blocking(move || read(&Self::open(file)?));
+        let task = tasks::spawn_blocking(move || read(&Self::open(file)?));
         task.await.map_err(std::io::Error::other)?
     }
 

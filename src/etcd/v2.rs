@@ -13,6 +13,7 @@ use super::responses::{self, header_hex, header_number};
 use super::snapshot::StallDetector;
 use super::v2tree::{self, ChunkReader, TREE_LIMIT, V2Tree};
 use super::{Consistency, KeyDigest, MemberList, V2Content, V2Status};
+use crate::erased::tasks;
 use crate::units::{Bytes, ClusterId, RaftIndex, RaftTerm};
 
 /// A key that does not exist. Reading it costs etcd nothing, and the response has the usual headers.
@@ -162,7 +163,7 @@ impl Client {
         let index = header_number(&streamed.headers, "X-Etcd-Index")
             .ok_or_else(|| self.malformed(&tree_request, b"", "the header X-Etcd-Index"))?;
         let (sender, receiver) = mpsc::channel(CHUNKS);
-        let parser = tokio::task::spawn_blocking(move || v2tree::parse(ChunkReader::new(receiver)));
+        let parser = tasks::spawn_blocking(move || v2tree::parse(ChunkReader::new(receiver)));
         let pumped = self.pump(&tree_request, streamed, &sender).await;
         if pumped.is_err() {
             // Signal a broken read to the parser, and report the real error here. The send fails harmlessly if the

@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
-use http::Uri;
-use tonic::Status;
-
 use super::client::Client;
 use super::error::{EtcdError, quote_untrusted};
-use super::grpc::{Channel, pb};
+use super::pb;
+use super::rpc;
 use super::{Consistency, KeyValue, MemberList, StatusAnswer};
+use crate::erased::Order as _;
 use crate::etcd::{Alarm, HashKv, ListedMember};
 use crate::units::{Bytes, ClusterId, MemberId, Minor, RaftIndex, RaftTerm, Revision};
 
@@ -29,9 +28,7 @@ const MAX_ERRORS: usize = 32;
 
 impl Client {
     pub async fn status(&self) -> Result<StatusAnswer, EtcdError> {
-        let response = self
-            .maintenance("Status", pb::StatusRequest {}, |mut api, request| async move { api.status(request).await })
-            .await?;
+        let response = self.call(rpc::STATUS, pb::StatusRequest {}).await?;
         let header = self.header("Status", response.header)?;
         let size = |bytes: i64| self.unsigned("Status", bytes).map(Bytes);
         Ok(StatusAnswer {
@@ -62,18 +59,14 @@ impl Client {
     /// Returns this member's own view of the member list. This works without a quorum.
     pub async fn member_list(&self) -> Result<MemberList, EtcdError> {
         const CALL: &str = "MemberList";
-        let response = self
-            .call(CALL, pb::MemberListRequest { linearizable: false }, |channel, request| async move {
-                pb::cluster_client::ClusterClient::with_origin(channel, origin()).member_list(request).await
-            })
-            .await?;
+        let response = self.call(rpc::MEMBER_LIST, pb::MemberListRequest { linearizable: false }).await?;
         let header = self.header(CALL, response.header)?;
         if response.members.is_empty() || response.members.len() > MAX_LISTED {
             let seen = format!("{} members", response.members.len());
             return Err(self.unexpected(CALL, "1 to 1000 members", seen));
         }
         let mut members: Vec<_> = response.members.into_iter().map(listed_member).collect();
-        members.sort();
+        members.order();
         Ok(MemberList { cluster_id: ClusterId(header.cluster_id), member_id: MemberId(header.member_id), members })
     }
 
@@ -82,13 +75,12 @@ impl Client {
         const CALL: &str = "Alarm";
         let request =
             pb::AlarmRequest { action: pb::alarm_request::AlarmAction::Get.into(), ..pb::AlarmRequest::default() };
-        let response =
-            self.maintenance(CALL, request, |mut api, request| async move { api.alarm(request).await }).await?;
+        let response = self.call(rpc::ALARM, request).await?;
         if response.alarms.len() > MAX_LISTED {
             return Err(self.unexpected(CALL, "at most 1000 alarms", format!("{} alarms", response.alarms.len())));
         }
         let mut alarms: Vec<_> = response.alarms.into_iter().filter_map(alarm).collect();
-        alarms.sort();
+        alarms.order();
         Ok(alarms)
     }
 
@@ -107,11 +99,8 @@ impl Client {
         const CALL: &str = "HashKV";
         let request = pb::HashKvRequest { revision: self.signed(CALL, revision)? };
         let deadline = self.hash_deadline();
-        let call = |channel, request| async move {
-            pb::maintenance_client::MaintenanceClient::with_origin(channel, origin()).hash_kv(request).await
-        };
-        let (response, _) =
-            self.call_with_login(CALL, request, deadline, call).await.map_err(|error| error.for_revision(revision))?;
+        let response =
+            self.call_as(CALL, rpc::HASH_KV, request, deadline).await.map_err(|error| error.for_revision(revision))?;
         // Revision 0 means the newest. 3.6 reports which revision that was, and older versions have it in the header.
         let newest = self.header(CALL, response.header)?.revision;
         let hashed = match (revision.0, response.hash_revision) {
@@ -158,9 +147,7 @@ impl Client {
     /// Transfers leadership from this member, which must be the leader (3.3+).
     pub async fn move_leader(&self, to: MemberId) -> Result<(), EtcdError> {
         let request = pb::MoveLeaderRequest { target_id: to.0 };
-        let response =
-            self.maintenance("MoveLeader", request, |mut api, request| async move { api.move_leader(request).await });
-        response.await.map(drop)
+        self.call(rpc::MOVE_LEADER, request).await.map(drop)
     }
 
     /// Checks that a downgrade to this minor version could be enabled now. It changes nothing.
@@ -186,17 +173,13 @@ impl Client {
     ) -> Result<(), EtcdError> {
         let version = target.map(|minor| minor.to_string()).unwrap_or_default();
         let request = pb::DowngradeRequest { action: action.into(), version };
-        self.maintenance(name, request, |mut api, request| async move { api.downgrade(request).await }).await.map(drop)
+        self.call_as(name, rpc::DOWNGRADE, request, self.deadline()).await.map(drop)
     }
 
     /// Sets one key, and returns the new revision.
     pub async fn put(&self, key: &[u8], value: &[u8]) -> Result<Revision, EtcdError> {
         let request = pb::PutRequest { key: key.to_vec(), value: value.to_vec(), lease: 0 };
-        let response = self
-            .call("Put", request, |channel, request| async move {
-                pb::kv_client::KvClient::with_origin(channel, origin()).put(request).await
-            })
-            .await?;
+        let response = self.call(rpc::PUT, request).await?;
         let header = self.header("Put", response.header)?;
         self.revision("Put", header.revision)
     }
@@ -217,11 +200,7 @@ impl Client {
     /// Removes one key, and returns the resulting revision.
     pub async fn delete(&self, key: &[u8]) -> Result<Revision, EtcdError> {
         let request = pb::DeleteRangeRequest { key: key.to_vec(), range_end: Vec::new() };
-        let response = self
-            .call("DeleteRange", request, |channel, request| async move {
-                pb::kv_client::KvClient::with_origin(channel, origin()).delete_range(request).await
-            })
-            .await?;
+        let response = self.call(rpc::DELETE_RANGE, request).await?;
         let header = self.header("DeleteRange", response.header)?;
         self.revision("DeleteRange", header.revision)
     }
@@ -237,41 +216,7 @@ impl Client {
         request: pb::RangeRequest,
         deadline: Duration,
     ) -> Result<pb::RangeResponse, EtcdError> {
-        self.call_with_login(name, request, deadline, |channel, request| async move {
-            pb::kv_client::KvClient::with_origin(channel, origin())
-                .max_decoding_message_size(super::pages::PAGE_LIMIT.0 as usize)
-                .range(request)
-                .await
-        })
-        .await
-        .map(|(response, _)| response)
-    }
-
-    async fn maintenance<R, T, F>(
-        &self,
-        name: &str,
-        request: R,
-        call: impl Fn(pb::maintenance_client::MaintenanceClient<Channel>, R) -> F,
-    ) -> Result<T, EtcdError>
-    where
-        R: Clone,
-        F: Future<Output = Result<tonic::Response<T>, Status>>,
-    {
-        let api = |channel| pb::maintenance_client::MaintenanceClient::with_origin(channel, origin());
-        self.call(name, request, |channel, request| call(api(channel), request)).await
-    }
-
-    pub(super) async fn call<R, T, F>(
-        &self,
-        name: &str,
-        request: R,
-        call: impl Fn(Channel, R) -> F,
-    ) -> Result<T, EtcdError>
-    where
-        R: Clone,
-        F: Future<Output = Result<tonic::Response<T>, Status>>,
-    {
-        self.call_with_login(name, request, self.inner.endpoint.deadline, call).await.map(|(response, _)| response)
+        self.call_as(name, rpc::RANGE.with_max_response(super::pages::PAGE_LIMIT), request, deadline).await
     }
 
     pub(super) fn header(
@@ -301,17 +246,12 @@ impl Client {
     }
 }
 
-/// tonic requires a scheme and an authority. etcd ignores both.
-pub(super) fn origin() -> Uri {
-    Uri::from_static("http://etcd")
-}
-
 fn listed_member(member: pb::Member) -> ListedMember {
     ListedMember {
         id: MemberId(member.id),
         name: member.name,
-        peer_urls: member.peer_ur_ls,
-        client_urls: member.client_ur_ls,
+        peer_urls: member.peer_urls,
+        client_urls: member.client_urls,
         is_learner: member.is_learner,
     }
 }

@@ -18,9 +18,11 @@ use tonic::{Code, Status};
 
 use super::client::Client;
 use super::error::EtcdError;
-use super::grpc::{self, pb};
+use super::grpc::{self, Channel, Responses};
+use super::pb;
+use super::rpc;
 use super::stream::Fault;
-use super::v3::{FIRST_KEY, NO_END, origin};
+use super::v3::{FIRST_KEY, NO_END};
 use crate::units::{Bytes, Revision, Timestamp};
 
 const CALL: &str = "Watch";
@@ -91,7 +93,7 @@ pub(crate) struct Watch {
 }
 
 enum State {
-    Open(Box<tonic::Streaming<pb::WatchResponse>>),
+    Open(Box<Responses<pb::WatchResponse>>),
     /// What follows the received revisions.
     Ended(Result<WatchEnd, EtcdError>),
 }
@@ -104,19 +106,17 @@ impl Client {
         // Revision 0 would mean the future only.
         let start_revision = self.signed(CALL, from)?.max(1);
         let create_request = Some(pb::WatchCreateRequest { key, range_end, start_revision });
-        let call = |channel, request| async move {
-            let api = pb::watch_client::WatchClient::with_origin(channel, origin());
-            let mut api = api.max_decoding_message_size(MAX_REVISION_SIZE.0 as usize);
-            let requests = stream::iter([request]).chain(stream::pending());
-            let mut responses = api.watch(requests).await?.into_inner();
+        let request = &pb::WatchRequest { create_request };
+        let call = |channel: Channel| async move {
+            let requests = stream::iter([request.clone()]).chain(stream::pending());
+            let mut responses = channel.stream(rpc::WATCH.with_max_response(MAX_REVISION_SIZE), requests).await?;
             // A denial arrives as a canceled watch, and must lead to a login.
             match responses.message().await? {
-                Some(created) if !created.canceled => Ok(tonic::Response::new(responses)),
+                Some(created) if !created.canceled => Ok(responses),
                 refused => Err(Status::aborted(refused.map(|response| response.cancel_reason).unwrap_or_default())),
             }
         };
-        let request = pb::WatchRequest { create_request };
-        let (responses, fault) = self.call_with_login(CALL, request, self.deadline(), call).await?;
+        let (responses, fault) = self.call_with_login(CALL, self.deadline(), call).await?;
         let state = State::Open(Box::new(responses));
         Ok(Watch { client: self.clone(), state, fault, received: VecDeque::new(), size: 0 })
     }

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::erased::CollectMap as _;
 use crate::facts::inventory::{
     EtcdFacts, EtcdProcess, FailureKind, HostFacts, Inventory, ListedMember, ListedMembers, MemberFacts, MemberView,
     Observed,
@@ -60,7 +61,7 @@ impl<'a> Survey<'a> {
     pub fn from_inventory(inventory: &'a Inventory) -> Self {
         let members: Vec<_> =
             inventory.members.iter().map(|view| SurveyedMember { view, status: status(view) }).collect();
-        let by_name = members.iter().enumerate().map(|(index, member)| (&member.view.name, index)).collect();
+        let by_name = members.iter().enumerate().map(|(index, member)| (&member.view.name, index)).collect_map();
         let mut survey = Self {
             members,
             cluster: None,

@@ -1,5 +1,6 @@
 //! Reads the marker files of a data swap from all hosts.
 
+use crate::erased::json;
 use crate::facts::data_swap::{REPLACEMENT_FORMAT, Replacement, ReplacementKind};
 use crate::facts::inventory::{Inventory, MemberView};
 
@@ -19,7 +20,7 @@ pub fn notes(inventory: &Inventory) -> Notes {
     let mut problems = Vec::new();
     for view in &inventory.members {
         let Some(text) = marker_text(view) else { continue };
-        match serde_json::from_str::<Replacement>(text) {
+        match json::from_str::<Replacement>(text) {
             Ok(note) if note.format == REPLACEMENT_FORMAT && note.id.is_some() => found.push((view, note)),
             Ok(note) => problems.push(format!("the marker file on {} has format {}", view.name, note.format)),
             Err(error) => problems.push(format!("cannot parse the marker file on {}: {error}", view.name)),

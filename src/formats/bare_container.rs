@@ -6,6 +6,7 @@
 use serde_json::{Map, Value, json};
 
 use super::run_command::{DeclaredMount, RunCommand};
+use crate::erased::Order as _;
 use crate::facts::inventory::{Engine, PublishedPort};
 use crate::units::is_secret;
 use crate::yaml::Node;
@@ -38,7 +39,7 @@ impl Definition {
         let service = root.get("services").get(name);
         let list = |key| service.get(key).items().filter_map(Node::text).map(str::to_owned).collect::<Vec<_>>();
         let mut environment = list("environment");
-        environment.sort();
+        environment.order();
         let image = service.get("image").text()?.to_owned();
         Some(Self { image, entrypoint: list("entrypoint"), command: list("command"), environment })
     }
@@ -121,7 +122,7 @@ impl Inspection {
         let is_anonymous = |name: &str| name.len() == 64 && name.bytes().all(|byte| byte.is_ascii_hexdigit());
         let mut mounts = DeclaredMount::of_inspection(&self.container["Mounts"]);
         mounts.retain(|mount| !is_anonymous(&mount.source));
-        mounts.sort_by(|one, other| one.inner.cmp(&other.inner));
+        mounts.order_by(|one, other| one.inner.cmp(&other.inner));
         mounts
     }
 
@@ -148,7 +149,7 @@ impl Inspection {
         // An entrypoint drops the image's command.
         let command = if entrypoint.is_some() { Some(words(&self.container["Config"]["Cmd"])) } else { own("Cmd") };
         let mut environment: Vec<String> = self.own_variables().filter(|variable| is_option(variable)).collect();
-        environment.sort();
+        environment.order();
         let image = self.text("/Config/Image").to_owned();
         Definition {
             image,

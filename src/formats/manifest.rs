@@ -1,5 +1,6 @@
 //! Reads and edits the manifest of a static pod. Pure.
 
+use crate::erased::Order as _;
 use crate::facts::inventory::Mount;
 use crate::formats::options::Sources;
 use crate::units::absolute;
@@ -161,7 +162,7 @@ impl<'t> Manifest<'t> {
         if let Some(first) = words.first_mut() {
             // kubeadm sorts them too.
             first.extend_from_slice(args);
-            first.sort();
+            first.order();
         }
         moved.with_args(words)
     }

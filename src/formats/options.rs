@@ -1,6 +1,7 @@
 //! Determines a member's options and where each is set. Pure functions that combine arguments, environment and config
 //! file as etcd itself does.
 
+use crate::erased::Order as _;
 use crate::facts::inventory::{OptionFact, OptionSource};
 use crate::knowledge::{Feature, FlagKind, Knowledge};
 use crate::units::{HIDDEN, Hasher, Sha256, Version, is_secret, without_secrets};
@@ -141,7 +142,7 @@ impl Sources {
             part(b'a', arg.as_bytes());
         }
         let mut environment = self.environment.clone();
-        environment.sort();
+        environment.order();
         for (name, value) in &environment {
             part(b'n', name.as_bytes());
             part(b'v', value.as_bytes());

@@ -6,6 +6,7 @@ use time::OffsetDateTime;
 
 use super::cluster::require_serving_member;
 use super::{Judged, NotMade, one};
+use crate::erased::Order as _;
 use crate::facts::inventory::Metrics;
 use crate::facts::survey::Survey;
 use crate::units::{MemberName, Problem, Span};
@@ -84,7 +85,7 @@ pub(crate) fn slow_member<'a>(members: &[(&'a MemberName, &Metrics)]) -> Option<
     let outlier = |count: &dyn Fn(&Metrics) -> u64| {
         let mut counts: Vec<(u64, &MemberName)> =
             members.iter().map(|(name, metrics)| (count(metrics), *name)).collect();
-        counts.sort();
+        counts.order();
         let (most, name) = counts.pop()?;
         (most > counts.last().map_or(0, |(next, _)| next.saturating_mul(3))).then_some((name, most))
     };

@@ -17,6 +17,7 @@ use super::framing::{Marker, MarkerFinder, Progress, words};
 use super::link::{Exit, Link, LinkError, Running};
 use super::reconnect::Reconnecting;
 use super::{Host, HostError};
+use crate::erased::tasks;
 use crate::kubernetes::Lease;
 use crate::spec::model::Become;
 use crate::units::{Fix, Hinted};
@@ -143,7 +144,7 @@ impl HostLock {
     pub(crate) fn of_lease(lease: Lease, host: String, path: String) -> Self {
         let (sender, state) = watch::channel(State::LockProcess { at: since_boot() });
         let lease = Arc::new(lease);
-        let task = tokio::spawn(keep_renewed(Arc::downgrade(&lease), sender));
+        let task = tasks::spawn(keep_renewed(Arc::downgrade(&lease), sender));
         Self { host, path, state, task, heartbeat_request: Arc::default(), kind: LockKind::Lease { _held: lease } }
     }
 
@@ -269,7 +270,7 @@ impl Host {
         let (sender, state) = watch::channel(State::LockProcess { at: since_boot() });
         let (hold, released) = oneshot::channel();
         let heartbeat_request = Arc::new(Notify::new());
-        let task = tokio::spawn(keep_alive(process, own, sender, Arc::clone(&heartbeat_request), released));
+        let task = tasks::spawn(keep_alive(process, own, sender, Arc::clone(&heartbeat_request), released));
         HostLock {
             host: self.label().to_owned(),
             path: request.path(),

@@ -7,6 +7,7 @@ use super::command::Privilege;
 use super::framing::Marker;
 use super::link::Running;
 use super::ssh::SshLink;
+use crate::erased::tasks;
 use crate::spec::model::Become;
 
 /// The session's loop. For each script it reads a line with the marker and an argument count from stdin, and then that
@@ -100,7 +101,7 @@ impl SshLink {
     pub(super) fn keep_spare(self: &Arc<Self>, become_: Become) {
         if self.begin_opening() {
             let link = Arc::clone(self);
-            tokio::spawn(async move {
+            tasks::spawn(async move {
                 let opened = link.open_spare(become_).await.ok().flatten();
                 link.opened(opened.map_or(SpareState::None, SpareState::Ready));
             });

@@ -4,6 +4,7 @@ use super::listed::MemberList;
 use super::runner::{candidates, stopped_runner};
 use super::text::quoted;
 use super::{ImportRequest, Obstacles, RunBy, Target};
+use crate::erased::Order as _;
 use crate::facts::inventory::{HostFacts, Inventory, Launcher, ListedMember, MemberView};
 use crate::facts::urls::host_of;
 use crate::spec::model::{Container, store_dir};
@@ -75,7 +76,7 @@ fn record(
     if launchers.iter().any(|launcher| launcher.unit.is_some() && launcher.unit == requested) {
         launchers.retain(|launcher| launcher.unit == requested);
     }
-    launchers.sort_by_key(|launcher| &launcher.name);
+    launchers.order_by_key(|launcher| &launcher.name);
     let Some(&launcher) = launchers.first() else { return Ok(()) };
     if launchers[1..]
         .iter()

@@ -2,6 +2,7 @@
 
 use super::text::{client, comment, connection, member_connection, password, quoted};
 use super::{ImportRequest, Obstacles, Reach, Target};
+use crate::erased::Order as _;
 use crate::facts::inventory::{EtcdFacts, HostFacts, Inventory, ListedMember};
 use crate::facts::urls::host_of;
 use crate::spec::model::External;
@@ -140,7 +141,7 @@ impl Attempt {
             Ok([entry(advertised.clone()), entry(suggested.unwrap_or(advertised))])
         };
         let mut started: Vec<&ListedMember> = first.members.iter().filter(|listed| !listed.name.is_empty()).collect();
-        started.sort_by_key(|listed| &listed.name);
+        started.order_by_key(|listed| &listed.name);
         started.into_iter().map(entries).collect()
     }
 

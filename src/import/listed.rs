@@ -1,5 +1,6 @@
 //! The members of the cluster that is imported: as a member lists them, or as the members' options do if none responds.
 
+use crate::erased::Order as _;
 use crate::facts::inventory::{Inventory, ListedMember, MemberFacts, MemberView};
 use crate::facts::survey::Survey;
 use crate::units::MemberId;
@@ -22,7 +23,7 @@ impl MemberList {
                 all().map(own_entry).chain(all().flat_map(initial_cluster)).collect()
             }
         };
-        members.sort_by(|one, other| one.name.cmp(&other.name));
+        members.order_by(|one, other| one.name.cmp(&other.name));
         if newest.is_none() {
             members.dedup_by(|later, first| later.name == first.name);
         }

@@ -7,6 +7,7 @@ use super::fact::Fact;
 use super::flag::Flag;
 use super::rung::Rung;
 use super::versions::Versions;
+use crate::erased::Order as _;
 use crate::units::Minor;
 
 /// A fact and its scope.
@@ -129,7 +130,7 @@ fn since(knowledge: &Knowledge, kind: FactKind, name: &str) -> Option<Minor> {
 pub(super) fn names(knowledge: &Knowledge) -> Vec<&str> {
     let facts = entries(knowledge).map(|(_, fact, _)| fact.name.as_str());
     let mut names: Vec<&str> = facts.chain(knowledge.flags.iter().map(|flag| flag.name.as_str())).collect();
-    names.sort_unstable();
+    names.order();
     names.dedup();
     names
 }

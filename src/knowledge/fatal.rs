@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::{Knowledge, LogLevel};
+use crate::erased::json;
 
 /// What keeps a member from running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -108,7 +109,7 @@ pub(crate) fn peer_error(log: &[String]) -> Option<String> {
 }
 
 pub(super) fn message_of(line: &str) -> String {
-    match serde_json::from_str::<Map<String, Value>>(line) {
+    match json::from_str::<Map<String, Value>>(line) {
         Ok(fields) => from_fields(&fields),
         // Older versions log `DATE TIME C | package: message`.
         Err(_) => line.split_once(" | ").map_or(line, |(_, message)| message).to_owned(),

@@ -5,6 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use super::error::KnowledgeError;
+use crate::erased::CollectMap as _;
 
 /// The relative path and text of each file in `modules/etcd` at build time. `build.rs` generates the list.
 const BUILT_IN: &[(&str, &str)] = include!(concat!(env!("OUT_DIR"), "/knowledge.rs"));
@@ -18,7 +19,7 @@ const MAX_DEPTH: usize = 4;
 pub(super) type Files = BTreeMap<String, String>;
 
 pub(super) fn built_in() -> Files {
-    BUILT_IN.iter().map(|(path, text)| ((*path).to_owned(), (*text).to_owned())).collect()
+    BUILT_IN.iter().map(|(path, text)| ((*path).to_owned(), (*text).to_owned())).collect_map()
 }
 
 /// Returns the name and type of every built-in etcd option. It scans only the first lines of each block, which is

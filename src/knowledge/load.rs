@@ -18,6 +18,7 @@ use super::restore::RestoreRule;
 use super::rung::{Parts, Rung};
 use super::timing::{SettleRule, StopTimeout, Timing, VersionCheck};
 use super::versions::Versions;
+use crate::erased::Order as _;
 use crate::units::Minor;
 
 /// Everything that has been read, before it is validated.
@@ -122,9 +123,9 @@ impl Draft {
     }
 
     fn sort(&mut self) {
-        self.lines.sort_by_key(|line| line.minor);
-        self.rungs.sort_by_key(|rung| rung.from);
-        self.flags.sort_by(|a, b| a.name.cmp(&b.name));
+        self.lines.order_by_key(|line| line.minor);
+        self.rungs.order_by_key(|rung| rung.from);
+        self.flags.order_by(|a, b| a.name.cmp(&b.name));
     }
 
     fn gap(&mut self, file: &str, block: String, what: impl Into<String>) {

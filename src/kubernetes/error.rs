@@ -1,17 +1,12 @@
 //! Why a request to Kubernetes failed.
 
-use std::error::Error;
-use std::io::{self, ErrorKind};
-
-use http::StatusCode;
-use kube::client::{AuthError, UpgradeConnectionError};
-use kube::config::KubeconfigError;
-
-use crate::units::host_text::sanitize;
-use crate::units::{Fix, Hinted};
+use crate::units::{Fix, Hinted, MissingFeature};
 
 #[derive(Debug, Clone, thiserror::Error)]
+#[allow(dead_code, reason = "which variants occur depends on the Cargo features")]
 pub(crate) enum KubeError {
+    #[error(transparent)]
+    NotBuilt(MissingFeature),
     #[error("cannot log in to Kubernetes: {0}")]
     Login(String),
     #[error("Kubernetes denies a request: {0}")]
@@ -42,6 +37,7 @@ pub(crate) enum KubeError {
 impl Hinted for KubeError {
     fn fixes(&self) -> Vec<Fix> {
         vec![Fix::from(match self {
+            Self::NotBuilt(_) => MissingFeature::FIX,
             Self::Login(_) => "check that `kubectl` works with the same KUBECONFIG and context",
             Self::Forbidden(_) => {
                 "give this account the Role for reading or for changing in docs/how-to/statefulsets.md"
@@ -68,57 +64,4 @@ impl From<serde_json::Error> for KubeError {
     fn from(error: serde_json::Error) -> Self {
         Self::Failed(format!("an object is malformed: {error}"))
     }
-}
-
-impl From<KubeconfigError> for KubeError {
-    fn from(error: KubeconfigError) -> Self {
-        Self::Login(match error {
-            // The parser quotes the file, with its keys.
-            KubeconfigError::Parse(_) => "the kubeconfig cannot be parsed".to_owned(),
-            other => other.to_string(),
-        })
-    }
-}
-
-impl From<kube::Error> for KubeError {
-    fn from(error: kube::Error) -> Self {
-        match error {
-            kube::Error::Api(status) if StatusCode::UNAUTHORIZED == status.code => Self::Login(status.message),
-            kube::Error::Api(status) if StatusCode::FORBIDDEN == status.code => Self::Forbidden(status.message),
-            kube::Error::Api(status) if StatusCode::CONFLICT == status.code || StatusCode::NOT_FOUND == status.code => {
-                Self::Conflict(status.message)
-            }
-            kube::Error::UpgradeConnection(UpgradeConnectionError::ProtocolSwitch(StatusCode::FORBIDDEN)) => {
-                Self::Forbidden("this account cannot use pods/portforward, or pods/exec for a change".to_owned())
-            }
-            other => {
-                let chain = || std::iter::successors(Some(&other as &dyn Error), |&error| error.source());
-                let cause = chain().last().map(ToString::to_string).unwrap_or_default();
-                match chain().find_map(<dyn Error>::downcast_ref) {
-                    // Its own text has the plugin's environment and output.
-                    Some(AuthError::AuthExecRun { out, .. }) => {
-                        Self::Login(format!("the exec plugin failed: {}", sanitize(&out.stderr)))
-                    }
-                    Some(error) => Self::Login(error.to_string()),
-                    None if chain().any(is_disconnection) => Self::Disconnected(cause),
-                    None => Self::Failed(cause),
-                }
-            }
-        }
-    }
-}
-
-fn is_disconnection(error: &(dyn Error + 'static)) -> bool {
-    if let Some(error) = error.downcast_ref::<hyper::Error>() {
-        return error.is_incomplete_message() || error.is_canceled() || error.is_closed();
-    }
-    matches!(
-        error.downcast_ref().map(io::Error::kind),
-        Some(
-            ErrorKind::ConnectionRefused
-                | ErrorKind::ConnectionReset
-                | ErrorKind::BrokenPipe
-                | ErrorKind::UnexpectedEof
-        )
-    )
 }

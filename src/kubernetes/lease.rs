@@ -5,8 +5,9 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
+use super::fields::text;
 use super::objects::{ObjectKind, unless_overtaken};
-use super::{KubeError, Namespace, finish_now, text};
+use super::{KubeError, Namespace, finish_now};
 
 const DURATION: Duration = Duration::from_secs(40);
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -39,11 +40,11 @@ impl Lease {
         loop {
             let other = holder_of(&current);
             let is_free = other.is_empty() || other == holder || has_ended(other);
-            if !is_free && current["spec"] != first["spec"] {
+            if !is_free && was_renewed(&first, &current) {
                 return Ok(LeaseOutcome::HeldBy(other.to_owned()));
             }
             if is_free || since.elapsed() > DURATION {
-                let written = namespace.write(ObjectKind::Lease, held_by(current, holder)).await;
+                let written = namespace.write(ObjectKind::Lease, &held_by(current, holder)).await;
                 if unless_overtaken(written)?.is_some() {
                     let lease = Self { namespace: namespace.clone(), name: name.to_owned(), holder: holder.to_owned() };
                     return Ok(LeaseOutcome::Acquired(lease));
@@ -75,8 +76,12 @@ impl Drop for Lease {
 async fn pass_on(namespace: &Namespace, name: &str, from: &str, to: &str) -> Result<bool, KubeError> {
     let current = namespace.read(ObjectKind::Lease, name).await?;
     let Some(current) = current.filter(|lease| holder_of(lease) == from) else { return Ok(false) };
-    namespace.write(ObjectKind::Lease, held_by(current, to)).await?;
+    namespace.write(ObjectKind::Lease, &held_by(current, to)).await?;
     Ok(true)
+}
+
+fn was_renewed(before: &Value, after: &Value) -> bool {
+    before["spec"] != after["spec"]
 }
 
 fn holder_of(lease: &Value) -> &str {

@@ -1,89 +1,156 @@
 //! Reads and writes objects as plain JSON, so that a write keeps the fields that only a newer Kubernetes knows.
 
-use kube::Api;
-use kube::api::{
-    ApiResource, DeleteParams, DynamicObject, GroupVersionKind, ListParams, Patch, PatchParams, PostParams,
-    Preconditions,
-};
+use std::collections::BTreeMap;
+
+use base64::prelude::{BASE64_STANDARD, Engine as _};
 use serde_json::{Value, json};
 
-use super::{KubeError, Namespace, send, shared_client};
+use super::fields::{ConfigSource, Event, Metadata, Pod, items, text};
+use super::{ContainerRun, KubeError, Namespace};
+use crate::erased::Order as _;
 
-const FIELD_MANAGER: &str = "quorate";
+const MAX_LOG_LINES: u32 = 200;
+const MAX_EVENTS: u32 = 100;
 
 #[derive(Debug, Clone, Copy)]
 pub(super) enum ObjectKind {
     Pod,
     Claim,
+    ConfigMap,
+    Secret,
+    Event,
     StatefulSet,
     Revision,
     Lease,
 }
 
+#[allow(dead_code, reason = "a build without the client reads no field")]
+pub(super) enum Request<'a> {
+    Get {
+        name: &'a str,
+    },
+    ListByLabels {
+        selector: &'a str,
+    },
+    ListByFields {
+        selector: &'a str,
+        limit: u32,
+    },
+    Create {
+        object: &'a Value,
+    },
+    Replace {
+        name: &'a str,
+        object: &'a Value,
+    },
+    /// A strategic merge patch of the object, or of the subresource `part`.
+    Patch {
+        name: &'a str,
+        part: Option<&'a str>,
+        patch: Value,
+    },
+    Delete {
+        name: &'a str,
+        uid: &'a str,
+    },
+    Log {
+        pod: &'a str,
+        container: &'a str,
+        run: ContainerRun,
+        max_lines: u32,
+        has_times: bool,
+    },
+}
+
 impl Namespace {
-    pub(super) async fn read(&self, kind: ObjectKind, name: &str) -> Result<Option<Value>, KubeError> {
-        let api = self.untyped(kind).await?;
-        let name = name.to_owned();
-        send(move || async move { Ok(api.get_opt(&name).await?.map(|object| json!(object))) }).await
+    /// Returns the entries that are text. An object that does not exist has none, because it may be optional.
+    pub async fn texts_of(&self, source: &ConfigSource) -> Result<BTreeMap<String, String>, KubeError> {
+        let object = match source {
+            ConfigSource::ConfigMap(name) => self.read(ObjectKind::ConfigMap, name).await?,
+            ConfigSource::Secret(name) => self.read(ObjectKind::Secret, name).await?,
+        };
+        let mut texts = BTreeMap::new();
+        for (key, stored) in object.unwrap_or_default()["data"].as_object().into_iter().flatten() {
+            let value = match source {
+                ConfigSource::ConfigMap(_) => Some(text(stored).to_owned()),
+                ConfigSource::Secret(_) => {
+                    BASE64_STANDARD.decode(text(stored)).ok().and_then(|bytes| String::from_utf8(bytes).ok())
+                }
+            };
+            if let Some(value) = value {
+                texts.insert(key.clone(), value);
+            }
+        }
+        Ok(texts)
     }
 
-    pub(super) async fn list(&self, kind: ObjectKind, labels: &str) -> Result<Vec<Value>, KubeError> {
-        let api = self.untyped(kind).await?;
-        let params = ListParams::default().labels(labels);
-        send(move || async move { Ok(api.list(&params).await?.iter().map(|object| json!(object)).collect()) }).await
+    /// Returns the warnings about the object with this UID, oldest first.
+    pub async fn warnings(&self, uid: &str) -> Result<Vec<Event>, KubeError> {
+        let selector = &format!("involvedObject.uid={uid},type=Warning");
+        let list = self.request_json(ObjectKind::Event, Request::ListByFields { selector, limit: MAX_EVENTS }).await?;
+        let mut events: Vec<Event> = items(&list["items"]).iter().map(Event::of).collect();
+        events.order_by_key(|event| event.last_seen);
+        Ok(events)
+    }
+
+    /// Returns the last lines of a container's log.
+    pub async fn log(&self, pod: &str, container: &str, run: ContainerRun) -> Result<Vec<String>, KubeError> {
+        self.request_lines(Request::Log { pod, container, run, max_lines: MAX_LOG_LINES, has_times: false }).await
+    }
+
+    /// Like [`Self::log`], with the time at the start of each line.
+    pub async fn timed_log(&self, pod: &str, container: &str, max_lines: u32) -> Result<Vec<String>, KubeError> {
+        self.request_lines(Request::Log { pod, container, run: ContainerRun::Current, max_lines, has_times: true })
+            .await
+    }
+
+    /// Returns `None` if the object does not exist.
+    pub(super) async fn read(&self, kind: ObjectKind, name: &str) -> Result<Option<Value>, KubeError> {
+        unless_overtaken(self.request_json(kind, Request::Get { name }).await)
+    }
+
+    pub(super) async fn read_pod(&self, name: &str) -> Result<Option<Pod>, KubeError> {
+        Ok(self.read(ObjectKind::Pod, name).await?.map(Pod::from))
+    }
+
+    pub(super) async fn list_pods(&self, selector: &str) -> Result<Vec<Pod>, KubeError> {
+        let list = self.request_json(ObjectKind::Pod, Request::ListByLabels { selector }).await?;
+        Ok(items(&list["items"]).iter().cloned().map(Pod::from).collect())
     }
 
     /// Replaces an object that was read, or creates a new one. It is a conflict if another writer came first.
-    pub(super) async fn write(&self, kind: ObjectKind, object: Value) -> Result<Value, KubeError> {
-        let api = self.untyped(kind).await?;
-        let object: DynamicObject = serde_json::from_value(object)?;
-        let params = PostParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PostParams::default() };
-        send(move || async move {
-            let written = match (&object.metadata.name, &object.metadata.resource_version) {
-                (Some(name), Some(_)) => api.replace(name, &params, &object).await?,
-                _ => api.create(&params, &object).await?,
-            };
-            Ok(json!(written))
-        })
-        .await
+    pub(super) async fn write(&self, kind: ObjectKind, object: &Value) -> Result<Value, KubeError> {
+        let metadata = Metadata::of(object);
+        let request = if metadata.is_stored() {
+            Request::Replace { name: metadata.name(), object }
+        } else {
+            Request::Create { object }
+        };
+        self.request_json(kind, request).await
     }
 
     pub(super) async fn patch_pod(&self, name: &str, patch: Value) -> Result<(), KubeError> {
-        let api = self.untyped(ObjectKind::Pod).await?;
-        let name = name.to_owned();
-        let adds_container = patch["spec"]["ephemeralContainers"].is_array();
-        let patch = Patch::Strategic(patch);
-        let params = PatchParams::apply(FIELD_MANAGER);
-        send(move || async move {
-            match adds_container {
-                true => api.patch_subresource("ephemeralcontainers", &name, &params, &patch).await?,
-                false => api.patch(&name, &params, &patch).await?,
-            };
-            Ok(())
-        })
-        .await
+        self.request(ObjectKind::Pod, Request::Patch { name, part: None, patch }).await.map(drop)
+    }
+
+    pub(super) async fn add_ephemeral_container(&self, pod: &Pod, container: Value) -> Result<(), KubeError> {
+        let patch = json!({"spec": {"ephemeralContainers": [container]}});
+        let request = Request::Patch { name: pod.name(), part: Some("ephemeralcontainers"), patch };
+        self.request(ObjectKind::Pod, request).await.map(drop)
     }
 
     /// Leaves a later pod of the same name alone.
-    pub(super) async fn delete_pod(&self, pod: &Value) -> Result<(), KubeError> {
-        let api = self.untyped(ObjectKind::Pod).await?;
-        let name = text(&pod["metadata"]["name"]).to_owned();
-        let uid = Some(text(&pod["metadata"]["uid"]).to_owned());
-        let params = DeleteParams::default().preconditions(Preconditions { uid, resource_version: None });
-        let deleted = send(move || async move { Ok(api.delete(&name, &params).await?) }).await;
+    pub(super) async fn delete_pod(&self, pod: &Pod) -> Result<(), KubeError> {
+        let deleted = self.request(ObjectKind::Pod, Request::Delete { name: pod.name(), uid: pod.uid() }).await;
         unless_overtaken(deleted).map(drop)
     }
 
-    async fn untyped(&self, kind: ObjectKind) -> Result<Api<DynamicObject>, KubeError> {
-        let kind = match kind {
-            ObjectKind::Pod => GroupVersionKind::gvk("", "v1", "Pod"),
-            ObjectKind::Claim => GroupVersionKind::gvk("", "v1", "PersistentVolumeClaim"),
-            ObjectKind::StatefulSet => GroupVersionKind::gvk("apps", "v1", "StatefulSet"),
-            ObjectKind::Revision => GroupVersionKind::gvk("apps", "v1", "ControllerRevision"),
-            ObjectKind::Lease => GroupVersionKind::gvk("coordination.k8s.io", "v1", "Lease"),
-        };
-        let client = shared_client(self.context.clone()).await?;
-        Ok(Api::namespaced_with(client, &self.name, &ApiResource::from_gvk(&kind)))
+    async fn request_json(&self, kind: ObjectKind, request: Request<'_>) -> Result<Value, KubeError> {
+        Ok(serde_json::from_slice(self.request(kind, request).await?.as_bytes())?)
+    }
+
+    async fn request_lines(&self, request: Request<'_>) -> Result<Vec<String>, KubeError> {
+        Ok(self.request(ObjectKind::Pod, request).await?.lines().map(str::to_owned).collect())
     }
 }
 
@@ -93,18 +160,4 @@ pub(super) fn unless_overtaken<T>(result: Result<T, KubeError>) -> Result<Option
         Err(KubeError::Conflict(_)) => Ok(None),
         other => other.map(Some),
     }
-}
-
-/// Kubernetes omits empty texts and lists.
-pub(crate) fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
-}
-
-pub(crate) fn items(value: &Value) -> &[Value] {
-    value.as_array().map(Vec::as_slice).unwrap_or_default()
-}
-
-/// Returns the entry of a list that has this name, or null.
-pub(crate) fn named<'a>(list: &'a Value, name: &str) -> &'a Value {
-    items(list).iter().find(|entry| entry["name"] == name).unwrap_or(&Value::Null)
 }

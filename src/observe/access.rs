@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use crate::erased::Order as _;
 use crate::etcd::Login;
 use crate::facts::inventory::MemberFacts;
 use crate::facts::tls_files::{Purpose, Side, TLS_OPTIONS, TlsFile};
@@ -121,7 +122,7 @@ pub fn as_dialed<'f>(cluster: &Cluster, member: &Member, facts: &'f MemberFacts)
     let mut facts = facts.into_owned();
     for option in facts.options.iter_mut().filter(|option| option.name.starts_with("listen-client-")) {
         let mut urls: Vec<&str> = option.value.split(',').collect();
-        urls.sort_by_key(|url| !url.trim().starts_with(first));
+        urls.order_by_key(|url| !url.trim().starts_with(first));
         option.value = urls.join(",");
     }
     Cow::Owned(facts)

@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use futures_util::future::join_all;
-
+use crate::erased::{Order as _, join_all};
 use crate::etcd::{
     AuthState, Client, Consistency, EtcdError, Health, Metrics, NOT_FOR_LEARNERS, V2Content, VersionAnswer,
 };
@@ -206,7 +205,7 @@ async fn query_v3(
     problems.health(health);
     let mut known_alarms: Vec<Alarm> = status.errors.iter().filter_map(|message| parse_alarm(message)).collect();
     known_alarms.extend(problems.ok_or_record("its alarms cannot be read", alarms).unwrap_or_default());
-    known_alarms.sort();
+    known_alarms.order();
     known_alarms.dedup();
     Ok(EtcdFacts {
         member_id: status.member_id,

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use time::OffsetDateTime;
 
+use crate::erased::CollectMap as _;
 use crate::facts::identity::HostMarker;
 use crate::facts::inventory::{
     BinaryFacts, CertificateFacts, DataDirFacts, EtcdProcess, FreeSpace, HostFacts, LaunchFacts, MemberFacts,
@@ -151,12 +152,12 @@ fn etcd_process(
 
 fn staged(output: &ProbeOutput) -> BTreeMap<Version, Sha256> {
     let entry = |(dir, inode): &(String, String)| Some((dir.parse().ok()?, output.digest(Some(inode))?));
-    output.staged.iter().filter_map(entry).collect()
+    output.staged.iter().filter_map(entry).collect_map()
 }
 
 fn kept_as(output: &ProbeOutput) -> BTreeMap<Version, Sha256> {
     let entry = |(dir, digest): &(String, String)| Some((dir.parse().ok()?, digest.parse().ok()?));
-    output.kept_as.iter().filter_map(entry).collect()
+    output.kept_as.iter().filter_map(entry).collect_map()
 }
 
 fn member_facts(

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use time::{Duration, OffsetDateTime};
 
+use crate::erased::CollectMap as _;
 use crate::observe::probe_output::ProbeOutput;
 use crate::units::{MemberName, Sha256};
 
@@ -73,7 +74,7 @@ impl FileCache {
 
     /// Fills in the values that the probe skipped because they are cached.
     pub(super) fn complete(&self, member: &MemberName, now: OffsetDateTime, output: &mut ProbeOutput) {
-        let known: BTreeMap<&String, &CachedFile> = self.fresh_entries(member, now).collect();
+        let known: BTreeMap<&String, &CachedFile> = self.fresh_entries(member, now).collect_map();
         for (inode, fingerprint) in &output.prints {
             let Some(file) = known.get(fingerprint) else { continue };
             output.digests.entry(inode.clone()).or_insert(file.sha256);
@@ -93,7 +94,7 @@ impl FileCache {
     /// Caches the files in a probe output that `before` has completed. Files that the output does not mention are
     /// dropped.
     pub(super) fn record(&mut self, member: &MemberName, now: OffsetDateTime, output: &ProbeOutput, before: &Self) {
-        let known: BTreeMap<&String, &CachedFile> = before.fresh_entries(member, now).collect();
+        let known: BTreeMap<&String, &CachedFile> = before.fresh_entries(member, now).collect_map();
         let files = output.prints.iter().filter_map(|(inode, fingerprint)| {
             let sha256 = *output.digests.get(inode)?;
             let version = output.versions.get(inode).cloned();
@@ -101,7 +102,7 @@ impl FileCache {
             let read_at = unchanged.map_or(now, |file| file.read_at);
             Some((fingerprint.clone(), CachedFile { sha256, version, read_at }))
         });
-        self.members.insert(member.clone(), files.take(MAX_FILES).collect());
+        self.members.insert(member.clone(), files.take(MAX_FILES).collect_map());
     }
 }
 

@@ -7,8 +7,9 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
-use futures_util::future::{join, join_all};
+use futures_util::future::join;
 
+use crate::erased::{CollectMap as _, join_all};
 use crate::facts::inventory::{Dial, DialOutcome, Inventory, Observed, Unobserved};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::url_list;
@@ -119,7 +120,7 @@ pub(crate) async fn complete(
         (member, settled)
     });
     let (dials, mut stale) = join(join_all(each), stale_sources(&survey, hosts, &peers)).await;
-    let mut results: BTreeMap<MemberName, Vec<Dial>> = dials.into_iter().collect();
+    let mut results: BTreeMap<MemberName, Vec<Dial>> = dials.into_iter().collect_map();
     for view in &mut inventory.members {
         if let Observed::Known(host) = &mut view.host {
             host.vitals.dials = results.remove(&view.name).unwrap_or_default();
@@ -147,7 +148,7 @@ async fn stale_sources(
         let host = hosts.get(&member.view.name)?.as_ref().ok()?;
         Some((member.view.name.clone(), super::addresses::stale_sources(host, &ports).await))
     });
-    join_all(each).await.into_iter().flatten().collect()
+    join_all(each).await.into_iter().flatten().collect_map()
 }
 
 /// Returns the URLs of the members that run, or may. One whose entry in the member list is outdated has a finding of its

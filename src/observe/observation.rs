@@ -6,6 +6,7 @@ use std::time::Duration;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
+use crate::erased::Order as _;
 use crate::etcd::{Client, Endpoint};
 use crate::facts::inventory::{
     CertificateFacts, EtcdFacts, Failure, HostFacts, Inventory, MemberFacts, MemberView, Observed, Unobserved,
@@ -97,7 +98,7 @@ pub async fn combine_observations(
     mut observations: Vec<MemberObservation>,
     options: &ObserveOptions<'_>,
 ) -> Observation {
-    observations.sort_by_key(|observed| cluster.members.iter().position(|member| member.name == observed.view.name));
+    observations.order_by_key(|observed| cluster.members.iter().position(|member| member.name == observed.view.name));
     if matches!(&cluster.runtime, Runtime::External(runtime) if runtime.endpoint.is_some()) {
         external::assign_answers(&mut observations);
     }

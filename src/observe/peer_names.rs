@@ -8,8 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::Duration;
 
-use futures_util::future::join_all;
-
+use crate::erased::{CollectMap as _, join_all};
 use crate::facts::inventory::{CertificateFacts, MemberView, Observed};
 use crate::facts::peer_identity::OPTIONS;
 pub use crate::facts::peer_identity::{names_address, peer_address, shown_to_peers};
@@ -120,7 +119,7 @@ fn read(text: &str, nonce: &str) -> BTreeMap<String, BTreeSet<String>> {
         let mut words = line.split_whitespace().map(str::to_owned);
         Some((words.next()?, words.collect()))
     });
-    words.collect()
+    words.collect_map()
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use prost::Message as _;
 use serde::Deserialize;
 
+use crate::erased::json;
 use crate::facts::raft::{RaftMembers, Roles};
 use crate::units::MemberId;
 
@@ -122,7 +123,7 @@ fn listed_in(store: &[u8]) -> Option<Roles> {
     let store: Store = serde_json::from_slice(store).ok()?;
     let mut listed = Roles::default();
     for (id, member) in store.root.child("0")?.child("members")?.children.as_ref()? {
-        let attributes: RaftAttributes = serde_json::from_str(&member.child("raftAttributes")?.value).ok()?;
+        let attributes: RaftAttributes = json::from_str(&member.child("raftAttributes")?.value).ok()?;
         listed.insert(id.parse().ok()?, attributes.is_learner);
     }
     Some(listed)

@@ -7,8 +7,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use futures_util::future::join_all;
-
+use crate::erased::join_all;
 use crate::facts::inventory::{DataDirFacts, Observed, V2Left};
 use crate::host::{Host, Privilege, Script};
 use crate::observe::facts::hidden_paths;

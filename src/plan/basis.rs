@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::erased::{CollectMap as _, Order as _};
 use crate::facts::inventory::{Inventory, MemberFacts, NextStart};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::plan::input::Input;
@@ -13,17 +14,17 @@ use crate::units::{Hasher, Sha256, Version};
 pub fn from_inventory(inventory: &Inventory) -> Basis {
     let survey = Survey::from_inventory(inventory);
     let mut member_list = survey.serving_in_cluster().next().map(|(_, etcd)| etcd.members.clone()).unwrap_or_default();
-    member_list.sort();
+    member_list.order();
     // A member advertises its client URLs at each start, in any order, so the order is not a membership change.
     for member in &mut member_list {
-        member.client_urls.sort();
+        member.client_urls.order();
     }
     Basis {
         looked_at: inventory.taken_at.clone(),
         cluster_id: survey.cluster_id(),
         cluster_version: survey.agreed(|etcd| etcd.cluster_version.as_ref().map(Version::minor)).flatten(),
         member_list,
-        members: survey.members.iter().map(|member| (member.view.name.clone(), member_basis(member))).collect(),
+        members: survey.members.iter().map(|member| (member.view.name.clone(), member_basis(member))).collect_map(),
     }
 }
 
@@ -80,7 +81,7 @@ fn next_start(next: &NextStart) -> Sha256 {
         .iter()
         .map(|option| format!("{:?} {:?} {:?}\n", option.name, option.value, option.source))
         .collect();
-    lines.sort();
+    lines.order();
     Sha256::of(lines.concat().as_bytes())
 }
 

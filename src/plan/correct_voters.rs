@@ -4,6 +4,7 @@
 //! The usual gates cannot pass, because raft may need every vote that it has, and may send a listed member nothing. So each
 //! step only requires that the members that served before it serve again.
 
+use crate::erased::Order as _;
 use crate::facts::inventory::EtcdFacts;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::raft_voters::Precautions;
@@ -45,7 +46,7 @@ pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> PlanResult {
     let mut stale = rolling::order(&survey, |member| member.has_process() && member.stale_snapshot().is_some());
     // A member that gets nothing from the leader could not finish its start before the leader is corrected.
     if !raft_voters::has_correct_leader(&survey) {
-        stale.sort_by_key(|member| !follows(&member.view.name));
+        stale.order_by_key(|member| !follows(&member.view.name));
     }
     if let Some(start) = start.as_ref().filter(|_| stale.is_empty()) {
         let draft = Draft::at(Kind::Restart, &start.summary.to).steps(start.steps().cloned().collect(), Vec::new());
@@ -190,6 +191,6 @@ fn voters_gate(survey: &Survey<'_>, members: Vec<MemberName>, within: Span) -> G
     let list = member_list::newest(survey).unwrap_or_default();
     let voters = list.iter().filter(|entry| !entry.is_learner);
     let mut peer_urls: Vec<String> = voters.flat_map(|entry| entry.peer_urls.clone()).collect();
-    peer_urls.sort();
+    peer_urls.order();
     Gate::Voters { members, peer_urls, corrupt: Vec::new(), no_space: true, within }
 }

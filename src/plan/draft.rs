@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use crate::erased::Order as _;
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
 use crate::health::cluster::MAX_CHEAP_HASH;
@@ -65,7 +66,7 @@ impl Draft {
         let identification = input.inventory.identity.as_deref();
         warnings.splice(..0, identification.and_then(|found| other_name(input.cluster, found)).map(other_name_warning));
         warnings.splice(..0, identification.and_then(fork).map(fork_warning));
-        checks.sort_by_key(|check| check.outcome != CheckOutcome::Passed);
+        checks.order_by_key(|check| check.outcome != CheckOutcome::Passed);
         let serving = || survey.serving_in_cluster().map(|(_, etcd)| etcd);
         let db_size = serving().filter_map(|etcd| etcd.db_size).max();
         warnings.extend(db_size.and_then(|size| cost_of_comparisons(&rungs, size)));

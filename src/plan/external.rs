@@ -1,5 +1,6 @@
 //! Plans for a cluster that another tool runs. Quorate is only one of its clients.
 
+use crate::erased::CollectMap as _;
 use crate::facts::survey::Survey;
 use crate::plan::checks::external::{refusal, refusal_with};
 use crate::plan::checks::health;
@@ -42,7 +43,7 @@ pub(crate) fn for_rehearsal(input: &Input<'_>, gathered: &Gathered) -> PlanResul
     let legs = multi_version::legs(&cluster, input.inventory, input.knowledge);
     gathered.require(legs.iter().map(|leg| Need::Release(leg.clone(), gathered.controller_arch.clone())))?;
     let mut plan = Draft::new(Kind::NothingToDo, from, &input.cluster.version).finish(input, &survey, findings);
-    plan.declared.via = legs.into_iter().map(|version| (version.minor(), version)).collect();
+    plan.declared.via = legs.into_iter().map(|version| (version.minor(), version)).collect_map();
     Ok(plan)
 }
 

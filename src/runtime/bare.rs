@@ -90,7 +90,8 @@ impl<'a> Bare<'a> {
         if self.inspect(self.name).await?.is_some() {
             return Ok(());
         }
-        let model: Inspection = serde_json::from_str(description).map_err(|_| self.failure("its record is invalid"))?;
+        let model: Inspection =
+            crate::erased::json::from_str(description).map_err(|_| self.failure("its record is invalid"))?;
         self.create(&model, &model.definition(), (self.name, &model.restart_policy())).await
     }
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tonic::async_trait;
+use async_trait::async_trait;
 
 use super::bare::Bare;
 use super::create::CREATE_DEADLINE;

@@ -6,7 +6,7 @@
 use std::path::Path;
 use std::time::Duration;
 
-use tonic::async_trait;
+use async_trait::async_trait;
 
 use super::definition::Definition;
 use super::installer::StageProgress;

@@ -10,6 +10,7 @@ use super::bare::Bare;
 use super::create::CREATE_DEADLINE;
 use super::response::{run_script, run_script_with_input};
 use super::scripts::{self, Text};
+use crate::erased::Order as _;
 use crate::facts::inventory::{ContainerFacts, MemberFacts};
 use crate::facts::setup::{FileContent, FileRole, HostFile, MemberSetup};
 use crate::host::Host;
@@ -95,7 +96,7 @@ impl<'a> MemberInstallation<'a> {
         if files.is_empty() {
             return Ok(());
         }
-        files.sort_by_key(|file| (file.role, &file.path));
+        files.order_by_key(|file| (file.role, &file.path));
         let mut input = String::new();
         for HostFile { role, path, owner, group, mode, content } in files {
             let encoded = match content {

@@ -6,6 +6,7 @@ use std::sync::{Mutex, PoisonError};
 
 use crate::backup::log::{ChangeLog, ReplayedId};
 use crate::backup::{BackupScope, Listing, Repository};
+use crate::erased::Order as _;
 use crate::facts::identity::KnownBackup;
 use crate::spec::model::{BackupPolicy, Cluster};
 use crate::units::{ClusterName, Hinted, Problem};
@@ -64,7 +65,7 @@ fn with_last_moments(cluster: &Cluster, mut backups: Vec<KnownBackup>) -> Vec<Kn
         };
         backups.push(moment);
     }
-    backups.sort_by_key(|backup| backup.taken_at);
+    backups.order_by_key(|backup| backup.taken_at);
     backups
 }
 

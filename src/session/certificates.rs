@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use futures_util::future::join_all;
 use time::OffsetDateTime;
 
 use crate::diff::certificates::{KubeadmFiles, Observed};
+use crate::erased::join_all;
 use crate::etcd::{TlsAccess, handshake};
 use crate::execute::world::{World, facts_of};
 use crate::execute::{ExecuteError, sign};

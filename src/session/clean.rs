@@ -4,9 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use futures_util::future::join_all;
-
 use crate::backup;
+use crate::erased::{Order as _, join_all};
 use crate::execute::world::{facts_of, site};
 use crate::facts::inventory::EtcdProcess;
 use crate::host::Host;
@@ -92,7 +91,7 @@ impl Session {
         }
         let mut found = self.controller_leftovers()?;
         found.extend(self.classify_leftovers(&live, listed, extent)?);
-        found.sort_by(|one, other| (&one.place, &one.path).cmp(&(&other.place, &other.path)));
+        found.order_by(|one, other| (&one.place, &one.path).cmp(&(&other.place, &other.path)));
         Ok(Cleaning { found, unseen, live, sites })
     }
 

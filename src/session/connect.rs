@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use futures_util::future::try_join_all;
-
+use crate::erased::{CollectMap as _, try_join_all};
 use crate::facts::inventory::Unobserved;
 use crate::host::Host;
 use crate::spec::model::{Cluster, Connection};
@@ -40,6 +39,6 @@ pub(crate) async fn connect_each<T, E>(
             .cloned()
             .unwrap_or_else(|| Err(Unobserved::no_answer("no connection was attempted".to_owned())))
     };
-    let hosts = cluster.members.iter().map(|member| (member.name.clone(), host_of(&member.connection))).collect();
+    let hosts = cluster.members.iter().map(|member| (member.name.clone(), host_of(&member.connection))).collect_map();
     Ok((hosts, done.into_iter().flatten().collect()))
 }

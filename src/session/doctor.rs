@@ -4,12 +4,12 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::time::Instant;
 
-use futures_util::future::join_all;
 use time::OffsetDateTime;
 
 use crate::backup::BackupError;
 use crate::doctor::{self, ClockOffset, DoctorReport, Keys};
 use crate::drift;
+use crate::erased::{CollectMap as _, Order as _, join_all, tasks};
 use crate::etcd::{Client, HashKv, History, SnapshotDb};
 use crate::execute::event::Event;
 use crate::facts::inventory::Observed;
@@ -93,7 +93,7 @@ impl Session {
     ) -> Result<Keys, String> {
         let survey = Survey::from_inventory(&observation.inventory);
         let mut voters: Vec<_> = survey.serving_voters().filter(|(_, etcd)| etcd.db_size.is_some()).collect();
-        voters.sort_by_key(|(_, etcd)| (etcd.unhealthy.is_some(), etcd.leader == Some(etcd.member_id)));
+        voters.order_by_key(|(_, etcd)| (etcd.unhealthy.is_some(), etcd.leader == Some(etcd.member_id)));
         let hashed_at = voters.iter().filter_map(|(_, etcd)| etcd.revision).min().filter(|_| hashes_all);
         let names: Vec<MemberName> = voters.iter().map(|(view, _)| view.name.clone()).collect();
         let mut keys = None;
@@ -136,7 +136,7 @@ async fn key_usage(name: &MemberName, snapshot: &Result<File, String>) -> Result
 async fn hash_of(snapshot: File, revision: Revision) -> Option<HashKv> {
     // Nothing is appended, so the second file stays empty.
     let hash = move || History::open(snapshot, tempfile::tempfile()?)?.hash_of_keys(revision);
-    tokio::task::spawn_blocking(hash).await.ok()?.ok()?
+    tasks::spawn_blocking(hash).await.ok()?.ok()?
 }
 
 async fn clocks(live: &Live) -> BTreeMap<MemberName, ClockOffset> {
@@ -146,7 +146,7 @@ async fn clocks(live: &Live) -> BTreeMap<MemberName, ClockOffset> {
         .iter()
         .filter(|(name, _)| is_own(name))
         .map(async |(name, host)| Some((name.clone(), clock(host.as_ref().ok()?).await?)));
-    join_all(each).await.into_iter().flatten().collect()
+    join_all(each).await.into_iter().flatten().collect_map()
 }
 
 /// The host read its clock at some point during the round trip.

@@ -1,7 +1,6 @@
 //! Reads, sets and clears the pauses and reservations that postpone maintenance.
 
-use futures_util::future::try_join_all;
-
+use crate::erased::try_join_all;
 use crate::execute::ExecuteError;
 use crate::facts::holds::{Hold, Pause, Reservation};
 use crate::facts::inventory::Inventory;

@@ -2,9 +2,8 @@
 
 use std::path::Path;
 
-use futures_util::future::join_all;
-
 use crate::artifact::{Image, Platform, Release, resolve};
+use crate::erased::{join_all, tasks};
 use crate::facts::inventory::{Engine, HostFacts};
 use crate::host::Host;
 use crate::knowledge::Feature;
@@ -95,7 +94,7 @@ async fn fetch(
     let lookup = image.clone();
     let place = cache.to_owned();
     let needs_etcdutl = session.modules.knowledge.features(version).has(Feature::Etcdutl);
-    if let Ok(Some(release)) = tokio::task::spawn_blocking(move || lookup.cached(&place)).await
+    if let Ok(Some(release)) = tasks::spawn_blocking(move || lookup.cached(&place)).await
         && (!needs_etcdutl || release.binaries.contains_key("etcdutl"))
     {
         return Ok(release);
@@ -111,7 +110,7 @@ async fn fetch(
         add_etcdutl(session, &image, dir.path(), cache).await;
     }
     let cache = cache.to_owned();
-    tokio::task::spawn_blocking(move || image.install(dir.path(), &cache)).await.map_err(|error| error.to_string())?
+    tasks::spawn_blocking(move || image.install(dir.path(), &cache)).await.map_err(|error| error.to_string())?
 }
 
 /// Takes the program from the release archive. Without it, the planner refuses whatever needs it.

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use crate::drift::Baseline;
+use crate::erased::Order as _;
 use crate::facts::inventory::Inventory;
 use crate::health::causes::Cause;
 use crate::import::external::{Attempt, Entry, choose_entries, may_fall_back, newest_version};
@@ -247,7 +248,7 @@ fn members_in_dir(dir: &Path) -> Result<Vec<Target>, SessionError> {
         let name = entry.file_name().to_str().and_then(|name| name.parse().ok());
         names.extend(name.filter(|_| entry.path().join(ARGS).is_file()));
     }
-    names.sort();
+    names.order();
     if names.is_empty() {
         return Err(ImportError(vec![format!("{} contains no member directories", dir.display())]).into());
     }

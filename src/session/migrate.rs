@@ -7,6 +7,7 @@ use serde::Serialize;
 
 use crate::backup::log::ChangeLog;
 use crate::backup::{BackupError, BranchStore, Repository};
+use crate::erased::CollectMap as _;
 use crate::session::records::stored_scope;
 use crate::session::{Records, SessionError, this_process};
 use crate::spec::default_backup_dir;
@@ -35,7 +36,7 @@ impl Records {
     pub(crate) async fn migrate(&self, from: &Path) -> Result<Vec<Migrated>, SessionError> {
         let local = State::at(from);
         let _local_lock = local.lock(this_process(COMMAND, None))?;
-        let declared: BTreeMap<_, _> = self.clusters.iter().map(|cluster| (&cluster.name, cluster)).collect();
+        let declared: BTreeMap<_, _> = self.clusters.iter().map(|cluster| (&cluster.name, cluster)).collect_map();
         let mut runs = local.runs_by_cluster(&declared.keys().copied().cloned().collect::<Vec<_>>())?;
         runs.retain(|name, _| self.named.as_ref().is_none_or(|named| named == name));
         let mut all = Vec::new();

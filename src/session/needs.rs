@@ -1,5 +1,6 @@
 //! Calls a planner until it has what it needs.
 
+use crate::erased::CollectMap as _;
 use crate::observe::{peer_names, v2_left, wal};
 use crate::plan::Input;
 use crate::plan::identity::Intent;
@@ -83,7 +84,7 @@ impl Session {
         let plain = hosts
             .iter()
             .map(|(name, host)| (name.clone(), host.clone().map_err(|unobserved| unobserved.why)))
-            .collect();
+            .collect_map();
         let observation = &mut live.observation;
         let nonce = new_id();
         let timeout = PROBE_DEADLINE.duration();

@@ -3,11 +3,11 @@
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
-use futures_util::future::join_all;
 use time::OffsetDateTime;
 
 use crate::artifact::{Platform, Release};
 use crate::drift::Baseline;
+use crate::erased::{Order as _, join_all};
 use crate::execute::world::RestoreWorld;
 use crate::facts::inventory::{Device, Holds, Inventory, PlaceHere};
 use crate::facts::survey::Survey;
@@ -87,7 +87,7 @@ impl Live {
             .filter_map(|host| host.as_ref().ok())
             .map(|host| (host.label().to_owned(), host.round_trips()))
             .collect();
-        counts.sort();
+        counts.order();
         counts.dedup();
         counts
     }

@@ -3,8 +3,7 @@
 
 use std::time::Duration;
 
-use futures_util::future::join_all;
-
+use crate::erased::join_all;
 use crate::facts::inventory::{MemberView, Observed};
 use crate::runtime::owning_package;
 use crate::session::connect::Hosts;

@@ -6,8 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use futures_util::future::join_all;
-
+use crate::erased::join_all;
 use crate::etcd::{Client, EtcdError};
 use crate::execute::event::Event;
 use crate::knowledge::Check;

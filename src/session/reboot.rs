@@ -1,7 +1,6 @@
 //! Gathers what the planner of a reboot needs.
 
-use futures_util::future::join_all;
-
+use crate::erased::{CollectMap as _, join_all};
 use crate::plan::checks::external::HostCommand;
 use crate::plan::model::Plan;
 use crate::plan::reboot::{self, Boots, RebootRequest, Turn};
@@ -65,6 +64,6 @@ impl Session {
             let facts = boot::check(host, &self.cluster.runtime_of(&view.name), view.host.known()?).await;
             Some((view.name.clone(), facts.map_err(|error| error.to_string())))
         });
-        join_all(each).await.into_iter().flatten().collect()
+        join_all(each).await.into_iter().flatten().collect_map()
     }
 }

@@ -10,6 +10,7 @@ use super::observe::Live;
 use super::setup_records::StoredSetup;
 use super::{Session, SessionError};
 use crate::backup::{Examined, Opened, Repository};
+use crate::erased::CollectMap as _;
 use crate::execute::{ExecuteError, sign};
 use crate::facts::inventory::{HostAddresses, Inventory};
 use crate::facts::setup::{ClusterSetup, FileContent, FileRole, HostFile, MemberSetup};
@@ -79,7 +80,7 @@ impl Session {
         } else if let Some(Err(SessionError::Refused(refusals))) = authorities {
             findings.refusals.extend(refusals);
         }
-        live.installations = installations.iter().map(|(name, one)| (name.clone(), one.setup.clone())).collect();
+        live.installations = installations.iter().map(|(name, one)| (name.clone(), one.setup.clone())).collect_map();
         let is_needed = !installations.is_empty() || !findings.refusals.is_empty();
         Ok(is_needed.then_some(Rebuild { installations, findings }))
     }

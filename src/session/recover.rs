@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use futures_util::future::join_all;
-
+use crate::erased::{CollectMap as _, join_all};
 use crate::execute::ExecuteError;
 use crate::execute::event::Event;
 use crate::execute::world::{facts_of, site};
@@ -120,7 +119,7 @@ impl Session {
             let files = member_runtime(host, &site).own_files();
             Some((member.name.clone(), find_retired(host, &site, &files).await.ok()??))
         });
-        join_all(each).await.into_iter().flatten().collect()
+        join_all(each).await.into_iter().flatten().collect_map()
     }
 
     fn host_and_site<'l>(&self, live: &'l Live, name: &MemberName) -> Option<(&'l Host, Site)> {

@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::Instant;
 
-use futures_util::future::join_all;
-
 use crate::artifact::{ArtifactError, Checked, FETCH_STALL, Fetched, Platform, Release, resolve};
+use crate::erased::{CollectMap as _, join_all};
 use crate::execute::event::Event;
 use crate::plan::model::{PinnedBinary, ReleasePin, StepId};
 use crate::plan::releases::MissingRelease;
@@ -86,7 +85,7 @@ pub fn pin(release: &Release) -> ReleasePin {
         .binaries
         .iter()
         .map(|(program, binary)| (program.clone(), PinnedBinary { sha256: binary.sha256, size: binary.size }))
-        .collect();
+        .collect_map();
     ReleasePin {
         version: release.version.clone(),
         arch: release.platform.arch.clone(),

@@ -8,6 +8,7 @@ use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use crate::backup::log::{LogError, Target};
 use crate::backup::saved_keys::SavedKeys;
 use crate::backup::{BackupError, StoredBackup};
+use crate::erased::CollectMap as _;
 use crate::etcd::{Client, ConditionalPut, EtcdError, Record, SnapshotDb};
 use crate::execute::event::Event;
 use crate::execute::interfaces::environment::KeyWrites;
@@ -202,7 +203,7 @@ impl Session {
 }
 
 fn by_key(records: Vec<Record>) -> Keys {
-    records.into_iter().map(|record| (record.key.clone(), record)).collect()
+    records.into_iter().map(|record| (record.key.clone(), record)).collect_map()
 }
 
 async fn read_live(client: &Client, filter: &KeyFilter, revision: Revision) -> Result<Keys, EtcdError> {
@@ -221,7 +222,7 @@ pub(super) async fn live_leases(
     let ids: BTreeSet<i64> = keys.map(|record| record.lease).filter(|id| *id != 0).collect();
     let each = stream::iter(ids).map(async |id| Ok::<_, EtcdError>(client.lease_ttl(id).await?.map(|ttl| (id, ttl))));
     let ttls: Vec<_> = each.buffer_unordered(PARALLEL_LEASE_READS).try_collect().await?;
-    Ok(ttls.into_iter().flatten().collect())
+    Ok(ttls.into_iter().flatten().collect_map())
 }
 
 /// Reads the namespaces whose state decides whether the written objects stay.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use crate::backup::{Manifest, Repository, has_manifest};
+use crate::erased::CollectMap as _;
 use crate::journal::{Detail, Effect, EffectResult, Entry, Line};
 use crate::plan::identity::Intent;
 use crate::plan::model::{Action, MemberAction, Operation, Plan};
@@ -90,7 +91,7 @@ impl Session {
                 let Manifest { id, taken_at, server_version, .. } = kept.manifest;
                 (server_version, BackupTaken { id, dir, taken_at, revision })
             })
-            .collect()
+            .collect_map()
     }
 }
 
@@ -159,7 +160,7 @@ fn change_record(run: &str, plan: &Plan, lines: &[Line]) -> Option<LastRun> {
         })
         .collect();
     let binaries: BTreeMap<MemberName, Sha256> =
-        changed.iter().filter_map(|action| Some((action.member.clone(), action.binary.old_sha256?))).collect();
+        changed.iter().filter_map(|action| Some((action.member.clone(), action.binary.old_sha256?))).collect_map();
     let from = changed.iter().map(|action| &action.from);
     let from = if plan.kind.downgrades() { from.max() } else { from.min() };
     Some(LastRun {

@@ -6,6 +6,7 @@ use std::os::unix::fs::MetadataExt as _;
 use tokio::sync::Notify;
 
 use crate::artifact::Release;
+use crate::erased::CollectMap as _;
 use crate::etcd::{Client, Endpoint};
 use crate::execute::availability::Quiet;
 use crate::execute::event::Event;
@@ -205,7 +206,7 @@ impl Session {
                     records::needed_backups(&self.state, &self.cluster, &self.backup_scope(), scheduled_at)?
                         .into_iter()
                         .chain(source)
-                        .collect()
+                        .collect_map()
                 }
                 None => BTreeMap::new(),
             },
@@ -238,9 +239,9 @@ impl Session {
             cluster: self.cluster.clone(),
             knowledge: self.modules.knowledge.clone(),
             members,
-            release_dirs: live.releases.iter().map(by_version).collect(),
+            release_dirs: live.releases.iter().map(by_version).collect_map(),
             scratch_dir: self.state.scratch_dir()?,
-            observed_hosts: live.observation.inventory.members.iter().filter_map(observed).collect(),
+            observed_hosts: live.observation.inventory.members.iter().filter_map(observed).collect_map(),
             installations: live.installations.clone(),
             authority: None,
             key_writes: live.key_writes.clone(),

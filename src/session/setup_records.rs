@@ -3,6 +3,7 @@
 use super::observe::Live;
 use super::{Events, Session, SessionError};
 use crate::backup::{BackupError, BranchStore, Identities, Repository, StoredBackup};
+use crate::erased::{CollectMap as _, Order as _};
 use crate::execute::event::Event;
 use crate::execute::record_setup;
 use crate::facts::inventory::{Inventory, MemberView};
@@ -54,7 +55,7 @@ impl Session {
             let host = live.hosts.get(&view.name)?.as_ref().ok()?;
             Some((view.name.clone(), (host.clone(), view.host.known()?.clone())))
         };
-        let hosts = inventory.members.iter().filter_map(with_host).collect();
+        let hosts = inventory.members.iter().filter_map(with_host).collect_map();
         let recorded = record_setup(&self.cluster, &self.modules.knowledge, &hosts).await;
         if recorded.setup.is_empty() {
             let reason = "no member's files could be read".to_owned();
@@ -115,6 +116,6 @@ impl Session {
 
 fn newest_first(dated: &[(Timestamp, ClusterSetup)]) -> Vec<ClusterSetup> {
     let mut sorted = dated.to_vec();
-    sorted.sort_by_key(|(at, _)| std::cmp::Reverse(*at));
+    sorted.order_by_key(|(at, _)| std::cmp::Reverse(*at));
     sorted.into_iter().map(|(_, setup)| setup).collect()
 }

@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use serde::Serialize;
 
 use crate::backup::{self, BackupScope, Repository};
+use crate::erased::CollectMap as _;
 use crate::session::lock_wait::LockWait;
 use crate::session::registry::Registry;
 use crate::session::{Records, SessionError, this_process};
@@ -72,7 +73,7 @@ impl Records {
         let state = &registry.state;
         let observed = registry.state.observed_clusters()?;
         let mut runs: BTreeMap<_, _> =
-            observed.union(&registry.declared).map(|name| (name.clone(), Vec::new())).collect();
+            observed.union(&registry.declared).map(|name| (name.clone(), Vec::new())).collect_map();
         for id in state.run_ids()? {
             if let Some(head) = state.run_head(&id) {
                 runs.entry(head.cluster).or_default().push(id);

@@ -3,19 +3,18 @@
 use std::sync::Arc;
 use std::time::Instant;
 
-use futures_util::future::join_all;
-
 use super::connect::Hosts;
 use super::lock_wait::RETRY_DELAY;
 use super::locks::{HostLocks, is_here, lock_error};
 use super::observe::{Reach, Scope};
 use super::{Events, Live, Session, SessionError};
+use crate::erased::{CollectMap as _, join_all};
 use crate::execute::event::Event;
 use crate::execute::locks::Locks;
 use crate::facts::inventory::{Inventory, Unobserved};
 use crate::facts::pod::PodTroubleKind;
 use crate::host::{Host, HostLock, LockError};
-use crate::kubernetes::{Helper, KubeError, Lease, LeaseOutcome, PodSet, SetPod, Settled};
+use crate::kubernetes::{Helper, KubeError, Lease, LeaseOutcome, PodSet, SetPod, Strategy};
 use crate::observe::Purpose;
 use crate::plan::model::Plan;
 use crate::plan::stateful_set;
@@ -104,7 +103,7 @@ impl Session {
             .members
             .iter()
             .map(async |member| (member.name.clone(), self.start_helper(member, set, pods).await));
-        let hosts: Hosts = join_all(each).await.into_iter().collect();
+        let hosts: Hosts = join_all(each).await.into_iter().collect_map();
         match hosts.values().next() {
             Some(Err(first)) if hosts.values().all(Result::is_err) => Err(failure(&first.problem())),
             _ => Ok(hosts),
@@ -158,8 +157,8 @@ impl Session {
         let notify = |text: String| events(Event::Notice { text });
         let unfinished = format!("the StatefulSet keeps the strategy OnDelete until the next {}", quorate!("apply"));
         match helper.set.settle(has_left).await {
-            Ok(Settled::Wholly) => {}
-            Ok(Settled::NotYet) => {
+            Ok(Strategy::Restored) => {}
+            Ok(Strategy::StillOnDelete) => {
                 notify(
                     "the StatefulSet keeps the strategy OnDelete while a pod is stopped or the pods differ".to_owned(),
                 );

@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use crate::backup;
+use crate::erased::Order as _;
 use crate::spec::{Inputs, default_backup_dir, default_state_dir, load};
 use crate::state::ids_in;
 
@@ -26,7 +27,7 @@ impl StoredIds {
         let wanted = clusters.filter(|one| cluster.is_none_or(|name| one.name.as_str() == name));
         let mut backup_dirs: Vec<PathBuf> =
             wanted.filter(|cluster| cluster.backup.store().is_none()).map(|cluster| cluster.backup.dir).collect();
-        backup_dirs.sort();
+        backup_dirs.order();
         backup_dirs.dedup();
         Self { state_dir: loaded.spec.settings.state_dir, backup_dirs }
     }
@@ -43,7 +44,7 @@ impl StoredIds {
             ids_in(dir).into_iter().filter(is_backup).take(MAX_BACKUPS).collect::<Vec<_>>()
         };
         let mut ids: Vec<String> = self.backup_dirs.iter().flat_map(ids_of_backups).collect();
-        ids.sort_unstable_by(|one, other| other.cmp(one));
+        ids.order_by(|one, other| other.cmp(one));
         ids.dedup();
         ids
     }

@@ -1,7 +1,6 @@
 //! Looks up the tools beside the members' binaries. That runs them, so it is done only if the spec updates them.
 
-use futures_util::future::join_all;
-
+use crate::erased::join_all;
 use crate::facts::inventory::{MemberView, Observed};
 use crate::runtime::tools::find_tools;
 use crate::session::connect::Hosts;

@@ -1,6 +1,7 @@
 //! Rewrites options in etcd's config file. Only the keys and values that change are touched, so comments, order and
 //! quoting are preserved. The result is parsed again, and returned only if it has exactly the intended options.
 
+use crate::erased::{Order as _, json};
 use crate::formats::config_file::{Entry, Location, options, parse, parse_with_locations};
 use crate::knowledge::{ConfigRuleKind, Knowledge};
 use crate::settings::config_value::{self, is_of_wrong_type, section_and_leaf};
@@ -11,7 +12,7 @@ use crate::units::Version;
 const NOT_JSON: &str = "it is JSON, and would no longer be after the change";
 
 fn stays_json(before: &str, after: &str) -> Result<(), String> {
-    let is_json = |text: &str| serde_json::from_str::<serde::de::IgnoredAny>(text).is_ok();
+    let is_json = |text: &str| json::from_str::<serde::de::IgnoredAny>(text).is_ok();
     if is_json(before) && !is_json(after) { Err(NOT_JSON.to_owned()) } else { Ok(()) }
 }
 
@@ -120,7 +121,7 @@ pub fn edited(text: &str, decisions: &[Decision], to: &Version, knowledge: &Know
             writer.change(old, location, new, &mut changes)?;
         }
     }
-    changes.sort_by_key(|change| change.from);
+    changes.order_by_key(|change| change.from);
     let mut out = String::with_capacity(text.len());
     let mut at = 0;
     for change in &changes {

@@ -4,6 +4,7 @@
 
 use std::ops::Range;
 
+use crate::erased::Order as _;
 use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::formats::run_command::{RunCommand, etcd_arguments_at};
 use crate::formats::shell_script;
@@ -178,7 +179,7 @@ impl<'f> ContainerFile<'f> {
     ) -> Result<String, String> {
         let mut changes: Vec<(&Word, &Vec<String>)> = list(self).iter().zip(&new).collect();
         changes.retain(|(word, new)| new[..] != [word.plain.as_str()]);
-        changes.sort_by_key(|(word, _)| std::cmp::Reverse(word.form.start()));
+        changes.order_by_key(|(word, _)| std::cmp::Reverse(word.form.start()));
         let mut text = self.file.text.clone();
         for (word, new) in changes {
             text = word.replaced(text, new, self.file.kind)?;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use tonic::async_trait;
+use async_trait::async_trait;
 
 use crate::backup::{Assembled, BackupFile, Examined, ExaminedV3, Packed, Progress};
 use crate::etcd::EtcdError;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use tonic::async_trait;
+use async_trait::async_trait;
 
 use crate::etcd::{
     Accounts, AuthRequest, Comparison, Consistency, EtcdAdmin, EtcdError, HashKv, KeyDigest, MemberList, MemberRequest,

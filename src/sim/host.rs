@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use async_trait::async_trait;
 use futures_util::future::BoxFuture;
-use tonic::async_trait;
 
 use crate::facts::inventory::V2Entries;
 use crate::facts::settings::FileEdit;

@@ -5,8 +5,8 @@ use std::convert::Infallible;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use futures_util::future::LocalBoxFuture;
-use tonic::async_trait;
 
 use crate::execute::availability::{Answers, Stalled, probe};
 use crate::execute::engine::{Directive, Engine};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use tonic::async_trait;
+use async_trait::async_trait;
 
 use crate::execute::wait::millis;
 use crate::host::Sent;

@@ -83,6 +83,16 @@ impl Suite {
         }
     }
 
+    /// Returns the positions that this suite tries: all, or by default every `step`th from one that the seed chooses.
+    fn sample(self, step: u32) -> impl Iterator<Item = u32> {
+        let step = match self {
+            Self::Default => step,
+            Self::Full | Self::Exhaustive => 1,
+        };
+        let seed = std::env::var("QUORATE_TEST_SEED").map_or(0, |seed| seed.parse::<u32>().unwrap());
+        (seed % step..).step_by(step as usize)
+    }
+
     /// The number of seeds of each kind of membership change that crash at every instruction.
     fn crash_seeds(self) -> Option<usize> {
         match self {
@@ -265,8 +275,7 @@ fn dies_at_every_instruction(work: Work, seeds: usize, is_wanted: impl Fn(&Count
     assert!(!wanted.is_empty(), "no seed of {work:?} makes the wanted changes");
     for seed in wanted {
         let at = |instruction| Trial { dies_at: Some(instruction), ..calm(seed) };
-        let mut instruction = 0;
-        loop {
+        for instruction in Suite::current().sample(7) {
             let report = at(instruction).run();
             if let Some(broken) = report.broken {
                 let history = Trial { history: true, ..at(instruction) }.run().history.join("\n");
@@ -274,11 +283,10 @@ fn dies_at_every_instruction(work: Work, seeds: usize, is_wanted: impl Fn(&Count
                 panic!("{broken}\n\n{history}\n\n{broken}");
             }
             if report.counts.deaths == 0 {
+                assert!(instruction > 20, "seed {seed} has at most {instruction} instructions");
                 break;
             }
-            instruction += 1;
         }
-        assert!(instruction > 20, "seed {seed} has only {instruction} instructions");
     }
 }
 
@@ -293,7 +301,7 @@ fn a_seed_gives_the_same_history_each_time() {
 /// A simulation that cannot detect a violation would prove nothing.
 #[test]
 fn every_mutation_is_found() {
-    for mutation in Mutation::ALL {
+    for mutation in Suite::current().sample(2).map_while(|index| Mutation::ALL.get(index as usize)) {
         // One of the mutation's own invariants must be violated, whatever else it breaks.
         let is_found = |seed: &u64| {
             let trial = Trial { mutation: Some(*mutation), work: mutation.work(), ..Trial::new(*seed) };

@@ -7,6 +7,7 @@ use std::ops::Range;
 use serde::Serialize;
 
 use super::sensitive;
+use crate::erased::Order as _;
 use crate::spec::rule::SpecRule;
 use crate::spec::source::{Site, Sources};
 use crate::spec::text;
@@ -314,7 +315,7 @@ impl Reports {
 
     /// Returns all diagnostics in file order, with secrets redacted.
     pub fn finish(mut self, sources: &Sources, secrets: &[String]) -> Vec<Diagnostic> {
-        self.reports.sort_by_key(|report| (report.severity, report.site));
+        self.reports.order_by_key(|report| (report.severity, report.site));
         let mut seen = BTreeSet::new();
         self.reports.retain(|report| seen.insert((report.site, report.summary.clone(), report.detail.clone())));
         let first_dropped = self.reports.get(MAX_SHOWN).map(|report| report.severity);

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use super::mismatch::Step;
+use crate::erased::json;
 use crate::spec::number::Number;
 use crate::spec::value::Value;
 
@@ -27,7 +28,7 @@ pub fn decode(text: &str) -> Value {
             }
             Value::object(items)
         }
-        Some(b'"') => serde_json::from_str(text).map_or(Value::Null, Value::String),
+        Some(b'"') => json::from_str(text).map_or(Value::Null, Value::String),
         Some(b't' | b'f') => Value::Bool(text == "true"),
         Some(b'n') | None => Value::Null,
         // The parser rejects numbers that are too large, so an out-of-range number here is nearly zero.
@@ -99,7 +100,7 @@ pub fn parts(text: &str) -> Vec<(Step, Range<usize>)> {
         }
         match byte {
             b':' if depth == 1 => {
-                let key = last_string.clone().and_then(|range| serde_json::from_str(text.get(range)?).ok());
+                let key = last_string.clone().and_then(|range| json::from_str(text.get(range)?).ok());
                 open = key.map(|key| (Step::Key(key), next));
             }
             b'[' if depth == 0 => open = Some((Step::Index(0), next)),

@@ -15,6 +15,7 @@ use super::source::{self, Shown};
 use super::takes::OptionName;
 use super::variables::{self, Unset};
 use super::{blocks, parse};
+use crate::erased::{CollectMap as _, Order as _};
 use crate::spec::diagnostic::Reports;
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
@@ -134,7 +135,7 @@ pub(crate) fn outputs(dir: &Path, inputs: &Inputs) -> Result<BTreeMap<String, Ou
             read(dir, inputs, |blocks, files, found, cx| evaluate(blocks, files, inputs, found, cx).outputs)?;
         match outputs {
             Some(outputs) if !read.failed => {
-                Ok(outputs.iter().map(|(name, value)| (name.clone(), value.into())).collect())
+                Ok(outputs.iter().map(|(name, value)| (name.clone(), value.into())).collect_map())
             }
             _ => Err(Diagnostics(ensure_error(read.diagnostics))),
         }
@@ -201,7 +202,7 @@ fn read<T>(
     let Cx { reports, mut secrets, sensitive, .. } = cx;
     secrets.retain(|secret| !secret.is_empty());
     // Redact the longest first, so that a secret that contains another one is removed completely.
-    secrets.sort_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
+    secrets.order_by(|a, b| b.len().cmp(&a.len()).then_with(|| a.cmp(b)));
     secrets.dedup();
     let failed = reports.has_errors();
     let diagnostics = reports.finish(&sources, &secrets);
@@ -230,7 +231,7 @@ struct SpecFiles {
 
 fn visible_paths(dir: &Path) -> std::io::Result<Vec<PathBuf>> {
     let mut paths: Vec<PathBuf> = std::fs::read_dir(dir)?.filter_map(Result::ok).map(|entry| entry.path()).collect();
-    paths.sort();
+    paths.order();
     paths.retain(|path| !path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.')));
     Ok(paths)
 }

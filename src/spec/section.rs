@@ -301,6 +301,10 @@ impl<'a> Section<'a> {
     /// Reads one of a fixed set of keywords.
     pub fn choice<T: Copy>(&self, name: &str, choices: &[(&'static str, T)], cx: &mut Cx) -> Option<T> {
         let words: Vec<&str> = choices.iter().map(|(word, _)| *word).collect();
+        Some(choices[self.position_of_choice(name, &words, cx)?].1)
+    }
+
+    fn position_of_choice(&self, name: &str, words: &[&str], cx: &mut Cx) -> Option<usize> {
         // An unquoted keyword, such as `become = yes`.
         if let Some(Expression::Variable(_)) = self.expression(name) {
             let all = words.iter().map(|word| format!("\"{word}\"")).collect::<Vec<_>>().join(" or ");
@@ -309,8 +313,8 @@ impl<'a> Section<'a> {
             return None;
         }
         let Placed { value, site } = self.text(name, cx)?;
-        if let Some((_, chosen)) = choices.iter().find(|(word, _)| *word == value) {
-            return Some(*chosen);
+        if let Some(position) = words.iter().position(|word| *word == value) {
+            return Some(position);
         }
         let hint = text::did_you_mean(&value, words.iter().copied()).map_or_else(
             || {

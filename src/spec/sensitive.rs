@@ -5,6 +5,7 @@
 use std::ops::Range;
 
 use super::scan::{self, Token, TokenKind};
+use crate::erased::Order as _;
 
 /// Shorter fragments reveal nothing of a value.
 const MIN_FRAGMENT: usize = 3;
@@ -100,7 +101,7 @@ pub fn without_fragments(message: &str, sensitive: &str) -> String {
     // A syntax error quotes from where the parser stopped, which can be inside a word.
     let quoted = message.split('"').map(|quote| quote.trim_end_matches('…')).filter(|quote| sensitive.contains(quote));
     let mut fragments: Vec<&str> = words.chain(quoted).filter(is_revealing).collect();
-    fragments.sort_by_key(|fragment| std::cmp::Reverse(fragment.len()));
+    fragments.order_by_key(|fragment| std::cmp::Reverse(fragment.len()));
     fragments.dedup();
     fragments.into_iter().fold(message.to_owned(), |message, fragment| message.replace(fragment, "…"))
 }

@@ -10,6 +10,7 @@ use std::rc::Rc;
 use super::types::Type;
 use super::unify::common_type;
 use super::value::Value;
+use crate::erased::Order as _;
 
 /// The approximate size of a value in bytes, without its contents.
 pub const HEAD: u64 = 32;
@@ -88,7 +89,7 @@ impl Items {
     pub fn index_of(&self, wanted: &Value) -> Option<usize> {
         let sorted = self.0.sorted.get_or_init(|| {
             let mut indexes: Vec<usize> = (0..self.len()).collect();
-            indexes.sort_by(|a, b| self[*a].order(&self[*b]));
+            indexes.order_by(|a, b| self[*a].order(&self[*b]));
             indexes
         });
         let start = sorted.partition_point(|index| self[*index].order(wanted).is_lt());

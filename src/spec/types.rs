@@ -10,6 +10,7 @@ use super::eval::site_of;
 use super::mismatch::{Mismatch, Step, name_of};
 use super::unify::type_of;
 use super::value::Typing;
+use crate::erased::CollectMap as _;
 use crate::spec::diagnostic::Failed;
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
@@ -263,7 +264,7 @@ fn convert_object(fields: &BTreeMap<String, Field>, mut items: BTreeMap<String, 
         };
         Ok((name.clone(), value))
     });
-    Ok(Value::object(Mismatch::all(converted)?.into_iter().collect()))
+    Ok(Value::object(Mismatch::all(converted)?.into_iter().collect_map()))
 }
 
 fn unknown_type(site: Site, name: &str, cx: &mut Cx) -> Failed {

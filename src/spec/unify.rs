@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::types::{Field, Type};
 use super::value::{Typing, Value};
+use crate::erased::CollectMap as _;
 
 /// Returns the type of a value. Null and the elements of an empty collection have the type `any`.
 pub fn type_of(value: &Value) -> Type {
@@ -22,7 +23,7 @@ pub fn type_of(value: &Value) -> Type {
             let types: Vec<Type> = items.values().map(type_of).collect();
             match (*typing == Typing::Uniform).then(|| unify(&types)).flatten() {
                 Some(element) => Type::Map(Box::new(element)),
-                None => Type::Object(items.keys().cloned().zip(types.into_iter().map(Field::required)).collect()),
+                None => Type::Object(items.keys().cloned().zip(types.into_iter().map(Field::required)).collect_map()),
             }
         }
         Value::Secret(inner) => type_of(inner),

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use crate::erased::{Order as _, json};
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
 use crate::spec::source::FileId;
@@ -14,7 +15,7 @@ const MAX_FILE_BYTES: u64 = 16 * 1024 * 1024;
 pub(super) fn warn(read: &[FileId], is_declared: impl Fn(&str) -> bool, cx: &mut Cx) {
     let entries = std::fs::read_dir(cx.dir).into_iter().flatten().flatten();
     let mut names: Vec<String> = entries.map(|entry| entry.file_name().to_string_lossy().into_owned()).collect();
-    names.sort();
+    names.order();
     for name in names {
         let (base, json) = name.strip_suffix(".json").map_or((name.as_str(), ""), |base| (base, ".json"));
         let is_conventional = CONVENTIONAL_NAMES.contains(&base) || base.ends_with(".auto.tfvars");
@@ -40,7 +41,7 @@ pub(super) fn warn(read: &[FileId], is_declared: impl Fn(&str) -> bool, cx: &mut
 fn variables_in(path: &Path) -> Option<Vec<String>> {
     path.metadata().ok().filter(|file| file.is_file() && file.len() <= MAX_FILE_BYTES)?;
     let text = String::from_utf8_lossy(&std::fs::read(path).ok()?).replace('\u{feff}', "");
-    if let Ok(serde_json::Value::Object(values)) = serde_json::from_str(&text) {
+    if let Ok(serde_json::Value::Object(values)) = json::from_str(&text) {
         return Some(values.into_iter().map(|(name, _)| name).collect());
     }
     let mut names = Vec::new();

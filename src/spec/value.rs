@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use super::diagnostic::REDACTED;
 use super::shared::{Entries, HEAD, Items, Summary};
+use crate::erased::Order as _;
 use crate::spec::number::Number;
 use crate::spec::text;
 
@@ -258,7 +259,7 @@ impl Value {
 
     /// Creates a set in OpenTofu's order: null comes last, and collections are sorted by [`Self::sort_key`].
     pub fn set_of(mut items: Vec<Self>) -> Self {
-        items.sort_by(Self::order);
+        items.order_by(Self::order);
         items.dedup();
         let is_collection = |item: &Self| matches!(item, Self::List(..) | Self::Set(_) | Self::Map(..));
         items.sort_by_cached_key(|item| (*item == Self::Null, is_collection(item).then(|| item.sort_key())));

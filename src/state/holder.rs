@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
+use crate::erased::json;
 use crate::state::timestamp;
 use crate::units::Sha256;
 
@@ -65,7 +66,7 @@ impl Holder {
         if line.len() > MAX_RECORD_BYTES {
             return None;
         }
-        serde_json::from_str(line).ok()
+        json::from_str(line).ok()
     }
 
     /// Returns whether the holder is a process on this machine.

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::atomic_file::{self, WriteMode};
+use crate::erased::Order as _;
 use crate::state::journal_file::{ReadBack, cut_torn_tail, read_journal};
 use crate::state::runs::{JOURNAL, PLAN, RUNS, is_id, read_plan, run_key};
 use crate::state::store::StateStore;
@@ -74,7 +75,7 @@ impl LocalStore {
             let name = entry.file_name().into_string().ok().filter(|name| !name.starts_with('.'));
             found.extend(name.map(|name| (name, is_dir)));
         }
-        found.sort();
+        found.order();
         Ok(found)
     }
 }
@@ -128,7 +129,7 @@ impl StateStore for LocalStore {
                 into.push(format!("{folder}/{name}"));
             }
         }
-        keys.sort();
+        keys.order();
         Ok(keys)
     }
 

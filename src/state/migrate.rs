@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::erased::CollectMap as _;
 use crate::journal::Entry;
 use crate::state::runs::{REPORT, RUNS};
 use crate::state::{MAX_OBJECT_BYTES, State, StateError, baseline_key};
@@ -14,7 +15,7 @@ impl State {
         &self,
         declared: &[ClusterName],
     ) -> Result<BTreeMap<ClusterName, Vec<String>>, StateError> {
-        let mut runs: BTreeMap<_, Vec<String>> = declared.iter().map(|name| (name.clone(), Vec::new())).collect();
+        let mut runs: BTreeMap<_, Vec<String>> = declared.iter().map(|name| (name.clone(), Vec::new())).collect_map();
         for id in self.run_ids()? {
             let by_journal = || match &self.run(&id).ok()?.journal.lines.first()?.entry {
                 Entry::RunStarted { cluster, .. } => cluster.parse().ok(),

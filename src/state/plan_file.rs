@@ -12,6 +12,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::atomic_file::{self, WriteMode};
+use crate::erased::json;
 use crate::plan::fleet::FleetPlan;
 use crate::plan::model::{PLAN_FORMAT, Plan};
 use crate::units::{Bytes, ConstFix, Sha256, const_fix};
@@ -256,7 +257,7 @@ where
         .and_then(|text| text.parse().ok())
         .ok_or_else(|| damaged("it has no \"sha256\"".to_owned()))?;
     let raw = envelope.get_mut("plan").map(Value::take).ok_or_else(|| damaged("it has no \"plan\"".to_owned()))?;
-    let plan = T::deserialize(&raw).map_err(|error| damaged(error.to_string()))?;
+    let plan = json::from_value::<T>(&raw).map_err(|error| damaged(error.to_string()))?;
     // The digest covers the stored bytes, whichever release wrote them. The digest of the re-serialized plan is a
     // fallback for a file that a tool such as jq has reformatted.
     let is = digest(&plan);

@@ -9,6 +9,7 @@ use std::time::Duration;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
+use crate::erased::Order as _;
 use crate::journal::Entry;
 use crate::plan::model::{Kind, Plan, StepId};
 use crate::plan::summary::pace::StepTook;
@@ -216,7 +217,7 @@ pub fn ids_in(run_dir: &Path) -> Vec<String> {
     let is_dir = |entry: &fs::DirEntry| entry.file_type().is_ok_and(|kind| kind.is_dir());
     let names = entries.filter(is_dir).filter_map(|entry| entry.file_name().into_string().ok());
     let mut ids: Vec<String> = names.filter(|name| is_id(name)).collect();
-    ids.sort_unstable_by(|one, other| other.cmp(one));
+    ids.order_by(|one, other| other.cmp(one));
     ids
 }
 

@@ -10,13 +10,13 @@ macro_rules! interface {
         $(provided { $($provided:tt)+ })?
     ) => {
         $(#[$doc])*
-        #[tonic::async_trait]
+        #[async_trait::async_trait]
         pub(crate) trait $name: Send + Sync {
             $($(#[$about])* $($method)+ ($($parameter)*) $(-> $output)?;)+
             $($($provided)+)?
         }
 
-        #[tonic::async_trait]
+        #[async_trait::async_trait]
         impl $name for $real {
             $($($method)+ ($($parameter)*) $(-> $output)? { $call })+
         }

@@ -9,6 +9,7 @@ mod advice;
 mod as_text;
 mod compat;
 pub(crate) mod escape;
+mod feature;
 mod fixes;
 mod go_duration;
 mod histogram;
@@ -33,6 +34,7 @@ pub(crate) use advice::one_line;
 pub use advice::{Advised, Hinted};
 pub(crate) use as_text::stored_as_text;
 pub(crate) use compat::{renamed, renamed_methods};
+pub(crate) use feature::MissingFeature;
 pub(crate) use fixes::{
     ConstFix, Fix, FixStep, HostAction, Invocation, SpecEdit, TypedFixes, const_fix, fix, mention, quorate,
 };

@@ -4,6 +4,7 @@
 use serde::Serialize;
 use serde_json::Value;
 
+use crate::erased::Order as _;
 use crate::plan::model::{Plan, Refusal};
 use crate::units::escape::escape_json;
 use crate::view::output::Output;
@@ -31,7 +32,7 @@ pub(crate) fn rehearsed_plan_json(plan: &Plan, rehearsal: Option<&crate::session
 /// Renders all reasons for refusing a plan, sorted.
 pub fn refusals_json(cluster: &str, refusals: &[Refusal]) -> Value {
     let mut reasons: Vec<&Refusal> = refusals.iter().collect();
-    reasons.sort();
+    reasons.order();
     Output::Refused { cluster, count: reasons.len(), refusals: reasons }.to_value()
 }
 

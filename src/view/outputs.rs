@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
+use crate::erased::{CollectMap as _, json};
 use crate::spec::OutputValue;
 use crate::units::escape::escape_json;
 use crate::view::output::{Output, OutputEntry};
@@ -15,7 +16,7 @@ pub(crate) fn all_json(outputs: &BTreeMap<String, OutputValue>) -> Value {
         sensitive: output.is_sensitive,
         value: if output.is_sensitive { Value::Null } else { parsed(output) },
     };
-    Output::Outputs { outputs: outputs.iter().map(|(name, output)| (name.as_str(), entry(output))).collect() }
+    Output::Outputs { outputs: outputs.iter().map(|(name, output)| (name.as_str(), entry(output))).collect_map() }
         .to_value()
 }
 
@@ -33,7 +34,7 @@ pub(crate) fn value_text(output: &OutputValue) -> String {
 
 /// The spec wrote this JSON, so only a number beyond 10^308 fails to parse. It is shown as a string.
 fn parsed(output: &OutputValue) -> Value {
-    serde_json::from_str(&output.json).unwrap_or_else(|_| output.json.as_str().into())
+    json::from_str(&output.json).unwrap_or_else(|_| output.json.as_str().into())
 }
 
 fn hcl(value: &Value, indent: &str) -> String {

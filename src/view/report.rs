@@ -15,6 +15,7 @@ use minijinja::syntax::SyntaxConfig;
 use minijinja::{AutoEscape, Environment, UndefinedBehavior};
 use serde_json::{Value, json};
 
+use crate::erased::CollectMap as _;
 use crate::execute::event::{Event, UnexpectedLines};
 use crate::journal::{Detail, Effect, EffectResult, Ending, Entry, Line};
 use crate::plan::model::{NoReturn, Operation, Plan, Rung};
@@ -102,7 +103,7 @@ fn visible(value: Value, verbatim: bool) -> minijinja::Value {
                 let verbatim = key == "verbatim";
                 (key, visible(field, verbatim))
             });
-            each.collect::<BTreeMap<_, _>>().into()
+            each.collect_map().into()
         }
     }
 }

@@ -7,6 +7,7 @@ use serde_json::Value;
 use time::format_description::well_known::Rfc3339;
 
 use crate::drift::{Drift, Finding};
+use crate::erased::CollectMap as _;
 use crate::spec::model::{DriftPolicy, NoticeUrl};
 use crate::units::Span;
 use crate::view::{Alert, alerts_json, change_json, json_line};
@@ -151,7 +152,7 @@ fn remember_since(notified: &mut NotificationState, last: &Last) {
         (key, first_seen)
     };
     // Keep resolved findings until Alertmanager has been notified of them.
-    notified.since = notified.alertmanager.findings.values().chain(&drift.findings).map(entry).collect();
+    notified.since = notified.alertmanager.findings.values().chain(&drift.findings).map(entry).collect_map();
 }
 
 /// Builds the alerts. Active ones are resent after every check, as Alertmanager expects, and resolved ones are sent

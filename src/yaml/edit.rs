@@ -3,11 +3,12 @@
 use std::ops::Range;
 
 use super::Scalar;
+use crate::erased::Order as _;
 
 /// Replaces each scalar by its new values. Only the item of a list may get none or several. Parse the result to verify it.
 pub(crate) fn replace(text: &str, mut changes: Vec<(&Scalar, Vec<String>)>) -> String {
     let mut edited = text.to_owned();
-    changes.sort_by_key(|(scalar, _)| std::cmp::Reverse(scalar.span.start));
+    changes.order_by_key(|(scalar, _)| std::cmp::Reverse(scalar.span.start));
     for (scalar, values) in changes {
         let Range { start, end } = scalar.span;
         let before = &edited[..start];

@@ -2,13 +2,17 @@
 //! quorate library.
 
 use std::path::PathBuf;
+use std::task::{Context, Poll};
 use std::time::Duration;
 
 use clap::Parser;
+use futures_util::future::BoxFuture;
 use http::uri::PathAndQuery;
+use hyper::client::conn::http2;
+use hyper_util::rt::{TokioExecutor, TokioIo};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior};
-use tonic::transport::Channel;
+use tonic::body::Body;
 
 type Failure = Box<dyn std::error::Error + Send + Sync>;
 
@@ -66,15 +70,36 @@ struct Put {
 
 async fn write(channel: Channel, puts: impl Iterator<Item = Put>) -> Result<(), Failure> {
     let request = tonic::Request::new(Txn { success: puts.map(|put| Operation { put }).collect() });
-    let mut client = tonic::client::Grpc::new(channel);
+    let mut client = tonic::client::Grpc::with_origin(channel, http::Uri::from_static("http://etcd"));
     client.ready().await?;
     let path = PathAndQuery::from_static("/etcdserverpb.KV/Txn");
     client.unary(request, path, tonic_prost::ProstCodec::<Txn, ()>::default()).await?;
     Ok(())
 }
 
+#[derive(Clone)]
+struct Channel(http2::SendRequest<Body>);
+
+impl tower_service::Service<http::Request<Body>> for Channel {
+    type Response = http::Response<hyper::body::Incoming>;
+    type Error = hyper::Error;
+    type Future = BoxFuture<'static, hyper::Result<Self::Response>>;
+
+    fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<hyper::Result<()>> {
+        self.0.poll_ready(context)
+    }
+
+    fn call(&mut self, request: http::Request<Body>) -> Self::Future {
+        Box::pin(self.0.send_request(request))
+    }
+}
+
 async fn connect(endpoint: &str) -> Result<Channel, Failure> {
-    Ok(Channel::from_shared(endpoint.to_owned())?.connect().await?)
+    let stream = tokio::net::TcpStream::connect(endpoint.trim_start_matches("http://")).await?;
+    stream.set_nodelay(true)?;
+    let (sender, connection) = http2::handshake(TokioExecutor::new(), TokioIo::new(stream)).await?;
+    tokio::spawn(connection);
+    Ok(Channel(sender))
 }
 
 /// Returns how long each write waited.

@@ -15,6 +15,7 @@ use super::{Folder, Sink, WriteBackup};
 use crate::backup::damage::{self, Stamp};
 use crate::backup::manifest::{Broken, CHECKSUM_FILE, FILE, Listing, MAX_MANIFEST_SIZE, Manifest, StoredBackup};
 use crate::backup::{BackupError, directory, unfinished};
+use crate::erased::CollectMap as _;
 use crate::store::{Bucket, Listed, Object, StoreError, Upload};
 use crate::units::Bytes;
 
@@ -38,7 +39,7 @@ impl Folder for Bucket {
     }
 
     fn files(&self) -> Result<BTreeMap<String, Stamp>, BackupError> {
-        Ok(self.list("")?.iter().map(|object| (object.key.clone(), Stamp::of_object(object))).collect())
+        Ok(self.list("")?.iter().map(|object| (object.key.clone(), Stamp::of_object(object))).collect_map())
     }
 
     fn read_all(&self, keys: &[String]) -> Vec<Result<Option<Vec<u8>>, BackupError>> {
@@ -141,7 +142,7 @@ impl Folder for Bucket {
             let marker = self.child(&id).get(unfinished::NAME, unfinished::MAX_MARKER_SIZE).ok().flatten();
             (id, marker.map(|object| String::from_utf8_lossy(&object.bytes).into_owned()).unwrap_or_default())
         };
-        Ok(marked.map(with_record).collect())
+        Ok(marked.map(with_record).collect_map())
     }
 }
 

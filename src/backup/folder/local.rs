@@ -13,6 +13,7 @@ use crate::backup::damage::Stamp;
 use crate::backup::directory::{self, PRIVATE_FILE, PartDir};
 use crate::backup::manifest::{self, Listing, Manifest, StoredBackup};
 use crate::backup::{BackupError, unfinished};
+use crate::erased::CollectMap as _;
 use crate::units::Bytes;
 
 #[derive(Debug)]
@@ -44,7 +45,7 @@ impl Folder for LocalFolder {
             let key = path.strip_prefix(&self.0).ok()?.display().to_string();
             Some((key, Stamp::of_file(&path.metadata().ok()?)))
         };
-        Ok(paths.iter().filter_map(stamped).collect())
+        Ok(paths.iter().filter_map(stamped).collect_map())
     }
 
     fn read_all(&self, keys: &[String]) -> Vec<Result<Option<Vec<u8>>, BackupError>> {
@@ -113,7 +114,7 @@ impl Folder for LocalFolder {
     fn unfinished_restores(&self, backups: &[StoredBackup]) -> Result<BTreeMap<String, String>, BackupError> {
         let marked =
             |backup: &StoredBackup| Some((backup.manifest.id.clone(), unfinished::unfinished_restore(&backup.path)?));
-        Ok(backups.iter().filter_map(marked).collect())
+        Ok(backups.iter().filter_map(marked).collect_map())
     }
 }
 

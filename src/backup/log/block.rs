@@ -13,6 +13,7 @@ use prost::Message as _;
 use super::error::Flaw;
 use super::{Extent, TimelineId};
 use crate::backup::Identities;
+use crate::crypto::DecryptError;
 use crate::etcd::{HashKv, Transaction};
 use crate::units::{Revision, Sha256, Timestamp};
 
@@ -77,7 +78,7 @@ pub(super) fn encode(header: Header, payload: &[u8], recipients: &[String]) -> i
     }
     if is_encrypted {
         let mut encrypting =
-            crate::crypto::age_encryptor(recipients).map_err(io::Error::other)?.wrap_output(Vec::new())?;
+            crate::crypto::Encryptor::new(recipients).map_err(io::Error::other)?.wrap_output(Vec::new())?;
         encrypting.write_all(&body)?;
         body = encrypting.finish()?;
     }
@@ -128,7 +129,7 @@ impl<'a> Block<'a> {
             false => Box::new(self.body),
             true if identities.is_empty() => return Err(Flaw::NoIdentity),
             true => Box::new(identities.decrypt(self.body).map_err(|error| match error {
-                age::DecryptError::NoMatchingKeys => Flaw::WrongIdentity,
+                DecryptError::WrongIdentity => Flaw::WrongIdentity,
                 _ => Flaw::Payload,
             })?),
         };

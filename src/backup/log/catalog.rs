@@ -5,6 +5,7 @@ use std::fmt;
 
 use super::Objects;
 use crate::backup::damage;
+use crate::erased::Order as _;
 use crate::units::{ClusterId, Revision, Timestamp};
 
 /// Later timelines sort after earlier ones.
@@ -151,7 +152,7 @@ impl Catalog {
                 catalog.timelines.entry(id).or_default().bases.push(base);
             }
         }
-        catalog.timelines.values_mut().for_each(|timeline| timeline.bases.sort());
+        catalog.timelines.values_mut().for_each(|timeline| timeline.bases.order());
         catalog
     }
 

@@ -11,6 +11,7 @@ use super::{Catalog, ChangeLog, Extent, Objects, Restorable, TimelineId, block};
 use crate::backup::copy::{Job, in_background};
 use crate::backup::damage::Stamp;
 use crate::backup::{BackupError, Identities, StoredBackup, retention};
+use crate::erased::Order as _;
 use crate::units::{Bytes, Timestamp};
 
 /// How much of the unchanged files is read again in each round. With rounds of five minutes, that is 4.8 GB a day.
@@ -170,7 +171,7 @@ impl Memory {
             self.intact.extend(unchanged.map(|reading| (file.name.clone(), reading)));
         }
         // New and changed files come first, and then those that were read longest ago.
-        files.sort_by_cached_key(|file| self.intact.get(&file.name).map(|reading| reading.number));
+        files.order_by_key(|file| self.intact.get(&file.name).map(|reading| reading.number));
         self.credit += BUDGET_PER_ROUND.0;
         let mut result = Ok(());
         for file in &files {

@@ -7,6 +7,7 @@ use serde::Serialize;
 use super::undo::Deletions;
 use super::{Catalog, ChangeLog, Extent, TimelineId, Undo, block};
 use crate::backup::{BackupError, Identities};
+use crate::erased::Order as _;
 use crate::etcd::{KeyChange, Transaction};
 use crate::plan::model::{KeyFilter, key_name};
 use crate::units::{Revision, Timestamp};
@@ -123,7 +124,7 @@ impl ChangeLog {
         let with_revisions = |catalog: &Catalog, id: TimelineId| {
             let segments = catalog.timelines.get(&id).into_iter().flat_map(|timeline| timeline.segments.keys());
             let mut extents: Vec<Extent> = segments.copied().filter(|extent| extent.after < extent.last).collect();
-            extents.sort_by_key(|extent| extent.last);
+            extents.order_by_key(|extent| extent.last);
             extents
         };
         for &id in catalog.timelines.keys().rev() {
@@ -143,7 +144,7 @@ impl ChangeLog {
                 };
                 let flawed = |flaw| self.flawed(id, extent, flaw, extent.after);
                 let mut blocks = block::split(&bytes, id, extent).collect::<Result<Vec<_>, _>>().map_err(flawed)?;
-                blocks.sort_by_key(|block| block.extent().last);
+                blocks.order_by_key(|block| block.extent().last);
                 for block in blocks.iter().rev() {
                     let transactions = block.payload(identities).map_err(flawed)?.transactions;
                     let mut unseen = transactions.iter().rev().filter(|transaction| transaction.revision <= floor.0);

@@ -10,6 +10,7 @@ use serde::Serialize;
 
 use super::Target;
 use super::search::Moment;
+use crate::erased::CollectMap as _;
 use crate::etcd::Transaction;
 use crate::formats::kubernetes::{self, Lifecycle};
 use crate::plan::model::KeyFilter;
@@ -126,7 +127,7 @@ impl Deletions {
         Self {
             filter: filter.clone(),
             listed: Vec::new(),
-            trails: sought.iter().map(|key| (key.clone(), Vec::new())).collect(),
+            trails: sought.iter().map(|key| (key.clone(), Vec::new())).collect_map(),
             pending: BTreeSet::new(),
             sought,
             earliest_sign: None,

@@ -10,6 +10,7 @@ use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::screen::Format;
 use crate::cli::{approve, session};
+use crate::erased::Order as _;
 use crate::session::{CommandRule, is_here};
 use crate::state::{Holder, LockSeen, State};
 use crate::units::{fix, mention, quorate};
@@ -48,7 +49,7 @@ fn run(args: &UnlockArgs, context: &Context) -> Result<Exit, Failure> {
         locks.push((state.clone(), LockSeen::Free));
     }
     // Stale locks first, because a running holder ends the command.
-    locks.sort_by_key(|(_, lock)| matches!(lock, LockSeen::Held(_)));
+    locks.order_by_key(|(_, lock)| matches!(lock, LockSeen::Held(_)));
     if args.force && state.is_shared() && locks.len() > 1 {
         let message =
             format!("{} clusters are locked, and -force would also stop the runs that are active", locks.len());

@@ -2,7 +2,6 @@
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-use tokio::runtime::Runtime;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinHandle;
 
@@ -12,6 +11,7 @@ use crate::cli::failure::Failure;
 use crate::cli::screen::{Format, Screen};
 use crate::cli::session::runtime;
 use crate::cli::signals::{Signals, exit_interrupted};
+use crate::erased::tasks::Runtime;
 use crate::session::CommandRule;
 use crate::session::fleet::{Fleet, max_parallelism};
 use crate::spec::model::Cluster;

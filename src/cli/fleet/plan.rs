@@ -7,6 +7,7 @@ use crate::cli::context::Context;
 use crate::cli::failure::{Failure, failure_of};
 use crate::cli::screen::{Format, Screen};
 use crate::cli::{again, session};
+use crate::erased::Order as _;
 use crate::plan::fleet::{ClusterPlan, FleetPlan, Wave};
 use crate::plan::model::Plan;
 use crate::session::fleet::{Fleet, pool, waves};
@@ -92,8 +93,8 @@ pub(in crate::cli) fn make(
             reports[place] = Report::new(Row::of_skipped_plan(&blocked, &why), String::new());
         }
     }
-    clusters.sort_by_key(|cluster| cluster.wave);
-    reports.sort_by_key(|report| Wave(report.row.wave));
+    clusters.order_by_key(|cluster| cluster.wave);
+    reports.order_by_key(|report| Wave(report.row.wave));
     let given = again::given(driver.context, &fleet.sensitive());
     let spec_dir = driver.context.dir.clone();
     let untold = given.untold;

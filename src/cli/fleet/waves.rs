@@ -13,6 +13,7 @@ use crate::cli::screen::Format;
 use crate::cli::signals::Signals;
 use crate::cli::{again, session};
 use crate::drift::status::Role;
+use crate::erased::Order as _;
 use crate::journal::Ending;
 use crate::plan::fleet::{ClusterPlan, FleetPlan, Wave};
 use crate::plan::model::Plan;
@@ -55,7 +56,7 @@ pub(in crate::cli) fn apply(
     };
     let mut reports = waves::apply(&plan.clusters, driver.parallelism(RUNS), || signals.requested(), run, skip);
     reports.extend(others.into_iter().map(|row| Report::new(row, String::new())));
-    reports.sort_by_cached_key(|report| (Wave(report.row.wave), report.row.cluster.clone()));
+    reports.order_by_key(|report| (Wave(report.row.wave), report.row.cluster.clone()));
     blank_line();
     let rows = report::show(screen, job.command(), reports, None);
     // A cluster that still has `Changes` differs in a way that no apply removes.

@@ -12,7 +12,7 @@ use hyper_util::rt::{TokioExecutor, TokioIo};
 use prost::Message as _;
 use tokio::net::TcpStream;
 
-use crate::etcd::grpc::pb;
+use crate::etcd::pb;
 use crate::etcd::testing::{dialer, serve};
 use crate::etcd::{AuthState, Client, Denial, Endpoint, EtcdError, Login};
 use crate::units::Hinted;

@@ -3,8 +3,7 @@
 
 use std::time::Duration;
 
-use futures_util::future::join_all;
-
+use crate::erased::join_all;
 use crate::etcd::{Consistency, EtcdError};
 use crate::execute::effects::pending::PendingResponses;
 use crate::execute::effects::{compare_keys, done, skipped};

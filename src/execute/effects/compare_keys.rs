@@ -2,9 +2,8 @@
 //! v3 key space at one revision, and the v2 key space by the rules of [`v2_compare`], which allow for concurrent
 //! writes.
 
-use futures_util::future::join_all;
-
 use crate::backup::v2_compare;
+use crate::erased::join_all;
 use crate::etcd::{Comparison, Consistency, EtcdAdmin, EtcdError, KeyDigest, V2Tree};
 use crate::execute::effects::compare::ProgressSink;
 use crate::execute::effects::{done, skipped};

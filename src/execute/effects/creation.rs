@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use futures_util::future::join_all;
-
 use super::NONE_CAME_UP;
+use crate::erased::join_all;
 use crate::execute::effects::{Performer, done, member, stale_voters};
 use crate::execute::gates::observer::Observer;
 use crate::execute::interfaces::clock::Clock;

@@ -3,8 +3,7 @@
 
 use std::time::Duration;
 
-use futures_util::future::join_all;
-
+use crate::erased::join_all;
 use crate::execute::effects::member::copy_timeout;
 use crate::execute::effects::{Performer, done, settings, skipped};
 use crate::execute::gates::observer::Observer;

@@ -7,8 +7,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use futures_util::future::join_all;
-
+use crate::erased::join_all;
 use crate::etcd::{EtcdAdmin, EtcdError};
 use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::interfaces::error::{ExecuteError, Performed};

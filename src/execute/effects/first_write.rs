@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use futures_util::future::try_join_all;
-
+use crate::erased::try_join_all;
 use crate::execute::effects::{Performer, done};
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::journal::Detail;

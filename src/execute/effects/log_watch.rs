@@ -3,8 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use futures_util::future::join_all;
-
+use crate::erased::join_all;
 use crate::execute::interfaces::environment::Environment;
 use crate::knowledge::{Knowledge, Stall, most_repeated_warning};
 use crate::runtime::LogCursor;

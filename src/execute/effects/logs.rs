@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use futures_util::future::join_all;
-
+use crate::erased::{CollectMap as _, Order as _, join_all, json};
 use crate::execute::gates::GateObservation;
 use crate::execute::interfaces::environment::Environment;
 use crate::execute::interfaces::event::{Event, KnownCause, LogLine, UnexpectedLines};
@@ -39,14 +38,14 @@ impl Logs {
         // An unreadable log must not block an upgrade.
         let each = join_all(each).await.into_iter();
         self.cursors =
-            Some(each.map(|(name, cursor)| (name.clone(), cursor.map_err(|error| error.to_string()))).collect());
+            Some(each.map(|(name, cursor)| (name.clone(), cursor.map_err(|error| error.to_string()))).collect_map());
     }
 
     /// Returns the positions that are known.
     pub(in crate::execute) fn cursors(&self) -> BTreeMap<MemberName, LogCursor> {
         let known =
             |(name, cursor): (&MemberName, &Result<LogCursor, String>)| Some((name.clone(), cursor.clone().ok()?));
-        self.cursors.iter().flatten().filter_map(known).collect()
+        self.cursors.iter().flatten().filter_map(known).collect_map()
     }
 
     pub fn expect(&mut self, member: &MemberName) {
@@ -76,7 +75,7 @@ impl Logs {
                         let mut groups = group_similar(unexpected);
                         if groups.len() > MAX_GROUPS_SHOWN {
                             // Earlier warnings must not push out the reason why the member exited.
-                            groups.sort_by_key(|group| !is_fatal(&group.text));
+                            groups.order_by_key(|group| !is_fatal(&group.text));
                         }
                         let others = groups.split_off(groups.len().min(MAX_GROUPS_SHOWN));
                         report(groups, others.iter().map(|line| line.times).sum(), None, causes);
@@ -163,7 +162,7 @@ fn group_similar(lines: Vec<String>) -> Vec<LogLine> {
 /// Returns a grouping key that omits times, counts and IDs. For a JSON line, that is its level, message and error. For
 /// other lines, it is the words that contain no digits.
 fn grouping_key(line: &str) -> String {
-    if let Ok(fields) = serde_json::from_str::<BTreeMap<String, serde_json::Value>>(line) {
+    if let Ok(fields) = json::from_str::<BTreeMap<String, serde_json::Value>>(line) {
         return ["level", "msg", "error"]
             .map(|name| fields.get(name).map(ToString::to_string).unwrap_or_default())
             .join(" ");

@@ -4,8 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use futures_util::future::join_all;
-
+use crate::erased::join_all;
 use crate::execute::effects::pending::PendingResponses;
 use crate::execute::effects::{Performer, done, settings, skipped, stale_voters};
 use crate::execute::gates::observer::Observer;

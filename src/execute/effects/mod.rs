@@ -32,9 +32,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::join_all;
 use tokio::sync::Mutex;
 
+use crate::erased::join_all;
 use crate::execute::effects::log_watch::LogWatch;
 use crate::execute::effects::logs::Logs;
 use crate::execute::effects::membership::peer_urls;

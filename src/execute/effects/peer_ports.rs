@@ -1,7 +1,8 @@
 //! Checks that a joining member and the others can reach each other's peer ports, before the member list changes.
 
-use futures_util::future::{join, join_all};
+use futures_util::future::join;
 
+use crate::erased::join_all;
 use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::facts::urls::host_of;

@@ -3,8 +3,7 @@
 
 use std::time::Duration;
 
-use futures_util::future::{join_all, try_join_all};
-
+use crate::erased::{join_all, try_join_all};
 use crate::etcd::EtcdError;
 use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::interfaces::clock::{Stopwatch, millis};

@@ -3,9 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use futures_util::future::join_all;
-
 use crate::backup::{Assembled, BackupError, BackupFile, ExaminedV3, v2_compare};
+use crate::erased::join_all;
 use crate::etcd::{Consistency, EtcdAdmin, EtcdError, KeyDigest, SnapshotDb};
 use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::interfaces::environment::OpenBackup;

@@ -2,8 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use futures_util::future::join_all;
-
+use crate::erased::join_all;
 use crate::execute::effects::pending::PendingResponses;
 use crate::execute::effects::{Performer, done, settings};
 use crate::execute::interfaces::environment::pin;

@@ -4,6 +4,7 @@
 //! point in the log. The next start rejects the membership changes in between. So a running member takes a snapshot past such
 //! changes before it is stopped, and a stopped member's snapshot is corrected before it is started.
 
+use crate::erased::CollectMap as _;
 use crate::execute::effects::Performer;
 use crate::execute::effects::raft_snapshots::{self, Request};
 use crate::execute::gates::GateObservation;
@@ -95,7 +96,7 @@ pub(in crate::execute) async fn clear_logs(
         hazard: Feature::KeepsStaleVoters.name().to_owned(),
         v2_keys: V2KeysInSnapshot::Kept,
         accepted: Some(V2Entries::Metadata),
-        members: affected.iter().map(|(name, _)| ((*name).clone(), count)).collect(),
+        members: affected.iter().map(|(name, _)| ((*name).clone(), count)).collect_map(),
         no_ops: count,
         within: timeout(count),
     };

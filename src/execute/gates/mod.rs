@@ -7,6 +7,7 @@ pub mod wait;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use crate::erased::Order as _;
 use crate::execute::interfaces::error::ExecuteError;
 use crate::facts::inventory::{Alarm, EtcdFacts, ListedMember, Observed};
 use crate::facts::raft::Progress;
@@ -452,7 +453,7 @@ fn voters(
         };
         let voters = facts.members.iter().filter(|listed| !listed.is_learner);
         let mut listed: Vec<&str> = voters.flat_map(|listed| &listed.peer_urls).map(String::as_str).collect();
-        listed.sort_unstable();
+        listed.order();
         let lag = newest.0.saturating_sub(applied(facts).unwrap_or(newest).0);
         let is_allowed = |alarm: &Alarm| {
             (alarm.kind == Alarm::CORRUPT && corrupt.contains(&alarm.member))

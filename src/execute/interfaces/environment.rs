@@ -5,10 +5,11 @@ use std::convert::Infallible;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use async_trait::async_trait;
 use futures_util::future::LocalBoxFuture;
-use tonic::async_trait;
 
 use crate::backup::{Assembled, BackupFile, Examined, Progress};
+use crate::erased::CollectMap as _;
 use crate::etcd::{Client, Comparison, ConditionalPut, EtcdAdmin, KeyDigest, PageMismatch};
 use crate::execute::interfaces::availability::{Answers, Away, Quiet, Stalled};
 use crate::execute::interfaces::clock::Clock;
@@ -78,7 +79,7 @@ impl<'a> Environment<'a> {
     }
 
     pub fn clients(&self) -> BTreeMap<MemberName, &'a dyn EtcdAdmin> {
-        self.members.iter().map(|(name, member)| (name.clone(), member.client)).collect()
+        self.members.iter().map(|(name, member)| (name.clone(), member.client)).collect_map()
     }
 
     pub fn release_dir(&self, pin: &ReleasePin) -> Result<&PathBuf, ExecuteError> {

@@ -3,10 +3,10 @@
 use std::path::Path;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use time::OffsetDateTime;
-use tonic::async_trait;
 
 use crate::backup::{
     Assembled, Assembly, LiveMember, Progress, Repository, Request, Source, Tools, TrialListens, V2Part, V3Compare,

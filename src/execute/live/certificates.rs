@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use async_trait::async_trait;
 use time::OffsetDateTime;
-use tonic::async_trait;
 
 use super::issuing::Issued;
 use crate::etcd::{Handshake, TlsAccess, handshake};

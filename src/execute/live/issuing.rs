@@ -5,6 +5,7 @@ use time::OffsetDateTime;
 use super::certificates::failure;
 use super::signing::sign;
 use crate::diff::certificates::tls_hosts;
+use crate::erased::CollectMap as _;
 use crate::execute::interfaces::error::ExecuteError;
 use crate::execute::live::world::World;
 use crate::facts::tls_files::{Purpose, Side, TLS_OPTIONS};
@@ -211,7 +212,7 @@ impl World {
     pub(super) fn certification_of(&self, action: &CreateAction) -> Certification {
         let options = action.spec.settings.keys().filter(|option| option.ends_with("-file"));
         Certification {
-            files: options.filter_map(|option| Some((option.clone(), self.new_path(action, option)?))).collect(),
+            files: options.filter_map(|option| Some((option.clone(), self.new_path(action, option)?))).collect_map(),
             client_hosts: self.new_names(action, Side::Client),
             peer_hosts: self.new_names(action, Side::Peer),
             peer_name: first_value(action, "peer-cert-allowed-cn").map(str::to_owned),

@@ -2,8 +2,7 @@
 
 use std::time::Duration;
 
-use futures_util::future::join_all;
-
+use crate::erased::join_all;
 use crate::execute::live::world::World;
 use crate::facts::inventory::{Dial, EtcdFacts};
 use crate::health::links::are_disconnected;

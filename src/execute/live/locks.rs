@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use futures_util::future::join_all;
 use tokio::sync::Mutex;
 
+use crate::erased::join_all;
 use crate::host::{Host, HostLock, LockError};
 
 /// One lock for each host and path. All are released when the last clone is dropped.

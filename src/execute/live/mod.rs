@@ -19,9 +19,10 @@ pub mod world;
 use std::convert::Infallible;
 use std::time::Duration;
 
+use async_trait::async_trait;
 use futures_util::future::LocalBoxFuture;
-use tonic::async_trait;
 
+use crate::erased::CollectMap as _;
 use crate::etcd::{Comparison, KeyDigest, PageMismatch, compare_members};
 use crate::execute::driver::{RunRecords, StopSignal, drive};
 use crate::execute::interfaces::availability::{Answers, Stalled};
@@ -84,7 +85,7 @@ fn environment(world: &World) -> Environment<'_> {
     Environment {
         cluster: &world.cluster,
         knowledge: &world.knowledge,
-        members: world.members.iter().map(|(name, member)| (name.clone(), handle(member))).collect(),
+        members: world.members.iter().map(|(name, member)| (name.clone(), handle(member))).collect_map(),
         release_dirs: &world.release_dirs,
         clock: &SystemClock,
         observer: world,

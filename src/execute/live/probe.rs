@@ -5,10 +5,12 @@ use std::convert::Infallible;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use futures_util::FutureExt as _;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval_at, timeout};
 
+use crate::erased::CollectMap as _;
 use crate::etcd::{Client, EtcdError};
 use crate::execute::interfaces::availability::{Answers, Cause, LIVE_CELL, Record, RequestOutcome, Stalled};
 pub use crate::execute::interfaces::environment::FinalStats;
@@ -128,8 +130,8 @@ impl Watcher {
         if let Some(voters) = plan.steps().find_map(|step| voters_of(&step.before)) {
             shared.record().restrict_to(&voters);
         }
-        let voters_during = plan.steps().filter_map(|step| Some((step.id, voters_of(&step.before)?))).collect();
-        let voters_after = plan.steps().filter_map(|step| Some((step.id, voters_of(&step.after)?))).collect();
+        let voters_during = plan.steps().filter_map(|step| Some((step.id, voters_of(&step.before)?))).collect_map();
+        let voters_after = plan.steps().filter_map(|step| Some((step.id, voters_of(&step.after)?))).collect_map();
         let mut watched =
             Watched { shared, policy, clients: BTreeMap::new(), tasks: JoinSet::new(), voters_during, voters_after };
         let count = u32::try_from(world.members.len()).unwrap_or(u32::MAX).max(1);
@@ -146,10 +148,10 @@ impl Watcher {
                 has_max_stall: max_stall.is_some(),
                 turn: f64::from(index) / f64::from(count),
             };
-            watched.tasks.spawn(member_probe.run());
+            watched.tasks.spawn(member_probe.run().boxed());
             watched.clients.insert(name.clone(), client);
         }
-        watched.tasks.spawn(run_clock(watched.shared.clone()));
+        watched.tasks.spawn(run_clock(watched.shared.clone()).boxed());
         Self { watched: Some(watched) }
     }
 

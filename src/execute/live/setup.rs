@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use futures_util::future::join_all;
-
 use super::world::World;
+use crate::erased::{CollectMap as _, join_all};
 use crate::facts::inventory::{HostFacts, MemberFacts};
 use crate::facts::settings::SettingsKind;
 use crate::facts::setup::{
@@ -118,7 +117,7 @@ async fn record_member(
     Ok(Some(MemberSetup {
         address: declared.address.clone(),
         hostname: host_facts.hostname.clone(),
-        options: options.map(|option| (option.name.clone(), option.value.clone())).collect(),
+        options: options.map(|option| (option.name.clone(), option.value.clone())).collect_map(),
         version,
         unit,
         account: host_facts.vitals.account.clone(),

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use crate::backup::{Examined, Opened};
+use crate::erased::CollectMap as _;
 use crate::etcd::Client;
 use crate::execute::interfaces::availability::{Away, Quiet};
 pub use crate::execute::interfaces::environment::pin;
@@ -88,7 +89,7 @@ impl World {
     }
 
     pub fn clients(&self) -> BTreeMap<MemberName, Client> {
-        self.members.iter().map(|(name, member)| (name.clone(), member.client.clone())).collect()
+        self.members.iter().map(|(name, member)| (name.clone(), member.client.clone())).collect_map()
     }
 
     /// Returns the directory of a release on the controller, for one architecture.

@@ -1,6 +1,7 @@
 //! All that is known of the branches of one cluster.
 
 use super::{IdentityRecord, KnownBackup};
+use crate::erased::Order as _;
 use crate::units::BranchId;
 
 /// One merged record for each branch, oldest first.
@@ -37,7 +38,7 @@ impl Branches {
         for record in &mut branches.0 {
             record.settlement.clone_from(&settlement);
         }
-        branches.0.sort_by_key(IdentityRecord::branch_began_at);
+        branches.0.order_by_key(IdentityRecord::branch_began_at);
         branches
     }
 

@@ -10,6 +10,7 @@ use table::DEFINITIONS;
 pub(crate) use table::DoctorCheck;
 pub use table::{Check, PlanRule};
 
+use crate::erased::Order as _;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::Judged;
 use crate::health::causes::Symptom;
@@ -93,7 +94,7 @@ impl PlanRule {
 /// Returns the explanations of all checks, by kind and then by name.
 pub(crate) fn rules() -> Vec<&'static Rule> {
     let mut rules: Vec<&Rule> = DEFINITIONS.iter().map(|definition| &definition.rule).collect();
-    rules.sort_by_key(|rule| (rule.kind as u8, rule.name));
+    rules.order_by_key(|rule| (rule.kind as u8, rule.name));
     rules
 }
 

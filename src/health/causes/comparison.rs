@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::fmt;
 
 use super::{DiagnosisInput, names};
+use crate::erased::Order as _;
 use crate::facts::profile::{DATA_DIR, DATABASE, Facet, Profile, WAL_DIR};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::units::MemberName;
@@ -70,7 +71,7 @@ pub(super) fn deviations(
     }
     // One mount usually holds several paths.
     found.dedup_by(|next, kept| next.facet == Facet::Mount && next.value == kept.value && next.usual == kept.usual);
-    found.sort_by_key(|deviation| !deviation.has_changed);
+    found.order_by_key(|deviation| !deviation.has_changed);
     found
 }
 

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::erased::CollectMap as _;
 use crate::facts::inventory::{Inventory, MemberView, Observed};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::knowledge::Crash;
@@ -26,7 +27,7 @@ pub(crate) fn unsettled(inventory: &Inventory) -> BTreeMap<MemberName, Option<u3
         let process = host.processes.iter().find(|process| process.is_declared_member);
         is_unsettled.then(|| (member.view.name.clone(), process.map(|process| process.pid)))
     };
-    Survey::from_inventory(inventory).members.iter().filter_map(unsettled).collect()
+    Survey::from_inventory(inventory).members.iter().filter_map(unsettled).collect_map()
 }
 
 /// Carries the crashes of `earlier` over to the members that are unsettled in `later`. Returns whether each of those has

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use crate::erased::CollectMap as _;
 use crate::units::{Fix, FixStep, HostAction, Invocation, MemberName, SpecEdit, fix, quorate};
 
 /// Steps to take in order.
@@ -134,7 +135,7 @@ impl CureStep {
     }
 
     pub fn edit(edit: SpecEdit, member: Option<&MemberName>, attributes: &[(&str, &str)], text: String) -> Self {
-        let attributes = attributes.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
+        let attributes = attributes.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect_map();
         Self::new(CureAction::Edit { edit, member: member.cloned(), attributes }, text)
     }
 

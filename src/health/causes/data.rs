@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Cause, CauseKind, Cure, CureStep, DiagnosisInput, HostAction, SpecEdit, names};
+use crate::erased::Order as _;
 use crate::facts::inventory::Alarm;
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::facts::urls::host_of;
@@ -146,7 +147,7 @@ pub(super) fn stale_alarms(_: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Optio
 pub(super) fn inconsistency(_: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let alarms = current_alarms(survey, Alarm::CORRUPT).into_iter();
     let mut accused: Vec<Option<&MemberName>> = alarms.map(|alarm| survey.name_of(alarm.member)).collect();
-    accused.sort();
+    accused.order();
     accused.dedup();
     let groups = survey.by_hash().unwrap_or_default();
     if groups.len() < 2 && accused.is_empty() {

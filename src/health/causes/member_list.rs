@@ -2,6 +2,7 @@
 
 use super::cure::assignments;
 use super::{Cause, CauseKind, Cure, CureStep, HostAction, SpecEdit};
+use crate::erased::Order as _;
 use crate::facts::inventory::ListedMember;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::urls::host_of;
@@ -47,7 +48,7 @@ pub(super) fn strays<'a>(cluster: &Cluster, survey: &Survey<'_>, list: &'a [List
     };
     let mut strays: Vec<Stray<'a>> = list.iter().filter(|entry| !declared.contains(&entry.id)).map(stray).collect();
     // `apply` is refused until the user has decided about those that have started.
-    strays.sort_by_key(|stray| !stray.has_started());
+    strays.order_by_key(|stray| !stray.has_started());
     strays
 }
 

@@ -4,6 +4,7 @@ use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
 use super::{Cause, CauseKind, Cure, CureStep, DiagnosisInput, HostAction, SpecEdit, names};
+use crate::erased::Order as _;
 use crate::facts::inventory::CertificateFacts;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::certificates::{self, Mismatch};
@@ -114,7 +115,7 @@ pub(super) fn broken_links(survey: &Survey<'_>) -> Vec<Cause> {
     for culprit in links::at_fault(links.clone()) {
         let own: Vec<_> = links.extract_if(.., |link| link.contains(&culprit)).collect();
         let mut ends: Vec<MemberName> = own.iter().flatten().copied().cloned().collect();
-        ends.sort();
+        ends.order();
         ends.dedup();
         let text = format!("check the routes, firewalls and peer certificates between {}", names(&ends));
         let cure = Cure::of([CureStep::on_hosts(HostAction::RepairNetwork, &ends, text)]);

@@ -1,6 +1,7 @@
 //! Compares the cluster's position with the recorded one, and brings the record up to date.
 
 use super::{Case, Need, Reading, Rewind};
+use crate::erased::Order as _;
 use crate::facts::identity::{
     DataDoubt, DataVerdict, IdentityRecord, KeySample, KnownMember, Likeness, Loss, Position,
 };
@@ -236,7 +237,7 @@ pub(super) fn record_observation(case: &Case<'_>, own: &mut IdentityRecord) {
     };
     if let Some(list) = newest(case.survey) {
         let mut members: Vec<KnownMember> = list.iter().filter_map(known).collect();
-        members.sort();
+        members.order();
         own.set_members(members, case.evidence.now);
     }
 }

@@ -15,6 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(crate) use ssh::{Overrides, SshHost};
 pub(crate) use yaml::variable_file;
 
+use crate::erased::{CollectMap as _, Order as _};
 use crate::spec::{did_you_mean, listed, quoted};
 
 /// The group that contains every host.
@@ -101,7 +102,7 @@ impl AnsibleInventory {
         for name in names {
             // As in Ansible, the port counts only where the host first appears.
             let initial =
-                || port.iter().map(|port| ("ansible_port".to_owned(), Variable::Text(port.clone()))).collect();
+                || port.iter().map(|port| ("ansible_port".to_owned(), Variable::Text(port.clone()))).collect_map();
             self.hosts.entry(name.clone()).or_insert_with(initial).extend(variables.clone());
             self.group(group).hosts.push(name);
         }
@@ -164,7 +165,7 @@ impl AnsibleInventory {
             Variable::Null | Variable::Opaque => None,
         };
         let mut own: Vec<&str> = own.into_iter().collect();
-        own.sort_by_key(|name| (depths.get(name).copied(), priority(name).unwrap_or(1)));
+        own.order_by_key(|name| (depths.get(name).copied(), priority(name).unwrap_or(1)));
         Ok(own)
     }
 

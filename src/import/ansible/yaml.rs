@@ -1,6 +1,7 @@
 //! Inventories and variable files in YAML, and the JSON that `ansible-inventory --list` prints.
 
 use super::{AnsibleInventory, EXPORT_HINT, InventoryError, Variable, Variables};
+use crate::erased::CollectMap as _;
 use crate::yaml::{self, Node, NodeKind, Scalar, Tag};
 
 impl From<yaml::Error> for InventoryError {
@@ -111,7 +112,7 @@ fn entries(node: &Node) -> Result<Vec<(&str, &Node)>, InventoryError> {
 }
 
 fn variables(node: &Node) -> Result<Variables, InventoryError> {
-    Ok(entries(node)?.into_iter().map(|(name, value)| (name.to_owned(), variable(value))).collect())
+    Ok(entries(node)?.into_iter().map(|(name, value)| (name.to_owned(), variable(value))).collect_map())
 }
 
 fn variable(node: &Node) -> Variable {

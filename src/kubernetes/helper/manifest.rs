@@ -3,9 +3,11 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::kubernetes::{Launch, SetObject, SetPod, items, named, text};
+use crate::kubernetes::fields::{Container, ValueSource, Variable, VolumeMount};
+use crate::kubernetes::{SetObject, SetPod};
 use crate::units::Sha256;
 
 pub(super) const SHELL: &str = "shell";
@@ -23,6 +25,26 @@ pub(crate) struct SharedMount {
     pub in_helper: String,
 }
 
+/// An entry of the helper's `volumeMounts`.
+#[derive(Clone, Default, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct Mount {
+    name: String,
+    mount_path: String,
+    sub_path: String,
+    read_only: bool,
+}
+
+impl Mount {
+    fn new(volume: &str, path: &str, sub_path: &str) -> Self {
+        Self { name: volume.to_owned(), mount_path: path.to_owned(), sub_path: sub_path.to_owned(), read_only: false }
+    }
+
+    fn is_at(&self, path: &str) -> bool {
+        Path::new(&self.mount_path) == Path::new(path)
+    }
+}
+
 pub(super) struct Blueprint<'a> {
     pub set: &'a SetObject,
     pub member: &'a SetPod,
@@ -38,26 +60,26 @@ impl Blueprint<'_> {
         let own = &self.member.json["spec"];
         let mounts = lasting_mounts(self.member);
         let data = data_mount(self.member, self.data_dir).unwrap_or_default();
-        let mut shell = self.script(SHELL, include_str!("idle.sh"), &data["mountPath"]);
+        let mut shell = self.script(SHELL, include_str!("idle.sh"), &data.mount_path);
         let mut all_mounts = mounts.clone();
-        all_mounts.push(json!({"name": SCRATCH, "mountPath": "/quorate"}));
+        all_mounts.push(Mount::new(SCRATCH, "/quorate", ""));
         for (dir, path) in [("tmp", "/tmp"), ("var-tmp", "/var/tmp")] {
-            if mounts.iter().all(|mount| Path::new(text(&mount["mountPath"])) != Path::new(path)) {
-                all_mounts.push(json!({"name": SCRATCH, "mountPath": path, "subPath": dir}));
+            if mounts.iter().all(|mount| !mount.is_at(path)) {
+                all_mounts.push(Mount::new(SCRATCH, path, dir));
             }
         }
         let mut init = Vec::new();
-        if self.security_setting("seLinuxOptions")["level"].is_null() {
-            init.push(self.script("check-selinux", include_str!("check-selinux.sh"), &json!("")));
+        if !self.member.has_selinux_level(&self.member.container) {
+            init.push(self.script("check-selinux", include_str!("check-selinux.sh"), ""));
         }
-        if is_at(&data, self.data_dir) {
-            let mut prepare = self.script("prepare", "mkdir -p -- \"$1/.quorate/data\"", &data["mountPath"]);
+        if data.is_at(self.data_dir) {
+            let mut prepare = self.script("prepare", "mkdir -p -- \"$1/.quorate/data\"", &data.mount_path);
             prepare["volumeMounts"] = json!([data]);
             init.push(prepare);
             all_mounts.extend(turned_inside_out(&data));
         }
         shell["volumeMounts"] = json!(all_mounts);
-        let mut image = image_container(&shell, self.member, &self.set.launch_of(self.member).image);
+        let mut image = image_container(Container(&shell), self.member, &self.set.launch_of(self.member).image);
         image["resources"] = shell["resources"].clone();
         let mut spec = json!({
             "restartPolicy": "Never",
@@ -88,29 +110,27 @@ impl Blueprint<'_> {
         json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec})
     }
 
-    fn volumes(&self, mounts: &[Value]) -> Vec<Value> {
+    fn volumes(&self, mounts: &[Mount]) -> Vec<Value> {
         let mut volumes = vec![json!({"name": SCRATCH, "emptyDir": {}})];
-        for volume in items(&self.member.json["spec"]["volumes"]) {
-            if self.missing_claims.contains(claim_of(volume)) {
-                volumes.push(json!({"name": volume["name"], "emptyDir": {}}));
-            } else if mounts.iter().any(|mount| mount["name"] == volume["name"]) {
-                volumes.push(volume.clone());
+        for volume in self.member.volumes() {
+            if volume.claim().is_some_and(|claim| self.missing_claims.contains(claim)) {
+                volumes.push(json!({"name": volume.name(), "emptyDir": {}}));
+            } else if mounts.iter().any(|mount| mount.name == volume.name()) {
+                volumes.push(volume.0.clone());
             }
         }
         volumes
     }
 
     /// Returns a container that runs a script with the account and the limits of the member.
-    fn script(&self, name: &str, script: &str, argument: &Value) -> Value {
-        let mut security = self.member.etcd()["securityContext"].clone();
-        for (setting, reported) in [("runAsUser", "uid"), ("runAsGroup", "gid")] {
-            let of_image = self.member.etcd_status()["user"]["linux"][reported].as_u64();
-            security[setting] = json!(self.security_setting(setting).as_u64().or(of_image).unwrap_or(0));
-        }
-        let limits = &self.member.etcd()["resources"]["limits"];
+    fn script(&self, name: &str, script: &str, argument: &str) -> Value {
+        let etcd = self.member.etcd();
+        let mut security = etcd.0["securityContext"].clone();
+        security["runAsUser"] = json!(self.member.user_of(etcd.name()).unwrap_or(0));
+        security["runAsGroup"] = json!(self.member.group_of(etcd.name()).unwrap_or(0));
+        let limits = &etcd.0["resources"]["limits"];
         // Any request would put the helper ahead of a member that has none, which then waits for the processor.
-        let has_requests = self.member.etcd()["resources"]["requests"].is_object() || limits.is_object();
-        let requests = has_requests.then(|| json!({"cpu": "10m", "memory": "32Mi"}));
+        let requests = etcd.requests_resources().then(|| json!({"cpu": "10m", "memory": "32Mi"}));
         json!({
             "name": name,
             "image": self.image,
@@ -122,37 +142,32 @@ impl Blueprint<'_> {
             "terminationMessagePolicy": "FallbackToLogsOnError",
         })
     }
-
-    fn security_setting(&self, name: &str) -> &Value {
-        let of_pod = &self.member.json["spec"]["securityContext"][name];
-        self.member.etcd()["securityContext"].get(name).unwrap_or(of_pod)
-    }
 }
 
 /// Copies and marker files go next to the data directory. If that is the whole volume, these mounts give it a parent
 /// directory that is on the volume too, and hide that one inside it.
-fn turned_inside_out(data: &Value) -> [Value; 3] {
-    let own_dir = Path::new(text(&data["subPath"])).join(".quorate");
+fn turned_inside_out(data: &Mount) -> [Mount; 3] {
+    let own_dir = Path::new(&data.sub_path).join(".quorate");
     [
-        json!({"name": data["name"], "mountPath": OWN_DIR, "subPath": own_dir}),
-        json!({"name": data["name"], "mountPath": format!("{OWN_DIR}/data"), "subPath": data["subPath"]}),
-        json!({"name": SCRATCH, "mountPath": format!("{OWN_DIR}/data/.quorate"), "subPath": "empty"}),
+        Mount::new(&data.name, OWN_DIR, &own_dir.to_string_lossy()),
+        Mount::new(&data.name, &format!("{OWN_DIR}/data"), &data.sub_path),
+        Mount::new(SCRATCH, &format!("{OWN_DIR}/data/.quorate"), "empty"),
     ]
 }
 
 /// Returns a container that does nothing, so that the shell can read the image's files through `/proc`. The image may have
 /// no other program than etcd, whose gateway waits on a port that nothing knows.
-pub(super) fn image_container(shell: &Value, member: &SetPod, image: &str) -> Value {
-    let launch = Launch::of(member.etcd());
-    let mut env = vec![Launch::assignment("QUORATE_IMAGE", image)];
-    env.extend(launch.env.iter().find(|variable| variable["name"] == "ETCD_UNSUPPORTED_ARCH").cloned());
+pub(super) fn image_container(shell: Container<'_>, member: &SetPod, image: &str) -> Value {
+    let launch = member.etcd().launch();
+    let mut env = vec![Variable::new("QUORATE_IMAGE", image)];
+    env.extend(launch.env.iter().find(|variable| variable.name() == "ETCD_UNSUPPORTED_ARCH").cloned());
     json!({
         "name": container_name(image),
         "image": image,
-        "imagePullPolicy": member.etcd()["imagePullPolicy"],
+        "imagePullPolicy": member.etcd().0["imagePullPolicy"],
         "command": [launch.program(), "gateway", "start", "--listen-addr=127.0.0.1:0"],
         "env": env,
-        "securityContext": shell["securityContext"],
+        "securityContext": shell.0["securityContext"],
         "terminationMessagePolicy": "FallbackToLogsOnError",
     })
 }
@@ -161,50 +176,49 @@ pub(super) fn container_name(image: &str) -> String {
     format!("image-{:.12}", Sha256::of(image.as_bytes()).to_string())
 }
 
-pub(super) fn claim_of(volume: &Value) -> &str {
-    text(&volume["persistentVolumeClaim"]["claimName"])
-}
-
 pub(super) fn shared_mounts(member: &SetPod, data_dir: &str) -> Vec<SharedMount> {
-    let shared = |mount: &Value| {
-        let in_member = text(&mount["mountPath"]).trim_end_matches('/').to_owned();
-        let in_helper = if is_at(mount, data_dir) { format!("{OWN_DIR}/data") } else { in_member.clone() };
+    let shared = |mount: &Mount| {
+        let in_member = mount.mount_path.trim_end_matches('/').to_owned();
+        let in_helper = if mount.is_at(data_dir) { format!("{OWN_DIR}/data") } else { in_member.clone() };
         SharedMount { in_member, in_helper }
     };
     lasting_mounts(member).iter().map(shared).collect()
 }
 
 /// Returns `None` if the data would not outlive the pod.
-pub(super) fn data_mount(member: &SetPod, data_dir: &str) -> Option<Value> {
-    let all = items(&member.etcd()["volumeMounts"]).iter().map(|mount| text(&mount["mountPath"]));
+pub(super) fn data_mount(member: &SetPod, data_dir: &str) -> Option<Mount> {
+    let all = member.etcd().mounts().into_iter().map(VolumeMount::path);
     let nearest = all.filter(|path| Path::new(data_dir).starts_with(path)).max_by_key(|path| path.len())?;
-    lasting_mounts(member).into_iter().find(|mount| is_at(mount, nearest))
-}
-
-fn is_at(mount: &Value, path: &str) -> bool {
-    Path::new(text(&mount["mountPath"])) == Path::new(path)
+    lasting_mounts(member).into_iter().find(|mount| mount.is_at(nearest))
 }
 
 /// Returns the mounts of etcd's container that show the same files in another pod.
-fn lasting_mounts(member: &SetPod) -> Vec<Value> {
+fn lasting_mounts(member: &SetPod) -> Vec<Mount> {
     let mut mounts = Vec::new();
-    for mount in items(&member.etcd()["volumeMounts"]) {
-        let name = text(&mount["name"]);
-        let volume = named(&member.json["spec"]["volumes"], name);
-        if volume["emptyDir"].is_object() || volume["ephemeral"].is_object() || name.starts_with("kube-api-access-") {
+    for mount in member.etcd().mounts() {
+        if member.volume(mount.volume()).belongs_to_one_pod() {
             continue;
         }
-        let mut path = text(mount.get("subPathExpr").unwrap_or(&mount["subPath"])).to_owned();
-        for variable in items(&member.etcd()["env"]).iter().rev() {
-            let field = text(&variable["valueFrom"]["fieldRef"]["fieldPath"]).replace('.', "/");
-            if let Some(value) = variable.get("value").or_else(|| member.json.pointer(&format!("/{field}"))) {
-                path = path.replace(&format!("$({})", text(&variable["name"])), text(value));
-            }
-        }
-        if !path.contains("$(") {
-            let read_only = &mount["readOnly"];
-            mounts.push(json!({"name": name, "mountPath": mount["mountPath"], "subPath": path, "readOnly": read_only}));
+        if let Some(sub_path) = resolved_sub_path(member, mount) {
+            mounts
+                .push(Mount { read_only: mount.is_read_only(), ..Mount::new(mount.volume(), mount.path(), &sub_path) });
         }
     }
     mounts
+}
+
+/// Returns `None` if it refers to a variable whose value is not in the pod itself.
+fn resolved_sub_path(member: &SetPod, mount: VolumeMount<'_>) -> Option<String> {
+    let mut path = mount.sub_path_expression().unwrap_or(mount.sub_path()).to_owned();
+    for variable in member.etcd().launch().env.iter().rev() {
+        let value = match variable.source() {
+            ValueSource::Literal("") | ValueSource::Entry { .. } | ValueSource::Other => None,
+            ValueSource::Literal(value) => Some(value),
+            ValueSource::PodField(field) => member.field(field),
+        };
+        if let Some(value) = value {
+            path = path.replace(&format!("$({})", variable.name()), value);
+        }
+    }
+    (!path.contains("$(")).then_some(path)
 }

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::kubernetes::text;
+use crate::kubernetes::fields::Variable;
 
 /// etcd reads these only if it starts without data.
 const BOOTSTRAP_OPTIONS: [&str; 2] = ["initial-cluster", "initial-cluster-state"];
@@ -14,12 +14,12 @@ pub(crate) struct Launch {
     pub image: String,
     pub command: Vec<String>,
     pub args: Vec<String>,
-    pub env: Vec<Value>,
+    pub env: Vec<Variable>,
 }
 
 impl Launch {
     pub fn of(container: &Value) -> Self {
-        Self::deserialize(container).unwrap_or_default()
+        crate::erased::json::from_value(container).unwrap_or_default()
     }
 
     pub fn write_to(&self, container: &mut Value) {
@@ -65,21 +65,16 @@ impl Launch {
     }
 
     pub fn variable(&self, name: &str) -> Option<&str> {
-        self.env.iter().rfind(|variable| variable["name"] == name).map(|variable| text(&variable["value"]))
+        self.env.iter().rfind(|variable| variable.name() == name).map(Variable::literal)
     }
 
     /// Sets each `--name=value` as a variable, which works whatever the command is.
     pub fn with_options(mut self, options: &[String]) -> Self {
         for (name, value) in options.iter().filter_map(|option| option.strip_prefix("--")?.split_once('=')) {
             self.remove_option(name);
-            self.env.push(Self::assignment(&variable_name(name), value));
+            self.env.push(Variable::new(&variable_name(name), value));
         }
         self
-    }
-
-    /// Returns an entry of `env`, as the API server stores it.
-    pub fn assignment(name: &str, value: &str) -> Value {
-        if value.is_empty() { json!({"name": name}) } else { json!({"name": name, "value": value}) }
     }
 
     /// Returns what matters to a member that has data.
@@ -98,12 +93,12 @@ impl Launch {
         let arguments = own.words().into_iter().filter(|word| word.starts_with('-') && !words.contains(word));
         let arguments = arguments.filter_map(|word| word.split('=').next().map(str::to_owned));
         let variables = own.env.iter().filter(|variable| !other.env.contains(variable));
-        arguments.chain(variables.map(|variable| text(&variable["name"]).to_owned())).collect()
+        arguments.chain(variables.map(|variable| variable.name().to_owned())).collect()
     }
 
     /// The option must be one that takes a value.
     fn remove_option(&mut self, name: &str) {
-        self.env.retain(|variable| variable["name"] != variable_name(name));
+        self.env.retain(|variable| variable.name() != variable_name(name));
         let mut kept = Vec::new();
         let mut arguments = self.arguments().unwrap_or_default().into_iter();
         while let Some(argument) = arguments.next() {
@@ -136,7 +131,7 @@ mod tests {
             let before = Launch::of(&container);
             let joining = before.clone().with_options(&["--initial-cluster=a=b".to_owned()]);
             assert_eq!(joining.arguments().unwrap(), ["--initial-cluster-token=t"]);
-            assert_eq!(joining.env, [json!({"name": "ETCD_INITIAL_CLUSTER", "value": "a=b"})]);
+            assert_eq!(joining.env, [Variable::new("ETCD_INITIAL_CLUSTER", "a=b")]);
             assert_eq!(joining.without_bootstrap(), before.without_bootstrap());
         }
     }

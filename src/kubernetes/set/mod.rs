@@ -7,20 +7,20 @@ mod settle;
 
 use std::time::{Duration, Instant};
 
-use futures_util::future::try_join_all;
 pub(crate) use launch::Launch;
 pub(crate) use object::SetObject;
 pub(crate) use pod::SetPod;
-use serde_json::{Value, json};
-pub(crate) use settle::Settled;
+use serde_json::json;
+pub(crate) use settle::Strategy;
 use tokio::sync::Mutex;
 
+use super::fields::Metadata;
 use super::objects::{ObjectKind, unless_overtaken};
-use super::{KubeError, Namespace, Wait, items, named, text};
+use super::{KubeError, Namespace, Wait};
+use crate::erased::try_join_all;
 use crate::spec::model::StatefulSet;
 use crate::units::image::STOPPED_SUFFIX;
 
-const CLIENT_PORT: u16 = 2379;
 /// How long a controller or a kubelet may take to react.
 const REACTION_TIMEOUT: Duration = Duration::from_secs(60);
 /// A container that has not started after this is not about to.
@@ -46,25 +46,16 @@ impl PodSet {
         let StatefulSet { namespace, name, uid, container, .. } = &self.declared;
         let found = self.namespace.read(ObjectKind::StatefulSet, name).await?;
         let json = found.ok_or_else(|| KubeError::NoSet { namespace: namespace.clone(), name: name.clone() })?;
-        let found_uid = text(&json["metadata"]["uid"]);
+        let found_uid = Metadata::of(&json).uid();
         if uid.as_ref().is_some_and(|uid| uid != found_uid) {
             return Err(KubeError::OtherSet { name: name.clone(), uid: found_uid.to_owned() });
         }
-        let containers = items(&json["spec"]["template"]["spec"]["containers"]);
-        let by_name = |name: &str| containers.iter().find(|container| container["name"] == name);
-        let has_client_port =
-            |container: &&Value| items(&container["ports"]).iter().any(|port| port["containerPort"] == CLIENT_PORT);
-        let etcd = match container {
-            Some(name) => by_name(name),
-            None => by_name("etcd").or_else(|| containers.iter().find(has_client_port)).or(containers.first()),
-        };
-        let container = text(&etcd.ok_or(KubeError::NoContainer)?["name"]).to_owned();
-        Ok(SetObject { json, container })
+        SetObject::new(json, container.as_deref()).ok_or(KubeError::NoContainer)
     }
 
     pub async fn pod(&self, set: &SetObject, name: &str) -> Result<SetPod, KubeError> {
         Ok(match self.namespace.read(ObjectKind::Pod, name).await? {
-            Some(json) => SetPod { json, container: set.container.clone() },
+            Some(json) => set.pod_of(json),
             None => set.new_pod(name),
         })
     }
@@ -75,22 +66,21 @@ impl PodSet {
 
     /// Changes what the pod's next start runs, without a restart.
     pub async fn set_launch(&self, pod: &SetPod, launch: &Launch) -> Result<(), KubeError> {
-        self.update(|set| set.set_launch(pod, launch.clone())).await.map(drop)
+        self.update(&|set| set.set_launch(pod, launch.clone())).await.map(drop)
     }
 
     /// Stops etcd's container, and keeps it stopped.
     pub async fn stop(&self, pod: &SetPod) -> Result<(), KubeError> {
-        let set = self.update(|set| set.set_launch(pod, set.launch_of(pod))).await?;
-        let wait = Wait::up_to(grace_period(pod) + REACTION_TIMEOUT);
+        let set = self.update(&|set| set.set_launch(pod, set.launch_of(pod))).await?;
+        let wait = Wait::up_to(pod.grace_period() + REACTION_TIMEOUT);
         loop {
             let pod = self.pod(&set, pod.name()).await?;
             let image = format!("{}{STOPPED_SUFFIX}", pod.image());
             if pod.is_stopped() {
                 let status = pod.etcd_status();
-                let reason = &status["state"]["waiting"]["reason"];
                 // Between its attempts with the invalid name, the kubelet reports only its back-off.
-                let is_idle = status["containerID"].is_null() || reason == "CrashLoopBackOff";
-                let is_refused = reason == "InvalidImageName" || (is_idle && wait.elapsed() > MAX_CREATION_TIME);
+                let is_idle = status.container_id().is_none() || status.is_backing_off();
+                let is_refused = status.has_invalid_image_name() || (is_idle && wait.elapsed() > MAX_CREATION_TIME);
                 if is_refused && !pod.is_terminating() {
                     return Ok(());
                 }
@@ -100,7 +90,7 @@ impl PodSet {
             } else if set.ordinals().contains(&pod.ordinal()) {
                 // The controller could otherwise start it at any moment.
                 let stopped = pod.clone().with_launch(&Launch { image, ..set.template() });
-                unless_overtaken(self.namespace.write(ObjectKind::Pod, stopped.json).await)?;
+                unless_overtaken(self.namespace.write(ObjectKind::Pod, &stopped.json).await)?;
             } else {
                 return Ok(());
             }
@@ -113,7 +103,7 @@ impl PodSet {
         if !pod.is_running() || pod.is_stopped() || pod.is_terminating() {
             return Ok(false);
         }
-        let running = Launch::of(named(&self.template_of(pod).await?["spec"]["containers"], &pod.container));
+        let running = self.template_of(set, pod).await?.etcd().launch();
         Ok(running.without_bootstrap() == set.launch_of(pod).without_bootstrap())
     }
 
@@ -127,21 +117,21 @@ impl PodSet {
         let prepare = |set: &mut SetObject| {
             set.set_template(&launch.clone().with_options(options), &pods);
             let ordinals = set.ordinals();
-            set.json["spec"]["replicas"] = json!(ordinals.end.max(old.ordinal() + 1) - ordinals.start);
+            set.set_replicas(ordinals.end.max(old.ordinal() + 1) - ordinals.start);
         };
-        let set = self.update(prepare).await?;
+        let set = self.update(&prepare).await?;
         if old.exists() {
-            self.namespace.delete_pod(&old.json).await?;
+            self.namespace.delete_pod(&old).await?;
         }
         self.await_successor(&set, &old).await?;
         if !options.is_empty() {
-            self.update(|set| set.set_template(&launch, &[])).await?;
+            self.update(&|set| set.set_template(&launch, &[])).await?;
         }
         Ok(())
     }
 
     async fn await_successor(&self, set: &SetObject, old: &SetPod) -> Result<(), KubeError> {
-        let wait = Wait::up_to(grace_period(old) + REACTION_TIMEOUT);
+        let wait = Wait::up_to(old.grace_period() + REACTION_TIMEOUT);
         let mut missing_since = None;
         loop {
             let pod = self.pod(set, old.name()).await?;
@@ -150,39 +140,35 @@ impl PodSet {
             }
             // Under OrderedReady the controller waits for the lower pods to be ready, and they may need this one for that.
             if !pod.exists() && missing_since.get_or_insert_with(Instant::now).elapsed() > CONTROLLER_DELAY {
-                unless_overtaken(self.namespace.write(ObjectKind::Pod, pod.json).await)?;
+                unless_overtaken(self.namespace.write(ObjectKind::Pod, &pod.json).await)?;
             }
             wait.pause(|| format!("pod {} has not been replaced", old.name())).await?;
         }
     }
 
     /// Returns the template that the pod was made from. The pod itself also has what admission has added.
-    async fn template_of(&self, pod: &SetPod) -> Result<Value, KubeError> {
+    async fn template_of(&self, set: &SetObject, pod: &SetPod) -> Result<SetPod, KubeError> {
         let revision = self.namespace.read(ObjectKind::Revision, pod.revision()).await?;
-        Ok(revision.unwrap_or_default()["data"]["spec"]["template"].clone())
+        Ok(set.template_in(&revision.unwrap_or_default()))
     }
 
     /// Writes an edit, and waits until the controller has seen it.
-    async fn update(&self, edit: impl Fn(&mut SetObject)) -> Result<SetObject, KubeError> {
+    async fn update(&self, edit: &(dyn Fn(&mut SetObject) + Sync)) -> Result<SetObject, KubeError> {
         let wait = Wait::up_to(REACTION_TIMEOUT);
         let generation = loop {
             let mut set = self.read().await?;
             edit(&mut set);
-            if let Some(written) = unless_overtaken(self.namespace.write(ObjectKind::StatefulSet, set.json).await)? {
-                break written["metadata"]["generation"].as_u64();
+            if let Some(written) = unless_overtaken(self.namespace.write(ObjectKind::StatefulSet, &set.json).await)? {
+                break Metadata::of(&written).generation();
             }
             wait.pause(|| "another tool keeps changing the StatefulSet".to_owned()).await?;
         };
         loop {
             let set = self.read().await?;
-            if set.json["status"]["observedGeneration"].as_u64() >= generation {
+            if set.observed_generation() >= generation {
                 return Ok(set);
             }
             wait.pause(|| "the controller of StatefulSets has not reacted".to_owned()).await?;
         }
     }
-}
-
-fn grace_period(pod: &SetPod) -> Duration {
-    Duration::from_secs(pod.json["spec"]["terminationGracePeriodSeconds"].as_u64().unwrap_or_default())
 }

@@ -11,8 +11,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::{Launch, SetPod};
-use crate::kubernetes::{items, named, text};
+use crate::kubernetes::fields::{Metadata, Pod, items};
 
+const CLIENT_PORT: u16 = 2379;
 const ANNOTATION: &str = "quorate/rollout";
 pub(super) const REVISION_LABEL: &str = "controller-revision-hash";
 
@@ -34,18 +35,68 @@ struct OwnLaunch {
 
 #[derive(Debug, Clone)]
 pub(crate) struct SetObject {
-    pub json: Value,
+    pub(super) json: Value,
     /// The name of the container that runs etcd.
     pub container: String,
 }
 
 impl SetObject {
+    /// Finds etcd's container, unless one is declared. Returns `None` if the declared one does not exist.
+    pub(super) fn new(json: Value, declared: Option<&str>) -> Option<Self> {
+        let template = Pod::from(json["spec"]["template"].clone());
+        let by_name = |name: &str| template.containers().find(|container| container.name() == name);
+        let by_port = template.containers().find(|container| container.has_port(CLIENT_PORT));
+        let etcd = match declared {
+            Some(name) => by_name(name),
+            None => by_name("etcd").or(by_port).or(template.containers().next()),
+        };
+        Some(Self { json, container: etcd?.name().to_owned() })
+    }
+
+    pub fn metadata(&self) -> Metadata<'_> {
+        Metadata::of(&self.json)
+    }
+
     pub fn name(&self) -> &str {
-        text(&self.json["metadata"]["name"])
+        self.metadata().name()
     }
 
     pub fn uid(&self) -> &str {
-        text(&self.json["metadata"]["uid"])
+        self.metadata().uid()
+    }
+
+    pub(super) fn observed_generation(&self) -> Option<u64> {
+        self.json["status"]["observedGeneration"].as_u64()
+    }
+
+    /// The revision of the present template.
+    pub(super) fn update_revision(&self) -> Option<&str> {
+        self.json["status"]["updateRevision"].as_str()
+    }
+
+    pub(super) fn updated_replicas(&self) -> u64 {
+        self.json["status"]["updatedReplicas"].as_u64().unwrap_or_default()
+    }
+
+    fn replaces_only_deleted_pods(&self) -> bool {
+        self.json["spec"]["updateStrategy"]["type"] == "OnDelete"
+    }
+
+    pub(super) fn set_replicas(&mut self, replicas: u64) {
+        self.json["spec"]["replicas"] = json!(replicas);
+    }
+
+    pub(super) fn pod_template(&self) -> SetPod {
+        self.pod_of(self.json["spec"]["template"].clone())
+    }
+
+    /// Returns the earlier template that a ControllerRevision holds.
+    pub(super) fn template_in(&self, revision: &Value) -> SetPod {
+        self.pod_of(revision["data"]["spec"]["template"].clone())
+    }
+
+    pub(super) fn pod_of(&self, json: Value) -> SetPod {
+        SetPod { pod: json.into(), container: self.container.clone() }
     }
 
     pub fn ordinals(&self) -> Range<u64> {
@@ -63,11 +114,11 @@ impl SetObject {
 
     /// Whether the pod was made from the present template.
     pub fn is_current(&self, pod: &SetPod) -> bool {
-        self.json["status"]["updateRevision"] == pod.revision()
+        self.update_revision() == Some(pod.revision())
     }
 
     pub fn template(&self) -> Launch {
-        Launch::of(named(&self.json["spec"]["template"]["spec"]["containers"], &self.container))
+        self.pod_template().etcd().launch()
     }
 
     /// Returns what the next start of this pod runs.
@@ -77,7 +128,7 @@ impl SetObject {
     }
 
     pub fn is_taken_over(&self) -> bool {
-        self.json["metadata"]["annotations"][ANNOTATION].is_string()
+        self.metadata().annotation(ANNOTATION).is_some()
     }
 
     /// Returns the options that a run has changed for only some of the pods.
@@ -119,9 +170,10 @@ impl SetObject {
     fn takeover(&self) -> Takeover {
         let strategy = self.json["spec"]["updateStrategy"].clone();
         let mut takeover = Takeover { strategy, template: self.template(), pods: BTreeMap::new() };
-        if let Ok(recorded) = serde_json::from_str::<Takeover>(text(&self.json["metadata"]["annotations"][ANNOTATION]))
+        if let Ok(recorded) =
+            crate::erased::json::from_str::<Takeover>(self.metadata().annotation(ANNOTATION).unwrap_or_default())
         {
-            if takeover.strategy["type"] == "OnDelete" {
+            if self.replaces_only_deleted_pods() {
                 takeover.strategy = recorded.strategy;
             }
             if takeover.template == recorded.template {
@@ -161,14 +213,14 @@ impl SetObject {
         metadata["labels"][REVISION_LABEL] = self.json["status"]["updateRevision"].clone();
         let mut volumes = items(&pod["spec"]["volumes"]).to_vec();
         for claim in items(&spec["volumeClaimTemplates"]) {
-            let claim = text(&claim["metadata"]["name"]);
+            let claim = Metadata::of(claim).name();
             volumes.retain(|volume| volume["name"] != claim);
             volumes.push(json!({"name": claim, "persistentVolumeClaim": {"claimName": format!("{claim}-{name}")}}));
         }
         pod["spec"]["volumes"] = json!(volumes);
         pod["spec"]["hostname"] = json!(name);
         pod["spec"]["subdomain"] = spec["serviceName"].clone();
-        SetPod { json: pod, container: self.container.clone() }
+        self.pod_of(pod)
     }
 }
 
@@ -203,7 +255,7 @@ mod tests {
         let set = half_upgraded();
         let mut pod = set.new_pod("kv-0");
         assert_eq!(set.launch_of(&pod), image("old"));
-        pod.json["metadata"]["uid"] = json!("later");
+        pod.pod.json["metadata"]["uid"] = json!("later");
         assert_eq!(set.launch_of(&pod), image("new"));
     }
 

@@ -2,7 +2,7 @@
 
 use crate::facts::inventory::StartScript;
 use crate::facts::pod::{PodHazard, SetFacts, SetManager};
-use crate::kubernetes::{Launch, SetObject, SetPod, items, text};
+use crate::kubernetes::{Launch, SetObject, SetPod};
 
 pub(super) fn set_facts(set: &SetObject) -> SetFacts {
     SetFacts {
@@ -17,19 +17,16 @@ pub(super) fn set_facts(set: &SetObject) -> SetFacts {
 }
 
 fn manager(set: &SetObject) -> Option<SetManager> {
-    let metadata = &set.json["metadata"];
-    if let Some(owner) = items(&metadata["ownerReferences"]).iter().find(|owner| owner["controller"] == true) {
-        return Some(SetManager::Operator {
-            kind: text(&owner["kind"]).to_owned(),
-            name: text(&owner["name"]).to_owned(),
-        });
+    let metadata = set.metadata();
+    if let Some(owner) = metadata.controller() {
+        return Some(SetManager::Operator { kind: owner.kind.to_owned(), name: owner.name.to_owned() });
     }
-    let has = |key: &str| metadata["labels"][key].is_string() || metadata["annotations"][key].is_string();
+    let has = |key: &str| metadata.label(key).is_some() || metadata.annotation(key).is_some();
     if has("argocd.argoproj.io/tracking-id") || has("argocd.argoproj.io/instance") {
         Some(SetManager::ArgoCd)
     } else if has("helm.toolkit.fluxcd.io/name") || has("kustomize.toolkit.fluxcd.io/name") {
         Some(SetManager::Flux)
-    } else if has("meta.helm.sh/release-name") || metadata["labels"]["app.kubernetes.io/managed-by"] == "Helm" {
+    } else if has("meta.helm.sh/release-name") || metadata.label("app.kubernetes.io/managed-by") == Some("Helm") {
         Some(SetManager::Helm)
     } else {
         None
@@ -57,10 +54,10 @@ pub(super) fn hazard(pod: &SetPod, next: &SetPod) -> Option<PodHazard> {
     let is_destructive =
         |script: &str| ["member remove", "member add", "rm -r"].iter().any(|words| script.contains(words));
     let leaves_at_stop = |pod: &SetPod| {
-        let hook = pod.etcd()["lifecycle"]["preStop"]["exec"]["command"].to_string().replace("\",\"", " ");
-        is_destructive(&hook) || (hook.contains("/prestop") && !is_on(&Launch::of(pod.etcd()), "ETCD_DISABLE_PRESTOP"))
+        let hook = pod.etcd().pre_stop_command().join(" ");
+        is_destructive(&hook) || (hook.contains("/prestop") && !is_on(&pod.etcd().launch(), "ETCD_DISABLE_PRESTOP"))
     };
-    let launch = Launch::of(next.etcd());
+    let launch = next.etcd().launch();
     if leaves_at_stop(pod) || leaves_at_stop(next) {
         Some(PodHazard::LeavesAtStop)
     } else if start_script(&launch).is_some_and(|script| script.recovers) {

@@ -1,11 +1,10 @@
 //! Shows the image, the arguments and the variables of etcd's container as files. The planner edits and compares those like
 //! the files of any other member.
 
-use serde_json::Value;
-
 use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::formats::environment_file;
-use crate::kubernetes::{Launch, text};
+use crate::kubernetes::Launch;
+use crate::kubernetes::fields::{ValueSource, Variable};
 use crate::spec::model::StatefulSet;
 use crate::units::is_secret;
 
@@ -39,7 +38,7 @@ pub(crate) fn with_text(mut launch: Launch, kind: SettingsKind, edited: &str) ->
             let mut hidden = all.into_iter().filter(|variable| line_of(variable).starts_with(HIDDEN));
             for line in edited.lines() {
                 match environment_file::variables(line).pop() {
-                    Some((name, value)) => launch.env.push(Launch::assignment(&name, &value)),
+                    Some((name, value)) => launch.env.push(Variable::new(&name, &value)),
                     None => launch.env.extend(hidden.next()),
                 }
             }
@@ -49,11 +48,12 @@ pub(crate) fn with_text(mut launch: Launch, kind: SettingsKind, edited: &str) ->
     launch
 }
 
-fn line_of(variable: &Value) -> String {
-    let name = text(&variable["name"]);
-    let value = text(&variable["value"]);
+fn line_of(variable: &Variable) -> String {
+    let name = variable.name();
+    let value = variable.literal();
     let is_plain = !value.contains(|c: char| c.is_whitespace() || "\"'\\$#".contains(c));
-    if name.starts_with("ETCD_") && !is_secret(name) && is_plain && variable["valueFrom"].is_null() {
+    if name.starts_with("ETCD_") && !is_secret(name) && is_plain && matches!(variable.source(), ValueSource::Literal(_))
+    {
         return format!("{name}={value}");
     }
     format!("{HIDDEN}{name}")

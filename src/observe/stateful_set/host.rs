@@ -90,7 +90,7 @@ impl Observer<'_> {
             env_file: None,
         };
         let next = Some(ContainerView::read(namespace, &found.next_pod()).await?.sources(knowledge));
-        let working_dir = found.pod.etcd()["workingDir"].as_str().unwrap_or("/").to_owned();
+        let working_dir = found.pod.etcd().working_dir().unwrap_or("/").to_owned();
         let definition = Definition { file: self.set.path_of("image"), container, next, working_dir, runs_image: None };
         let mut setup = container::setup(definition, None);
         setup.started_by_wrapper = found.launch.arguments().is_none() && !found.launch.words().is_empty();

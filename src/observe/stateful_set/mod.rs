@@ -79,9 +79,7 @@ struct Found {
 impl Found {
     /// Returns the pod of the next start. It keeps the present address, which options may refer to.
     fn next_pod(&self) -> SetPod {
-        let mut next = self.set.new_pod(self.pod.name()).with_launch(&self.launch);
-        next.json["status"] = self.pod.json["status"].clone();
-        next
+        self.set.new_pod(self.pod.name()).with_launch(&self.launch).with_status_of(&self.pod)
     }
 }
 
@@ -144,9 +142,7 @@ impl Observer<'_> {
         let namespace = &self.pods.namespace;
         let knowledge = self.options.knowledge;
         let trouble = match pod.exists() {
-            true => {
-                trouble::find(namespace, &serde_json::from_value(pod.json.clone())?, &pod.container, knowledge).await
-            }
+            true => trouble::find(namespace, pod, knowledge).await,
             false => {
                 Some(PodTrouble { kind: PodTroubleKind::Missing, evidence: self.why_missing(set, pod.name()).await })
             }
@@ -160,13 +156,13 @@ impl Observer<'_> {
         Ok(MemberPod {
             name: pod.name().to_owned(),
             container: pod.container.clone(),
-            node: pod.json["spec"]["nodeName"].as_str().map(str::to_owned),
+            node: pod.node().map(str::to_owned),
             is_running: pod.is_running(),
             trouble,
             set: chart::set_facts(set),
             successor,
             hazard: chart::hazard(pod, &next),
-            has_start_script: chart::start_script(&Launch::of(pod.etcd())).is_some(),
+            has_start_script: chart::start_script(&pod.etcd().launch()).is_some(),
             ..MemberPod::default()
         })
     }

@@ -1,59 +1,42 @@
 //! Finds why a pod is not ready, in its status, its events and its log.
 
-use k8s_openapi::api::core::v1::{ContainerStateTerminated, ContainerStatus, Event, Pod, PodCondition};
+use std::time::Duration;
 
 use crate::facts::pod::{PodTrouble, PodTroubleKind as Kind};
 use crate::knowledge::{Crash, Knowledge, fatal_message};
-use crate::kubernetes::{ContainerRun, Namespace};
+use crate::kubernetes::fields::{ContainerStatus, Event, Termination};
+use crate::kubernetes::{ContainerRun, Namespace, SetPod};
 use crate::units::host_text::sanitize;
 
-const PULL_FAILURES: [&str; 4] = ["ErrImagePull", "ImagePullBackOff", "ErrImageNeverPull", "InvalidImageName"];
 /// An older exit does not explain why a container that runs is not ready.
-const RECENT_EXIT_SECONDS: i64 = 600;
-
-fn is_running(pod: &Pod, container: &str) -> bool {
-    status_of(pod, container).and_then(|status| status.state.as_ref()).is_some_and(|state| state.running.is_some())
-}
+const MAX_EXIT_AGE: Duration = Duration::from_secs(600);
 
 /// Returns `None` if the pod is ready.
-pub(super) async fn find(
-    namespace: &Namespace,
-    pod: &Pod,
-    container: &str,
-    knowledge: &Knowledge,
-) -> Option<PodTrouble> {
-    let is_ready = condition(pod, "Ready").is_some_and(|ready| ready.status == "True");
-    if is_ready && is_running(pod, container) && pod.metadata.deletion_timestamp.is_none() {
+pub(super) async fn find(namespace: &Namespace, pod: &SetPod, knowledge: &Knowledge) -> Option<PodTrouble> {
+    if pod.is_ready() && pod.is_running() && !pod.is_terminating() {
         return None;
     }
-    let events = namespace.warnings(pod.metadata.uid.as_deref().unwrap_or_default()).await.unwrap_or_default();
-    let exit = status_of(pod, container).and_then(last_exit);
+    let events = namespace.warnings(pod.uid()).await.unwrap_or_default();
+    let exit = last_exit(pod.etcd_status());
     let log = match exit {
-        Some((_, run)) => namespace.log(pod.metadata.name.as_deref().unwrap_or_default(), container, run).await,
+        Some((_, run)) => namespace.log(pod.name(), &pod.container, run).await,
         None => Ok(Vec::new()),
     };
     let log = log.unwrap_or_else(|error| vec![format!("(unknown: {error})")]);
-    let reports = Reports { pod, container, exit: exit.map(|(exit, _)| exit), events: &events, log: &log };
+    let reports = Reports { pod, exit: exit.map(|(exit, _)| exit), events: &events, log: &log };
     Some(reports.explain(knowledge))
 }
 
-fn status_of<'a>(pod: &'a Pod, container: &str) -> Option<&'a ContainerStatus> {
-    pod.status.as_ref()?.container_statuses.as_ref()?.iter().find(|status| status.name == container)
-}
-
-fn condition<'a>(pod: &'a Pod, name: &str) -> Option<&'a PodCondition> {
-    pod.status.as_ref()?.conditions.as_ref()?.iter().find(|condition| condition.type_ == name)
-}
-
-fn last_exit(status: &ContainerStatus) -> Option<(&ContainerStateTerminated, ContainerRun)> {
-    let state = status.state.as_ref()?;
-    if let Some(exit) = &state.terminated {
+fn last_exit(status: ContainerStatus<'_>) -> Option<(Termination<'_>, ContainerRun)> {
+    if let Some(exit) = status.termination() {
         return Some((exit, ContainerRun::Current));
     }
-    let exit = status.last_state.as_ref()?.terminated.as_ref()?;
-    let age = time::OffsetDateTime::now_utc().unix_timestamp() - exit.finished_at.as_ref()?.0.as_second();
-    let is_over = state.running.is_some() && (status.ready || age > RECENT_EXIT_SECONDS);
-    (!is_over).then_some((exit, ContainerRun::Previous))
+    let exit = status.previous_termination()?;
+    let is_old = exit.age()? > MAX_EXIT_AGE;
+    if status.is_running() && (status.is_ready() || is_old) {
+        return None;
+    }
+    Some((exit, ContainerRun::Previous))
 }
 
 fn trouble(kind: Kind, evidence: &str) -> PodTrouble {
@@ -61,41 +44,33 @@ fn trouble(kind: Kind, evidence: &str) -> PodTrouble {
 }
 
 struct Reports<'a> {
-    pod: &'a Pod,
-    container: &'a str,
-    exit: Option<&'a ContainerStateTerminated>,
+    pod: &'a SetPod,
+    exit: Option<Termination<'a>>,
     events: &'a [Event],
     log: &'a [String],
 }
 
 impl Reports<'_> {
     fn explain(&self, knowledge: &Knowledge) -> PodTrouble {
-        let status = status_of(self.pod, self.container);
-        let unmet = |name| condition(self.pod, name).filter(|condition| condition.status != "True");
+        let unmet = |name| self.pod.condition(name).filter(|condition| !condition.is_met());
         // Only the node controller marks a pod as not ready without giving a reason.
-        if unmet("Ready").is_some_and(|ready| ready.reason.is_none()) && status.is_some_and(|status| status.ready) {
+        if unmet("Ready").is_some_and(|ready| !ready.has_reason()) && self.pod.etcd_status().is_ready() {
             return trouble(Kind::NodeLost, "its node has stopped reporting");
         }
-        if self.pod.metadata.deletion_timestamp.is_some() {
+        if self.pod.is_terminating() {
             return trouble(Kind::Terminating, "its pod is being deleted");
         }
-        let mut containers = self.pod.spec.iter().flat_map(|spec| &spec.containers);
-        if containers
-            .any(|own| own.image.as_ref().is_some_and(|image| image.ends_with(crate::units::image::STOPPED_SUFFIX)))
-        {
+        if self.pod.is_stopped() {
             return trouble(Kind::StoppedByRun, "a run has stopped its container");
         }
-        let of_init = self.pod.status.iter().flat_map(|status| status.init_container_statuses.iter().flatten());
-        for waiting in of_init.chain(status).filter_map(|status| status.state.as_ref()?.waiting.as_ref()) {
-            if let Some(reason) = waiting.reason.as_deref().filter(|reason| PULL_FAILURES.contains(reason)) {
-                return trouble(Kind::ImageNotPulled, waiting.message.as_deref().unwrap_or(reason));
-            }
+        if let Some(status) = self.pod.statuses_up_to(&self.pod.container).iter().find(|status| status.lacks_image()) {
+            return trouble(Kind::ImageNotPulled, status.why_waiting());
         }
         if let Some(exit) = self.exit {
             return self.explain_exit(exit, knowledge);
         }
-        let message_of = |name| unmet(name)?.message.as_deref();
-        if is_running(self.pod, self.container) {
+        let message_of = |name| unmet(name)?.message();
+        if self.pod.is_running() {
             let message = self.failed_probes().next_back().or_else(|| message_of("Ready"));
             return trouble(Kind::ProbeFails, message.unwrap_or("its pod is not ready"));
         }
@@ -104,23 +79,23 @@ impl Reports<'_> {
         trouble(Kind::Pending, message.unwrap_or("its container has not started yet"))
     }
 
-    fn explain_exit(&self, exit: &ContainerStateTerminated, knowledge: &Knowledge) -> PodTrouble {
-        if exit.reason.as_deref() == Some("OOMKilled") {
+    fn explain_exit(&self, exit: Termination<'_>, knowledge: &Knowledge) -> PodTrouble {
+        if exit.is_out_of_memory() {
             return trouble(Kind::OutOfMemory, "the kernel killed its container: out of memory");
         }
         let fatal = fatal_message(self.log);
-        let was_stopped = fatal.is_none() && !(1..128).contains(&exit.exit_code);
+        let was_stopped = fatal.is_none() && !(1..128).contains(&exit.exit_code());
         if was_stopped && let Some(probe) = self.failed_probes().rfind(|message| !message.starts_with("Readiness")) {
             return trouble(Kind::ProbeFails, &format!("the kubelet restarts it: {probe}"));
         }
         let kind = if knowledge.crash(self.log) == Some(Crash::DiskFull) { Kind::VolumeFull } else { Kind::CrashLoop };
-        let words = fatal.as_ref().or(exit.message.as_ref()).or(self.log.last());
+        let words = fatal.as_deref().or(exit.message()).or(self.log.last().map(String::as_str));
         let words = words.map(|words| format!(", after logging: {words}")).unwrap_or_default();
-        trouble(kind, &format!("it exited with status {}{words}", exit.exit_code))
+        trouble(kind, &format!("it exited with status {}{words}", exit.exit_code()))
     }
 
     fn failed_probes(&self) -> impl DoubleEndedIterator<Item = &str> {
-        let failures = self.events.iter().filter(|event| event.reason.as_deref() == Some("Unhealthy"));
+        let failures = self.events.iter().filter(|event| event.is_failed_probe);
         failures.filter_map(|event| event.message.as_deref())
     }
 }
@@ -132,10 +107,10 @@ mod tests {
     use super::*;
 
     fn kind_of(status: &Value, event: &str) -> Kind {
-        let pod: Pod = serde_json::from_value(json!({ "status": status })).unwrap();
-        let event = Event { reason: Some("Unhealthy".into()), message: Some(event.into()), ..Event::default() };
-        let exit = status_of(&pod, "etcd").and_then(last_exit).map(|(exit, _)| exit);
-        let reports = Reports { pod: &pod, container: "etcd", exit, events: &[event], log: &[] };
+        let pod = SetPod { pod: json!({ "status": status }).into(), container: "etcd".to_owned() };
+        let event = Event::of(&json!({ "reason": "Unhealthy", "message": event }));
+        let exit = last_exit(pod.etcd_status()).map(|(exit, _)| exit);
+        let reports = Reports { pod: &pod, exit, events: &[event], log: &[] };
         reports.explain(&Knowledge::embedded().unwrap()).kind
     }
 

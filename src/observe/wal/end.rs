@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use futures_util::future::join_all;
-
 use super::format::{EndScan, Progress};
 use super::{BLOCK_SIZE, MAX_BLOCKS_PER_READ, MAX_RECORD_SIZE, files_from, list, read_blocks};
+use crate::erased::{CollectMap as _, join_all};
 use crate::facts::inventory::{DataDirFacts, Inventory, Unobserved};
 use crate::facts::log_end::LogEnd;
 use crate::host::Host;
@@ -24,7 +23,7 @@ pub(crate) async fn log_ends(
         let data = &view.host.known()?.member.as_ref()?.data_dir;
         Some((view.name.clone(), log_end(host, data).await?))
     });
-    join_all(each).await.into_iter().flatten().collect()
+    join_all(each).await.into_iter().flatten().collect_map()
 }
 
 /// The newest file is enough, because each one begins with the member's identity and its raft state.

@@ -7,10 +7,9 @@ pub(crate) mod format;
 
 use std::collections::BTreeMap;
 
-use futures_util::future::join_all;
-
 pub(crate) use self::end::log_ends;
 use self::format::{Progress, Scan};
+use crate::erased::{Order as _, join_all};
 use crate::facts::inventory::{Observed, Unobserved, V2Entries};
 use crate::host::{Command, Host};
 use crate::observe::observation::Observation;
@@ -109,7 +108,7 @@ pub(super) fn files_from(listing: &str, index: RaftIndex) -> Vec<&str> {
             Some((u64::from_str_radix(sequence, 16).ok()?, u64::from_str_radix(first, 16).ok()?, name))
         })
         .collect();
-    files.sort_unstable();
+    files.order();
     let start = files.iter().rposition(|(_, first, _)| *first <= index.0).unwrap_or_default();
     files[start..].iter().map(|(.., name)| *name).collect()
 }

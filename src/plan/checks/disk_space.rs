@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::erased::Order as _;
 use crate::facts::inventory::{Device, FreeSpace, Holds, PlaceHere};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::capacity::DISK_HEADROOM;
@@ -358,7 +359,7 @@ fn refuse(claims: &[&Claim<'_>], free: Bytes, needed: Bytes, findings: &mut Find
     let Some(first) = claims.first() else { return };
     let rule = if claims.len() == 1 { first.rule } else { PlanRule::DiskRoom };
     let mut places: Vec<&str> = claims.iter().map(|claim| claim.path.as_str()).collect();
-    places.sort_unstable();
+    places.order();
     places.dedup();
     let parts: Vec<String> = claims
         .iter()

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::erased::CollectMap as _;
 use crate::facts::inventory::{Alarm, MemberFacts};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::capacity::{QUOTA_OPTION, configured_quota, effective_quota, has_room, running_quota};
@@ -31,7 +32,7 @@ pub fn after_restart(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowled
         let quota = effective_quota(declared.or(configured_quota(&facts)), &cluster.version, knowledge)?;
         Some((member.view.name.clone(), quota))
     };
-    survey.members.iter().filter_map(quota).collect()
+    survey.members.iter().filter_map(quota).collect_map()
 }
 
 /// Returns whether every serving member's database fits these quotas.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::erased::CollectMap as _;
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::facts::urls::scheme_and_port;
 use crate::knowledge::Feature;
@@ -37,7 +38,7 @@ pub fn actions_with(
         }
         let arch = surveyed.and_then(|member| member.host()).map(|host| host.arch.clone()).unwrap_or_default();
         let variable = features.unsupported_arch(&arch).map(|arch| (ARCH_VARIABLE.to_owned(), arch.to_owned()));
-        let environment = variable.into_iter().collect();
+        let environment = variable.into_iter().collect_map();
         let mut spec = create_spec(input.cluster, declared, environment);
         spec.unit_template = input.templates.own_unit();
         spec.tells_ready = features.has(Feature::TellsReady);

@@ -1,5 +1,6 @@
 //! Chooses a branch from the store alone, begins one for a rebuild, and refuses where the user has to choose.
 
+use crate::erased::Order as _;
 use crate::facts::identity::{BranchBasis, Branches, Identification, IdentityRecord, KnownBackup, KnownMember};
 use crate::facts::inventory::{Inventory, MemberView};
 use crate::facts::survey::Survey;
@@ -53,7 +54,7 @@ impl StoredRecords {
 pub(crate) fn check_choice(found: &Identification, chosen: Option<BranchId>) -> Result<(), Vec<Refusal>> {
     let Some(own) = &found.record else { return Ok(()) };
     let mut all: Vec<&IdentityRecord> = found.other_branches.iter().chain([own]).collect();
-    all.sort_by_key(|record| record.branch_began_at());
+    all.order_by_key(|record| record.branch_began_at());
     match chosen {
         // The command that has begun this branch may be repeated.
         Some(id) if id == own.branch() || (!own.has_branch_served() && own.parted_from(id).is_some()) => Ok(()),

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 
 use super::changes::Changes;
 use super::joining::Joiners;
+use crate::erased::CollectMap as _;
 use crate::facts::inventory::{BOOTSTRAP_OPTIONS, MemberFacts};
 use crate::facts::settings::SettingsChange;
 use crate::plan::findings::Findings;
@@ -87,7 +88,7 @@ pub(super) fn set_list(
     list: &str,
 ) -> Result<Option<SettingsChange>, String> {
     let declared = BOOTSTRAP_OPTIONS.into_iter().zip([list, "existing"]);
-    let declared = declared.map(|(option, value)| (option.to_owned(), value.to_owned())).collect();
+    let declared = declared.map(|(option, value)| (option.to_owned(), value.to_owned())).collect_map();
     let version = facts.binary.version.as_ref().unwrap_or(&changes.version);
     let wanted = RequiredOptions { declared, ..RequiredOptions::default() };
     let rewritten = rewrite(facts, (Some(version), version), &wanted, input.knowledge);

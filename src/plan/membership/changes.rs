@@ -1,6 +1,7 @@
 //! Compares the declared members with the member list and the hosts.
 
 use crate::diff::members::{has_foreign_data, has_remains};
+use crate::erased::Order as _;
 use crate::facts::inventory::{Alarm, EtcdFacts, ListedMember};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::facts::urls::host_of;
@@ -95,12 +96,12 @@ impl<'a> Changes<'a> {
         }
         if matches!(input.cluster.runtime, Runtime::StatefulSet(_)) {
             // A StatefulSet gets a pod only together with all those before it.
-            all.sort_by_key(|change| StatefulSet::ordinal_of(change.declared));
+            all.order_by_key(|change| StatefulSet::ordinal_of(change.declared));
         }
         // An unhealthy member still votes, as all do under a CORRUPT alarm, so quorum may need it until the dead ones have
         // left. The leader goes last within its group, so that leadership moves at most once.
         let is_leader = |change: &MemberChange<'_>| change.entry.map(|entry| entry.id) == newest.leader;
-        all.sort_by_key(|change| (change.is_up(), change.is_voting(), !change.joins, is_leader(change)));
+        all.order_by_key(|change| (change.is_up(), change.is_voting(), !change.joins, is_leader(change)));
         let oldest = survey.serving_in_cluster().map(|(_, etcd)| &etcd.server_version).min()?;
         let oldest_kept = kept.iter().filter_map(|member| Some(&member.etcd()?.server_version)).min();
         let version = oldest_kept.filter(|version| version.minor() > oldest.minor()).unwrap_or(oldest).clone();

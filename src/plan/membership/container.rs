@@ -3,6 +3,7 @@
 use super::changes::MemberChange;
 use super::copy::{MAX_BYTES, Obstacle, adapt_other_lines, changed_options};
 use super::derive::{Model, replace_word};
+use crate::erased::Order as _;
 use crate::facts::inventory::ContainerFacts;
 use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::facts::survey::{Survey, SurveyedMember};
@@ -123,7 +124,7 @@ fn copy(
         let text = adapt_other_lines(model, new, &SettingsFile { text, ..file.clone() });
         copies.push(CopiedFile { path: file.path.clone(), text: replace_word(&text, old_dir, new_dir) });
     }
-    copies.sort_by_key(|copy| copy.path != facts.binary.path);
+    copies.order_by_key(|copy| copy.path != facts.binary.path);
     let mentions = |word: &str| copies.iter().any(|copy| replace_word(&copy.text, word, "") != copy.text);
     if new_dir != old_dir && !mentions(new_dir) {
         return Err(fixed("the data directory", &format!("they do not name {old_dir}")));

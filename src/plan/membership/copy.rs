@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::derive::{Model, replace_word};
+use crate::erased::CollectMap as _;
 use crate::facts::inventory::{MemberFacts, OptionSource};
 use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::knowledge::Knowledge;
@@ -175,7 +176,7 @@ pub(super) fn changed_options(model: &MemberFacts, spec: &CreateSpec) -> BTreeMa
         // The token only matters when a cluster is created.
         None => *name != "initial-cluster-token",
     };
-    all.filter(differs).map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+    all.filter(differs).map(|(name, value)| (name.to_owned(), value.to_owned())).collect_map()
 }
 
 /// Adapts the lines that mention the model but set no option that was changed, such as a description or the path of a

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use super::changes::Changes;
 use super::derive::replace_word;
 use super::{Purpose, version_rise};
+use crate::erased::{CollectMap as _, Order as _};
 use crate::facts::inventory::{
     Alarm, DataDirFacts, HostFacts, Inventory, ListedMember, MemberFacts, MemberView, Observed, OptionFact,
     OptionSource,
@@ -95,11 +96,11 @@ pub fn afterwards(input: &Input<'_>, changes: &Changes<'_>, plan: &Plan) -> Inve
                 etcd.cluster_version = Some(Version::new(minor.major(), minor.number(), 0));
             }
             etcd.members.extend(added.iter().cloned());
-            etcd.members.sort();
+            etcd.members.order();
         }
     }
     let position = |name: &MemberName| input.cluster.members.iter().position(|declared| declared.name == *name);
-    inventory.members.sort_by_key(|view| position(&view.name));
+    inventory.members.order_by_key(|view| position(&view.name));
     inventory
 }
 
@@ -122,7 +123,7 @@ fn as_created(input: &Input<'_>, facts: &mut MemberFacts, model: &MemberName, cr
     let is_own =
         |option: &&OptionFact| facts.container.is_none() || option.name == "name" || option.name.ends_with("-urls");
     let declared: BTreeMap<String, String> =
-        own.iter().filter(is_own).map(|option| (option.name.clone(), option.value.clone())).collect();
+        own.iter().filter(is_own).map(|option| (option.name.clone(), option.value.clone())).collect_map();
     let wanted = RequiredOptions { declared, ..RequiredOptions::default() };
     *facts = rewrite(&at_start(facts), (Some(&create.version), &create.version), &wanted, input.knowledge).after;
     // Even if the model's files cannot be edited, the new member has its own options.

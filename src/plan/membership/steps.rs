@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use super::changes::{Changes, MemberChange};
 use super::joining::Joiner;
+use crate::erased::Order as _;
 use crate::facts::settings::SettingsChange;
 use crate::facts::survey::Survey;
 use crate::knowledge::Feature;
@@ -112,7 +113,7 @@ impl<'a> Builder<'a> {
 
     fn gate(&self) -> Gate {
         let mut peer_urls = self.voters.clone();
-        peer_urls.sort();
+        peer_urls.order();
         let within = self.input.cluster.rollout.gate_timeout;
         Gate::Voters {
             members: self.serving.clone(),

@@ -4,6 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::derive::flags;
+use crate::erased::CollectMap as _;
 use crate::facts::inventory::{ContainerFacts, MemberFacts};
 use crate::facts::urls::host_of;
 use crate::knowledge::Knowledge;
@@ -43,7 +44,7 @@ impl Existing<'_> {
 
     fn trial(self, extra: &[String], copies_data: bool, last: impl Fn(&Options<'_>) -> Vec<String>) -> Trial {
         let facts = at_start(self.facts);
-        let options: Options<'_> = flags(&facts, self.version, self.knowledge).into_iter().collect();
+        let options: Options<'_> = flags(&facts, self.version, self.knowledge).into_iter().collect_map();
         let mut arguments = extra.to_vec();
         if let Some(container) = &facts.container {
             let own = options.iter().filter(|(name, _)| **name != "config-file");
@@ -99,7 +100,7 @@ pub fn contact(name: &MemberName, peers: &[(MemberName, String)]) -> Vec<String>
 }
 
 fn options_of(create: &CreateAction) -> Options<'_> {
-    create.args.iter().filter_map(|argument| argument.strip_prefix("--")?.split_once('=')).collect()
+    create.args.iter().filter_map(|argument| argument.strip_prefix("--")?.split_once('=')).collect_map()
 }
 
 /// Like [`alone`], for a container whose addresses and names its host does not have.

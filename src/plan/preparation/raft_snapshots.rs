@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::erased::CollectMap as _;
 use crate::facts::inventory::V2Entries;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::knowledge::{Hazard, HazardCure, HazardKind, Knowledge};
@@ -49,7 +50,7 @@ pub fn needed(
     let pending = to_change.iter().filter(|member| is_pending(member, path) && is_affected(member, hazard));
     let members: BTreeMap<MemberName, u64> = pending
         .filter_map(|member| Some((member.view.name.clone(), snapshot_count(knowledge, member, option)?)))
-        .collect();
+        .collect_map();
     if members.is_empty() {
         return None;
     }

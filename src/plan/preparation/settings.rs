@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use crate::diff::options;
+use crate::erased::{CollectMap as _, Order as _};
 use crate::facts::inventory::{EtcdFacts, HostFacts, MemberFacts, OptionSource};
 use crate::facts::settings::{FileEdit, KeptSettings, SettingsChange, SettingsFile};
 use crate::facts::survey::{Survey, SurveyedMember};
@@ -54,7 +55,7 @@ pub fn proposed(
 pub fn declared(cluster: &Cluster, to: &Version, knowledge: &Knowledge) -> BTreeMap<String, String> {
     let may_be_set = |name: &str| knowledge.has_flag(name, to) && !is_data_location(name);
     let known = cluster.settings.iter().filter(|(name, _)| may_be_set(name));
-    known.map(|(name, value)| (name.clone(), value.clone())).collect()
+    known.map(|(name, value)| (name.clone(), value.clone())).collect_map()
 }
 
 /// Returns whether a member's options differ from the declared ones.
@@ -101,14 +102,14 @@ pub fn unsettable_options(
     let running = member.etcd().map(|etcd| &etcd.server_version);
     let rewrite = rewrite(&at_start(facts), (running, &cluster.version), &wanted, knowledge);
     let unfit = rewrite.unfit.into_iter().filter(|unfit| wanted.declared.contains_key(&unfit.option));
-    unfit.map(|unfit| (unfit.option, unfit.why)).collect()
+    unfit.map(|unfit| (unfit.option, unfit.why)).collect_map()
 }
 
 /// Returns the option that lets an older binary start in a cluster at the rung's higher version. A downgrade to a
 /// release that lacks it is refused elsewhere.
 pub fn downgrade_options(rung: &Rung, to: &Version, knowledge: &Knowledge) -> BTreeMap<String, String> {
     let option = rung.compatibility_option().filter(|option| knowledge.has_flag(option, to));
-    option.map(|option| (option.to_owned(), "true".to_owned())).into_iter().collect()
+    option.map(|option| (option.to_owned(), "true".to_owned())).into_iter().collect_map()
 }
 
 /// Returns the options that the rung requires if the cluster has v2 keys.
@@ -120,7 +121,7 @@ pub fn required_options(etcd: Option<&EtcdFacts>, to: &Version, knowledge: &Know
         Check::V2UsersSetOption { option } => Some((option.clone(), "true".to_owned())),
         _ => None,
     };
-    requirements.filter_map(|requirement| option(&requirement.check)).collect()
+    requirements.filter_map(|requirement| option(&requirement.check)).collect_map()
 }
 
 /// Returns the member's facts for its next start, after any rewrite that the spec allows.
@@ -261,7 +262,7 @@ fn content_under_version<'k>(
 fn recorded_changes<'k>(member: &SurveyedMember<'_>, host: &'k HostFacts) -> Vec<&'k KeptSettings> {
     let mut kept: Vec<&KeptSettings> =
         host.kept_settings.iter().filter(|kept| kept.member == member.view.name).collect();
-    kept.sort_by(|one, other| other.run.cmp(&one.run));
+    kept.order_by(|one, other| other.run.cmp(&one.run));
     kept
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use super::{NewHost, RebuildInput, refuse};
+use crate::erased::CollectMap as _;
 use crate::facts::setup::{FileContent, MemberSetup};
 use crate::facts::url_list::{ADVERTISE_CLIENT, ADVERTISE_PEER, is_loopback};
 use crate::facts::urls::host_of;
@@ -55,7 +56,7 @@ pub(super) fn adapt(
     let moves: Moves = members
         .filter_map(|member| Some(moves_of(input, member, input.recorded.get(&member.name)?)))
         .flatten()
-        .collect();
+        .collect_map();
     let initial_cluster = setup.options.get("initial-cluster").filter(|list| !list.is_empty());
     for file in setup.files.iter_mut().filter(|file| file.role.configures()) {
         let (FileContent::Text(text) | FileContent::Partial(text)) = &mut file.content else { continue };

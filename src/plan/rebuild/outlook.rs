@@ -3,6 +3,7 @@
 use time::OffsetDateTime;
 
 use super::{NewHost, RebuildInput, prepare};
+use crate::erased::{CollectMap as _, Order as _};
 use crate::facts::setup::{ClusterSetup, FileContent, MemberSetup};
 use crate::plan::findings::Findings;
 use crate::plan::restore::{self, RestoreInput};
@@ -21,7 +22,7 @@ pub(crate) fn of(from: &RestoreInput<'_>, recorded: &ClusterSetup, now: OffsetDa
     let expected = format!("backup {} can be restored", from.backup.id);
     let mut refusals = restore::plan(from).err().unwrap_or_default();
     refusals.retain(|refusal| !refusal.is(PlanRule::ReleaseAvailable));
-    refusals.sort();
+    refusals.order();
     refusals.dedup_by(|next, kept| next.rule == kept.rule);
     let in_place = refusals.iter().map(|refusal| {
         let member = refusal.member.as_ref().map(|member| format!(" for {member}")).unwrap_or_default();
@@ -91,7 +92,7 @@ fn gaps(cluster: &Cluster, recorded: &ClusterSetup, is_kubernetes: bool, now: Of
     // The backup before an upgrade is restored at its own version.
     let mut recorded = recorded.clone();
     recorded.values_mut().for_each(|setup| setup.version = cluster.version.clone());
-    let hosts = cluster.members.iter().map(|member| (member.name.clone(), NewHost::default())).collect();
+    let hosts = cluster.members.iter().map(|member| (member.name.clone(), NewHost::default())).collect_map();
     let has_declared_ca = cluster.certificates.as_ref().is_some_and(|policy| !matches!(policy.ca_key, Pem::OnHost(_)));
     let mut findings = Findings::default();
     prepare(

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::RecoveryRequest;
 use super::survivor::Survivor;
+use crate::erased::CollectMap as _;
 use crate::facts::inventory::{EtcdFacts, FailureKind};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::facts::urls::host_of;
@@ -107,7 +108,7 @@ pub fn voters(input: &Input<'_>, witness: Option<&EtcdFacts>, chosen: &Survivor<
         let voters = || etcd.members.iter().filter(|entry| !entry.is_learner);
         // A member without a name has never started.
         let named = voters().filter(|entry| !entry.name.is_empty());
-        let urls = named.map(|entry| (entry.name.clone(), entry.peer_urls.clone())).collect();
+        let urls = named.map(|entry| (entry.name.clone(), entry.peer_urls.clone())).collect_map();
         return Voters { urls, quorum: voters().count() / 2 + 1 };
     }
     let mut urls: BTreeMap<String, Vec<String>> = BTreeMap::new();

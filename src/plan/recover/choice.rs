@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use super::survivor::Survivor;
 use super::{RecoveryRequest, checks};
+use crate::erased::Order as _;
 use crate::facts::inventory::EtcdFacts;
 use crate::facts::survey::Survey;
 use crate::health::traces::is_emptied;
@@ -109,7 +110,7 @@ impl<'a> Candidates<'a> {
             }
         }
         // The sort is stable, so the spec's order comes last.
-        all.usable.sort_by_key(|survivor| {
+        all.usable.order_by_key(|survivor| {
             Reverse((
                 survivor.commit,
                 survivor.has_space_for_copy(),

@@ -2,6 +2,7 @@
 
 use super::RecoveryRequest;
 use super::survivor::Survivor;
+use crate::erased::Order as _;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::plan::checks::hosts::rollback_point_size;
 use crate::plan::estimate;
@@ -81,7 +82,7 @@ fn force(input: &Input<'_>, request: &RecoveryRequest, survivor: &Survivor<'_>) 
     let lost = request.lost.clone();
     let force = action(name, MembershipChange::ForceNewCluster { arguments, cluster_id, lost });
     let mut peer_urls = survivor.peer_urls(input.cluster);
-    peer_urls.sort();
+    peer_urls.order();
     let within = input.cluster.rollout.gate_timeout;
     let alone = Gate::Voters { members: vec![name.clone()], peer_urls, corrupt: Vec::new(), no_space: true, within };
     let why = format!("without quorum, the member list can only be rewritten by force; {}", survivor.reason);

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::erased::CollectMap as _;
 use crate::facts::data_swap::start_over;
 use crate::facts::survey::Survey;
 use crate::knowledge::RestoreMeans;
@@ -221,7 +222,7 @@ pub(super) fn replacement(
         };
         (name.clone(), replacement)
     };
-    let planned = members.iter().map(plan_member).collect();
+    let planned = members.iter().map(plan_member).collect_map();
     Replacement {
         format: REPLACEMENT_FORMAT,
         kind: ReplacementKind::Restore,

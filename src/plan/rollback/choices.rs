@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::erased::Order as _;
 use crate::facts::inventory::RollbackPointFacts;
 use crate::facts::survey::Survey;
 use crate::knowledge::{RollbackMethod, Rung};
@@ -48,7 +49,7 @@ impl PointSet {
     /// Returns the runs that took the points.
     pub fn runs(&self) -> Vec<&str> {
         let mut runs: Vec<&str> = self.members.iter().map(|(_, point)| point.run.as_str()).collect();
-        runs.sort_unstable();
+        runs.order();
         runs.dedup();
         runs
     }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::erased::Order as _;
 use crate::facts::inventory::RollbackPointFacts;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::plan::rollback::PointSet;
@@ -36,7 +37,7 @@ pub fn find(survey: &Survey<'_>, version: &Version) -> Result<PointSet, Vec<Stri
     // Sort by longest log first. If indexes are equal or any is unknown, sort by newest first.
     let all_known = found.iter().all(|(_, point)| point.raft_index.is_some());
     let length = |point: &RollbackPointFacts| point.raft_index.filter(|_| all_known);
-    found.sort_by(|(_, a), (_, b)| (length(b), &b.taken_at).cmp(&(length(a), &a.taken_at)));
+    found.order_by(|(_, a), (_, b)| (length(b), &b.taken_at).cmp(&(length(a), &a.taken_at)));
     let longest = found.first().and_then(|(_, point)| point.raft_index);
     let now = survey.serving_in_cluster().filter_map(|(_, etcd)| etcd.raft_index).max();
     let lost = longest.zip(now).map(|(at_point, now)| now.0.saturating_sub(at_point.0));

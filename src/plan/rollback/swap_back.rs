@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::erased::Order as _;
 use crate::facts::settings::SettingsChange;
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::plan::checks::{health, hosts, quorum};
@@ -170,7 +171,7 @@ fn steps(from: &StepInputs<'_>, mut changes: Vec<MemberRollback<'_>>, to: &Versi
     let leader = from.survey.leader();
     // Stopped members go first: they need no quorum, and may restore it for the running ones.
     let is_down = |change: &MemberRollback<'_>| matches!(change.member.status, MemberState::Stopped { .. });
-    changes.sort_by_key(|change| match (change.needs_recovery, leader == Some(&change.member.view.name)) {
+    changes.order_by_key(|change| match (change.needs_recovery, leader == Some(&change.member.view.name)) {
         (true, _) if is_down(change) => 0,
         (true, _) => 1,
         (false, false) => 2,

@@ -1,5 +1,6 @@
 //! What all rolling passes have in common: the order of the members, and the precautions before each is disrupted.
 
+use crate::erased::Order as _;
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::knowledge::Feature;
 use crate::plan::checks::quorum;
@@ -10,7 +11,7 @@ use crate::units::{MemberName, Version};
 /// Returns the wanted members in order: stopped members, followers in spec order, then the leader.
 pub fn order<'a>(survey: &Survey<'a>, is_wanted: impl Fn(&SurveyedMember<'a>) -> bool) -> Vec<SurveyedMember<'a>> {
     let mut members: Vec<_> = survey.members.iter().copied().filter(is_wanted).collect();
-    members.sort_by_key(|member| match role(member, survey.leader()) {
+    members.order_by_key(|member| match role(member, survey.leader()) {
         Role::Down => 0,
         Role::Follower => 1,
         Role::Leader => 2,

@@ -4,6 +4,7 @@
 use std::mem::discriminant;
 use std::time::Duration;
 
+use crate::erased::Order as _;
 use crate::plan::estimate;
 use crate::plan::model::{Action, Plan, Step};
 use crate::units::{Bytes, Span};
@@ -28,7 +29,7 @@ pub fn correct(plan: &mut Plan, past: &[StepTook]) {
     for step in plan.rungs.iter_mut().flat_map(|rung| &mut rung.steps) {
         let same_kind = past.iter().filter(|done| discriminant(&done.step.action) == discriminant(&step.action));
         let mut durations: Vec<Duration> = same_kind.map(|done| done.scaled_work(&step.action, db_size)).collect();
-        durations.sort();
+        durations.order();
         let Some(work) = durations.get(durations.len() / 2) else { continue };
         let tenths = u32::try_from(work.as_millis().div_ceil(TENTH.as_millis())).unwrap_or(u32::MAX);
         step.estimate = (estimate::wait(&step.after).duration() + TENTH.saturating_mul(tenths)).into();

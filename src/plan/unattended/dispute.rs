@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
+use crate::erased::CollectMap as _;
 use crate::facts::inventory::{Inventory, MemberFacts};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::units::{MemberName, RaftIndex};
@@ -67,7 +68,7 @@ impl Dispute {
         let named = |member: &SurveyedMember<'_>| Some((member.view.name.clone(), Reception::of(member)?));
         Self {
             raft_index: indexes.min().unwrap_or(RaftIndex(0)),
-            cleared: survey.members.iter().filter_map(named).collect(),
+            cleared: survey.members.iter().filter_map(named).collect_map(),
             copies: BTreeSet::new(),
         }
     }

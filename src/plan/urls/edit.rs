@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::diff::certificates::hosts_with_tls;
 use crate::diff::may_edit;
+use crate::erased::CollectMap as _;
 use crate::facts::inventory::{CertificateFacts, Inventory, MemberFacts, MemberView, Observed};
 use crate::facts::settings::{SettingsChange, SettingsKind};
 use crate::facts::survey::{Survey, SurveyedMember};
@@ -45,7 +46,7 @@ pub(super) fn all<'a>(
     let peers = wanted
         .iter()
         .filter_map(|(member, options)| Some((member.view.name.to_string(), options.get(ADVERTISE_PEER)?.clone())));
-    let peers: BTreeMap<String, String> = peers.collect();
+    let peers: BTreeMap<String, String> = peers.collect_map();
     let changing = wanted.into_iter().filter(|(_, options)| !options.is_empty());
     changing.filter_map(|(member, options)| Edit::new(input, member, options, &peers, findings)).collect()
 }
@@ -67,8 +68,10 @@ fn with_peers(list: &str, peers: &BTreeMap<String, String>) -> String {
 
 /// Returns the edits of `initial-cluster` for the members that are not restarted, where that is possible.
 pub(super) fn for_the_others(input: &Input<'_>, survey: &Survey<'_>, edits: &[Edit<'_>]) -> Vec<Step> {
-    let peers =
-        edits.iter().filter_map(|edit| Some((edit.name().to_string(), edit.peer_urls.as_ref()?.join(",")))).collect();
+    let peers = edits
+        .iter()
+        .filter_map(|edit| Some((edit.name().to_string(), edit.peer_urls.as_ref()?.join(","))))
+        .collect_map();
     let step = |member: &SurveyedMember<'_>| {
         let facts = at_start(member.facts()?);
         let declared = Options::from([(

@@ -5,8 +5,7 @@ pub(super) mod files;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::{Duration, Instant};
 
-use serde_json::Value;
-use tonic::async_trait;
+use async_trait::async_trait;
 
 use super::data_swap::{RENAME_DEADLINE, check_id, checked};
 use super::image::{ImageInstaller, usable_image};
@@ -19,7 +18,7 @@ use super::{
 };
 use crate::facts::pod::POD_PID;
 use crate::knowledge::{fatal_message, peer_error};
-use crate::kubernetes::{ContainerRun, Helper, KubeError, PATIENT_REASONS, SetPod, Wait, text};
+use crate::kubernetes::{ContainerRun, Helper, KubeError, SetPod, Wait};
 
 /// How long a new pod may take to get a node, its volume and its image.
 const START_TIMEOUT: Duration = Duration::from_secs(300);
@@ -60,8 +59,7 @@ impl SetMember<'_> {
         loop {
             let pod = self.helper.member_pod().await?;
             self.helper.make_way_for(&pod).await;
-            let has_restarts_left = is_joining && pod.etcd_status()["restartCount"].as_u64() < Some(MAX_JOIN_RESTARTS);
-            let reason = text(&pod.etcd_status()["state"]["waiting"]["reason"]);
+            let has_restarts_left = is_joining && pod.etcd_status().restarts() < MAX_JOIN_RESTARTS;
             if pod.is_running() && (is_joining || last_exit(&pod).is_none()) {
                 let running_for = running_since.get_or_insert_with(Instant::now).elapsed();
                 if (pod.is_ready() && !is_joining)
@@ -69,10 +67,10 @@ impl SetMember<'_> {
                 {
                     return Ok(self.started(&pod, false));
                 }
-                if !is_joining && running_for > watch + pod.probe_delay() {
+                if !is_joining && running_for > watch + pod.etcd().probe_delay() {
                     return Ok(StartOutcome::Died(self.death(&pod).await));
                 }
-            } else if last_exit(&pod).is_some() || !PATIENT_REASONS.contains(&reason) {
+            } else if last_exit(&pod).is_some() || pod.etcd_status().has_failed_to_start() {
                 running_since = None;
                 let death = self.death(&pod).await;
                 // The log is empty for a moment while the kubelet restarts the container.
@@ -104,8 +102,8 @@ impl SetMember<'_> {
         }
         // An alarm or a lost quorum makes every pod fail its probe, and then no client is lost by going on.
         let set = &self.helper.set;
-        Ok(running_for > pod.probe_delay() + MARGIN.min(watch)
-            && !set.pods(&set.read().await?).await?.iter().any(SetPod::is_ready))
+        Ok(running_for > pod.etcd().probe_delay() + MARGIN.min(watch)
+            && !set.pods(&set.read().await?).await?.iter().any(|pod| pod.is_ready()))
     }
 
     fn started(&self, pod: &SetPod, already: bool) -> StartOutcome {
@@ -172,7 +170,7 @@ impl MemberRuntime for SetMember<'_> {
             exe: self.site.binary.clone(),
             exe_replaced: false,
             exe_sha256,
-            uptime: pod.uptime(),
+            uptime: pod.etcd_status().uptime(),
             unit: None,
         }))
     }
@@ -234,7 +232,7 @@ impl MemberRuntime for SetMember<'_> {
     async fn read_log(&self, cursor: &str, limit: u32) -> Result<LogLines, RuntimeError> {
         let pod = self.pod().await?;
         let mut read = LogLines { lines: Vec::new(), cursor: LogCursor(cursor.max("0").to_owned()) };
-        if pod.etcd_status()["containerID"].is_null() || pod.is_stopped() {
+        if pod.etcd_status().container_id().is_none() || pod.is_stopped() {
             return Ok(read);
         }
         let lines = self.helper.set.namespace.timed_log(pod.name(), &pod.container, limit).await;
@@ -274,15 +272,15 @@ impl MemberRuntime for SetMember<'_> {
 /// Tells one run of the container from the next, as a start time does for processes.
 fn container_number(pod: &SetPod) -> u64 {
     let mut hasher = DefaultHasher::new();
-    text(&pod.etcd_status()["containerID"]).hash(&mut hasher);
+    pod.etcd_status().container_id().unwrap_or_default().hash(&mut hasher);
     hasher.finish()
 }
 
 fn last_exit(pod: &SetPod) -> Option<Exit> {
     let status = pod.etcd_status();
-    let exit: &Value = status["state"].get("terminated").or(status["lastState"].get("terminated"))?;
-    if exit["reason"] == "OOMKilled" {
+    let exit = status.termination().or(status.previous_termination())?;
+    if exit.is_out_of_memory() {
         return Some(Exit::OutOfMemory);
     }
-    Some(Exit::Code(i32::try_from(exit["exitCode"].as_i64()?).ok()?))
+    Some(Exit::Code(i32::try_from(exit.exit_code()).ok()?))
 }

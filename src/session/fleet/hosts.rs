@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use futures_util::future::join_all;
-
+use crate::erased::join_all;
 use crate::host::{Command, Host, Privilege};
 use crate::plan::fleet::HostId;
 use crate::session::{Live, Session};

@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 pub(crate) use selection::{Selection, alternatives, is_glob};
 
+use crate::erased::CollectMap as _;
 use crate::plan::fleet::Wave;
 use crate::session::backups_by_name::BackupsByName;
 use crate::session::registry::Registry;
@@ -54,7 +55,7 @@ impl Fleet {
         let names = selection.apply(labeled.collect()).map_err(SessionError::Cluster)?;
         let registry = Arc::new(Registry::new(&spec));
         let mut by_name: BTreeMap<_, _> =
-            spec.clusters.into_iter().map(|cluster| (cluster.name.clone(), cluster)).collect();
+            spec.clusters.into_iter().map(|cluster| (cluster.name.clone(), cluster)).collect_map();
         let clusters = names.iter().filter_map(|name| {
             Some(Selected {
                 cluster: by_name.remove(name)?,

@@ -4,6 +4,7 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
+use crate::erased::Order as _;
 use crate::plan::fleet::HostId;
 
 /// The size of the main thread's stack, where the work on a single cluster runs.
@@ -23,17 +24,27 @@ pub(super) fn each_apart<'a, T: Sync, R: Send>(
     work: impl Fn(&'a T) -> R + Sync,
 ) -> Vec<R> {
     let waiting = items.iter().map(hosts).enumerate().collect();
-    let queue = Queue { state: Mutex::new(QueueState { waiting, busy: BTreeSet::new() }), freed: Condvar::new() };
     let results = Mutex::new(Vec::with_capacity(items.len()));
+    work_through(waiting, parallelism, &|index| {
+        let result = work(&items[index]);
+        results.lock().unwrap_or_else(PoisonError::into_inner).push((index, result));
+    });
+    let mut results = results.into_inner().unwrap_or_else(PoisonError::into_inner);
+    results.order_by_key(|(index, _)| *index);
+    results.into_iter().map(|(_, result)| result).collect()
+}
+
+fn work_through(waiting: VecDeque<(usize, &BTreeSet<HostId>)>, parallelism: usize, work: &(dyn Fn(usize) + Sync)) {
+    let threads = parallelism.min(waiting.len());
+    let queue = Queue { state: Mutex::new(QueueState { waiting, busy: BTreeSet::new() }), freed: Condvar::new() };
     let worker = || {
         while let Some(turn) = queue.next() {
-            let result = work(&items[turn.index]);
-            results.lock().unwrap_or_else(PoisonError::into_inner).push((turn.index, result));
+            work(turn.index);
         }
     };
     std::thread::scope(|scope| {
         // The calling thread works too, so the work gets done even if no thread can be started.
-        for _ in 1..parallelism.min(items.len()) {
+        for _ in 1..threads {
             if let Err(error) = std::thread::Builder::new().stack_size(STACK_BYTES).spawn_scoped(scope, worker) {
                 tracing::warn!(%error, "cannot start a thread, so fewer clusters run at a time");
                 break;
@@ -41,9 +52,6 @@ pub(super) fn each_apart<'a, T: Sync, R: Send>(
         }
         worker();
     });
-    let mut results = results.into_inner().unwrap_or_else(PoisonError::into_inner);
-    results.sort_by_key(|(index, _)| *index);
-    results.into_iter().map(|(_, result)| result).collect()
 }
 
 struct Queue<'a> {

@@ -8,6 +8,7 @@ use time::OffsetDateTime;
 
 use super::Fleet;
 use crate::drift::sweep::{self, Checked, SHARD_FORMAT, Shard, ShardResult, Shards};
+use crate::erased::Order as _;
 use crate::session::SessionError;
 use crate::units::{ClusterName, Sha256};
 
@@ -20,7 +21,7 @@ impl Fleet {
     /// Each selection has its own folder, so that sweeps of different clusters do not overwrite each other.
     fn sweep_folder(&self) -> String {
         let mut labels = self.selection.labels.clone();
-        labels.sort();
+        labels.order();
         labels.dedup();
         if labels.is_empty() && self.selection.pattern.is_none() {
             return format!("{FOLDER}/all");

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 use super::pool;
+use crate::erased::Order as _;
 use crate::plan::fleet::{ClusterPlan, HostId, Wave};
 use crate::units::ClusterName;
 

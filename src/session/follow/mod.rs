@@ -17,6 +17,7 @@ use tokio::sync::Notify;
 
 use crate::backup::BackupError;
 use crate::backup::log::{Base, BlockQueue, ChangeLog, Extent, Inherited, TimelineId, Upkeep};
+use crate::erased::tasks;
 use crate::execute::StopSignal;
 use crate::facts::identity::{BranchBasis, IdentityRecord};
 use crate::facts::log_damage::LogDamage;
@@ -205,7 +206,7 @@ fn advised(error: SessionError) -> Problem {
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, BackupError> + Send + 'static,
 ) -> Result<T, Problem> {
-    let done = tokio::task::spawn_blocking(work).await.map_err(|error| Problem::from(error.to_string()))?;
+    let done = tasks::spawn_blocking(work).await.map_err(|error| Problem::from(error.to_string()))?;
     done.map_err(|error| error.problem())
 }
 

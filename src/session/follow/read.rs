@@ -10,6 +10,7 @@ use tokio::time::{sleep, timeout};
 use super::receive::Receiver;
 use super::{Break, End, Host, RETRY_DELAY, Recorder, ServiceEvent, Task, advised};
 use crate::backup::log::{BlockQueue, Position, TimelineId};
+use crate::erased::Order as _;
 use crate::etcd::{Client, EtcdError, MAX_WATCHED_BACKLOG};
 use crate::facts::survey::Survey;
 use crate::knowledge::Feature;
@@ -115,7 +116,7 @@ impl<H: Host> Recorder<'_, H> {
             (None, Some(cluster_id)) => {
                 // The leader is the first to have each write, and the bases are taken from it.
                 let mut clients: Vec<_> = live.observation.clients.iter().collect();
-                clients.sort_by_key(|(name, _)| {
+                clients.order_by_key(|(name, _)| {
                     (survey.member(name).and_then(|member| member.etcd()).is_none(), survey.leader() != Some(name))
                 });
                 let scratch = session.state.scratch_dir().unwrap_or_else(|_| std::env::temp_dir());

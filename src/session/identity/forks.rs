@@ -2,9 +2,8 @@
 
 use std::time::Duration;
 
-use futures_util::future::join_all;
-
 use crate::backup::{BackupScope, BranchStore};
+use crate::erased::join_all;
 use crate::execute::event::Event;
 use crate::facts::identity::{BranchBasis, IdentityRecord};
 use crate::facts::inventory::Inventory;

@@ -2,8 +2,7 @@
 //!
 //! A marker that cannot be written stops no run: the state, the pin and the backups still identify the cluster.
 
-use futures_util::future::join_all;
-
+use crate::erased::join_all;
 use crate::execute::ExecuteError;
 use crate::execute::event::Event;
 use crate::execute::world::{facts_of, site};

@@ -1,7 +1,6 @@
 //! Marks the hosts of a restore or a recovery before its first step, so that any checkout knows what it finds there.
 
-use futures_util::future::{join_all, try_join_all};
-
+use crate::erased::{join_all, try_join_all};
 use crate::execute::ExecuteError;
 use crate::execute::world::{facts_of, site};
 use crate::facts::identity::{HostMarker, IdentityRecord, RebuildAttempt};

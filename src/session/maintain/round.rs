@@ -3,6 +3,7 @@
 
 use super::MaintenanceCheck;
 use super::visit::{Setback, Visit};
+use crate::erased::Order as _;
 use crate::plan::unattended::{Chore, Delay, DueChore};
 use crate::session::Session;
 use crate::session::fleet::waves::Skip;
@@ -56,7 +57,7 @@ impl<'f, F: RoundFrontend> Round<'f, '_, F> {
             self.check(&mut visit);
             visit
         });
-        visits.sort_by_key(|visit| visit.selected.wave);
+        visits.order_by_key(|visit| visit.selected.wave);
         for chore in Chore::ALL {
             let mut blocker: Option<&Selected> = None;
             for visit in &mut visits {

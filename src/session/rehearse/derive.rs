@@ -6,6 +6,7 @@ use std::path::Path;
 use serde::{Deserialize, Serialize};
 
 use super::pki::{self, Names};
+use crate::erased::CollectMap as _;
 use crate::facts::inventory::{Inventory, MemberFacts, OptionFact, OptionSource};
 use crate::knowledge::Knowledge;
 use crate::plan::model::Plan;
@@ -222,7 +223,7 @@ pub(super) fn blueprint(
         via: BTreeMap::new(),
         members: live,
         absent: Vec::new(),
-        settings: files.collect(),
+        settings: files.collect_map(),
         ..after.clone()
     };
     Some(Blueprint { before, after, options, omitted })

@@ -11,6 +11,7 @@ use tokio::process::{Child, ChildStdin, ChildStdout, Command};
 
 use super::RehearseError;
 use super::worker::{Job, Message};
+use crate::erased::json;
 use crate::state::{make_private_dir, write_private};
 
 const KEEPER: &str = include_str!("keeper.sh");
@@ -73,7 +74,7 @@ impl Sandbox {
 
     /// Returns `None` once the worker is gone.
     pub async fn receive(&mut self) -> Option<Message> {
-        serde_json::from_str(&self.output.next_line().await.ok()??).ok()
+        json::from_str(&self.output.next_line().await.ok()??).ok()
     }
 
     /// Returns what the keeper and the worker wrote to standard error, even if the directory is gone.

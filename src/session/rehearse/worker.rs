@@ -14,6 +14,8 @@ use tokio::sync::watch;
 use super::check::Check;
 use super::derive::Blueprint;
 use super::record::Phase;
+use crate::erased::json;
+use crate::erased::tasks::Runtime;
 use crate::execute::event::Event;
 use crate::execute::wait::millis;
 use crate::journal::{Ending, Entry};
@@ -78,8 +80,8 @@ pub(crate) fn work_if_asked() -> Option<ExitCode> {
         let _ = std::io::copy(&mut std::io::stdin(), &mut std::io::sink());
         std::process::exit(0)
     });
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
-    let (Ok(job), Ok(runtime)) = (serde_json::from_str::<Job>(&line), runtime) else { return Some(ExitCode::FAILURE) };
+    let runtime = Runtime::with_two_workers();
+    let (Ok(job), Ok(runtime)) = (json::from_str::<Job>(&line), runtime) else { return Some(ExitCode::FAILURE) };
     let mut worker = Worker { job, clone_id: None, versions: BTreeMap::new() };
     // The failed phase has been reported.
     let _ = runtime.block_on(worker.rehearse());

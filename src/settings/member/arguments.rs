@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Rewriter, UnrewritableOption};
+use crate::erased::CollectMap as _;
 use crate::facts::inventory::{OptionFact, OptionSource};
 use crate::facts::settings::SettingsKind;
 use crate::formats::manifest::Manifest;
@@ -174,7 +175,7 @@ impl Rewriter<'_> {
             self.commit_path(path, text)?;
         }
         let replacement = |name: &str| (name.to_owned(), vec![(name.to_owned(), variable_words[name].join(" "))]);
-        self.replace_variables(&changed_variables.into_iter().map(replacement).collect())
+        self.replace_variables(&changed_variables.into_iter().map(replacement).collect_map())
     }
 
     /// Returns the words of the command, including those in its variables where these can be expanded reliably.

@@ -7,6 +7,7 @@ mod variables;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::erased::Order as _;
 use crate::facts::inventory::{MemberFacts, OptionSource};
 use crate::facts::settings::{FileEdit, MAX_FILES, SettingsChange, SettingsFile, SettingsKind};
 use crate::formats::config_file as yaml;
@@ -193,7 +194,7 @@ impl Rewriter<'_> {
     fn of_kind(&self, kind: SettingsKind) -> Vec<usize> {
         let mut indexes: Vec<usize> = (0..self.texts.len()).filter(|&index| self.texts[index].kind == kind).collect();
         if let (SettingsKind::Unit, [_, drop_ins @ ..]) = (kind, &mut indexes[..]) {
-            drop_ins.sort_by_key(|&index| drop_in::file_name(&self.texts[index].path));
+            drop_ins.order_by_key(|&index| drop_in::file_name(&self.texts[index].path));
         }
         indexes
     }

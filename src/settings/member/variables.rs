@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Rewriter, UnrewritableOption};
+use crate::erased::CollectMap as _;
 use crate::facts::inventory::{OptionFact, OptionSource};
 use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::settings::decide::{Context, Decision, Setting, decide};
@@ -83,7 +84,7 @@ impl Rewriter<'_> {
             let Decision::Becomes(new) = decision else { return None };
             Some((variable(&setting.name), new.iter().map(|(name, value)| (variable(name), value.clone())).collect()))
         };
-        let replacements = settings.iter().zip(decisions.iter()).filter_map(replacement).collect();
+        let replacements = settings.iter().zip(decisions.iter()).filter_map(replacement).collect_map();
         if let Err(why) = self.replace_variables(&replacements) {
             decisions
                 .iter_mut()

@@ -8,6 +8,7 @@ use hcl_edit::structure::Block;
 use super::super::model::{Certificates, DeclaredCa, Pem, TlsMode};
 use super::client;
 use super::lists::{command, strings};
+use crate::erased::CollectMap as _;
 use crate::pki::KeyType;
 use crate::spec::eval::Cx;
 use crate::spec::model::Runtime;
@@ -181,5 +182,5 @@ pub(crate) fn tls_settings(runtime: &Runtime, has_peer_ca: bool) -> BTreeMap<Str
         ]
         .map(|(option, value)| (format!("{prefix}{option}"), value))
     };
-    [("", "server", "ca"), ("peer-", "peer", peer_ca)].into_iter().flat_map(of_side).collect()
+    [("", "server", "ca"), ("peer-", "peer", peer_ca)].into_iter().flat_map(of_side).collect_map()
 }

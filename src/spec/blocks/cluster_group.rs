@@ -9,6 +9,7 @@ use super::super::section::sentence;
 use super::cluster::{self, DecodedCluster, SCHEMA};
 use super::for_each::{self, Repeated};
 use super::output::attributes;
+use crate::erased::CollectMap as _;
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
 use crate::spec::section::Section;
@@ -42,7 +43,7 @@ impl Group<'_> {
         let mut values = values.collect::<Option<Vec<_>>>()?.into_iter();
         match &self.keys {
             _ if self.is_partial => None,
-            Some(keys) => Some(Value::object(keys.iter().cloned().zip(values).collect())),
+            Some(keys) => Some(Value::object(keys.iter().cloned().zip(values).collect_map())),
             None => values.next(),
         }
     }

@@ -6,6 +6,7 @@ use hcl_edit::structure::Block;
 
 use super::super::json;
 use super::super::model::{Cluster, Member};
+use crate::erased::CollectMap as _;
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
 use crate::spec::section::{Schema, Section};
@@ -63,7 +64,7 @@ fn value(section: &Section, is_root: bool, cx: &mut Cx) -> Option<Value> {
 /// Returns the value of `cluster.NAME`.
 pub fn attributes(cluster: &Cluster) -> Value {
     fn object<const N: usize>(entries: [(&str, Value); N]) -> Value {
-        Value::object(entries.into_iter().map(|(name, value)| (name.to_owned(), value)).collect())
+        Value::object(entries.into_iter().map(|(name, value)| (name.to_owned(), value)).collect_map())
     }
     let member = |member: &Member| {
         let attributes = object([
@@ -77,6 +78,6 @@ pub fn attributes(cluster: &Cluster) -> Value {
         ("name", cluster.name.as_str().into()),
         ("version", cluster.version.to_string().into()),
         ("endpoints", Value::list(cluster.members.iter().map(|member| cluster.client_url(member).into()).collect())),
-        ("members", Value::object(cluster.members.iter().map(member).collect())),
+        ("members", Value::object(cluster.members.iter().map(member).collect_map())),
     ])
 }

@@ -10,6 +10,7 @@ use crate::spec::rule::SpecRule;
 use crate::spec::section::{Placed, Schema, Section};
 use crate::spec::text;
 use crate::spec::value::Value;
+use crate::units::MissingFeature;
 use crate::units::Span;
 
 const S3_STATE: Schema =
@@ -121,7 +122,7 @@ pub fn recipients(section: &Section, cx: &mut Cx) -> Vec<String> {
     value.collect_texts(&mut texts);
     let words = texts.iter().flat_map(|text| text.split_whitespace());
     let private: Vec<String> = words.filter(|word| crypto::has_age_identity(word)).map(str::to_owned).collect();
-    let detail = match keys.as_deref().map(crypto::age_encryptor) {
+    let detail = match keys.as_deref().map(crypto::Encryptor::new) {
         _ if !private.is_empty() => {
             cx.secrets.extend(private);
             "This is a private key. Use its public key, which `age-keygen -y FILE` prints.".to_owned()
@@ -134,6 +135,9 @@ pub fn recipients(section: &Section, cx: &mut Cx) -> Vec<String> {
         ),
         Some(Err(RecipientError::Empty)) => {
             "The list is empty. Add a recipient, or set encrypt_to = null for backups without encryption.".to_owned()
+        }
+        Some(Err(RecipientError::NotBuilt(missing))) => {
+            format!("It cannot be used, because {missing}. To use it, {}.", MissingFeature::FIX)
         }
         Some(Err(RecipientError::Mixed)) => "Post-quantum recipients cannot be mixed with others.".to_owned(),
         None => {

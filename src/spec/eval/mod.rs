@@ -24,6 +24,7 @@ use super::functions::{self, Arguments};
 use super::load::Names;
 use super::shared::Summary;
 use super::value::MAX_DEPTH;
+use crate::erased::CollectMap as _;
 use crate::spec::diagnostic::{Failed, Reports};
 use crate::spec::number::Number;
 use crate::spec::rule::SpecRule;
@@ -407,7 +408,7 @@ impl Evaluator<'_, '_> {
                 (key, Value::tuple(group))
             }
         });
-        Ok(Value::object(items.collect()))
+        Ok(Value::object(items.collect_map()))
     }
 
     /// Returns the keys and values that `for` iterates over.

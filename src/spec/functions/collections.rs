@@ -10,6 +10,7 @@ use super::super::value::{MAX_DEPTH, Typing, Value};
 use super::convert::to_collection;
 use super::numbers::in_range;
 use super::{Call, CallError, Function, argument_error, function, strings_to_list};
+use crate::erased::Order as _;
 
 /// The maximum length of a list from `range`, as in Terraform.
 const MAX_RANGE: usize = 1024;
@@ -38,9 +39,9 @@ pub const ALL: &[Function] = &[
         let list = to_collection(call, Type::List)?;
         let items = list.items().ok_or_else(|| call.type_error(0, "list"))?;
         let mut in_order: Vec<usize> = (0..items.len()).collect();
-        in_order.sort_by(|a, b| items[*a].order(&items[*b]).then(a.cmp(b)));
+        in_order.order_by(|a, b| items[*a].order(&items[*b]).then(a.cmp(b)));
         in_order.dedup_by(|later, first| items[*later] == items[*first]);
-        in_order.sort_unstable();
+        in_order.order();
         Ok(Value::list(in_order.into_iter().map(|index| items[index].clone()).collect()))
     }),
     function("element", 2, Some(2), |call| {
@@ -100,7 +101,7 @@ pub const ALL: &[Function] = &[
     }),
     function("sort", 1, Some(1), |call| {
         let mut texts = call.texts(0)?;
-        texts.sort();
+        texts.order();
         Ok(strings_to_list(texts))
     }),
     function("sum", 1, Some(1), |call| {

@@ -4,6 +4,7 @@ use regex::{Captures, Match, Regex, RegexBuilder};
 
 use super::super::value::Value;
 use super::{Call, CallError, Function, argument_error, check_length, function, re2};
+use crate::erased::CollectMap as _;
 
 /// The memory limit for a compiled pattern. `.{1,1000}` needs more than 1 MB.
 const MAX_PATTERN_BYTES: usize = 4 * 1024 * 1024;
@@ -74,5 +75,5 @@ fn captured(pattern: &Regex, found: &Captures) -> Value {
     if named.is_empty() {
         return Value::tuple(found.iter().skip(1).map(value).collect());
     }
-    Value::object(named.into_iter().map(|name| (name.to_owned(), value(found.name(name)))).collect())
+    Value::object(named.into_iter().map(|name| (name.to_owned(), value(found.name(name)))).collect_map())
 }

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::erased::CollectMap as _;
 use crate::spec::text;
 use crate::spec::value::Value;
 
@@ -62,7 +63,7 @@ pub fn decode(content: &str) -> Result<Value, String> {
         return Err(format!("The table is too large: {} rows would each repeat its header. {title_hint}", rows.len()));
     }
     let object = |row: &Row| {
-        Value::object(columns.iter().map(|(name, index)| ((*name).to_owned(), row.cells[*index].into())).collect())
+        Value::object(columns.iter().map(|(name, index)| ((*name).to_owned(), row.cells[*index].into())).collect_map())
     };
     Ok(Value::list(rows.iter().map(object).collect()))
 }

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use hcl_edit::structure::Structure;
 
 use super::{Assignment, Origin, Raw, Values, undeclared_variable_detail};
+use crate::erased::CollectMap as _;
 use crate::spec::diagnostic::Reports;
 use crate::spec::eval::{Cx, site_of};
 use crate::spec::load::VarArgument;
@@ -118,9 +119,9 @@ fn hcl_values(file: FileId, cx: &mut Cx) -> Vec<(String, Assignment)> {
 
 fn json_values(file: FileId, cx: &mut Cx) -> Vec<(String, Assignment)> {
     let text = cx.sources.text(file);
-    match serde_json::from_str::<serde_json::Value>(text) {
+    match crate::erased::json::from_str::<serde_json::Value>(text) {
         Ok(serde_json::Value::Object(_)) => {
-            let places: BTreeMap<String, Range<usize>> = json::parts(text).into_iter().filter_map(named).collect();
+            let places: BTreeMap<String, Range<usize>> = json::parts(text).into_iter().filter_map(named).collect_map();
             let given = |place: Range<usize>| {
                 let origin = Origin::File { site: Site { file, start: place.start, end: place.end } };
                 Assignment { raw: Raw::Value(json::decode(&text[place])), origin }

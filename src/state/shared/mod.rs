@@ -14,6 +14,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 pub(super) use journal::SharedJournal;
 use lease::Lease;
 
+use crate::erased::CollectMap as _;
 use crate::journal::Entry;
 use crate::plan::model::Kind;
 use crate::spec::model::SharedState;
@@ -169,7 +170,7 @@ impl StateStore for SharedStore {
 
     fn run_ids(&self) -> Result<Vec<String>, StateError> {
         let folder = self.cluster.as_ref().map_or_else(|| INDEX.to_owned(), |cluster| format!("{INDEX}/{cluster}"));
-        let heads: BTreeMap<_, _> = self.list(&folder)?.iter().filter_map(|key| parse_index_key(key)).collect();
+        let heads: BTreeMap<_, _> = self.list(&folder)?.iter().filter_map(|key| parse_index_key(key)).collect_map();
         let ids = heads.keys().cloned().collect();
         self.known().heads = heads;
         Ok(ids)
@@ -289,7 +290,7 @@ fn index_key(id: &str, cluster: &ClusterName, kind: Option<Kind>) -> String {
 fn parse_index_key(key: &str) -> Option<(String, Option<RunHead>)> {
     let (cluster, name) = key.strip_prefix(INDEX)?.strip_prefix('/')?.split_once('/')?;
     let (id, kind) = name.split_once('.').filter(|(id, _)| is_id(id))?;
-    let head = serde_json::from_value(serde_json::json!({ "cluster": cluster, "kind": kind })).ok();
+    let head = crate::erased::json::from_value(&serde_json::json!({ "cluster": cluster, "kind": kind })).ok();
     Some((id.to_owned(), head))
 }
 

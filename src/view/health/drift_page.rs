@@ -6,6 +6,7 @@ use std::time::Duration;
 use crate::drift::latest::{Counts, Last};
 use crate::drift::sweep::LastSweep;
 use crate::drift::{Drift, Severity};
+use crate::erased::Order as _;
 use crate::units::Span;
 use crate::units::escape::escape;
 use crate::view::fleet::{self, ClusterOutcome, Row};
@@ -54,7 +55,7 @@ pub fn page_html(last: Option<&Last>, every: Span) -> String {
 /// Renders the page for many clusters: a row for each, and then the findings of those that have drifted.
 pub(crate) fn sweep_page_html(last: &LastSweep, every: Span) -> String {
     let mut rows: Vec<Row> = last.clusters.iter().map(Row::of_check).collect();
-    rows.sort_by_key(|row| Reverse(row.outcome));
+    rows.order_by_key(|row| Reverse(row.outcome));
     let mut body = format!("<h1>{}</h1>\n", html(&fleet::tally(&rows)));
     body.push_str(
         "<table>\n<thead><tr><th>cluster</th><th>version</th><th>result</th><th>exposure</th>\

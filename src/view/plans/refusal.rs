@@ -1,5 +1,6 @@
 //! Refusals and errors. Each finding ends with its fix.
 
+use crate::erased::Order as _;
 use crate::plan::model::Refusal;
 use crate::units::{Fix, TypedFixes, fix};
 use crate::view::plans::merge::{Merged, group_by, merge};
@@ -22,7 +23,7 @@ pub(crate) fn later_refusals_text(cluster: &str, refusals: &[Refusal], style: St
 
 fn render(cluster: &str, refusals: &[Refusal], outcome: &str, style: Style) -> String {
     let mut sorted: Vec<&Refusal> = refusals.iter().collect();
-    sorted.sort();
+    sorted.order();
     let findings = group_by(sorted, cause);
     let mut page = Page::new(style);
     let problems = count(findings.len(), "problem", "problems");

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::erased::CollectMap as _;
 use crate::execute::event::Event;
 use crate::journal::{Effect, EffectResult, Entry};
 use crate::plan::model::{Action, Operation, Plan};
@@ -36,7 +37,7 @@ pub struct AbortReport {
 
 impl AbortReport {
     pub fn new(plan: &Plan, again: Again) -> Self {
-        let members = plan.declared.members.iter().map(|member| (member.name.clone(), UNTOUCHED)).collect();
+        let members = plan.declared.members.iter().map(|member| (member.name.clone(), UNTOUCHED)).collect_map();
         Self { plan: plan.clone(), again, run: None, members, begun: None }
     }
 

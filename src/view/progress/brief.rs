@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::erased::CollectMap as _;
 use crate::execute::event::Event;
 use crate::journal::{Effect, EffectResult, Entry};
 use crate::plan::model::{Plan, StepId};
@@ -17,7 +18,7 @@ pub(super) struct Brief {
 
 impl Brief {
     pub(super) fn new(plan: &Plan) -> Self {
-        Self { descriptions: plan.steps().map(|step| (step.id, describe(plan, &step.action).summary)).collect() }
+        Self { descriptions: plan.steps().map(|step| (step.id, describe(plan, &step.action).summary)).collect_map() }
     }
 
     /// Edits the narration of `event`. `summary` must include the event already.

@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 
+use crate::erased::{Order as _, json};
 use crate::execute::event::{KnownCause, LogLine, UnexpectedLines};
 use crate::knowledge::LogLevel;
 use crate::units::{Fix, MemberName, fix, quorate};
@@ -60,7 +61,7 @@ pub(super) fn write_lines(page: &mut Page, logs: &[UnexpectedLines]) {
         let mut shown: Vec<&LogLine> = log.lines.iter().collect();
         if shown.len() > MAX_KINDS {
             // Earlier warnings must not push out the reason why the member exited.
-            shown.sort_by_key(|line| Reverse(severity(&line.text)));
+            shown.order_by_key(|line| Reverse(severity(&line.text)));
             shown.truncate(MAX_KINDS);
         }
         for line in &shown {
@@ -98,7 +99,7 @@ pub(super) fn write_top_messages(page: &mut Page, logs: &[UnexpectedLines]) {
             None => messages.push((severity(&line.text), line.times, text)),
         }
     }
-    messages.sort_by_key(|(level, times, _)| Reverse((*level, *times)));
+    messages.order_by_key(|(level, times, _)| Reverse((*level, *times)));
     for (_, times, text) in messages.iter().take(MAX_MESSAGES) {
         write_quoted(page, &repeated(*times, text));
     }
@@ -130,9 +131,9 @@ pub(super) fn write_failure_lines(page: &mut Page, lines: &[String]) {
 /// Writes the most severe messages from the log of a member that failed, in their order. Later ones win a tie.
 pub(super) fn write_failure_messages(page: &mut Page, lines: &[String]) {
     let mut ranked: Vec<(usize, &String)> = lines.iter().enumerate().collect();
-    ranked.sort_by_key(|(index, line)| Reverse((severity(line), *index)));
+    ranked.order_by_key(|(index, line)| Reverse((severity(line), *index)));
     ranked.truncate(MAX_MESSAGES);
-    ranked.sort();
+    ranked.order();
     for (_, line) in ranked {
         write_quoted(page, &message(line));
     }
@@ -149,7 +150,7 @@ fn severity(line: &str) -> LogLevel {
 
 /// The message of a log line, without its time, level and other fields.
 fn message(line: &str) -> String {
-    let fields = serde_json::from_str::<serde_json::Value>(line).unwrap_or_default();
+    let fields = json::from_str::<serde_json::Value>(line).unwrap_or_default();
     let text = match (fields["msg"].as_str(), fields["error"].as_str()) {
         (Some(message), Some(error)) => format!("{message}: {error}"),
         (Some(message), None) => message.to_owned(),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::erased::CollectMap as _;
 use crate::execute::event::Event;
 use crate::journal::{Effect, EffectResult, Entry};
 use crate::plan::model::{Action, Operation, Plan, StepId};
@@ -51,9 +52,9 @@ impl Members {
             None => "not running".to_owned().into(),
         };
         Self {
-            actions: plan.steps().map(|step| (step.id, step.action.clone())).collect(),
+            actions: plan.steps().map(|step| (step.id, step.action.clone())).collect_map(),
             to: plan.summary.to.clone(),
-            states: plan.declared.members.iter().map(|member| (member.name.clone(), state(&member.name))).collect(),
+            states: plan.declared.members.iter().map(|member| (member.name.clone(), state(&member.name))).collect_map(),
         }
     }
 

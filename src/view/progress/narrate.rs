@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::erased::CollectMap as _;
 use crate::execute::availability::Answers;
 use crate::execute::event::{Event, UnexpectedLines};
 use crate::journal::{Detail, Effect, EffectResult, Entry, GateStage, KeysCompared, Line};
@@ -58,7 +59,7 @@ impl Narrator {
         let steps = || plan.into_iter().flat_map(Plan::steps);
         Self {
             titles: plan.map(titles).unwrap_or_default(),
-            actions: steps().map(|step| (step.id, step.action.clone())).collect(),
+            actions: steps().map(|step| (step.id, step.action.clone())).collect_map(),
             transfers: BTreeMap::new(),
             uses_images: plan.is_some_and(|plan| plan.declared.runtime.uses_images()),
         }

@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
+use crate::erased::Order as _;
 use crate::journal::{EffectResult, Entry, GateStage, Line};
 use crate::plan::model::{Plan, StepId};
 use crate::units::MemberName;
@@ -59,12 +60,12 @@ pub fn timeline(plan: Option<&Plan>, lines: &[Line], took_ms: u64) -> Value {
         })
     };
     let mut names: Vec<Option<&MemberName>> = bars.iter().map(|bar| bar.lane.as_ref()).collect();
-    names.sort();
+    names.order();
     names.dedup();
     let lanes = names.into_iter().map(|lane| {
         let mut own: Vec<&Bar> = bars.iter().filter(|bar| bar.lane.as_ref() == lane).collect();
         // Later bars cover earlier ones, so draw waits first.
-        own.sort_by_key(|bar| bar.kind != "wait");
+        own.order_by_key(|bar| bar.kind != "wait");
         let own: Vec<Value> = own.into_iter().map(to_json).collect();
         json!({ "name": lane.map_or("all members", MemberName::as_str), "bars": own })
     });

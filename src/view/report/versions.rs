@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
+use crate::erased::CollectMap as _;
 use crate::journal::{Detail, Effect, EffectResult, Entry, GateStage, Line};
 use crate::plan::model::{Action, MembershipAction, MembershipChange, Plan};
 use crate::units::MemberName;
@@ -28,9 +29,9 @@ pub fn versions(plan: &Plan, lines: &[Line]) -> Vec<Value> {
             let observed = plan.basis.members.get(name).and_then(|member| member.server_version.as_ref());
             (name, observed.map(ToString::to_string))
         })
-        .collect();
+        .collect_map();
     let mut after: BTreeMap<&MemberName, After> =
-        before.iter().map(|(name, version)| (*name, After { version: version.clone(), binary: None })).collect();
+        before.iter().map(|(name, version)| (*name, After { version: version.clone(), binary: None })).collect_map();
     for line in lines {
         follow(plan, &line.entry, &mut after);
     }

@@ -26,6 +26,7 @@ use crate::cli::screen::Format;
 use crate::cli::session::runtime;
 use crate::cli::signals::Signals;
 use crate::cli::{again, session};
+use crate::erased::Order as _;
 use crate::journal::Ending;
 use crate::session::change_log::LogListing;
 use crate::session::fleet::pool;
@@ -235,7 +236,7 @@ fn list(args: &ListArgs, context: &Context) -> Result<Exit, Failure> {
         }));
         broken.extend(cluster_backups.broken);
     }
-    broken.sort();
+    broken.order();
     broken.dedup();
     let screen = &context.screen;
     let broken: Vec<String> = broken.into_iter().map(|one| one.why).collect();

@@ -18,6 +18,7 @@ use crate::cli::records::backup_summary;
 use crate::cli::service::{log_style, parse_interval, parse_listen_address};
 use crate::cli::signals::Signals;
 use crate::cli::{again, session, specs};
+use crate::erased::tasks::Runtime;
 use crate::session::fleet::{Fleet, Selected, pool};
 use crate::session::follow::{Host, ServiceEvent, Task, follow};
 use crate::session::{BackupSummary, CommandRule, Session};
@@ -115,7 +116,7 @@ impl Service<'_> {
 
     /// Each recorder has a thread and a runtime of its own, so that a slow store or cluster delays no other.
     fn follow_all(&self, fleet: &Fleet, every: Duration) -> Result<(), Failure> {
-        let runtime = |_| tokio::runtime::Builder::new_current_thread().enable_all().build();
+        let runtime = |_| tokio::runtime::Builder::new_current_thread().enable_all().build().map(Runtime);
         let no_threads = |error| Failure::ruled(CommandRule::MachineFit, format!("cannot start threads: {error}"));
         let runtimes: Vec<_> = fleet.clusters.iter().map(runtime).collect::<Result<_, _>>().map_err(no_threads)?;
         let followed: Vec<_> = fleet.clusters.iter().zip(runtimes).collect();

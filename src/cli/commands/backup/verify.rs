@@ -13,6 +13,7 @@ use crate::cli::failure::{Failure, failure_of};
 use crate::cli::fleet::args::ClusterOptions;
 use crate::cli::session::runtime;
 use crate::cli::{session, specs};
+use crate::erased::Order as _;
 use crate::facts::log_damage::DamagedPart;
 use crate::session::{BrokenBackup, CommandRule, SessionError, change_log};
 use crate::spec::model::StoreLocation;
@@ -142,7 +143,7 @@ fn verify_stored_backups(args: &VerifyArgs, context: &Context) -> Result<Vec<Ver
         chosen.extend(selected.map(|kept| (cluster, kept)));
         broken.extend(cluster_backups.broken.into_iter().filter(|one| is_selected(&one.id)));
     }
-    broken.sort();
+    broken.order();
     broken.dedup();
     if chosen.is_empty() && broken.is_empty() && args.id() != ALL {
         return Err(Failure::hinted(

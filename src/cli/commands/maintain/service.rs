@@ -15,6 +15,7 @@ use crate::cli::fleet::sweep::{show_troubles, sweep_quietly};
 use crate::cli::screen::Screen;
 use crate::cli::service::log_style;
 use crate::drift::sweep::LastSweep;
+use crate::erased::CollectMap as _;
 use crate::session::CommandRule;
 use crate::session::fleet::Fleet;
 use crate::session::maintain::visit::Visit;
@@ -103,7 +104,7 @@ fn publish(visits: Vec<Visit<'_, Report>>, board: &MaintenanceBoard) -> Vec<Repo
 
 /// Logs the clusters whose result differs from that of the round before.
 fn log_changes(mut reports: Vec<Report>, logged: &mut BTreeMap<ClusterName, Row>, screen: &Screen) {
-    let current = reports.iter().map(|report| (report.row.cluster.clone(), report.row.clone())).collect();
+    let current = reports.iter().map(|report| (report.row.cluster.clone(), report.row.clone())).collect_map();
     let earlier = std::mem::replace(logged, current);
     reports.retain(|report| earlier.get(&report.row.cluster) != Some(&report.row));
     let rows = report::show_details(screen, reports);

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use super::join::find;
 use super::{Task, blocked_by};
+use crate::erased::Order as _;
 use crate::execute::effects::rollback::restore_binary;
 use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::gates::GateObservation;
@@ -84,7 +85,7 @@ impl<'t, 'w> Readd<'t, 'w> {
         let lists = observation.responding().filter(|(name, _)| *name != self.task.name);
         let mut ids: Vec<_> =
             lists.flat_map(|(_, facts)| &facts.members).filter(has_run).map(|listed| listed.id).collect();
-        ids.sort_unstable();
+        ids.order();
         ids.dedup();
         for id in &ids {
             self.task.remove(*id, &self.task.peers_serve(), observer).await?;

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::erased::CollectMap as _;
 use crate::execute::interfaces::availability::histogram::Histogram;
 use crate::execute::interfaces::availability::strip::{LIVE_CELL, Mark, RecentStrip, RunStrip};
 use crate::execute::interfaces::availability::{Answers, Causes, Measured, Strip};
@@ -124,7 +125,7 @@ impl Record {
         Self {
             probe,
             max_stall,
-            members: members.into_iter().map(|name| (name, Member::default())).collect(),
+            members: members.into_iter().map(|name| (name, Member::default())).collect_map(),
             last: None,
             last_tick: Duration::ZERO,
             step: None,
@@ -226,12 +227,12 @@ impl Record {
     pub fn whole(&self) -> Option<Answers> {
         let cell = self.members.values().map(|member| member.whole.cell()).max()?;
         let letters = self.members.iter().map(|(name, member)| (name.clone(), member.whole.letters(cell)));
-        let strip = Strip { cell_ms: millis(cell), members: letters.collect() };
+        let strip = Strip { cell_ms: millis(cell), members: letters.collect_map() };
         (self.all.cluster.tries > 0).then(|| self.answers(&self.all, Some(strip)))
     }
 
     fn answers(&self, tallies: &Tallies, strip: Option<Strip>) -> Answers {
-        let members = tallies.members.iter().map(|(name, tally)| (name.clone(), tally.measured())).collect();
+        let members = tallies.members.iter().map(|(name, tally)| (name.clone(), tally.measured())).collect_map();
         Answers { probe: self.probe, cluster: tallies.cluster.measured(), members, strip }
     }
 

@@ -8,6 +8,7 @@ use launch::Launch;
 use records::{Inspected, LaunchRecords};
 
 use super::{RuntimeObserver, text_file};
+use crate::erased::Order as _;
 use crate::facts::inventory::{ComposeFacts, ContainerFacts, Engine, HostFacts, LaunchProblem, Mount};
 use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::formats::compose_image::Sharing;
@@ -44,7 +45,7 @@ impl RuntimeObserver for Container {
         let mut mounts = running.map(|(_, container)| running_mounts(answer, &launch, container)).unwrap_or_default();
         mounts.retain(|mount| launch.mounts.iter().any(|declared| declared.inner.trim_end_matches('/') == mount.inner));
         mounts.splice(..0, declared_mounts(answer, &launch));
-        mounts.sort_by(|one, other| one.inner.cmp(&other.inner));
+        mounts.order_by(|one, other| one.inner.cmp(&other.inner));
         mounts.dedup_by(|later, earlier| later.inner == earlier.inner);
         let next = additions::next_start(&launch, running);
         let Launch { engine, image, name, ports, environment_files, working_dir, .. } = launch;

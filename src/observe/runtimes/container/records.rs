@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
+use crate::erased::json;
 use crate::facts::inventory::{Engine, Launcher, Mount};
 use crate::formats::bare_container::Inspection;
 use crate::formats::run_command::DeclaredMount;
@@ -122,7 +123,7 @@ impl Inspected {
     }
 
     fn json(&self, key: &str) -> Value {
-        serde_json::from_str(self.0.get(key)).unwrap_or_default()
+        json::from_str(self.0.get(key)).unwrap_or_default()
     }
 
     fn published(&self) -> Vec<u16> {
@@ -140,7 +141,7 @@ impl Inspected {
     /// The value of a variable of etcd that the container was given, as opposed to one from its image.
     pub fn given(&self, name: &str) -> Option<String> {
         let own = self.0.all("env").iter().filter(|variable| !self.0.all("image-env").contains(variable));
-        let mut own = own.filter_map(|variable| serde_json::from_str::<String>(variable).ok());
+        let mut own = own.filter_map(|variable| json::from_str::<String>(variable).ok());
         own.find_map(|variable| Some(variable.strip_prefix(name)?.strip_prefix('=')?.to_owned()))
     }
 

@@ -13,6 +13,7 @@ mod version;
 
 use std::collections::BTreeMap;
 
+use crate::erased::{CollectMap as _, Order as _};
 use crate::plan::model::{Action, Plan, Role, StepId};
 use crate::units::MemberName;
 use crate::view::terminal::words::names;
@@ -108,7 +109,7 @@ pub(in crate::view) fn describe(plan: &Plan, action: &Action) -> Description {
 }
 
 pub(in crate::view) fn titles(plan: &Plan) -> BTreeMap<StepId, String> {
-    plan.steps().map(|step| (step.id, describe(plan, &step.action).title())).collect()
+    plan.steps().map(|step| (step.id, describe(plan, &step.action).title())).collect_map()
 }
 
 pub(super) fn role_name(role: Role) -> &'static str {
@@ -124,7 +125,7 @@ const MAX_NAMED: usize = 3;
 /// Lists members by name, or counts them if they are all the members of a large cluster.
 fn member_list<'a>(plan: &Plan, members: impl IntoIterator<Item = &'a MemberName>) -> String {
     let mut members: Vec<MemberName> = members.into_iter().cloned().collect();
-    members.sort();
+    members.order();
     let are_all = members.len() == plan.declared.members.len();
     if are_all && members.len() > MAX_NAMED { format!("all {} members", members.len()) } else { names(&members) }
 }

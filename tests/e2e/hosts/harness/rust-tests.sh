@@ -11,11 +11,11 @@ for version in 3.1.20 3.2.32; do
   ln -s "$("$TESTS/fixtures/get" "$version")" "$WORK/etcd/$version"
 done
 cd "$REPO"
-cargo test --locked --lib --no-run >"$WORK/build" 2>&1 || fail "$(tail -n 20 "$WORK/build")"
+"${QUORATE_CARGO:-cargo}" test --locked --lib --no-run >"$WORK/build" 2>&1 || fail "$(tail -n 20 "$WORK/build")"
 "$TESTS/tools/ignored-tests" "needs etcd and a lab" >"$WORK/names"
 mapfile -t names <"$WORK/names"
 start_lab 1
 QUORATE_TEST_LAB=$LAB_DIR QUORATE_TEST_ETCD=$WORK/etcd "${IN_NET[@]}" \
-  cargo test --locked --lib -- --nocapture --test-threads=1 --ignored --exact "${names[@]}" >"$WORK/log" 2>&1 ||
+  "${QUORATE_CARGO:-cargo}" test --locked --lib -- --nocapture --test-threads=1 --ignored --exact "${names[@]}" >"$WORK/log" 2>&1 ||
   fail "$(tail -n 60 "$WORK/log")"
 grep -E '^test result: ok\. [1-9]' "$WORK/log" || fail "no test ran: $(tail -n 5 "$WORK/log")"

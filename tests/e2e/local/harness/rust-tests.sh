@@ -22,6 +22,6 @@ else
 fi
 "$TESTS/tools/ignored-tests" "${needs[@]}" >"$WORK/names"
 mapfile -t names <"$WORK/names"
-cargo test --locked --lib -- --nocapture --ignored --exact "${names[@]}" >"$WORK/log" 2>&1 ||
+"${QUORATE_CARGO:-cargo}" test --locked --lib -- --nocapture --ignored --exact "${names[@]}" >"$WORK/log" 2>&1 ||
   fail "$(grep -E '^test .*FAILED|panicked|^failures' -A3 "$WORK/log" | tail -n 60)"
 log "$(grep '^test result' "$WORK/log")"

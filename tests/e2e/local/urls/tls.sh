@@ -36,8 +36,6 @@ stop_writer plain
 assert_not_contains "$(listed peerURLs)" http:
 run_expect 0 quorate drift
 
-rest_only_in_full_suite
-
 log "required"
 start_writer secure "$secure" "${TLS_WRITER[@]}"
 declare_ca ca 'tls = "required"'

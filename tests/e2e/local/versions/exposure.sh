@@ -21,7 +21,7 @@ defrag_syncs() {
   assert_eq "$(sort -u "$WORK/synced" | grep -c "$SPEC/members/m./data/member/snap$")" "$1" "synced directories"
 }
 
-"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33 3.6.14 3.7.5
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33
 use_process_spec exposed 'release = "3.5.33"' 'soak = "0s"' 'verify = "hash"'
 apply 3.5.33
 put_data_v3
@@ -43,6 +43,7 @@ assert_contains "$OUT" "release-exposure (warning)"
 defrag_syncs 3
 
 rest_only_in_full_suite
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.6.14 3.7.5
 
 log "an archive with a wrong digest is not skipped for an older patch"
 archive=$(echo "$RELEASES"/etcd-v3.6.14-*)

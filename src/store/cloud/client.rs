@@ -1,14 +1,17 @@
 //! Runs the requests to a bucket.
 
+use std::any::Any;
 use std::collections::BTreeMap;
+use std::marker::PhantomData;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, mpsc};
 use std::time::{Duration, Instant};
 
-use tokio::runtime::Runtime;
+use futures_util::future::BoxFuture;
 
 use super::conditional::ETagForm;
 use super::error::{Cause, StoreError};
 use super::service::{self, Service};
+use crate::erased::tasks::Runtime;
 use crate::spec::model::StoreLocation;
 
 /// After the store was unavailable, requests fail at once for this long, so that a command does not wait for each of
@@ -26,8 +29,12 @@ pub(super) struct Client {
 /// A request in progress.
 pub(super) struct Pending<T> {
     object: StoreLocation,
-    result: mpsc::Receiver<Result<T, Cause>>,
+    result: mpsc::Receiver<AnyResult>,
+    output: PhantomData<T>,
 }
+
+/// One type for all requests, so that the task and its channel are compiled once.
+type AnyResult = Result<Box<dyn Any + Send>, Cause>;
 
 impl Client {
     /// Returns the process's client for a bucket. All clusters share it, and so its connections and credentials.
@@ -58,6 +65,16 @@ impl Client {
         timeout: Duration,
         request: impl Future<Output = Result<T, Cause>> + Send + 'static,
     ) -> Result<Pending<T>, Cause> {
+        let request = async { Ok(Box::new(request.await?) as Box<dyn Any + Send>) };
+        let result = self.spawn(timeout, Box::pin(request))?;
+        Ok(Pending { object: object.clone(), result, output: PhantomData })
+    }
+
+    fn spawn(
+        &self,
+        timeout: Duration,
+        request: BoxFuture<'static, AnyResult>,
+    ) -> Result<mpsc::Receiver<AnyResult>, Cause> {
         let outage = self.outage.lock().unwrap_or_else(PoisonError::into_inner).clone();
         if let Some((_, cause)) = outage.filter(|(at, _)| at.elapsed() < OUTAGE_MEMORY) {
             return Err(cause);
@@ -75,21 +92,22 @@ impl Client {
             // The caller may no longer want the result.
             let _ = sender.send(done);
         });
-        Ok(Pending { object: object.clone(), result })
+        Ok(result)
     }
 }
 
-impl<T> Pending<T> {
+impl<T: 'static> Pending<T> {
     pub fn wait(self) -> Result<T, StoreError> {
         let ended = |_| Err(Cause::Failed { reason: "the request ended without a result".to_owned() });
-        self.result.recv().unwrap_or_else(ended).map_err(|cause| StoreError::new(&self.object, cause))
+        let output = self.result.recv().unwrap_or_else(ended).map_err(|cause| StoreError::new(&self.object, cause))?;
+        // `start` has boxed a `T`.
+        Ok(*output.downcast().expect("the output has the type of the request"))
     }
 }
 
 /// Has two workers, so that signing a large part does not delay the renewal of a lock.
 fn runtime() -> Result<&'static Runtime, Cause> {
     static RUNTIME: OnceLock<std::io::Result<Runtime>> = OnceLock::new();
-    let built =
-        RUNTIME.get_or_init(|| tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build());
+    let built = RUNTIME.get_or_init(Runtime::with_two_workers);
     built.as_ref().map_err(|error| Cause::Failed { reason: format!("cannot start threads: {error}") })
 }

@@ -8,10 +8,10 @@ use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, Checksum};
 use super::aws_cli::CliCredentials;
 use super::profile::Profile;
 use crate::spec::model::StoreLocation;
-use crate::store::connector::Connector;
-use crate::store::error::Cause;
-use crate::store::service::{self, Variables};
-use crate::store::{LONG_TIMEOUT, retry};
+use crate::store::cloud::connector::Connector;
+use crate::store::cloud::error::Cause;
+use crate::store::cloud::service::{self, Variables};
+use crate::store::cloud::{LONG_TIMEOUT, retry};
 
 /// Each setting of a profile, and the variable that overrides it. These describe the store that the profile's
 /// credentials are for, so they apply only with those.

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use crate::store::error::Cause;
-use crate::store::service::Variables;
+use crate::erased::CollectMap as _;
+use crate::store::cloud::error::Cause;
+use crate::store::cloud::service::Variables;
 
 const DEFAULT: &str = "default";
 /// The settings that each select a source of credentials.
@@ -48,7 +49,7 @@ impl Profile {
             profile: name.to_owned(),
             files: format!("{} or {}", config.display(), credentials.display()),
         });
-        let settings: BTreeMap<String, String> = found.into_iter().flatten().flatten().collect();
+        let settings: BTreeMap<String, String> = found.into_iter().flatten().flatten().collect_map();
         let services = settings
             .get("services")
             .and_then(|wanted| section(&read(&config), |header| name_in_header("services", header) == Some(wanted)));

@@ -6,8 +6,8 @@ use object_store::azure::{AzureConfigKey as Key, authority_hosts};
 
 use super::connection_string::ConnectionString;
 use crate::spec::model::{AzureAccount, AzureCloud, StoreLocation};
-use crate::store::error::Cause;
-use crate::store::service::Variables;
+use crate::store::cloud::error::Cause;
+use crate::store::cloud::service::Variables;
 
 const CONNECTION_STRING: &str = "AZURE_STORAGE_CONNECTION_STRING";
 

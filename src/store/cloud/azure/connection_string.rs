@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::erased::CollectMap as _;
+
 /// What `UseDevelopmentStorage=true` stands for. The key is public, and the same in every emulator.
 const DEVELOPMENT: &str = "AccountName=devstoreaccount1;BlobEndpoint=http://127.0.0.1:10000/devstoreaccount1;\
     AccountKey=Eby8vdM02xNOcqFlqUwJPLlmEtlCDXJ1OUzFT50uSRZ6IFsuFq2UVErCz4I6tq/K1SZFPTOtr/KBHBeksoGMGw==";
@@ -20,7 +22,7 @@ impl ConnectionString {
         // The `az` CLI prints it in quotes, unless it is asked for another format.
         let pairs = text.trim_matches('"').split(';').filter_map(|pair| pair.split_once('='));
         let mut fields: BTreeMap<String, String> =
-            pairs.map(|(name, value)| (name.trim().to_ascii_lowercase(), value.trim().to_owned())).collect();
+            pairs.map(|(name, value)| (name.trim().to_ascii_lowercase(), value.trim().to_owned())).collect_map();
         if fields.get("usedevelopmentstorage").is_some_and(|value| value.eq_ignore_ascii_case("true")) {
             return Self::parse(DEVELOPMENT);
         }

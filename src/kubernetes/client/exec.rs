@@ -1,28 +1,24 @@
 //! Runs a command in a container.
 
-use futures_util::future::BoxFuture;
-use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Status;
 use kube::api::AttachParams;
-use serde_json::json;
-use tokio::io::{AsyncWriteExt, ReadHalf, SimplexStream, WriteHalf};
+use tokio::io::AsyncWriteExt;
 
-use super::{KubeError, Namespace, items, send, text};
+use super::{KubeError, Namespace, send};
+use crate::kubernetes::PodProcess;
 
 const BUFFER_SIZE: usize = 256 * 1024;
 /// A command that was started by a request whose response was lost never gets this line, so a repeated request runs it once.
 const AWAIT_FIRST_LINE: [&str; 4] = ["sh", "-c", r#"read -r _ && exec "$@""#, "sh"];
 
-pub(crate) struct PodProcess {
-    pub stdin: WriteHalf<SimplexStream>,
-    pub stdout: ReadHalf<SimplexStream>,
-    pub stderr: ReadHalf<SimplexStream>,
-    /// Dropping this closes the connection.
-    pub exit_code: BoxFuture<'static, Result<i32, KubeError>>,
-}
-
 impl Namespace {
-    pub(super) async fn exec(&self, pod: &str, container: &str, words: &[String]) -> Result<PodProcess, KubeError> {
-        let api = self.api::<Pod>().await?;
+    pub(in crate::kubernetes) async fn exec(
+        &self,
+        pod: &str,
+        container: &str,
+        words: &[String],
+    ) -> Result<PodProcess, KubeError> {
+        let api = self.pods().await?;
         let pod = pod.to_owned();
         let words = [&AWAIT_FIRST_LINE.map(str::to_owned), words].concat();
         let container = container.to_owned();
@@ -44,15 +40,20 @@ impl Namespace {
             stdout: attached.stdout().ok_or_else(closed)?,
             stderr: attached.stderr().ok_or_else(closed)?,
             exit_code: Box::pin(async move {
-                let status = json!(status.await.ok_or_else(closed)?);
+                let status = status.await.ok_or_else(closed)?;
                 drop(attached);
-                if status["status"] == "Success" {
-                    return Ok(0);
-                }
-                let cause = items(&status["details"]["causes"]).iter().find(|cause| cause["reason"] == "ExitCode");
-                let code = cause.and_then(|cause| text(&cause["message"]).parse().ok());
-                code.ok_or_else(|| KubeError::Failed(text(&status["message"]).to_owned()))
+                exit_code(status)
             }),
         })
     }
+}
+
+fn exit_code(status: Status) -> Result<i32, KubeError> {
+    if status.status.as_deref() == Some("Success") {
+        return Ok(0);
+    }
+    let causes = status.details.and_then(|details| details.causes).unwrap_or_default();
+    let cause = causes.iter().find(|cause| cause.reason.as_deref() == Some("ExitCode"));
+    let code = cause.and_then(|cause| cause.message.as_ref()?.parse().ok());
+    code.ok_or_else(|| KubeError::Failed(status.message.unwrap_or_default()))
 }

@@ -9,6 +9,7 @@ use object_store::{ObjectStore, ObjectStoreExt as _};
 
 use super::error::Cause;
 use super::{azure, s3};
+use crate::erased::CollectMap as _;
 use crate::spec::model::{StoreKind, StoreLocation};
 
 /// The requests that `object_store` implements for every kind.
@@ -66,5 +67,5 @@ pub(super) fn variables() -> Variables {
         std::env::vars_os().filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
     // A secret that was read from a file often ends with a newline.
     let trimmed = texts.map(|(name, value)| (name, value.trim().to_owned()));
-    trimmed.filter(|(_, value)| !value.is_empty()).collect()
+    trimmed.filter(|(_, value)| !value.is_empty()).collect_map()
 }

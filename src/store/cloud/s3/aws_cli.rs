@@ -10,7 +10,7 @@ use serde::Deserialize;
 use time::OffsetDateTime;
 use tokio::sync::Mutex;
 
-use crate::store::error::{Cause, shown};
+use crate::store::cloud::error::{Cause, shown};
 
 /// Leaves time to confirm a password manager's prompt.
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -22,7 +22,7 @@ const REFRESH_MARGIN: time::Duration = time::Duration::minutes(5);
 const MIN_INTERVAL: time::Duration = time::Duration::seconds(2);
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub(in crate::store) enum CliFailure {
+pub(in crate::store::cloud) enum CliFailure {
     #[error("it needs the AWS CLI, and `aws` is not in PATH")]
     NotInstalled,
     #[error("this AWS CLI has no `configure export-credentials`")]

@@ -16,6 +16,7 @@ use super::connector::Connector;
 use super::error::{Cause, innermost, shown};
 use super::service::{self, Hints, Objects, Service};
 use super::{LONG_TIMEOUT, REQUEST_TIMEOUT, retry};
+use crate::erased::tasks;
 use crate::spec::model::{AzureAccount, StoreLocation};
 
 pub(super) const HINTS: Hints = Hints {
@@ -91,7 +92,7 @@ impl Service for Azure {
         let credentials = self.store.credentials().clone();
         let runtime = tokio::runtime::Handle::current();
         // `object_store` blocks its thread while `az` runs.
-        let fetching = tokio::task::spawn_blocking(move || runtime.block_on(credentials.get_credential()));
+        let fetching = tasks::spawn_blocking(move || runtime.block_on(credentials.get_credential()));
         let reason = match tokio::time::timeout(REQUEST_TIMEOUT, fetching).await {
             Ok(Ok(Ok(_))) => return Ok(()),
             Ok(Ok(Err(error))) => shown(&innermost(&error)),

@@ -1,9 +1,15 @@
-//! Selects the crypto provider for TLS, which the HTTP client and the etcd client both use, and reads age keys.
+//! Selects the crypto provider for TLS, which the HTTP client and the etcd client both use, and encrypts backups.
 
+#[cfg_attr(not(feature = "encryption"), path = "without_encryption.rs")]
+mod encryption;
+
+pub(crate) use encryption::{Encryptor, Identity, decrypt, parse_identities};
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::crypto::WebPkiSupportedAlgorithms;
 use rustls::{CertificateError, DigitallySignedStruct};
 use rustls_pki_types::SubjectPublicKeyInfoDer;
+
+use crate::units::MissingFeature;
 
 /// Installs the provider for the whole process. Only the first call has an effect.
 pub fn install() {
@@ -27,7 +33,10 @@ pub(crate) fn verify_tls12_signature_with_raw_key(
 
 /// Why data cannot be encrypted to a list of age recipients.
 #[derive(Debug, thiserror::Error)]
+#[allow(dead_code, reason = "which variants occur depends on the Cargo features")]
 pub(crate) enum RecipientError {
+    #[error(transparent)]
+    NotBuilt(MissingFeature),
     #[error("{0:?} is not an age recipient")]
     Invalid(String),
     #[error("there are no recipients")]
@@ -36,18 +45,15 @@ pub(crate) enum RecipientError {
     Mixed,
 }
 
-/// Returns an encryptor for one file, with a new file key.
-pub(crate) fn age_encryptor(recipients: &[String]) -> Result<age::Encryptor, RecipientError> {
-    let parse = |key: &String| -> Result<Box<dyn age::Recipient>, RecipientError> {
-        #[allow(deprecated, reason = "age-keygen creates these keys by default")]
-        if let Ok(recipient) = key.parse::<age::x25519::Recipient>() {
-            return Ok(Box::new(recipient));
-        }
-        Ok(Box::new(key.parse::<age::pq::Recipient>().map_err(|_| RecipientError::Invalid(key.clone()))?))
-    };
-    let parsed = recipients.iter().map(parse).collect::<Result<Vec<_>, _>>()?;
-    age::Encryptor::with_recipients(parsed.iter().map(|recipient| &**recipient as &dyn age::Recipient))
-        .map_err(|_| if parsed.is_empty() { RecipientError::Empty } else { RecipientError::Mixed })
+#[derive(Debug, thiserror::Error)]
+#[allow(dead_code, reason = "which variants occur depends on the Cargo features")]
+pub(crate) enum DecryptError {
+    #[error("none of the keys fits")]
+    WrongIdentity,
+    #[error(transparent)]
+    Io(std::io::Error),
+    #[error("{0}")]
+    Damaged(String),
 }
 
 /// Returns whether a text contains a private age key, and so must not be shown.

@@ -1,0 +1,123 @@
+//! The connection to the API server, made with `kube`.
+
+mod errors;
+mod exec;
+mod login;
+mod retry;
+
+use std::time::Duration;
+
+use futures_util::future::BoxFuture;
+use k8s_openapi::api::core::v1::Pod;
+use kube::Api;
+use kube::api::{DeleteParams, GetParams, ListParams, LogParams, Patch, PatchParams, PostParams, Preconditions};
+use login::shared_client;
+use retry::send;
+use tokio::io::DuplexStream;
+use tokio::sync::oneshot;
+
+use super::objects::{ObjectKind, Request};
+use super::{ContainerRun, KubeError, Namespace, Wait, background};
+
+const FIELD_MANAGER: &str = "quorate";
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
+const MAX_LOG_BYTES: i64 = 1 << 20;
+
+impl Namespace {
+    pub async fn default_of(context: Option<String>) -> Result<Self, KubeError> {
+        let name = shared_client(context.clone()).await?.default_namespace().to_owned();
+        Ok(Self { context, name })
+    }
+
+    /// Connects to a port on the pod's loopback address. If nothing listens there, the stream ends at once.
+    pub async fn forward(&self, pod: &str, port: u16) -> Result<DuplexStream, KubeError> {
+        let api = self.pods().await?;
+        let pod = pod.to_owned();
+        send(move || async move {
+            let stream = api.portforward(&pod, &[port]).await?.take_stream(port);
+            stream.ok_or_else(|| KubeError::Failed(format!("port {port} was not forwarded")))
+        })
+        .await
+    }
+
+    /// Returns the body of the response.
+    pub(super) fn request(&self, kind: ObjectKind, request: Request<'_>) -> BoxFuture<'_, Result<String, KubeError>> {
+        let request = to_http(&self.collection(kind), request);
+        Box::pin(async move {
+            let request = request.map_err(kube::Error::BuildRequest)?;
+            let client = shared_client(self.context.clone()).await?;
+            send(move || async move { Ok(client.request_text(request).await?) }).await
+        })
+    }
+
+    fn collection(&self, kind: ObjectKind) -> kube::core::Request {
+        let (group, plural) = match kind {
+            ObjectKind::Pod => ("api", "pods"),
+            ObjectKind::Claim => ("api", "persistentvolumeclaims"),
+            ObjectKind::ConfigMap => ("api", "configmaps"),
+            ObjectKind::Secret => ("api", "secrets"),
+            ObjectKind::Event => ("api", "events"),
+            ObjectKind::StatefulSet => ("apis/apps", "statefulsets"),
+            ObjectKind::Revision => ("apis/apps", "controllerrevisions"),
+            ObjectKind::Lease => ("apis/coordination.k8s.io", "leases"),
+        };
+        kube::core::Request::new(format!("/{group}/v1/namespaces/{}/{plural}", self.name))
+    }
+
+    async fn pods(&self) -> Result<Api<Pod>, KubeError> {
+        Ok(Api::namespaced(shared_client(self.context.clone()).await?, &self.name))
+    }
+}
+
+fn to_http(
+    collection: &kube::core::Request,
+    request: Request<'_>,
+) -> Result<http::Request<Vec<u8>>, kube::core::request::Error> {
+    let post_params = PostParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PostParams::default() };
+    let patch_params = PatchParams::apply(FIELD_MANAGER);
+    match request {
+        Request::Get { name } => collection.get(name, &GetParams::default()),
+        Request::ListByLabels { selector } => collection.list(&ListParams::default().labels(selector)),
+        Request::ListByFields { selector, limit } => {
+            collection.list(&ListParams::default().fields(selector).limit(limit))
+        }
+        Request::Create { object } => collection.create(&post_params, object.to_string().into()),
+        Request::Replace { name, object } => collection.replace(name, &post_params, object.to_string().into()),
+        Request::Patch { name, part: None, patch } => collection.patch(name, &patch_params, &Patch::Strategic(patch)),
+        Request::Patch { name, part: Some(part), patch } => {
+            collection.patch_subresource(part, name, &patch_params, &Patch::Strategic(patch))
+        }
+        Request::Delete { name, uid } => {
+            let same_object = Preconditions { uid: Some(uid.to_owned()), resource_version: None };
+            collection.delete(name, &DeleteParams::default().preconditions(same_object))
+        }
+        Request::Log { pod, container, run, max_lines, has_times } => {
+            let params = LogParams {
+                container: Some(container.to_owned()),
+                previous: run == ContainerRun::Previous,
+                tail_lines: Some(max_lines.into()),
+                timestamps: has_times,
+                limit_bytes: Some(MAX_LOG_BYTES),
+                ..LogParams::default()
+            };
+            collection.logs(pod, &params)
+        }
+    }
+}
+
+async fn run<T: Send + 'static>(
+    timeout: Duration,
+    request: impl Future<Output = Result<T, KubeError>> + Send + 'static,
+) -> Result<T, KubeError> {
+    let (sender, receiver) = oneshot::channel();
+    background()?.spawn(async move {
+        // The caller may no longer want the result.
+        let _ = sender.send(tokio::time::timeout(timeout, request).await);
+    });
+    // An exec plugin blocks the task, so the caller has a timer too.
+    match tokio::time::timeout(timeout, receiver).await {
+        Ok(Ok(Ok(result))) => result,
+        Ok(Err(_)) => Err(KubeError::Failed("the request ended without a result".to_owned())),
+        _ => Err(KubeError::Failed(format!("no response within {} s", timeout.as_secs()))),
+    }
+}
