@@ -346,8 +346,9 @@ impl Scratch<'_> {
             members.iter().filter_map(|(name, urls)| Some((id_of(name)?, urls.as_slice()))).collect();
         order.order_by_key(|(id, _)| Some(*id) == status.leader);
         let leader = self.nodes.iter().find(|node| status.leader.is_some() && id_of(&node.name) == status.leader);
-        let Some(leader) = leader.filter(|_| order.len() == members.len()) else {
-            return Err(first.error(self.release, "not every member is listed, or there is no leader"));
+        let leader = match leader {
+            Some(leader) if order.len() == members.len() => leader,
+            _ => return Err(first.error(self.release, "not every member is listed, or there is no leader")),
         };
         for (id, urls) in order {
             set_peer_urls(&leader.client, id, urls).await?;

@@ -64,7 +64,10 @@ impl Opened {
 
     /// Returns a path that [`open_path`] opens without a network or an identity, for as long as `self` exists.
     pub(crate) async fn as_local_backup(&self) -> Result<&Path, BackupError> {
-        let Some(plain) = self.plain.as_ref().filter(|_| !self.is_snapshot_file()) else { return Ok(&self.kept.path) };
+        if self.is_snapshot_file() {
+            return Ok(&self.kept.path);
+        }
+        let Some(plain) = self.plain.as_ref() else { return Ok(&self.kept.path) };
         Manifest { encryption: None, setup: None, ..self.kept.manifest.clone() }.write(&plain.dir).await?;
         Ok(&plain.dir)
     }

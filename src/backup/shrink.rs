@@ -28,7 +28,10 @@ pub(crate) async fn fit_quota(
     scratch: &Path,
 ) -> Result<(Opened, Shrunk), BackupError> {
     // The database of a v2 backup must match the raft log beside it.
-    let Some(source) = opened.snapshot.clone().filter(|_| opened.v2_archive.is_none()) else {
+    if opened.v2_archive.is_some() {
+        return Ok((opened, Shrunk::default()));
+    }
+    let Some(source) = opened.snapshot.clone() else {
         return Ok((opened, Shrunk::default()));
     };
     let fits = move |size: Bytes| quota.is_none_or(|quota| has_room(size, quota));

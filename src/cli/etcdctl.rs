@@ -59,14 +59,15 @@ impl EtcdctlOptions {
             let url = if text.contains("://") { text.to_owned() } else { format!("{scheme}://{text}") };
             url.parse().map_err(|error| Failure::Usage(format!("ETCDCTL_ENDPOINTS: {error}")))
         };
-        let listed = variable("ETCDCTL_ENDPOINTS").filter(|_| needs_hosts).into_iter().flat_map(|list| list.split(','));
+        let listed = if needs_hosts { variable("ETCDCTL_ENDPOINTS") } else { None };
+        let listed = listed.into_iter().flat_map(|list| list.split(','));
         let endpoints: Vec<Target> = listed.map(str::trim).map(endpoint).collect::<Result<_, _>>()?;
         let login = variable("ETCDCTL_USER").map(|user| match variable("ETCDCTL_PASSWORD") {
             Some(password) => (user, Some(password)),
             None => user.split_once(':').map_or((user, None), |(user, password)| (user, Some(password))),
         });
         let name = format!("QUORATE_VAR_{PASSWORD}");
-        let password = login.and_then(|(_, password)| password).filter(|_| variable(&name).is_none());
+        let password = if variable(&name).is_none() { login.and_then(|(_, password)| password) } else { None };
         Ok(Etcdctl {
             is_external: self.external || self.has_files() || !endpoints.is_empty(),
             endpoints,

@@ -175,7 +175,10 @@ fn read_variables(path: &Path, depth: usize, variables: &mut Variables) -> Resul
         !name.starts_with('.') && !name.ends_with('~') && (!name.contains('.') || is_yaml(&entry.path()))
     };
     let paths: BTreeSet<PathBuf> = entries.filter(is_read).map(|entry| entry.path()).collect();
-    paths.iter().filter(|_| depth < MAX_DEPTH).try_for_each(|path| read_variables(path, depth + 1, variables))
+    if depth >= MAX_DEPTH {
+        return Ok(());
+    }
+    paths.iter().try_for_each(|path| read_variables(path, depth + 1, variables))
 }
 
 fn is_yaml(path: &Path) -> bool {

@@ -36,7 +36,10 @@ impl SourceOptions {
 /// Parses a number as it is typed or as it is printed, with commas between its thousands.
 pub(super) fn parse_number(text: &str) -> Option<u64> {
     let is_grouped = text.split(',').skip(1).all(|group| group.len() == 3) && !text.starts_with(',');
-    text.replace(',', "").parse().ok().filter(|_| is_grouped)
+    if !is_grouped {
+        return None;
+    }
+    text.replace(',', "").parse().ok()
 }
 
 fn parse_revision(text: &str) -> Result<Revision, String> {

@@ -32,7 +32,10 @@ fn latest(minor: Minor) -> Option<Version> {
 
 /// Returns the settings that would prevent this version from starting.
 fn invalid_settings(settings: &BTreeMap<String, String>, version: &Version) -> Vec<UnfitSetting> {
-    let Some(known) = KNOWLEDGE.as_ref().filter(|_| !settings.is_empty()) else { return Vec::new() };
+    if settings.is_empty() {
+        return Vec::new();
+    }
+    let Some(known) = KNOWLEDGE.as_ref() else { return Vec::new() };
     let slips = slips_of_settings(settings, version, known).into_iter();
     // An option that no known version has may belong to a custom build. The planner checks whether the members have it.
     let slips = slips.filter(|slip| known.flag(&slip.option).is_some());

@@ -60,8 +60,11 @@ fn aligned(text: &str) -> String {
     for line in text.split_inclusive('\n') {
         let short = with_one_dash(line);
         let indent = short.len() - short.trim_start().len();
-        let column =
-            short[indent..].find("  ").filter(|_| short[indent..].starts_with('-') && short.len() < line.len());
+        let column = if short[indent..].starts_with('-') && short.len() < line.len() {
+            short[indent..].find("  ")
+        } else {
+            None
+        };
         match column {
             Some(at) => {
                 let (option, what) = short.split_at(indent + at);

@@ -305,7 +305,10 @@ pub struct KubeadmNeeds {
 
 /// Returns the member's files if the spec asks to update them.
 fn managed<'a>(observed: &'a Observed, member: &MemberName) -> Option<&'a KubeadmFiles> {
-    observed.kubeadm.get(member).filter(|_| observed.policy.update_kubeadm)
+    if !observed.policy.update_kubeadm {
+        return None;
+    }
+    observed.kubeadm.get(member)
 }
 
 impl KubeadmNeeds {

@@ -21,7 +21,10 @@ struct Comparison<'a> {
 
 pub(super) fn compare(locator: Locator<'_>, member: &SurveyedMember<'_>) -> Judged {
     let facts = facts(member)?;
-    let Some(declared) = locator.declared(member).filter(|_| facts.data_dir.has_member) else { return Ok(Vec::new()) };
+    if !facts.data_dir.has_member {
+        return Ok(Vec::new());
+    }
+    let Some(declared) = locator.declared(member) else { return Ok(Vec::new()) };
     let comparisons = [peer(locator, member, declared), client(locator, member, declared)];
     let compares_scheme = locator.cluster.tls().is_none();
     Ok(comparisons.into_iter().flatten().filter_map(|comparison| comparison.problem(compares_scheme)).collect())

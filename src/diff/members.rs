@@ -15,9 +15,12 @@ pub(super) fn compare(input: &DiffInput<'_>, survey: &Survey<'_>) -> Judged {
     for member in &survey.members {
         problems.extend(member_list::listed(survey, member).unwrap_or_default());
     }
-    let Some((_, etcd)) = survey.serving_voters().next().filter(|_| !input.cluster.absent.is_empty()) else {
+    let Some((_, etcd)) = survey.serving_voters().next() else {
         return Ok(problems);
     };
+    if input.cluster.absent.is_empty() {
+        return Ok(problems);
+    }
     let all = Survey::from_inventory(input.inventory);
     let absent = input.cluster.absent.iter().filter_map(|absent| all.member(&absent.name));
     for member in absent.filter(|member| has_remains(input.cluster, member, etcd)) {

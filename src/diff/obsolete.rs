@@ -41,7 +41,8 @@ pub fn without_obsolete_settings<'c>(
     let mut current = Cow::Borrowed(cluster);
     let mut obsolete = Vec::new();
     let members = || inventory.members.iter().filter_map(|view| view.host.known()?.member.as_ref());
-    let Some(first) = members().next().filter(|_| cluster.rollout.settings == SettingsPolicy::Rewrite) else {
+    let first = if cluster.rollout.settings == SettingsPolicy::Rewrite { members().next() } else { None };
+    let Some(first) = first else {
         return PrunedSpec { cluster: current, obsolete };
     };
     let version = &cluster.version;

@@ -118,11 +118,12 @@ impl fmt::Display for Usage {
 
 /// Compares a member with the `usual` one. With `tls` in the spec, each is compared with that instead.
 pub(super) fn compare(cluster: &Cluster, member: &SurveyedMember<'_>, usual: Option<&CommonUsage<'_>>) -> Judged {
-    let Some((own, CommonUsage { usage: usual, model })) =
-        Usage::of_member(member).zip(usual).filter(|_| cluster.tls().is_none())
-    else {
+    let Some((own, CommonUsage { usage: usual, model })) = Usage::of_member(member).zip(usual) else {
         return Ok(Vec::new());
     };
+    if cluster.tls().is_some() {
+        return Ok(Vec::new());
+    }
     let hint = match cluster.runtime.is_external() {
         true => "configure the members alike, with the tool that runs them",
         false => {

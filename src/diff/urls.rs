@@ -57,9 +57,10 @@ impl UrlChange {
         let cluster = locator.cluster;
         let mut options = Options::new();
         let Some(facts) = member.facts().filter(|facts| facts.data_dir.has_member) else { return options };
-        let Some(mode) = cluster.tls().filter(|_| self != Self::Addresses) else {
-            return if self == Self::Addresses { locator.options(member) } else { options };
-        };
+        if self == Self::Addresses {
+            return locator.options(member);
+        }
+        let Some(mode) = cluster.tls() else { return options };
         let defaults =
             tls_settings(&cluster.runtime, cluster.certificates.as_ref().is_some_and(|policy| policy.peer.is_some()));
         // What `settings` declares counts before the default, even if it turns an option off.

@@ -17,7 +17,7 @@ const MIN_HISTORY: Bytes = Bytes::mebi(100);
 pub(super) fn findings(input: &DoctorInput<'_>, members: &[Measured], keys: Option<&KeyUsage>) -> Vec<DoctorFinding> {
     let history = keys.and_then(|keys| busy_key(input, keys).or_else(|| history(input, keys)));
     let fragmentation =
-        fragmentation(members).filter(|_| !input.policy.ignore.contains(DoctorCheck::Fragmentation.name()));
+        if input.policy.ignore.contains(DoctorCheck::Fragmentation.name()) { None } else { fragmentation(members) };
     [growth(input, members), history, fragmentation].into_iter().flatten().collect()
 }
 

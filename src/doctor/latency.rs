@@ -105,12 +105,12 @@ fn round_trips(links: &[Link]) -> Vec<DoctorFinding> {
     for (link, latency) in slowest {
         let mut members = vec![link.from.clone(), link.to.clone()];
         members.order();
-        let Some(severity) = ROUND_TRIP
-            .judge(DoctorCheck::RoundTrip, latency)
-            .filter(|_| findings.iter().all(|it| it.members != members))
-        else {
+        let Some(severity) = ROUND_TRIP.judge(DoctorCheck::RoundTrip, latency) else {
             continue;
         };
+        if !findings.iter().all(|it| it.members != members) {
+            continue;
+        }
         let text = "check the route between their hosts for distance, congestion and packet loss";
         findings.push(DoctorFinding {
             check: DoctorCheck::RoundTrip,

@@ -101,10 +101,12 @@ pub(crate) fn examine(input: &DoctorInput<'_>, status: Status, keys: Result<Keys
     if survey.by_hash().is_none_or(|groups| groups.values().map(Vec::len).sum::<usize>() < members.len()) {
         unchecked.push("whether the members' data is equal: not all were hashed at the same revision".to_owned());
     }
-    for result in status.unknown.iter().filter(|_| status.is_healthy()) {
-        if let Outcome::NotMade { why } = &result.outcome {
-            let member = result.member.as_ref().map(|name| format!(" of {name}")).unwrap_or_default();
-            unchecked.push(format!("{}{member}: {why}", result.check.name()));
+    if status.is_healthy() {
+        for result in status.unknown.iter() {
+            if let Outcome::NotMade { why } = &result.outcome {
+                let member = result.member.as_ref().map(|name| format!(" of {name}")).unwrap_or_default();
+                unchecked.push(format!("{}{member}: {why}", result.check.name()));
+            }
         }
     }
     if let Err(why) = &input.newest_backup {

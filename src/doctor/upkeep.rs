@@ -76,7 +76,10 @@ fn upgrade_to(version: &Version) -> Cure {
 
 pub(super) fn exposure(input: &DoctorInput<'_>, exposure: &Exposure) -> Option<DoctorFinding> {
     let is_ignored = input.policy.ignore.contains(DoctorCheck::ReleaseExposure.name());
-    let problem = exposure.problem().filter(|_| !is_ignored)?;
+    if is_ignored {
+        return None;
+    }
+    let problem = exposure.problem()?;
     Some(DoctorFinding {
         check: DoctorCheck::ReleaseExposure,
         severity: match input.policy.releases {
@@ -111,12 +114,10 @@ fn defect(input: &DoctorInput<'_>, version: &Version, defect: &Defect) -> Doctor
 /// It is only advice, unless the spec requires backups: another tool may take them.
 fn backup(input: &DoctorInput<'_>) -> Option<DoctorFinding> {
     let max_age = input.policy.backup.unwrap_or(DEFAULT_BACKUP_AGE);
-    let measured = match input
-        .newest_backup
-        .as_ref()
-        .ok()
-        .filter(|_| !input.policy.ignore.contains(DoctorCheck::BackupRecent.name()))?
-    {
+    if input.policy.ignore.contains(DoctorCheck::BackupRecent.name()) {
+        return None;
+    }
+    let measured = match input.newest_backup.as_ref().ok()? {
         None => "Quorate has none of this cluster".to_owned(),
         Some(backup) => {
             let age = age(&backup.taken_at, input.now).filter(|age| *age > max_age.duration())?;

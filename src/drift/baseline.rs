@@ -309,7 +309,10 @@ pub(super) fn known<'a>(input: &'a Input<'_>, member: &SurveyedMember<'_>) -> Re
 pub fn binary(input: &Input<'_>, member: &SurveyedMember<'_>) -> Option<Vec<Problem>> {
     let before = known(input, member).ok()?;
     let (version, old) = before.binary.as_ref()?;
-    let now = member.running_sha256().filter(|_| member.etcd().is_some_and(|etcd| etcd.server_version == *version))?;
+    let now = member.running_sha256()?;
+    if !member.etcd().is_some_and(|etcd| etcd.server_version == *version) {
+        return None;
+    }
     let declared = || format!("etcd {version} as of {}, sha256 {}", whole_second(&before.seen_at), old.short());
     let found = (*old != now).then(|| Problem::new(declared(), format!("the process runs sha256 {}", now.short())));
     Some(found.into_iter().collect())

@@ -47,9 +47,11 @@ pub(super) fn advise(found: Vec<Unadvised>, causes: &[Cause], inventory: &Invent
             ),
             None => proposed.unwrap_or_else(check.definition().fix),
         };
-        finding.set_fix(match blocker.filter(|_| FIXED_BY_APPLY.contains(&check)) {
-            Some(blocker) => fix!("Resolve ", blocker.name(), " first: plan and apply refuse until then. ", fix),
-            None => fix,
+        finding.set_fix(match blocker {
+            Some(blocker) if FIXED_BY_APPLY.contains(&check) => {
+                fix!("Resolve ", blocker.name(), " first: plan and apply refuse until then. ", fix)
+            }
+            _ => fix,
         });
         finding
     };

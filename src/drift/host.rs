@@ -138,8 +138,8 @@ fn binary_of_release(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMe
         });
     };
     let running = member.own_process().and_then(|process| process.exe_sha256);
-    let running = running.filter(|_| member.etcd().is_some_and(|etcd| etcd.server_version == *declared));
-    let file = facts.binary.sha256.filter(|_| facts.binary.version.as_ref() == Some(declared));
+    let running = if member.etcd().is_some_and(|etcd| etcd.server_version == *declared) { running } else { None };
+    let file = if facts.binary.version.as_ref() == Some(declared) { facts.binary.sha256 } else { None };
     if running.is_none() && file.is_none() {
         return Err(NotMade::not_applicable(format!("neither the running binary nor the file on disk is {declared}")));
     }
@@ -213,7 +213,10 @@ fn certificates(member: &SurveyedMember<'_>, judge: impl Fn(&CertificateFacts) -
 /// is valid, which is not a finding.
 fn expires_soon(input: &Input<'_>, certificate: &CertificateFacts) -> Option<Problem> {
     let min_validity = input.policy.certificates;
-    let end = OffsetDateTime::parse(&certificate.not_after, &Rfc3339).ok().filter(|_| certificate.valid_now)?;
+    if !certificate.valid_now {
+        return None;
+    }
+    let end = OffsetDateTime::parse(&certificate.not_after, &Rfc3339).ok()?;
     let left = std::time::Duration::try_from(end - input.now).ok()?;
     (left <= min_validity.duration()).then(|| {
         let found =

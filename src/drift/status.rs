@@ -216,7 +216,7 @@ pub(crate) fn with_baseline(
 /// Returns the leader that the responding members report, even if it is undeclared or its host is unreachable.
 fn leader(survey: &Survey<'_>) -> Option<MemberName> {
     let named = || survey.listed_name(survey.agreed(|etcd| etcd.leader)??)?.parse().ok();
-    survey.leader().cloned().or_else(|| named().filter(|_| survey.infer_quorum() == Some(true)))
+    survey.leader().cloned().or_else(|| if survey.infer_quorum() == Some(true) { named() } else { None })
 }
 
 fn quorum(survey: &Survey<'_>) -> Option<Quorum> {

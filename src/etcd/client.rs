@@ -202,7 +202,10 @@ impl Client {
     }
 
     fn target(&self, search: &Search) -> Option<&HttpTarget> {
-        self.inner.targets.get(search.at % self.inner.targets.len().max(1)).filter(|_| !self.inner.is_grpc_only)
+        if self.inner.is_grpc_only {
+            return None;
+        }
+        self.inner.targets.get(search.at % self.inner.targets.len().max(1))
     }
 
     /// Returns the final result, or `None` if this port does not serve HTTP and another is left to try. A restart may

@@ -79,11 +79,14 @@ impl<'a> RangeCursor<'a> {
             self.range = self.range_after(end);
             return;
         }
-        let narrower = within
-            .or(from_previous)
-            .filter(|_| page.pages_in_range > MAX_PAGES_IN_RANGE)
-            .and_then(|bits| prefix_end(last, bits))
-            .filter(|narrower| end == NO_END || *narrower < end);
+        let narrower = if page.pages_in_range > MAX_PAGES_IN_RANGE {
+            within
+                .or(from_previous)
+                .and_then(|bits| prefix_end(last, bits))
+                .filter(|narrower| end == NO_END || *narrower < end)
+        } else {
+            None
+        };
         self.range = Some(KeyRange { start: [last, &[0]].concat(), end: narrower.unwrap_or(end) });
     }
 

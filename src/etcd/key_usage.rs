@@ -176,7 +176,8 @@ fn prefixes(key: &[u8]) -> (&[u8], &[u8]) {
     let first = ends.next().unwrap_or_default();
     let second = ends.next().unwrap_or(first);
     let has_group = first == KUBERNETES && (second.contains(&b'.') || second.ends_with(b"/services/"));
-    (first, ends.next().filter(|_| has_group).unwrap_or(second))
+    let end = if has_group { ends.next().unwrap_or(second) } else { second };
+    (first, end)
 }
 
 fn name(key: &[u8]) -> String {

@@ -90,7 +90,7 @@ impl LoginResult {
     /// Returns the token to send on this connection.
     fn token_on(&self, number: u64) -> Option<HeaderValue> {
         match self {
-            Self::Token { token, connection } => Some(token.clone()).filter(|_| *connection == number),
+            Self::Token { token, connection } => (*connection == number).then(|| token.clone()),
             Self::NotAttempted | Self::Disabled | Self::Refused(_) => None,
         }
     }
@@ -99,7 +99,10 @@ impl LoginResult {
 impl AuthSession {
     /// Returns the authorization header for a v2 request.
     pub(super) fn basic(&self, endpoint: &Endpoint) -> Option<HeaderValue> {
-        let login = endpoint.login.as_ref().filter(|_| self.basic.load(Ordering::Relaxed))?;
+        let login = endpoint.login.as_ref()?;
+        if !self.basic.load(Ordering::Relaxed) {
+            return None;
+        }
         let text = base64::engine::general_purpose::STANDARD.encode(format!("{}:{}", login.user, login.password));
         secret_header(&format!("Basic {text}"))
     }

@@ -66,7 +66,10 @@ impl Metrics {
                 self.round_trips.entry(member("To")?).or_default().add_bucket(bound()?, value);
             }
             "etcd_network_active_peers" => {
-                self.active_peers.entry(member("Local")?).or_default().extend(member("Remote").filter(|_| value > 0));
+                let peers = self.active_peers.entry(member("Local")?).or_default();
+                if value > 0 {
+                    peers.extend(member("Remote"));
+                }
             }
             "etcd_server_leader_changes_seen_total" => self.leader_changes = value,
             "etcd_server_heartbeat_send_failures_total" => self.late_heartbeats = value,
@@ -75,7 +78,7 @@ impl Metrics {
             }
             "etcd_server_slow_apply_total" => self.slow_applies = value,
             "etcd_debugging_mvcc_watch_stream_total" => self.watch_streams = Some(value),
-            "etcd_server_quota_backend_bytes" => self.quota = Some(Bytes(value)).filter(|_| value > 0),
+            "etcd_server_quota_backend_bytes" => self.quota = (value > 0).then_some(Bytes(value)),
             "etcd_debugging_auth_revision" => self.auth_revision = Some(value),
             "etcd_debugging_mvcc_keys_total" => self.keys = Some(value),
             "etcd_debugging_mvcc_compact_revision" => self.compacted = Some(Revision(value)),

@@ -68,7 +68,10 @@ impl Replacement {
 
     /// For a re-add, returns the member's name, its replacement and its previous member list entry.
     pub fn readded(&self) -> Option<(&MemberName, &MemberReplacement, &ListedMember)> {
-        let (name, member) = self.members.first_key_value().filter(|_| self.kind == ReplacementKind::Readd)?;
+        if self.kind != ReplacementKind::Readd {
+            return None;
+        }
+        let (name, member) = self.members.first_key_value()?;
         let before = self.member_list.iter().find(|listed| listed.name == name.as_str())?;
         Some((name, member, before))
     }

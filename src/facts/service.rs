@@ -273,7 +273,10 @@ impl ServiceFacts for ComposeFacts {
     }
 
     fn describe_missing(&self) -> Option<String> {
-        self.file.as_ref().filter(|_| self.service.is_none()).map(|file| format!("no etcd service was found in {file}"))
+        if self.service.is_some() {
+            return None;
+        }
+        self.file.as_ref().map(|file| format!("no etcd service was found in {file}"))
     }
 
     fn describe_status(&self, _member_found: bool) -> Option<String> {

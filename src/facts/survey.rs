@@ -85,7 +85,7 @@ impl<'a> Survey<'a> {
         survey.leader = survey.agreed_leader();
         survey.agreed_list = survey.common_list();
         let leader = current_leader(survey.serving_voters().map(|(_, etcd)| etcd));
-        survey.acting_leader = leader.filter(|_| survey.infer_quorum() == Some(true));
+        survey.acting_leader = if survey.infer_quorum() == Some(true) { leader } else { None };
         survey
     }
 
@@ -290,7 +290,10 @@ impl<'a> Survey<'a> {
         };
         let learners = self.serving_in_cluster().filter(|(_, etcd)| etcd.is_learner).count();
         let by_count = self.voters().saturating_sub(observed().count().saturating_sub(learners));
-        let Some(list) = self.agreed_list.filter(|_| !self.has_quorum()) else { return by_count };
+        let Some(list) = self.agreed_list else { return by_count };
+        if self.has_quorum() {
+            return by_count;
+        }
         // A declared member that the cluster does not have says nothing about one that it has.
         let by_name = |member: &SurveyedMember<'_>| list.iter().find(|entry| entry.name == member.view.name.as_str());
         let observed_ids: BTreeSet<MemberId> =
@@ -489,7 +492,9 @@ impl<'a> SurveyedMember<'a> {
 
 fn status(view: &MemberView) -> MemberState<'_> {
     let host = match &view.host {
-        _ if let Some(etcd) = view.etcd.known().filter(|_| view.is_external) => {
+        _ if view.is_external
+            && let Some(etcd) = view.etcd.known() =>
+        {
             return MemberState::Serving { facts: None, etcd, running: None };
         }
         Observed::Unknown { why } => return MemberState::HostUnknown { why },

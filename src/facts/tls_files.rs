@@ -20,14 +20,19 @@ impl Side {
     }
 
     pub fn authority(self, all: &Authorities) -> &Authority {
-        all.peer.as_ref().filter(|_| self == Self::Peer).unwrap_or(&all.client)
+        match all.peer.as_ref() {
+            Some(peer) if self == Self::Peer => peer,
+            _ => &all.client,
+        }
     }
 
     /// Returns the identity for a handshake with this port. etcd would log a rejection if a peer port with its own CA
     /// were shown the client's.
     pub fn identity(self, all: &Authorities, client: Option<&TlsAccess>, now: OffsetDateTime) -> Option<TlsAccess> {
         let mut identity = client?.clone();
-        if let Some(peer) = all.peer.as_ref().filter(|_| self == Self::Peer) {
+        if self == Self::Peer
+            && let Some(peer) = all.peer.as_ref()
+        {
             let issued = peer.issue(("quorate", None), Usage::Client, &[], now).ok()?;
             identity.cert_pem = Some(issued.certificate);
             identity.key_pem = Some(issued.key);

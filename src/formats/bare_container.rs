@@ -183,7 +183,9 @@ impl Inspection {
         let mut config = self.container["Config"].as_object().cloned().unwrap_or_default();
         config.retain(|key, value| self.image["Config"][key] != *value && (key != "Hostname" || *value != short_id));
         for (key, value) in &mut config {
-            if let Some(entries) = value.as_object_mut().filter(|_| key != "Healthcheck") {
+            if key != "Healthcheck"
+                && let Some(entries) = value.as_object_mut()
+            {
                 entries.retain(|name, own| self.image["Config"][key].get(name) != Some(own));
             }
         }

@@ -19,7 +19,10 @@ pub(crate) fn edited(text: &str, edit: &FileEdit) -> Option<String> {
             _ => {}
         }
     }
-    let root = Node::parse(text).ok().filter(|_| edit.kind == SettingsKind::Compose)?;
+    if edit.kind != SettingsKind::Compose {
+        return None;
+    }
+    let root = Node::parse(text).ok()?;
     root.get("services").entries().find_map(|(service, _)| {
         match Sha256::of(compose::section(text, service)?.as_bytes()) == edit.after {
             true => Some(text.to_owned()),

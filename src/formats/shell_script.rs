@@ -88,9 +88,11 @@ pub(crate) fn expanded_commands(text: &str, environment: &[(String, String)], ar
         }
         for (name, value) in command.iter().filter_map(|at| text[at.clone()].split_once('=')) {
             // Which of several assignments applies depends on control flow.
-            match substitute(value, &variables).filter(|_| !assigned.contains(&name) && !value.starts_with('(')) {
-                Some(value) => variables = merged([variables, vec![(name.to_owned(), value)]]),
-                None => variables.retain(|(known, _)| known != name),
+            match substitute(value, &variables) {
+                Some(value) if !assigned.contains(&name) && !value.starts_with('(') => {
+                    variables = merged([variables, vec![(name.to_owned(), value)]])
+                }
+                _ => variables.retain(|(known, _)| known != name),
             }
             assigned.push(name);
         }

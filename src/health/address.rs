@@ -104,10 +104,16 @@ impl<'a> Locator<'a> {
     /// Returns `None` if the member's peer URL has the host that the spec has.
     pub fn mismatch(&self, member: &SurveyedMember<'_>) -> Option<Mismatch> {
         // The address of a member of a StatefulSet only names its pod.
-        let Located { declared, facts } = self.find(member).filter(|_| member.view.pod.is_none())?;
+        if member.view.pod.is_some() {
+            return None;
+        }
+        let Located { declared, facts } = self.find(member)?;
         let urls = url_list::urls(facts, ADVERTISE_PEER);
         let declared = peer_host(declared);
-        let live = urls.iter().find_map(|url| host_of(url)).filter(|_| !url_list::has_host(&urls, declared))?;
+        let live = urls.iter().find_map(|url| host_of(url))?;
+        if url_list::has_host(&urls, declared) {
+            return None;
+        }
         Some(Mismatch { live: live.to_owned(), declared: declared.to_owned() })
     }
 
@@ -159,14 +165,20 @@ impl<'a> Locator<'a> {
     }
 
     pub(crate) fn compare_unused(&self, member: &SurveyedMember<'_>) -> Judged {
-        one(self.unused_address(member).filter(|_| self.may_mean_move(member)))
+        if !self.may_mean_move(member) {
+            return one(None);
+        }
+        one(self.unused_address(member))
     }
 
     /// Describes an `address` that the host has, and that the member neither uses nor is to move to.
     pub fn unused_address(&self, member: &SurveyedMember<'_>) -> Option<Problem> {
         let has_both =
             matches!(self.on_host(member), HostAddresses::BothOnOneInterface | HostAddresses::OnSeparateInterfaces);
-        let Mismatch { live, declared } = self.mismatch(member).filter(|_| has_both && self.moved(member).is_none())?;
+        let Mismatch { live, declared } = self.mismatch(member)?;
+        if !has_both || self.moved(member).is_some() {
+            return None;
+        }
         let url = url_list::urls(member.facts()?, ADVERTISE_PEER).into_iter().next()?;
         if url_list::is_loopback(&declared) {
             return None;
@@ -231,7 +243,8 @@ impl<'a> Locator<'a> {
             };
             url_list::change(&mut options, facts, option, |url| {
                 let is_old = host_of(url).is_some_and(|host| url_list::is_same_host(host, &from));
-                vec![url_list::with_host(url, new).filter(|_| is_old).unwrap_or_else(|| url.to_owned())]
+                let moved = if is_old { url_list::with_host(url, new) } else { None };
+                vec![moved.unwrap_or_else(|| url.to_owned())]
             });
         };
         [ADVERTISE_PEER, LISTEN_PEER].into_iter().for_each(|option| replace(option, &to));

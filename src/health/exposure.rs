@@ -82,7 +82,7 @@ impl Exposure {
         let patch = (&newest_line.latest).max(newest);
         let supported = knowledge.supported_lines().find(|line| line.minor >= newest_line.minor);
         let is_end_of_life = oldest_line.support == Support::EndOfLife;
-        let supported = supported.filter(|_| is_end_of_life).map(|line| (&line.latest).max(newest).clone());
+        let supported = if is_end_of_life { supported.map(|line| (&line.latest).max(newest).clone()) } else { None };
         let advised = supported.as_ref().unwrap_or(patch);
         let mut flaws = Vec::new();
         let mut unfixed = Vec::new();

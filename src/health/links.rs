@@ -83,7 +83,10 @@ fn failed_dial<'a>(from: &SurveyedMember<'a>, to: &SurveyedMember<'_>) -> Option
     let own = || dials(from).filter(|dial| dial.to == to.view.name);
     let counts =
         |dial: &Dial| dial.outcome.has_failed() && (dial.outcome != DialOutcome::Refused || to.etcd().is_some());
-    own().next().filter(|_| own().all(counts))
+    if !own().all(counts) {
+        return None;
+    }
+    own().next()
 }
 
 /// Returns whether any other host could connect to the member's peer port, or `None` if none has tried.

@@ -79,7 +79,10 @@ pub(crate) fn found(cluster: &Cluster, member: &SurveyedMember<'_>) -> Judged {
 
 fn missing_member_hint(cluster: &Cluster, host: &HostFacts) -> Fix {
     let units: BTreeSet<&str> = host.processes.iter().filter_map(|process| process.unit.as_deref()).collect();
-    if let Some(unit) = units.first().filter(|_| units.len() == 1 && !cluster.runtime.is_managed()) {
+    if units.len() == 1
+        && !cluster.runtime.is_managed()
+        && let Some(unit) = units.first()
+    {
         return fix!(
             "if that is the member, set unit = \"{unit}\" in the `runtime` block, or in its `member` block if \
              members run under different units"
@@ -209,7 +212,10 @@ pub(crate) fn healthy(member: &SurveyedMember<'_>) -> Judged {
         return Err(NotMade::unknown("etcd denied access"));
     }
     // Members report themselves unhealthy while an alarm is active, and the alarm is a problem of its own.
-    one(etcd.unhealthy.as_ref().filter(|_| etcd.alarms.is_empty()).map(|reason| {
+    if !etcd.alarms.is_empty() {
+        return one(None);
+    }
+    one(etcd.unhealthy.as_ref().map(|reason| {
         Problem::new("the member is healthy", format!("{} reports that it is unhealthy: {reason}", member.view.name))
             .fix("check its log, and fix the cause")
     }))

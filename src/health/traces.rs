@@ -84,7 +84,10 @@ pub(crate) fn unreadable_member_hint(host: &HostFacts) -> Option<String> {
 pub(crate) fn missed_data_dir<'c>(cluster: &'c Cluster, member: &SurveyedMember<'_>) -> Option<&'c str> {
     let data = &member.facts()?.data_dir;
     let has_no_log = !data.has_member || data.lacks_log;
-    other_data_dir(cluster, member).filter(|_| has_no_log && member.etcd().is_none())
+    if !has_no_log || member.etcd().is_some() {
+        return None;
+    }
+    other_data_dir(cluster, member)
 }
 
 /// Returns the member's `data_dir` in the spec, if the member is configured with another.

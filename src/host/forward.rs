@@ -38,7 +38,9 @@ impl Host {
             port,
             reason,
         };
-        if let Some((ssh, _)) = self.ssh().filter(|_| self.dials_directly()) {
+        if let Some((ssh, _)) = self.ssh()
+            && self.dials_directly()
+        {
             return self.dial_from_controller(ssh, address, port, deadline).await;
         }
         let dial = async {

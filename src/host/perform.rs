@@ -106,7 +106,8 @@ impl Host {
         loop {
             attempts += 1;
             // Retry locally, because Ctrl-C in the terminal reaches a new process before it has its own process group.
-            let retry = job.retry().filter(|_| matches!(self.link(), Link::Local) && attempts < MAX_START_ATTEMPTS);
+            let retry =
+                if matches!(self.link(), Link::Local) && attempts < MAX_START_ATTEMPTS { job.retry() } else { None };
             let state = CommandState::default();
             let Some(started) = self.start(&job.what, &words, job.deadline).await? else {
                 return Err(self.timed_out(job.what, job.deadline, job.privilege, &state).await);

@@ -9,8 +9,11 @@ use crate::units::Permission;
 /// Adds the block at the end of the spec's cluster.
 pub(crate) fn with_auth(spec: String, inventory: &Inventory) -> String {
     let mut versions = inventory.members.iter().filter_map(|view| Some(&view.etcd.known()?.server_version));
-    let facts =
-        inventory.auth.as_ref().and_then(|auth| auth.known()).filter(|_| versions.all(crate::plan::auth::is_supported));
+    let facts = if versions.all(crate::plan::auth::is_supported) {
+        inventory.auth.as_ref().and_then(|auth| auth.known())
+    } else {
+        None
+    };
     let (Some(facts), Some(body)) = (facts.filter(|it| it.accounts.is_enabled), spec.strip_suffix("}\n")) else {
         return spec;
     };
@@ -21,9 +24,9 @@ pub(crate) fn with_auth(spec: String, inventory: &Inventory) -> String {
 
 fn blocks(accounts: &Accounts) -> String {
     let mut out = String::new();
-    let mut add = |kind: &str, name: &str, body: Option<String>| match body.filter(|_| is_plain(name)) {
-        Some(body) => out.push_str(&format!("    {kind} {} {{\n{body}    }}\n", quoted(name))),
-        None => out.push_str(&format!("    # The {kind} {} has characters that a spec cannot have.\n", comment(name))),
+    let mut add = |kind: &str, name: &str, body: Option<String>| match body {
+        Some(body) if is_plain(name) => out.push_str(&format!("    {kind} {} {{\n{body}    }}\n", quoted(name))),
+        _ => out.push_str(&format!("    # The {kind} {} has characters that a spec cannot have.\n", comment(name))),
     };
     for (role, permissions) in accounts.roles.iter().filter(|(role, _)| *role != ROOT) {
         add("role", role, permissions.iter().map(permission).collect());

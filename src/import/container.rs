@@ -154,12 +154,13 @@ pub(super) fn neighbor(
                 Some(it.pid) == launcher.pid && !it.is_declared_member && it.name.as_ref() == Some(&listed.name)
             })
         };
-        let running = host.launch.launchers.iter().find(is_listed).filter(|_| target.container.is_some()).map(own_name);
+        let running =
+            if target.container.is_some() { host.launch.launchers.iter().find(is_listed).map(own_name) } else { None };
         // Members that address each other by the names of their containers share a network, and so a host.
         let own = super::listed::facts(view)?.container.as_ref()?;
         let by_name =
             own.ports.is_some() && own.name == peer_host(&list.entry(view)?) && own.hides(listed.peer_urls.first()?);
-        let container = running.or_else(|| peer_host(listed).filter(|_| by_name))?;
+        let container = running.or_else(|| if by_name { peer_host(listed) } else { None })?;
         Some(Target { container: Some(container), ..target.clone() })
     })
 }

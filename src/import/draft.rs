@@ -224,7 +224,7 @@ pub(crate) fn next_request(
     check_one_cluster(inventory, given)?;
     check_not_twins(inventory)?;
     for (view, target) in inventory.members.iter().zip(&mut next.targets).filter(|(_, it)| it.name.is_none()) {
-        let stopped = listed::facts(view).filter(|_| view.etcd.known().is_none());
+        let stopped = if view.etcd.known().is_none() { listed::facts(view) } else { None };
         target.name = stopped.and_then(|facts| listed::own_entry(facts).name.parse().ok());
     }
     let list = MemberList::of(inventory);

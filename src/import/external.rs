@@ -60,7 +60,8 @@ impl Attempt {
         };
         let default = if request.certificates.is_empty() { "http://127.0.0.1:2379" } else { "https://127.0.0.1:2379" };
         let url = listens.unwrap_or(default).replace("0.0.0.0", "127.0.0.1");
-        let distributions = DISTRIBUTIONS.iter().filter(|_| request.certificates.is_empty()).map(of_distribution);
+        let distributions = if request.certificates.is_empty() { DISTRIBUTIONS.iter() } else { [].iter() };
+        let distributions = distributions.map(of_distribution);
         distributions.chain([attempt(request.certificates.clone(), &url, None, reason.to_owned())]).collect()
     }
 
@@ -156,7 +157,10 @@ impl Attempt {
             .as_ref()
             .and_then(|it| it.active_peers.get(&etcd.member_id))
             .map_or(etcd.unhealthy.is_none(), |peers| !peers.is_empty());
-        target.url.clone().filter(|_| etcd.members.len() > 1 && answering < 2 && (others_serve || !is_direct))
+        if etcd.members.len() <= 1 || answering >= 2 || (!others_serve && is_direct) {
+            return None;
+        }
+        target.url.clone()
     }
 
     /// Returns the spec. It has no other comment than the reason, because nothing else was read.
@@ -191,7 +195,10 @@ impl Attempt {
             out.push_str(&format!("  member {} {{\n    address = {}\n", quoted(name), quoted(address)));
             out.push_str(&format!("    client_url = {}\n", quoted(url)));
             if request.reach != Reach::Local {
-                let through = request.targets.first().filter(|_| endpoint.is_some()).unwrap_or(target);
+                let through = match request.targets.first() {
+                    Some(first) if endpoint.is_some() => first,
+                    _ => target,
+                };
                 out.push_str(&member_connection(through, address));
             }
             out.push_str("  }\n\n");

@@ -166,7 +166,9 @@ fn other_runners(view: &MemberView, target: &Target, unit: &str) -> BTreeSet<Run
     let requested = RunBy::Unit(unit.to_owned());
     meant
         .into_iter()
-        .filter_map(|process| runner(process).or_else(|| kubeadm_manifest(host).filter(|_| process.in_container)))
+        .filter_map(|process| {
+            runner(process).or_else(|| if process.in_container { kubeadm_manifest(host) } else { None })
+        })
         .filter(|other| *other != requested)
         .collect()
 }
@@ -179,7 +181,7 @@ pub(super) fn stopped_runner(host: &HostFacts) -> Option<RunBy> {
     let units = host.elsewhere.units.iter().filter_map(|path| path.rsplit('/').next());
     let units: BTreeSet<&str> = units.filter(|unit| !unit.contains("@.")).collect();
     kubeadm_manifest(host)
-        .or_else(|| units.first().filter(|_| units.len() == 1).map(|unit| RunBy::Unit((*unit).to_owned())))
+        .or_else(|| if units.len() == 1 { units.first().map(|unit| RunBy::Unit((*unit).to_owned())) } else { None })
 }
 
 /// Returns what runs a process, if quorate can adopt it.
@@ -238,7 +240,10 @@ pub(super) fn name_by_processes(request: &mut ImportRequest, inventory: &Invento
     let RunBy::Folder(dir) = &request.run_by else { return };
     for index in 0..request.targets.len() {
         let host = inventory.members.get(index).and_then(|view| view.host.known());
-        let Some(host) = host.filter(|_| request.targets[index].name.is_none()) else { continue };
+        let Some(host) = host else { continue };
+        if request.targets[index].name.is_some() {
+            continue;
+        }
         let processes = candidates(host, request.targets.get(index)).into_iter();
         let names = processes.filter_map(parse_layout).filter(|(at, _)| at == dir).map(|(_, name)| name);
         // Several hosts may be the same machine.

@@ -200,7 +200,9 @@ fn under_units(units: [&str; 3]) -> Situation {
     let mut situation = healthy("3.5.33");
     for (member, unit) in ["m1", "m2", "m3"].into_iter().zip(units) {
         situation = situation.host(member, |host| {
-            host.member = host.member.take().filter(|_| unit.contains('@'));
+            if !unit.contains('@') {
+                host.member = None;
+            }
             host.processes[0].unit = Some(unit.to_owned());
             host.processes[0].is_declared_member = false;
         });

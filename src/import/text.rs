@@ -219,7 +219,7 @@ fn write_member(out: &mut String, request: &ImportRequest, list: &MemberList, vi
     }
     // If the units differ, every member sets its own, so that each block can be read alone.
     let differ = request.targets.iter().any(|target| target.unit.is_some());
-    if let Some(unit) = request.unit_of(target).filter(|_| differ) {
+    if differ && let Some(unit) = request.unit_of(target) {
         out.push_str(&format!("    unit = {}\n", quoted(unit)));
     }
     out.extend(target.container.iter().map(|name| format!("    container = {}\n", quoted(name))));
@@ -262,7 +262,7 @@ fn member_comments(view: &MemberView) -> Vec<String> {
     } else {
         parts.push("data directory unknown".to_owned());
     }
-    let wal = facts.data_dir.outer_wal_dir().filter(|_| !facts.is_guessed("wal-dir"));
+    let wal = if facts.is_guessed("wal-dir") { None } else { facts.data_dir.outer_wal_dir() };
     parts.extend(wal.map(|wal| format!("WAL in {wal} (wal-dir)")));
     let certificates =
         facts.certificates.iter().filter(|one| !one.not_after.is_empty() && !facts.is_guessed(&one.option));

@@ -51,7 +51,7 @@ impl Knowledge {
     /// Returns the newest reason that the lines give for being stuck, with its message.
     pub(crate) fn stall(&self, lines: &[String]) -> Option<(Stall, String)> {
         lines.iter().rev().find_map(|line| {
-            let stall = self.logs.iter().find_map(|log| log.stall.filter(|_| log.regex.is_match(line)))?;
+            let stall = self.logs.iter().find(|log| log.stall.is_some() && log.regex.is_match(line))?.stall?;
             Some((stall, message_of(line)))
         })
     }
@@ -59,7 +59,7 @@ impl Knowledge {
     /// Returns what the last lines of a process mean. The first fact that matches wins. The version is not compared,
     /// because the binary on disk may not be the one that wrote them.
     pub(crate) fn crash(&self, lines: &[String]) -> Option<Crash> {
-        self.logs.iter().find_map(|log| log.crash.filter(|_| lines.iter().any(|line| log.regex.is_match(line))))
+        self.logs.iter().find(|log| log.crash.is_some() && lines.iter().any(|line| log.regex.is_match(line)))?.crash
     }
 }
 

@@ -107,7 +107,7 @@ impl UrlOfAddress {
     pub fn options(&self, address: &str, is_set: impl Fn(&str) -> bool) -> Vec<(String, String)> {
         let scheme = if is_set(&self.https_with) { "https" } else { "http" };
         let port = address.rsplit(':').next().unwrap_or_default();
-        let listens = self.listens.clone().filter(|_| !self.unless.as_deref().is_some_and(&is_set));
+        let listens = if self.unless.as_deref().is_some_and(&is_set) { None } else { self.listens.clone() };
         let url = (self.option.clone(), format!("{scheme}://{address}"));
         std::iter::once(url).chain(listens.map(|option| (option, format!("{scheme}://0.0.0.0:{port}")))).collect()
     }

@@ -72,7 +72,7 @@ impl OsError {
         let call = message[..position].rsplit(": ").next()?;
         // systemd names the binary, whichever step of its preparation has failed.
         let is_about_path = !call.contains("Failed at step") || call.contains("step EXEC");
-        let path = call.find(" /").filter(|_| is_about_path).map(|start| call[start + 1..].to_owned());
+        let path = if is_about_path { call.find(" /").map(|start| call[start + 1..].to_owned()) } else { None };
         Some(Self { errno, symbol, path, message })
     }
 }

@@ -98,13 +98,13 @@ pub fn target(
     let is_isolated = facts.container.as_ref().is_some_and(|container| container.ports.is_some());
     // Only its host reaches the address of a container.
     let is_isolated = is_isolated && !member.ssh().is_some_and(|ssh| ssh.dials_directly);
-    match listen.split(',').filter_map(|url| parse(url.trim())).find(is_open).filter(|_| is_isolated) {
-        Some(url) => Ok(Target {
+    match listen.split(',').filter_map(|url| parse(url.trim())).find(is_open) {
+        Some(url) if is_isolated => Ok(Target {
             url: format!("port {} of its container", url.port),
             container_data: Some(facts.data_dir.path.clone()),
             ..dial_target(&url, name)
         }),
-        None => Err(format!("none of the member's listen-client-urls can be dialed from its host: {listen:?}")),
+        _ => Err(format!("none of the member's listen-client-urls can be dialed from its host: {listen:?}")),
     }
 }
 
@@ -280,7 +280,7 @@ pub fn materials(
         (!value.is_empty()).then(|| Material::OnHost(mounted.unwrap_or(path)))
     };
     let own_ca = || own("trusted-ca-file").or_else(|| own("ca-file"));
-    let peer_ca = own("peer-trusted-ca-file").filter(|_| client.ca.is_none() && own_ca().is_none());
+    let peer_ca = if client.ca.is_none() && own_ca().is_none() { own("peer-trusted-ca-file") } else { None };
     let shown = own("cert-file").or_else(|| auto_tls_certificate(facts?, base));
     if client.ca.is_some() || client.cert.is_some() || client.key.is_some() {
         let material = |pem: &Option<Pem>| match pem {
@@ -348,7 +348,7 @@ pub(crate) fn tls_files(facts: &MemberFacts) -> Vec<TlsFile> {
             side,
             purpose,
             path: resolved.or_else(mounted).unwrap_or_else(|| value.clone()),
-            listener: tls_listener(facts, side.listen_option()).filter(|_| is_on_port),
+            listener: if is_on_port { tls_listener(facts, side.listen_option()) } else { None },
             real_path: String::new(),
             content: Vec::new(),
             handshake: None,

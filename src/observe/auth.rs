@@ -25,11 +25,13 @@ pub(crate) async fn look_up(cluster: &Cluster, observation: &mut Observation) {
 async fn query(cluster: &Cluster, client: &Client) -> Result<AuthFacts, EtcdError> {
     let accounts = client.accounts().await?;
     let mut wrong_passwords = BTreeSet::new();
-    for user in accounts.users.keys().filter(|_| accounts.is_enabled) {
-        if let Some(password) = cluster.password_of(user)
-            && !client.accepts_password(user, password).await?
-        {
-            wrong_passwords.insert(user.clone());
+    if accounts.is_enabled {
+        for user in accounts.users.keys() {
+            if let Some(password) = cluster.password_of(user)
+                && !client.accepts_password(user, password).await?
+            {
+                wrong_passwords.insert(user.clone());
+            }
         }
     }
     Ok(AuthFacts { accounts, wrong_passwords, certificate_users: BTreeSet::new() })

@@ -64,7 +64,10 @@ pub fn add_key_facts(facts: &mut CertificateFacts, path: &str, certificate: Opti
 /// Returns the facts of a CA bundle. One valid certificate is enough, so expired ones next to it do no harm.
 pub fn authorities(option: &str, path: &str, file: Option<&File>, now: OffsetDateTime) -> CertificateFacts {
     let mut first = facts(option, path, file, now);
-    if let Some(file) = file.filter(|_| first.problem.is_none() && !first.valid_now) {
+    if first.problem.is_none()
+        && !first.valid_now
+        && let Some(file) = file
+    {
         let mut others = x509_parser::pem::Pem::iter_from_buffer(&file.content).take(MAX_NAMES).flatten();
         first.valid_now = others.any(|pem| {
             let validity = pem.parse_x509().ok().map(|certificate| certificate.validity().clone());

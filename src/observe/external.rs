@@ -110,7 +110,7 @@ pub(super) fn assign_answers(observations: &mut [MemberObservation]) {
         return;
     }
     let is_declared = |name: &str| observations.iter().any(|observed| observed.view.name.as_str() == name);
-    let mut stray = answers.first().filter(|_| !answers.iter().any(|(name, ..)| is_declared(name)));
+    let mut stray = if answers.iter().any(|(name, ..)| is_declared(name)) { None } else { answers.first() };
     for MemberObservation { view, client, .. } in observations {
         match answers.iter().find(|(name, ..)| name == view.name.as_str()).or(stray.take()) {
             Some((_, own, facts)) => {

@@ -191,11 +191,11 @@ fn member_facts(
         data.has_served |= output.data.get(&wal).is_some_and(|wal| wal.has_served);
         data.is_blank = data.newest_snap.is_none() && output.data.get(&wal).is_some_and(|wal| wal.has_blank_log);
         data.lacks_log = data.has_member && !output.data.get(&wal).is_some_and(|wal| wal.has_log || wal.is_hidden);
-        data.unmounted =
-            output.data.get(&wal).and_then(|wal| wal.unmounted.clone()).or(data.unmounted.filter(|_| !data.has_member));
+        let of_data = if data.has_member { None } else { data.unmounted };
+        data.unmounted = output.data.get(&wal).and_then(|wal| wal.unmounted.clone()).or(of_data);
         data.log_ends = output.data.get(&wal).and_then(|wal| wal.log_ends).or(data.log_ends);
         let log_size = output.data.get(&wal).and_then(|wal| wal.log_size);
-        data.log_size = log_size.filter(|_| data.newest_snap.is_none());
+        data.log_size = if data.newest_snap.is_none() { log_size } else { None };
         find_wal_copies(&mut data, &wal, output);
         data.ran_since |= output.data.get(&wal).is_some_and(|wal| wal.ran_since);
         data.set_aside.extend(output.data.get(&wal).into_iter().flat_map(|wal| wal.set_aside.clone()));

@@ -114,7 +114,9 @@ pub(crate) async fn complete(
     let peers = actual_peers(Locator { cluster, inventory }, &survey, expected);
     let remainders = cluster.members.iter().filter_map(|member| remainder(cluster, &survey, member, &peers));
     let each = remainders.map(async |Remainder { member, mut settled, open, network_of }| {
-        if let Some(Ok(host)) = hosts.get(&member).filter(|_| !open.is_empty()) {
+        if !open.is_empty()
+            && let Some(Ok(host)) = hosts.get(&member)
+        {
             settled.extend(dial(host, open, network_of, &options.nonce, options.probe_deadline).await);
         }
         (member, settled)
@@ -178,7 +180,7 @@ fn remainder(cluster: &Cluster, survey: &Survey<'_>, member: &Member, peers: &[P
     let host = source.host()?;
     let facts = source.facts()?;
     let has_own_network = facts.container.as_ref().is_some_and(|container| container.ports.is_some());
-    let network_of = source.own_process().map(|process| process.pid).filter(|_| has_own_network);
+    let network_of = if has_own_network { source.own_process().map(|process| process.pid) } else { None };
     let mut remainder = Remainder { member: member.name.clone(), settled: Vec::new(), open: Vec::new(), network_of };
     for peer in remote_peers(cluster, member, peers) {
         let is_observed = survey.member(&peer.name).is_some_and(|target| target.host().is_some());

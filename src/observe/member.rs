@@ -220,7 +220,9 @@ pub fn missing_paths(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_
     for path in &setup.environment_files {
         need(PathKind::Env, path.clone());
     }
-    if let Some(path) = setup.binary.as_ref().filter(|_| setup.container.is_none()) {
+    if setup.container.is_none()
+        && let Some(path) = setup.binary.as_ref()
+    {
         need(PathKind::Binary, path.clone());
     }
     let Some(sources) = &setup.sources else {
@@ -253,7 +255,7 @@ pub fn missing_paths(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_
                     need(PathKind::Cert, setup.host_path(path));
                 }
             }
-            let ca_file = resolved.value("trusted-ca-file").filter(|_| output.pod.is_by_kubeadm());
+            let ca_file = if output.pod.is_by_kubeadm() { resolved.value("trusted-ca-file") } else { None };
             if let Some(kubeadm) = ca_file.and_then(|path| KubeadmPaths::around(&setup.host_path(path))) {
                 need(PathKind::Key, kubeadm.ca_key);
             }

@@ -235,7 +235,9 @@ pub(crate) async fn observe_member_for(
     };
     let metrics = etcd.as_ref().ok().and_then(|facts| facts.metrics.as_deref());
     let has_elections = purpose == Purpose::Check && metrics.is_some_and(elections::may_have_burst);
-    if let Some(pid) = observed_host.setup.pid.filter(|_| is_stuck || has_elections) {
+    if (is_stuck || has_elections)
+        && let Some(pid) = observed_host.setup.pid
+    {
         let request = ProbeRequest::for_member(member, &cluster.runtime_of(&member.name), Purpose::Check);
         let mut items = observed_host.seen_files.arguments(&member.name, options.now);
         items.extend(is_stuck.then(|| format!("silent={pid}")));
@@ -432,7 +434,9 @@ async fn observe_etcd(
         };
     let hidden =
         observed_host.facts.member.as_ref().map(|member| member.data_dir.v2_hidden.as_slice()).unwrap_or_default();
-    if let Some(listed) = facts.v2_keys.filter(|_| !hidden.is_empty()) {
+    if !hidden.is_empty()
+        && let Some(listed) = facts.v2_keys
+    {
         facts.v2_keys = Some(listed + client.v2_count_hidden(hidden).await?);
     }
     let listed = facts.members.iter().find(|listed| listed.id == facts.member_id);

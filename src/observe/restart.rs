@@ -19,7 +19,11 @@ pub fn facts(output: &ProbeOutput, setup: &Setup, config: Option<&str>, data: &D
     RestartFacts {
         config_is_newer: times
             .is_some_and(|(written, started)| written.saturating_sub(started) > MAX_CONFIG_READ_SECONDS),
-        open_elsewhere: process.filter(|_| config.is_some()).and_then(|process| open_elsewhere(output, process, data)),
+        open_elsewhere: if config.is_some() {
+            process.and_then(|process| open_elsewhere(output, process, data))
+        } else {
+            None
+        },
         denied: if is_root { Vec::new() } else { denied(output, setup, config) },
     }
 }

@@ -14,12 +14,12 @@ fn expand_word(word: &str, unit: &Properties) -> String {
     let mut out = String::new();
     let mut characters = word.chars().peekable();
     while let Some(character) = characters.next() {
-        match characters.peek().filter(|_| character == '%').and_then(|letter| value(*letter, unit)) {
-            Some(value) => {
+        match characters.peek().and_then(|letter| value(*letter, unit)) {
+            Some(value) if character == '%' => {
                 out.push_str(&value);
                 characters.next();
             }
-            None => out.push(character),
+            _ => out.push(character),
         }
     }
     out

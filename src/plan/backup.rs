@@ -62,7 +62,7 @@ pub fn plan(input: &Input<'_>) -> Result<PlannedBackup, Vec<Refusal>> {
     // Comparing key by key takes longer than a hash, but no client waits for it. This backup may run every hour.
     let is_large =
         source.etcd().and_then(|etcd| etcd.db_size).is_some_and(|size| size >= crate::health::cluster::MAX_CHEAP_HASH);
-    if let Some(v3) = action.v3.as_mut().filter(|_| is_large) {
+    if is_large && let Some(v3) = action.v3.as_mut() {
         v3.compare_by_hash_kv = false;
     }
     require_quorum(input.cluster, &survey, &action.member, &mut findings);

@@ -31,13 +31,13 @@ pub fn from_inventory(inventory: &Inventory) -> Basis {
 fn member_basis(member: &SurveyedMember<'_>) -> MemberBasis {
     let facts = member.facts();
     // A member that responds reports its IDs itself.
-    let offline_facts = facts.filter(|_| member.etcd().is_none());
+    let offline_facts = if member.etcd().is_none() { facts } else { None };
     MemberBasis {
         host: member.view.host_label.clone(),
         arch: member.host().map(|host| host.arch.clone()).unwrap_or_default(),
         member_id: member.etcd().map(|etcd| etcd.member_id),
         server_version: member.etcd().map(|etcd| etcd.server_version.clone()),
-        running_sha256: member.running_sha256().filter(|_| !member.is_starting_without_data()),
+        running_sha256: if member.is_starting_without_data() { None } else { member.running_sha256() },
         binary_path: facts.map(|facts| facts.binary.path.clone()),
         binary_sha256: facts.map_or_else(|| installed_binary_sha256(member), |facts| facts.binary.sha256),
         next_start_sha256: facts.and_then(|facts| facts.next_start.as_ref()).map(next_start),

@@ -48,7 +48,9 @@ pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> PlanResult {
     if !raft_voters::has_correct_leader(&survey) {
         stale.order_by_key(|member| !follows(&member.view.name));
     }
-    if let Some(start) = start.as_ref().filter(|_| stale.is_empty()) {
+    if stale.is_empty()
+        && let Some(start) = start.as_ref()
+    {
         let draft = Draft::at(Kind::Restart, &start.summary.to).steps(start.steps().cloned().collect(), Vec::new());
         return Ok(finish(draft, input, findings));
     }

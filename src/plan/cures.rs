@@ -23,7 +23,9 @@ pub(crate) fn advise_refusals(causes: &[Cause], refusals: &mut [Refusal]) {
     for refusal in refusals {
         let is_about_member = |cause: &&Cause| refusal.member.as_ref().is_some_and(|name| cause.members.contains(name));
         let unfinished = destruction.or(recovery.filter(is_about_member));
-        if let Some(cause) = unfinished.filter(|_| !refusal.is(PlanRule::ReleaseAvailable)) {
+        if let Some(cause) = unfinished
+            && !refusal.is(PlanRule::ReleaseAvailable)
+        {
             refusal.set_fix(cause.fix());
             continue;
         }

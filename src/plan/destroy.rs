@@ -220,7 +220,8 @@ fn final_backup(
         return None;
     }
     let action = backup::action(cluster, survey, knowledge, &cluster.version);
-    let Some(action) = action.filter(|_| survey.infer_quorum() == Some(true)) else {
+    let action = if survey.infer_quorum() == Some(true) { action } else { None };
+    let Some(action) = action else {
         let may_serve = survey.members.iter().any(SurveyedMember::is_running_unseen);
         if health::all_queried(survey, findings) && (request.begun.is_none() || may_serve) {
             let up = survey.serving_voters().count();
@@ -239,7 +240,9 @@ fn final_backup(
         return None;
     };
     backup::check(cluster, survey, knowledge, findings);
-    if let Some(source) = survey.member(&action.member).filter(|_| action.v2.is_some()) {
+    if action.v2.is_some()
+        && let Some(source) = survey.member(&action.member)
+    {
         restart::check_data_dir(source, findings);
     }
     disk_space::check_controller(input, survey, &action, findings);

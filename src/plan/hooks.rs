@@ -40,7 +40,10 @@ fn surround(action: &mut MemberAction, hooks: &[Hook], kind: Kind) {
         action.operations.extend(calls(hooks, HookPoint::AfterStart, RollingOperation::Restart).map(Operation::Hook));
     }
     // Starting a member that is down is a repair, and so is rebuilding one from its peers.
-    let Some(stop) = stop.filter(|_| action.readds().is_none()) else { return };
+    let Some(stop) = stop else { return };
+    if action.readds().is_some() {
+        return;
+    }
     let operation = match kind {
         Kind::Restart => RollingOperation::Restart,
         Kind::Reboot => RollingOperation::Reboot,

@@ -23,7 +23,10 @@ pub(crate) fn images_for(cluster: &Cluster, inventory: &Inventory, version: &Ver
     let declared = declared_images(cluster, version);
     let all = || inventory.members.iter().filter_map(image_of);
     let installed = all().filter(|image| image.version == Some(version)).map(|image| image.name.to_owned());
-    let retagged = all().filter(|_| declared.is_empty()).flat_map(|installed| image::retagged(installed.name, version));
+    let mut retagged = Vec::new();
+    if declared.is_empty() {
+        retagged.extend(all().flat_map(|installed| image::retagged(installed.name, version)));
+    }
     for name in declared.iter().cloned().chain(installed).chain(retagged) {
         if !names.contains(&name) {
             names.push(name);

@@ -108,7 +108,10 @@ pub fn needed_runs(newest_first: impl IntoIterator<Item = PastRun>) -> NeededRun
             (Some(last), _) => format!("needed to roll back run {last}, which finished this run's work"),
             (None, _) => "its run has not finished".to_owned(),
         };
-        if let Some(backup) = run.restores.filter(|_| !run.succeeded && last_change.is_none()) {
+        if !run.succeeded
+            && last_change.is_none()
+            && let Some(backup) = run.restores
+        {
             needed.why.insert(backup, format!("run {} is restoring it and has not finished", run.id));
         }
         needed.why.insert(run.id, why);
@@ -152,7 +155,7 @@ pub fn why_kept(member: &MemberName, leftover: &Leftover, known: &CleanupFacts<'
             "belongs to a run from another state directory or cluster name, so it may still be needed there".to_owned()
         };
         let why = known.needed.why.get(run).cloned().or_else(|| (!known.own.contains(run)).then(foreign_run));
-        why.filter(|_| keeps_rollback_data)
+        if keeps_rollback_data { why } else { None }
     };
     if let Some(first) = known.being_replaced.first()
         && !matches!(

@@ -79,7 +79,8 @@ pub(crate) fn plan(input: &Input<'_>, job: Job) -> Result<Plan, Vec<Refusal>> {
     health::check(input.cluster, &survey, input.knowledge, &mut findings);
     quota::tolerate(&survey, &mut findings);
     let version = common_release(&survey, &mut findings);
-    let Some(version) = version.filter(|_| survey.any_serving() || (is_down && job == Job::Restart)) else {
+    let version = if survey.any_serving() || (is_down && job == Job::Restart) { version } else { None };
+    let Some(version) = version else {
         return Err(nonempty_refusals(findings, &survey));
     };
     let cluster = as_it_runs(input.cluster, version);

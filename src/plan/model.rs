@@ -195,7 +195,9 @@ impl Plan {
         // A restart that prepares the next rung counts as part of that rung.
         let only_restarts = self.summary.from.as_ref() == Some(&self.summary.to) && !self.later.is_empty();
         let continues = self.summary.to.minor() != minor || only_restarts;
-        if let Some(reached) = reached.filter(|_| continues && self.basis.cluster_version == Some(minor))
+        if let Some(reached) = reached
+            && continues
+            && self.basis.cluster_version == Some(minor)
             && self.basis.members.values().all(|member| member.server_version.as_ref() == Some(&reached))
         {
             self.kind = Kind::NothingToDo;
@@ -249,7 +251,10 @@ impl Plan {
     /// Returns the window outside which no member's turn may begin. A repair has none.
     pub(crate) fn window(&self) -> Option<&crate::spec::maintenance::Window> {
         let is_routine = self.is_unattended && !self.kind.changes_members() && !self.ignores_window;
-        self.declared.maintenance.as_ref().filter(|_| is_routine)?.window.as_ref()
+        if !is_routine {
+            return None;
+        }
+        self.declared.maintenance.as_ref()?.window.as_ref()
     }
 
     pub(crate) fn members_worked_on(&self) -> BTreeSet<&MemberName> {

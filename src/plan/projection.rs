@@ -47,7 +47,9 @@ pub(super) fn start(inventory: &mut Inventory, names: &[MemberName]) {
         if let Observed::Known(host) = &mut view.host {
             host.ended = None;
             host.crash = None;
-            if let Some(facts) = host.member.as_mut().filter(|_| corrected.contains(&view.name)) {
+            if let Some(facts) = host.member.as_mut()
+                && corrected.contains(&view.name)
+            {
                 facts.data_dir.snapshot_members = None;
             }
             if !host.processes.iter().any(|process| process.is_declared_member) {

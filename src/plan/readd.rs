@@ -72,7 +72,8 @@ fn finish_step(
         .etcd()
         .is_some_and(|etcd| etcd.server_version == note.to && etcd.member_id != before.id && etcd.unhealthy.is_none());
     let start = Operation::StartJoining { timeout: rollout.ready_timeout };
-    let settings = note.members.get(name).and_then(|recorded| recorded.settings.clone()).filter(|_| !has_joined);
+    let settings =
+        if has_joined { None } else { note.members.get(name).and_then(|recorded| recorded.settings.clone()) };
     let mut operations = Vec::new();
     if has_joined {
         operations.push(start);

@@ -60,7 +60,10 @@ pub(crate) fn check_changeable(pods: &Inventory) -> Result<(), Vec<Refusal>> {
 /// Checks a finished plan against the StatefulSet, and adds what its manager must be told.
 pub(crate) fn review(plan: &mut Plan, cluster: &Cluster, inventory: &Inventory) -> Result<(), Vec<Refusal>> {
     let Runtime::StatefulSet(declared) = &cluster.runtime else { return Ok(()) };
-    let Some(set) = inventory.stateful_set().filter(|_| !inventory.is_external()) else { return Ok(()) };
+    if inventory.is_external() {
+        return Ok(());
+    }
+    let Some(set) = inventory.stateful_set() else { return Ok(()) };
     let mut findings = Findings::default();
     if plan.kind.only_changes_members() {
         check_size(cluster, declared, set, &mut findings);
@@ -159,9 +162,9 @@ fn changes_at_source(plan: &Plan, cluster: &Cluster, inventory: &Inventory, set:
     if plan.summary.from.as_ref() != Some(goal)
         && let Some(new) = pinned.or_else(|| images_for(cluster, inventory, goal).into_iter().next())
     {
-        changes.push(match image::tag(&new).filter(|_| set.is_bitnami_chart) {
-            Some(tag) => format!("set image.tag to {tag} (of {})", image::repository(&new)),
-            None => format!("set the image to {new}"),
+        changes.push(match image::tag(&new) {
+            Some(tag) if set.is_bitnami_chart => format!("set image.tag to {tag} (of {})", image::repository(&new)),
+            _ => format!("set the image to {new}"),
         });
     }
     let size = cluster.members.len();

@@ -109,7 +109,9 @@ pub(super) fn add_to_rollback(plan: &mut Plan, inventory: &Inventory) {
             }
         }
     }
-    if let Some(rung) = plan.rungs.last_mut().filter(|_| !tools.is_empty()) {
+    if !tools.is_empty()
+        && let Some(rung) = plan.rungs.last_mut()
+    {
         rung.steps.push(Step::new(Action::ReplaceTools { tools }, "they were updated with the members"));
         number_steps(&mut plan.rungs);
     }

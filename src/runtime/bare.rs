@@ -158,7 +158,7 @@ impl<'a> Bare<'a> {
         let successor = self.successor();
         let kept_name = |it: &Definition| format!("{}.quorate-{}", self.name, image::tag(&it.image).unwrap_or("old"));
         let _ = self.run(&["rm", "--", &successor]).await;
-        let kept = self.inspect(&kept_name(wanted)).await?.filter(|_| self.engine == Engine::Docker);
+        let kept = if self.engine == Engine::Docker { self.inspect(&kept_name(wanted)).await? } else { None };
         match kept.filter(|kept| kept.definition() == *wanted && kept.runs_like(old)) {
             Some(kept) => drop(self.run(&["rename", kept.id(), &successor]).await?),
             None => self.create(old, wanted, (&successor, policy)).await?,

@@ -92,7 +92,10 @@ impl MemberRuntime for ContainerMember<'_> {
         let seconds = timeout.as_secs().max(1).to_string();
         let args = [seconds.as_str(), self.site.wal_dir.as_deref().unwrap_or_default(), room.word()];
         let by_engine = stopped(&self.run(scripts::STOP_CONTAINER, &args, timeout.saturating_add(MARGIN)).await?)?;
-        Ok(by_unit.filter(|_| matches!(by_engine, StopOutcome::AlreadyStopped { .. })).unwrap_or(by_engine))
+        Ok(match by_unit {
+            Some(by_unit) if matches!(by_engine, StopOutcome::AlreadyStopped { .. }) => by_unit,
+            _ => by_engine,
+        })
     }
 
     /// There is no process to watch until the engine has started it, so this waits for that, however short `watch` is.
@@ -146,9 +149,9 @@ impl MemberRuntime for ContainerMember<'_> {
     }
 
     async fn read_log(&self, cursor: &str, limit: u32) -> Result<LogLines, RuntimeError> {
-        match self.unit().filter(|_| self.container.compose_file.is_none()) {
-            Some(unit) => unit.read_log(cursor, limit).await,
-            None => log::read_with(self.installer.host, scripts::LOG_CONTAINER, &self.arguments(), cursor, limit).await,
+        match self.unit() {
+            Some(unit) if self.container.compose_file.is_none() => unit.read_log(cursor, limit).await,
+            _ => log::read_with(self.installer.host, scripts::LOG_CONTAINER, &self.arguments(), cursor, limit).await,
         }
     }
 

@@ -158,8 +158,8 @@ impl<'a> ImageInstaller<'a> {
         let refuse =
             |problem: &str| definition.refuse(Refusal::Digest, &format!("{} {problem} {new}", definition.file.path));
         let unexpected = || refuse("names neither the old image nor");
-        let Some(service) = self.image.service.as_ref().filter(|_| self.image.file_kind == SettingsKind::Compose)
-        else {
+        let service = if self.image.file_kind == SettingsKind::Compose { self.image.service.as_ref() } else { None };
+        let Some(service) = service else {
             let is_named = |name: &str| definition.words().any(|word| word == name);
             return match old.find(|old| is_named(old)) {
                 Some(old) => Ok(vec![definition.edit_to(&image::replace(&definition.file.text, old, new))?]),

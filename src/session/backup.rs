@@ -58,7 +58,8 @@ impl Session {
         };
         let ran = self.execute(&plan, &live, stop, &watch).await;
         let taken = taken.into_inner().ok().flatten();
-        if let Some(backup) = taken.as_ref().filter(|_| !self.is_for_recorder)
+        if !self.is_for_recorder
+            && let Some(backup) = taken.as_ref()
             && let Some(client) = live.observation.clients.get(&backup.member)
             && let Err(problem) = change_log::add_base(&self.cluster, &self.change_log(), client, backup).await
         {

@@ -43,7 +43,9 @@ impl Session {
         if is_conflict || (next.cluster_id.is_some() && next.claimed_id.is_some()) {
             // The baseline is that of another cluster.
             next = Baseline::clone(&before).claiming(next.claimed_id);
-        } else if let Some(found) = found.filter(|_| !evidence.is_run_under_way || !before.tracks_identity) {
+        } else if (!evidence.is_run_under_way || !before.tracks_identity)
+            && let Some(found) = found
+        {
             // Otherwise that run stores the record, and this write could undo its own.
             next = next.with_identity(found);
             next.remember_healthy(&declared);
@@ -88,7 +90,7 @@ impl Session {
     /// Records the ID that the members agree on, unless the state has it under another name.
     fn identified(&self, baseline: Baseline, inventory: &Inventory) -> Baseline {
         let Some(id) = agreed_id(inventory) else { return baseline };
-        let registry = self.registry.as_ref().filter(|_| baseline.cluster_id != Some(id));
+        let registry = if baseline.cluster_id == Some(id) { None } else { self.registry.as_ref() };
         // A saved plan has no registry, and cannot tell that a claim has ended.
         let is_claimed = self.registry.is_none() && baseline.claimed_id == Some(id);
         if is_claimed || registry.is_some_and(|registry| registry.claim(&self.cluster, id)) {
@@ -110,7 +112,10 @@ impl Session {
     /// Refuses to add records of this cluster to those of another, as after two names were swapped in the spec.
     pub(super) fn check_records_are_its_own(&self, baseline: &Baseline) -> Result<(), SessionError> {
         let other = self.registry.as_ref().and_then(|registry| registry.claimed_by(&self.cluster.name));
-        let Some(other) = other.filter(|_| baseline.cluster_id.is_some()) else { return Ok(()) };
+        if baseline.cluster_id.is_none() {
+            return Ok(());
+        }
+        let Some(other) = other else { return Ok(()) };
         let name = &self.cluster.name;
         let error = SessionError::Cluster(format!(
             "the members of {name} are those of the cluster that the state calls {other}, and the runs and backups of {name} \

@@ -47,7 +47,7 @@ impl Session {
             kubeadm.extend(observed?.map(|observed| (name.clone(), observed)));
         }
         let mut identities = live.observation.clients.values().filter_map(|client| client.tls()?.cert_pem.as_deref());
-        let declared = identities.next().filter(|_| self.cluster.client.cert.is_some());
+        let declared = if self.cluster.client.cert.is_some() { identities.next() } else { None };
         let client = declared.map(Certificate::all_in).unwrap_or_default();
         Ok(Some(Observed {
             policy: policy.clone(),
@@ -139,7 +139,10 @@ impl Session {
     /// Gives a run the CA, and clients that will be accepted once the run has changed the members' certificates.
     pub(super) async fn add_authority(&self, world: &mut World, plan: &Plan, live: &Live) -> Result<(), SessionError> {
         // An installation has its certificates already, and may be what brings the CA back.
-        let Some(policy) = self.cluster.certificates.as_ref().filter(|_| live.installations.is_empty()) else {
+        if !live.installations.is_empty() {
+            return Ok(());
+        }
+        let Some(policy) = self.cluster.certificates.as_ref() else {
             return Ok(());
         };
         let accesses = || world.members.values().filter_map(|member| member.client.tls());

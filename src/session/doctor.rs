@@ -94,7 +94,7 @@ impl Session {
         let survey = Survey::from_inventory(&observation.inventory);
         let mut voters: Vec<_> = survey.serving_voters().filter(|(_, etcd)| etcd.db_size.is_some()).collect();
         voters.order_by_key(|(_, etcd)| (etcd.unhealthy.is_some(), etcd.leader == Some(etcd.member_id)));
-        let hashed_at = voters.iter().filter_map(|(_, etcd)| etcd.revision).min().filter(|_| hashes_all);
+        let hashed_at = if hashes_all { voters.iter().filter_map(|(_, etcd)| etcd.revision).min() } else { None };
         let names: Vec<MemberName> = voters.iter().map(|(view, _)| view.name.clone()).collect();
         let mut keys = None;
         for name in names.iter().take(if hashes_all { names.len() } else { 1 }) {

@@ -246,7 +246,9 @@ fn members_in_dir(dir: &Path) -> Result<Vec<Target>, SessionError> {
     for entry in std::fs::read_dir(dir).map_err(unreadable)?.take(MAX_MEMBER_DIRS) {
         let entry = entry.map_err(unreadable)?;
         let name = entry.file_name().to_str().and_then(|name| name.parse().ok());
-        names.extend(name.filter(|_| entry.path().join(ARGS).is_file()));
+        if entry.path().join(ARGS).is_file() {
+            names.extend(name);
+        }
     }
     names.order();
     if names.is_empty() {

@@ -256,7 +256,7 @@ async fn reissue_all(
 /// The recorded key is kept if there is one, because several certificates may share it.
 async fn sign_again(authority: &Authority, reissue: &Reissue, setup: &mut MemberSetup) -> Result<(), PkiError> {
     let Reissue { path, key_path, old, new_hosts, .. } = reissue;
-    let key = setup.file(key_path).and_then(HostFile::text).filter(|_| path != key_path);
+    let key = if path == key_path { None } else { setup.file(key_path).and_then(HostFile::text) };
     let request = SigningRequest::successor(old, key.map(str::to_owned), new_hosts, authority.key_type)?;
     let signed = sign(authority, &request).await?;
     if path == key_path {

@@ -90,7 +90,7 @@ impl Session {
         for undo in &mut undos {
             check_undo(undo, history.as_ref(), &restorable).await.map_err(ExecuteError::from)?;
         }
-        let unread_after = end.filter(|_| history.is_none()).map(|(_, end)| end.until);
+        let unread_after = if history.is_none() { end.map(|(_, end)| end.until) } else { None };
         if let Some(history) = history {
             history.live.close().await;
         }

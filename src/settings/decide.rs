@@ -83,7 +83,7 @@ fn decide_one(
         if let Some(decision) = migrate_to_declared_name(index, setting, context, gates) {
             return decision;
         }
-        let declared = (context.declared)(&setting.name).filter(|_| setting.effective);
+        let declared = if setting.effective { (context.declared)(&setting.name) } else { None };
         let new_value = match declared {
             Some(declared) => Some(as_declared(&setting.name, &setting.value, declared)),
             None if setting.effective => substitute_value(&setting.name, &setting.value, to, knowledge),
@@ -159,7 +159,10 @@ fn migrate_to_declared_name(
     context: &Context<'_>,
     gates: &mut Vec<Gate>,
 ) -> Option<Decision> {
-    let flag = context.knowledge.flag(&setting.name).filter(|_| setting.effective)?;
+    if !setting.effective {
+        return None;
+    }
+    let flag = context.knowledge.flag(&setting.name)?;
     match flag.replacement.as_ref()? {
         Replacement::Renamed { to } if is_known(to, context) => {
             let declared = (context.declared)(to)?;
@@ -226,7 +229,7 @@ pub fn by_live_names(
     let mut all = BTreeMap::new();
     let mut gate_values: Vec<String> = Vec::new();
     for (name, value) in declared {
-        let newer = newer(&facts.options, name, knowledge).filter(|_| facts.option(name).is_none());
+        let newer = if facts.option(name).is_none() { newer(&facts.options, name, knowledge) } else { None };
         let is_gate = matches!(
             knowledge.flag(name).and_then(|flag| flag.replacement.as_ref()),
             Some(Replacement::FeatureGate { .. })

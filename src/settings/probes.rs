@@ -25,7 +25,7 @@ pub(crate) fn adapted(before: &str, after: &str, version: &Version, knowledge: &
     let mut changes: Vec<(&Scalar, Vec<String>)> = Vec::new();
     for probe in new.probes() {
         let http = probe.get("httpGet");
-        if let Some(path) = http.get("path").scalar().filter(|_| lacks_paths) {
+        if lacks_paths && let Some(path) = http.get("path").scalar() {
             let older = OLDER_PATHS.iter().find(|(newer, _)| path.text.starts_with(newer));
             changes.extend(older.map(|(_, older)| (path, vec![(*older).to_owned()])));
         }

@@ -64,7 +64,10 @@ impl World {
         for no in (0..self.members.len()).filter(|&no| list.seats[no].is_some()) {
             let responds =
                 self.members[no].serves() && self.connected(leader, no) && now >= self.version_hidden_until[no];
-            let Some(release) = self.members[no].runs().filter(|_| responds) else { return };
+            if !responds {
+                return;
+            }
+            let Some(release) = self.members[no].runs() else { return };
             let minor = self.releases[release].version.minor();
             lowest = Some(lowest.map_or(minor, |lowest| lowest.min(minor)));
         }

@@ -293,7 +293,10 @@ impl Sim {
     /// Members move to the declared version only after this.
     fn step_over(&self, mutation: Mutation, plan: &mut Plan) {
         let next = self.world.releases.get(self.world.declared + 1);
-        let Some(next) = next.filter(|_| mutation == Mutation::StepsOver) else { return };
+        let Some(next) = next else { return };
+        if mutation != Mutation::StepsOver {
+            return;
+        }
         plan.releases.push(self.scenario.pins[self.world.declared + 1].clone());
         for step in plan.rungs.iter_mut().flat_map(|rung| &mut rung.steps) {
             match &mut step.action {

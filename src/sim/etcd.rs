@@ -134,7 +134,10 @@ impl Bridge<'_> {
     pub async fn read_through_quorum(&self, no: MemberNo) -> Result<(), EtcdError> {
         let applied = |world: &World, no: MemberNo| world.members[no].data.applied().revision;
         let wanted = self.world(|world| {
-            let leader = world.leader().filter(|_| world.is_healthy(no))?;
+            let leader = world.leader()?;
+            if !world.is_healthy(no) {
+                return None;
+            }
             Some(applied(world, leader).max(world.acknowledged.1))
         });
         let has_caught_up = |world: &World| wanted.is_some_and(|wanted| applied(world, no) >= wanted);
@@ -273,7 +276,7 @@ impl EtcdAdmin for SimMember<'_> {
             errors: Vec::new(),
             is_learner: facts.is_learner,
             storage_version: facts.storage_version.as_ref().map(ToString::to_string),
-            downgrade_to: facts.downgrade_to.filter(|_| !self.bridge.with(|run| run.notes.cancel_was_dropped)),
+            downgrade_to: if self.bridge.with(|run| run.notes.cancel_was_dropped) { None } else { facts.downgrade_to },
         })
     }
 

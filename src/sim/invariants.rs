@@ -357,7 +357,9 @@ impl World {
             let what = format!("{} is started with no data after a quorum lost its data", self.members[no].name);
             self.violate("nothing-lost", what);
         }
-        if let Some(release) = self.members[no].binary.filter(|_| !self.invariants.replaced_since_plan[no]) {
+        if let Some(release) = self.members[no].binary
+            && !self.invariants.replaced_since_plan[no]
+        {
             self.check_rung(no, release);
         }
     }

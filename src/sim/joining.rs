@@ -53,7 +53,10 @@ impl World {
     /// Advances a started member toward serving clients, which it does once it has applied its own name from the log.
     pub fn publish(&mut self, no: MemberNo) {
         let member = &self.members[no];
-        let Some(process) = member.process.as_ref().filter(|_| member.serves()) else { return };
+        let Some(process) = member.process.as_ref() else { return };
+        if !member.serves() {
+            return;
+        }
         let proposed_in = match process.publication {
             Publication::Applied => return,
             Publication::Pending => None,

@@ -82,7 +82,7 @@ impl Roster {
             ListChange::Remove(no) => self.seats[no] = None,
             ListChange::Update { no, is_moved } => self.seats[no].iter_mut().for_each(|seat| seat.is_moved = is_moved),
             ListChange::Force(no) => {
-                self.seats = std::array::from_fn(|other| self.seats[other].filter(|_| other == no));
+                self.seats = std::array::from_fn(|other| if other == no { self.seats[other] } else { None });
                 self.forced += 1;
             }
         }

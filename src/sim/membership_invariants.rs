@@ -83,7 +83,10 @@ impl ActiveRun<'_> {
         // A member that failed to join is removed as soon as that is possible.
         let is_planned =
             matches!(self.effect(), Some(Effect::Membership { operation: MembershipOperation::Remove, .. }));
-        self.unready_voter(no).filter(|_| is_planned).map(|why| ("quorum", why))
+        if !is_planned {
+            return None;
+        }
+        self.unready_voter(no).map(|why| ("quorum", why))
     }
 
     /// Describes another voter that is not healthy or not caught up, unless the plan removes it too.

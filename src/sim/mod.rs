@@ -246,7 +246,10 @@ impl Sim {
     fn install_compatible_binaries(&mut self) {
         for no in self.world.present().collect::<Vec<_>>() {
             let member = &self.world.members[no];
-            let Some(release) = member.binary.filter(|_| member.process.is_none()) else { continue };
+            if member.process.is_some() {
+                continue;
+            }
+            let Some(release) = member.binary else { continue };
             let minor = self.world.releases[release].version.minor();
             if !self.world.cannot_read_log(no, minor) && self.world.could_run(no, release) {
                 continue;

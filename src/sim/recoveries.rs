@@ -208,7 +208,7 @@ impl Sim {
 
     /// Carries out a proof that the planner asks for.
     pub(super) fn prove(&self, name: &MemberName, proof: &Proof) -> ProofVerdict {
-        let no = number_of(&self.world, name).filter(|_| !self.mutated(Mutation::SurvivorUnproven));
+        let no = if self.mutated(Mutation::SurvivorUnproven) { None } else { number_of(&self.world, name) };
         match (proof, no.map(|no| self.world.trial(no, true))) {
             (Proof::Trial(_), Some(TrialOutcome::Exited { .. })) => ProofVerdict::Exited { fatal: None },
             (Proof::Trial(_), _) => ProofVerdict::Served,

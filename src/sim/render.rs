@@ -103,11 +103,11 @@ fn refresh(world: &World, no: MemberNo, facts: &mut EtcdFacts) {
     if facts.cluster_version.as_ref().map(Version::minor) != minor {
         facts.cluster_version = minor.map(|minor| Version::new(minor.major(), minor.number(), 0));
     }
-    let storage = member.data.storage.filter(|_| release.storage_version);
+    let storage = if release.storage_version { member.data.storage } else { None };
     if facts.storage_version.as_ref().map(Version::minor) != storage {
         facts.storage_version = storage.map(|minor| Version::new(minor.major(), minor.number(), 0));
     }
-    facts.downgrade_to = applied.downgrade.filter(|_| release.downgrade_api);
+    facts.downgrade_to = if release.downgrade_api { applied.downgrade } else { None };
     if facts.alarms.len() != usize::from(world.alarm.is_some()) {
         facts.alarms = alarms(world);
     }
@@ -242,7 +242,10 @@ fn hashes(world: &World, cluster: &Cluster) -> Vec<Option<HashKv>> {
     }
     let lowest = all.iter().map(|&no| world.members[no].data.applied().revision).min().unwrap_or(1);
     let hash = |no: MemberNo| {
-        let digest = world.members[no].data.digest_at(lowest).filter(|_| world.responds(no))?;
+        let digest = world.members[no].data.digest_at(lowest)?;
+        if !world.responds(no) {
+            return None;
+        }
         Some(HashKv { revision: Revision(lowest), hash: fold(digest), compact_revision: Revision(0) })
     };
     (0..world.members.len()).map(hash).collect()

@@ -54,9 +54,15 @@ impl ActiveRun<'_> {
 
     /// The invariants that must hold when a step stops its member.
     fn check_planned_stop(&mut self, no: MemberNo) {
-        let Some(action) = self.member_action().filter(|_| self.is_stopping_one()) else { return };
+        if !self.is_stopping_one() {
+            return;
+        }
+        let Some(action) = self.member_action() else { return };
         let world = &mut self.sim.world;
-        let Some(to) = world.release(&action.to).filter(|_| world.members[no].process.is_some()) else { return };
+        let Some(to) = world.release(&action.to) else { return };
+        if world.members[no].process.is_none() {
+            return;
+        }
         world.check_stop(no, to, &self.hand, &self.observed);
         if self.hand.command == Command::Apply {
             world.check_downgrade_order(no, to, action.settings.as_ref());
@@ -386,7 +392,7 @@ impl Installer for SimMember<'_> {
             swap: swap.clone(),
             target: SwapTarget::File,
             package: None,
-            kept: keep.filter(|_| !already).map(|keep| staged_path(keep.store, keep.version, "etcd")),
+            kept: if already { None } else { keep.map(|keep| staged_path(keep.store, keep.version, "etcd")) },
             already,
             old_fingerprint: String::new(),
             new_fingerprint: String::new(),

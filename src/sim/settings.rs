@@ -88,7 +88,10 @@ pub fn will_accept_cluster_version(change: Option<&SettingsChange>, minor: Minor
 /// Draws some options that the first release knows and a later one does not. Often draws none.
 pub fn draw(seed: u64, releases: &[Release]) -> String {
     let mut rng = Rng::new(seed ^ SALT);
-    let Some(first) = releases.first().filter(|_| rng.percent(60)) else { return String::new() };
+    let Some(first) = releases.first() else { return String::new() };
+    if !rng.percent(60) {
+        return String::new();
+    }
     let is_known =
         |name: &str, version: &Version| !matches!(KNOWLEDGE.flag_state(name, version), FlagState::Absent { .. });
     let removed: Vec<String> = KNOWLEDGE
@@ -171,7 +174,10 @@ impl World {
     /// Checks that a member's binary knows every option in its files when a controller starts it.
     pub(super) fn check_settings_match_binary(&mut self, no: MemberNo) {
         let member = &self.members[no];
-        let Some(release) = member.binary.filter(|_| !self.invariants.changed_externally[no]) else { return };
+        let Some(release) = member.binary else { return };
+        if self.invariants.changed_externally[no] {
+            return;
+        }
         let version = &self.releases[release].version;
         if let Some(option) = member.settings.unknown_to(version) {
             let what = format!("{} is started on {version}, which does not know {option}", member.name);

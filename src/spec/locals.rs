@@ -160,7 +160,10 @@ fn report_cycles(locals: &BTreeMap<String, Local>, order: &[String], cx: &mut Cx
     let done: BTreeSet<&String> = order.iter().collect();
     let mut reported: BTreeSet<&str> = BTreeSet::new();
     for (name, local) in locals.iter().filter(|(name, _)| !done.contains(name)).take(MAX_CYCLE_SEARCHES) {
-        let Some(site) = local.site.filter(|_| !reported.contains(name.as_str())) else { continue };
+        let Some(site) = local.site else { continue };
+        if reported.contains(name.as_str()) {
+            continue;
+        }
         let cycle = find_cycle(name, locals, &done);
         // A local that only depends on a cycle is not itself an error.
         if cycle.first() != cycle.last() || cycle.first() != Some(&name.as_str()) {

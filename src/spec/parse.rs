@@ -228,12 +228,12 @@ fn refined_offset(text: &str, message: &str, offset: usize, item: Option<&Item>)
         return text[..source::floor_boundary(text, offset)].rfind('\\').unwrap_or(offset);
     }
     let is_name = |item: &&Item| !item.name.is_empty() && item.name.start == offset;
-    match item.filter(is_name).filter(|_| message.starts_with(NO_ITEM) && starts_line(text, offset)) {
-        Some(item) => {
+    match item.filter(is_name) {
+        Some(item) if message.starts_with(NO_ITEM) && starts_line(text, offset) => {
             let value = text[item.name.end..].trim_start_matches(|c: char| c.is_whitespace() || c == '=');
             text.len() - value.len()
         }
-        None => offset,
+        _ => offset,
     }
 }
 
@@ -264,7 +264,7 @@ fn syntax_hint(text: &str, message: &str, site: Site, item: Option<&Item>) -> St
     let starts_value = |item: &Item| text.get(item.name.end..site.start).is_some_and(|between| between.trim() == "=");
     if is_body && item.is_some_and(starts_value) {
         let value = text[site.start..].lines().next().unwrap_or_default();
-        let placeholder = value.find('>').filter(|_| value.starts_with('<')).map(|end| &value[..=end]);
+        let placeholder = if value.starts_with('<') { value.find('>').map(|end| &value[..=end]) } else { None };
         return match placeholder {
             Some(placeholder_text) => {
                 format!("{placeholder_text} is a placeholder. Replace it with the real value, in quotes.")

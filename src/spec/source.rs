@@ -242,7 +242,10 @@ pub(crate) fn read_data(path: &Path) -> Result<String, String> {
     let utf16 = |rest: &[u8], unit: fn([u8; 2]) -> u16| {
         let (pairs, odd) = rest.as_chunks();
         let text = String::from_utf16(&pairs.iter().copied().map(unit).collect::<Vec<_>>()).ok();
-        text.filter(|_| odd.is_empty()).ok_or_else(|| "The file is not valid UTF-16. Save it as UTF-8.".to_owned())
+        match text {
+            Some(text) if odd.is_empty() => Ok(text),
+            _ => Err("The file is not valid UTF-16. Save it as UTF-8.".to_owned()),
+        }
     };
     match bytes.as_slice() {
         [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),

@@ -47,7 +47,9 @@ fn variables_in(path: &Path) -> Option<Vec<String>> {
     let mut names = Vec::new();
     let mut depth = 0;
     for line in text.lines() {
-        if let Some((name, _)) = line.split_once('=').filter(|_| depth == 0) {
+        if depth == 0
+            && let Some((name, _)) = line.split_once('=')
+        {
             names.push(name.trim().to_owned());
         }
         depth = (depth + line.matches(['{', '[']).count()).saturating_sub(line.matches(['}', ']']).count());

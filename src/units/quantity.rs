@@ -20,7 +20,10 @@ impl<'t> Quantity<'t> {
         let (number, rest) = split(text, |c| c.is_ascii_digit() || c == '.');
         let (unit, rest) = split(rest, |c| c.is_ascii_alphabetic());
         let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
-        let numerator = [whole, fraction].concat().parse().ok().filter(|_| number.len() <= MAX_DIGITS)?;
+        if number.len() > MAX_DIGITS {
+            return None;
+        }
+        let numerator = [whole, fraction].concat().parse().ok()?;
         Some((Self { numerator, denominator: 10_u128.pow(fraction.len() as u32), unit }, rest))
     }
 

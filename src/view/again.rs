@@ -59,7 +59,7 @@ impl Again {
         for word in &mut self.words {
             let is_value = before == "-var";
             before = if word == "-var" { "-var" } else { "" };
-            if let Some(name) = word.strip_suffix(&declared).filter(|_| is_value) {
+            if is_value && let Some(name) = word.strip_suffix(&declared) {
                 *word = format!("{name}{wanted}");
             }
         }

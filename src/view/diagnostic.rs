@@ -93,7 +93,9 @@ pub fn diagnostics_json<'a>(diagnostics: impl IntoIterator<Item = &'a dyn Diagno
 /// Adds warnings to a result. They are not an object of their own, because many readers expect only one.
 pub(crate) fn with_spec_warnings<'a>(mut result: Value, warnings: impl Iterator<Item = &'a dyn Diagnostic>) -> Value {
     let warnings: Vec<DiagnosticEntry> = warnings.map(one_json).collect();
-    if let Some(object) = result.as_object_mut().filter(|_| !warnings.is_empty()) {
+    if !warnings.is_empty()
+        && let Some(object) = result.as_object_mut()
+    {
         object.insert("spec_warnings".to_owned(), serde_json::json!(warnings));
     }
     result

@@ -302,7 +302,7 @@ fn backups(input: &ReportInput<'_>, summary: &RunSummary) -> Vec<Value> {
             None => as_declared.clone(),
         };
         // No variable sets the version, so the spec itself must be changed.
-        let declare = restored_at.filter(|_| other.is_some() && restore == as_declared);
+        let declare = if other.is_some() && restore == as_declared { restored_at } else { None };
         json!({
             "id": made.id,
             "dir": made.dir,
@@ -356,9 +356,10 @@ fn plan_part(plan: &Plan) -> Value {
 fn rung(plan: &Plan, rung: &Rung) -> Value {
     let line_before = rung.no_return.as_ref().and_then(|no_return| step_after_no_return(rung, no_return));
     let line = |no_return: &NoReturn| json!({ "title": sentence(no_return_title(plan, rung)), "which": what_completes(rung, no_return), "rows": no_return_rows(no_return).map(|(label, text)| [label.to_owned(), text]) });
+    let line_at = |place| if line_before == place { rung.no_return.as_ref().map(line) } else { None };
     let steps = rung.steps.iter().map(|step| {
         json!({
-            "line": rung.no_return.as_ref().filter(|_| line_before == Some(step.id)).map(line),
+            "line": line_at(Some(step.id)),
             "number": step.id.0,
             "verb": describe(plan, &step.action).verb,
             "headline": describe(plan, &step.action).headline,
@@ -368,7 +369,7 @@ fn rung(plan: &Plan, rung: &Rung) -> Value {
     json!({
         "title": rung_title(rung),
         "steps": steps.collect::<Vec<_>>(),
-        "line_at_end": rung.no_return.as_ref().filter(|_| line_before.is_none()).map(line),
+        "line_at_end": line_at(None),
         "clients": rung.clients,
         "advisories": note_sentences(&rung.advisories),
     })

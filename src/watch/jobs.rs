@@ -82,7 +82,9 @@ impl JobNotifier {
                 notified.undelivered.pop_front();
             }
         }
-        if let Some(url) = policy.alertmanager.as_ref().filter(|_| !alerts.is_empty()) {
+        if !alerts.is_empty()
+            && let Some(url) = policy.alertmanager.as_ref()
+        {
             failures.extend(self.sender.post(url, Some(ALERTS), &Value::Array(alerts), "Alertmanager").await.err());
         }
         failures.into_iter().map(|why| Trouble::not_delivered(format!("cluster {cluster}: {why}"))).collect()

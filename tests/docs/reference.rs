@@ -125,7 +125,8 @@ fn is_global(arg: &clap::Arg) -> bool {
 /// Formats an argument: `-out=FILE`, `[PLANFILE]`, `ID`.
 fn usage(arg: &clap::Arg) -> String {
     let value = arg.get_value_names().and_then(|names| names.first()).map(ToString::to_string);
-    match (arg.get_long(), value.filter(|_| arg.get_action().takes_values())) {
+    let value = if arg.get_action().takes_values() { value } else { None };
+    match (arg.get_long(), value) {
         (Some(long), Some(value)) => format!("-{long}={value}"),
         (Some(long), None) => match arg.get_short() {
             Some(short) => format!("-{short}, -{long}"),

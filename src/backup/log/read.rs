@@ -36,7 +36,10 @@ impl ChangeLog {
             for extents in extents.chunks(READ_AHEAD) {
                 let keys: Vec<String> = extents.iter().map(|extent| extent.key(timeline)).collect();
                 for (extent, bytes) in extents.iter().zip(self.get_all(&keys)) {
-                    let Some(bytes) = bytes?.filter(|_| extent.after <= position) else { continue 'listing };
+                    let Some(bytes) = bytes? else { continue 'listing };
+                    if extent.after > position {
+                        continue 'listing;
+                    }
                     for block in block::split(&bytes, timeline, *extent) {
                         let (block, flawed) = match block {
                             Ok(block) if block.extent().last < position => continue,

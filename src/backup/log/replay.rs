@@ -176,7 +176,7 @@ impl ChangeLog {
         job: &Job,
     ) -> Result<Replay, BackupError> {
         let is_of_timeline = base.kept.manifest.cluster_id == route.timeline.cluster_id;
-        let snapshot = base.snapshot.as_ref().filter(|_| is_of_timeline);
+        let snapshot = if is_of_timeline { base.snapshot.as_ref() } else { None };
         let path = &snapshot.ok_or_else(|| LogError::NoBase(route.base.backup.clone()))?.path;
         let history = rebuilt::open(File::open(path).map_err(|error| BackupError::file(path, &error))?, path, scratch)?;
         let start = history.revision();

@@ -68,9 +68,9 @@ impl Undo {
 
 /// A revision number from before a restore may mean other data today.
 fn target_before(moment: Moment) -> Target {
-    match moment.at.filter(|_| !moment.is_current) {
-        Some(at) => Target::Time(at.minus(Duration::from_millis(1))),
-        None => Target::Revision(Revision(moment.revision.0.saturating_sub(1))),
+    match moment.at {
+        Some(at) if !moment.is_current => Target::Time(at.minus(Duration::from_millis(1))),
+        _ => Target::Revision(Revision(moment.revision.0.saturating_sub(1))),
     }
 }
 

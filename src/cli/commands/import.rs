@@ -112,7 +112,9 @@ fn run(
     screen: &Screen,
     environment: &[(String, String)],
 ) -> Result<Exit, Failure> {
-    if let Some(file) = args.inventory.as_ref().filter(|_| args.dry_run) {
+    if args.dry_run
+        && let Some(file) = args.inventory.as_ref()
+    {
         let logins = inventory::logins(file, &args.group, &args.ssh, screen)?;
         screen.print(|| logins_json(&logins), |style| logins_text(&logins, style));
         return Ok(Exit::Success);
@@ -147,7 +149,7 @@ fn run(
     }
     let was_valid = crate::spec::check(parent_dir(&args.out), &inputs).is_ok();
     write_new(&args.out, &imported.text)?;
-    if let Some(why) = first_spec_error(parent_dir(&args.out), &inputs).filter(|_| was_valid) {
+    if was_valid && let Some(why) = first_spec_error(parent_dir(&args.out), &inputs) {
         // Safe to remove: this command just created it.
         let _ = std::fs::remove_file(&args.out);
         return Err(conflicts_with_spec(&args.out, &why));
@@ -294,10 +296,11 @@ fn request(args: &ImportArgs, etcdctl: &Etcdctl, screen: &Screen) -> Result<Impo
         run_by,
         targets,
         release_url: args.release.clone(),
-        etcd_user: args
-            .etcd_user
-            .clone()
-            .or(etcdctl.user.clone().filter(|_| hosts.iter().all(|host| host.url.is_some()) && !hosts.is_empty())),
+        etcd_user: args.etcd_user.clone().or(if hosts.iter().all(|host| host.url.is_some()) && !hosts.is_empty() {
+            etcdctl.user.clone()
+        } else {
+            None
+        }),
         certificates: [("ca", &args.client_ca), ("cert", &args.client_cert), ("key", &args.client_key)]
             .into_iter()
             .filter_map(|(name, path)| Some((name, path.clone()?)))

@@ -155,7 +155,7 @@ fn run_fleet(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
         fleet::plan::make(&driver, &fleet, &args.fleet, fleet::plan::FleetJob::Apply { until: args.until });
     let is_complete = reports.iter().all(|report| report.row.error.is_none());
     // Save before printing, so that the file exists once the output says so.
-    let saved = args.out.as_deref().filter(|_| is_complete).map(|path| file::save_fleet(&plan, path));
+    let saved = if is_complete { args.out.as_deref().map(|path| file::save_fleet(&plan, path)) } else { None };
     let screen = &context.screen;
     let rows = report::show(screen, FleetCommand::Plan, reports, None);
     saved.transpose()?;

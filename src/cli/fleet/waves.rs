@@ -79,7 +79,7 @@ pub(in crate::cli) fn apply(
         again.untold.clone_from(&plan.untold);
         screen.out.write(&resume_text(&again, screen.style()));
     }
-    let signal = signals.requested().filter(|_| !is_done);
+    let signal = if is_done { None } else { signals.requested() };
     Ok(signal.map_or_else(|| report::exit_of(&rows), |signal| Exit::of(&Ending::Interrupted { signal })))
 }
 

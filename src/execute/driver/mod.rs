@@ -342,7 +342,7 @@ impl<'a> Driver<'a> {
         // The member is launched first, however long ago the signal came.
         let started = clock.elapsed();
         loop {
-            let grace_end = terminated_at.filter(|_| is_wait).map(|at| at.max(started) + TERMINATION_GRACE);
+            let grace_end = if is_wait { terminated_at.map(|at| at.max(started) + TERMINATION_GRACE) } else { None };
             let grace_left = grace_end.map(|end| end.saturating_sub(clock.elapsed()));
             let entry = tokio::select! {
                 biased;

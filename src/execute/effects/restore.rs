@@ -133,7 +133,7 @@ impl Stager<'_> {
             }
         };
         let site = Site { data_dir: member.data_dir.clone(), wal_dir: member.wal_dir.clone(), ..target.site.clone() };
-        let user = member.user.as_deref().filter(|_| target.runtime.has_service_account());
+        let user = if target.runtime.has_service_account() { member.user.as_deref() } else { None };
         let request = RestoreRequest { id, user, from, file: &file.path, size: disk_needed, sha256: file.sha256 };
         let progress = |sent: Bytes| {
             (performer.events)(Event::transfer(

@@ -184,7 +184,7 @@ impl Performer<'_> {
         let default_path = || crate::plan::layout::staged(&self.world.cluster.runtime, version, "etcd");
         let request = Preflight {
             binary: planned_binary.map_or_else(default_path, |binary| binary.staged.clone()),
-            sha256: planned_binary.filter(|_| checked == Checked::Earlier).map(|binary| binary.new_sha256),
+            sha256: if checked == Checked::Earlier { planned_binary.map(|binary| binary.new_sha256) } else { None },
             user: member.user.map(str::to_owned),
             args,
             unsupported_arch: self.world.knowledge.features(version).unsupported_arch(member.arch).map(str::to_owned),

@@ -66,7 +66,7 @@ impl Backups for World {
             dir: &self.cluster.backup.dir,
             keep: self.cluster.backup.keep,
             needed: &self.needed_backups,
-            before: Some(&plan.summary.to).filter(|_| !plan.kind.only_reads() && !plan.kind.is_maintenance()),
+            before: (!plan.kind.only_reads() && !plan.kind.is_maintenance()).then_some(&plan.summary.to),
             verify: action.verify,
             source: Source {
                 name: &action.member,

@@ -163,7 +163,7 @@ impl Before {
             );
         }
         let is_started_unattended = turn.plan.is_unattended && point == HookPoint::WhileStopped;
-        let unreviewed = self.find_unreviewed_change(&host).filter(|_| is_started_unattended);
+        let unreviewed = if is_started_unattended { self.find_unreviewed_change(&host) } else { None };
         let old = &self.facts.binary;
         let new = &after.binary;
         if (&old.path, old.sha256) == (&new.path, new.sha256) {

@@ -170,8 +170,10 @@ impl World {
                 }
                 (None, Some(key_path)) => {
                     let like = self.shared_certificate(name, option).await?;
-                    let common_name =
-                        wanted.peer_name.as_deref().filter(|_| side == Side::Peer).unwrap_or(name.as_str());
+                    let common_name = match wanted.peer_name.as_deref() {
+                        Some(peer_name) if side == Side::Peer => peer_name,
+                        _ => name.as_str(),
+                    };
                     let request =
                         SigningRequest::new(common_name, like.as_ref(), Usage::Member, &hosts, authority.key_type);
                     let new = sign(authority, &request.map_err(failed)?).await.map_err(failed)?;

@@ -51,10 +51,13 @@ fn collect(cluster: &Cluster, results: Vec<Result<Option<MemberSetup>, RuntimeEr
             Err(error) => gaps.push(Problem::observed(format!("the backup lacks the files of {name}: {error}"))),
         }
     }
-    for (name, member) in setup.iter().filter(|_| cluster.backup.include_keys) {
-        for file in member.files.iter().filter(|file| file.content == FileContent::Omitted) {
-            let observed = format!("the backup lacks {} of {name}, and maybe further files: {WHY_OMITTED}", file.path);
-            gaps.push(Problem::observed(observed));
+    if cluster.backup.include_keys {
+        for (name, member) in setup.iter() {
+            for file in member.files.iter().filter(|file| file.content == FileContent::Omitted) {
+                let observed =
+                    format!("the backup lacks {} of {name}, and maybe further files: {WHY_OMITTED}", file.path);
+                gaps.push(Problem::observed(observed));
+            }
         }
     }
     Recorded { setup, gaps }

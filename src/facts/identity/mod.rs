@@ -120,7 +120,10 @@ impl Identification {
 
     /// Returns the recorded position, and how the cluster has fallen behind it.
     pub fn loss(&self) -> Option<(&Position, &Loss)> {
-        let record = self.record.as_ref().filter(|_| self.data == DataVerdict::Lost)?;
+        if self.data != DataVerdict::Lost {
+            return None;
+        }
+        let record = self.record.as_ref()?;
         record.position.as_ref().zip(record.loss.as_ref())
     }
 

@@ -138,7 +138,7 @@ impl Position {
     /// Whether it is ahead of a position with the same cluster ID.
     pub fn is_ahead_of(&self, other: &Self) -> bool {
         let revisions = self.revision.zip(other.revision);
-        let indexes = self.raft_index.zip(other.raft_index).filter(|_| self.has_v2_keys);
+        let indexes = if self.has_v2_keys { self.raft_index.zip(other.raft_index) } else { None };
         revisions.is_some_and(|(own, other)| own > other) || indexes.is_some_and(|(own, other)| own > other)
     }
 
@@ -282,7 +282,9 @@ impl IdentityRecord {
         if self.members.is_empty() {
             self.members.clone_from(&other.members);
         }
-        if let Some(since) = other.members_since.filter(|_| other.members_since > self.members_since) {
+        if other.members_since > self.members_since
+            && let Some(since) = other.members_since
+        {
             self.set_members(other.members.clone(), since);
             self.members_since = Some(since);
         } else {
@@ -345,7 +347,8 @@ impl IdentityRecord {
         let recorded_id = self.position.as_ref().map(|position| position.cluster_id);
         intact.max_by_key(|backup| {
             let is_current = self.is_in_history(backup) && recorded_id == Some(backup.cluster_id);
-            (is_current, backup.revision.filter(|_| is_current))
+            let revision = if is_current { backup.revision } else { None };
+            (is_current, revision)
         })
     }
 

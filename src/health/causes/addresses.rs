@@ -11,10 +11,15 @@ pub(super) fn moved(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<C
     let has_quorum = survey.infer_quorum() == Some(true);
     let evidence = |member: &SurveyedMember<'_>| {
         let name = member.view.name.clone();
-        let text = match locator.moved(member).filter(|_| locator.is_stranded(member)) {
-            Some(moved) => format!("{name}: its host has moved from {} to {}", moved.from, moved.to),
-            None => {
-                let change = locator.correction(member).filter(|_| !has_quorum && member.has_process())?;
+        let text = match locator.moved(member) {
+            Some(moved) if locator.is_stranded(member) => {
+                format!("{name}: its host has moved from {} to {}", moved.from, moved.to)
+            }
+            _ => {
+                let change = locator.correction(member)?;
+                if has_quorum || !member.has_process() {
+                    return None;
+                }
                 format!("{name}: it is at {}, but the member list has {}", change.to.join(", "), change.from.join(", "))
             }
         };

@@ -134,7 +134,9 @@ fn without_data(member: &SurveyedMember<'_>, listing: Listing<'_>) -> (CauseKind
 
 fn stopped(survey: &Survey<'_>, host: &HostFacts, facts: &MemberFacts) -> (CauseKind, Option<String>) {
     let data = &facts.data_dir;
-    if let Some(point) = data.unmounted.as_ref().filter(|_| data.lacks_log) {
+    if data.lacks_log
+        && let Some(point) = data.unmounted.as_ref()
+    {
         return (
             CauseKind::DiskUnmounted,
             Some(format!("{point}, which holds its WAL, is in /etc/fstab but not mounted")),

@@ -37,7 +37,10 @@ pub(crate) fn settle(earlier: &Inventory, later: &mut Inventory) -> bool {
     let mut left = unsettled(later);
     let crash = |view: &MemberView| view.host.known()?.crash;
     for view in &mut later.members {
-        let Some(old) = earlier.member(&view.name).filter(|_| left.contains_key(&view.name)) else { continue };
+        let Some(old) = earlier.member(&view.name) else { continue };
+        if !left.contains_key(&view.name) {
+            continue;
+        }
         let has_new_process =
             before.get(&view.name).is_some_and(|pid| pid.is_some() && Some(pid) != left.get(&view.name));
         if let Observed::Known(host) = &mut view.host {

@@ -162,7 +162,10 @@ pub(super) fn lost_data(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Opti
 /// The members that serve may have started empty while another, which has the data, was down.
 fn recover_from_stopped(survey: &Survey<'_>) -> Option<Cure> {
     let has_served = |member: &SurveyedMember<'_>| member.view.data_dir().is_some_and(|data| data.has_served);
-    let survivor = &survey.stopped().find(has_served).filter(|_| survey.any_serving())?.view.name;
+    if !survey.any_serving() {
+        return None;
+    }
+    let survivor = &survey.stopped().find(has_served)?.view.name;
     let serving = survey.serving().map(|(view, _)| &view.name);
     let stop = CureStep::on_hosts(HostAction::Stop, serving, "stop etcd");
     let recover = CureStep::command(quorate!("recover", "-from={survivor}"));
@@ -176,7 +179,10 @@ pub(super) fn entry_elsewhere<'a>(
     survey: &Survey<'a>,
     name: &MemberName,
 ) -> Option<&'a ListedMember> {
-    let member = survey.member(name).filter(|_| input.inventory.listed_elsewhere.contains(name))?;
+    let member = survey.member(name)?;
+    if !input.inventory.listed_elsewhere.contains(name) {
+        return None;
+    }
     member.entry_in(newest(survey)?)
 }
 
@@ -209,7 +215,7 @@ pub(super) fn outdated_spec(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> 
         edits.push(CureStep::edit(SpecEdit::SetAddress, Some(name), &[("address", address)], text));
     }
     let update = Cure::of(edits).when("to bring the spec up to date");
-    let replaced = members.iter().filter(|_| !input.cluster.rollout.removes_unlisted);
+    let replaced = if input.cluster.rollout.removes_unlisted { [].iter() } else { members.iter() };
     let replace =
         Cure::of([CureStep::apply(replaced)]).when(format!("to move {} to the declared hosts", names(&members)));
     let mut cause = Cause::new(CauseKind::SpecOutdated, members).evidence(evidence).cure(update).cure(replace);

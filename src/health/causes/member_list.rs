@@ -71,7 +71,10 @@ impl Stray<'_> {
 
     /// Returns the edit that declares it, if it needs one and can have one.
     pub fn declaration(&self, as_absent: bool) -> Option<CureStep> {
-        let label = self.label.as_ref().filter(|_| !self.is_absent)?;
+        if self.is_absent {
+            return None;
+        }
+        let label = self.label.as_ref()?;
         let url = self.entry.peer_urls.first()?;
         let mut attributes = vec![("address", host_of(url)?), ("peer_url", url.as_str())];
         attributes.extend(as_absent.then_some(("state", "absent")));
@@ -85,10 +88,10 @@ impl Stray<'_> {
         let unstarted = all.iter().filter(|other| !other.has_started() && other.entry.id != self.entry.id);
         let declarations = [self].into_iter().chain(unstarted).filter_map(|stray| stray.declaration(true));
         let removal = Cure::of(declarations.chain([apply.clone()]));
-        match self.declaration(false).filter(|_| self.has_started()) {
-            Some(keep) => vec![Cure::of([keep]).when("to keep it"), removal.when("to remove it")],
-            None if self.is_absent => vec![removal],
-            None => vec![removal.when("unless it is about to start")],
+        match self.declaration(false) {
+            Some(keep) if self.has_started() => vec![Cure::of([keep]).when("to keep it"), removal.when("to remove it")],
+            _ if self.is_absent => vec![removal],
+            _ => vec![removal.when("unless it is about to start")],
         }
     }
 }

@@ -36,8 +36,8 @@ pub(super) fn causes(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Vec<Cau
     for (trouble, group) in by_kind {
         let members: Vec<MemberName> = group.iter().map(|troubled| troubled.member.clone()).collect();
         let step = CureStep::on_hosts(HostAction::UseOwnTool, &members, advice(trouble, set, group[0].pod));
-        let crowded = crowded_node(survey).filter(|_| trouble == Trouble::NodeLost);
-        let repair = repair(trouble, &members, has_quorum).filter(|_| is_changeable(input.inventory));
+        let crowded = if trouble == Trouble::NodeLost { crowded_node(survey) } else { None };
+        let repair = if is_changeable(input.inventory) { repair(trouble, &members, has_quorum) } else { None };
         let cause = Cause::new(kind_of(trouble), members)
             .evidence(group.iter().map(|troubled| format!("{}: {}", troubled.member, troubled.evidence)))
             .evidence(

@@ -57,8 +57,13 @@ pub(super) fn of(kind: CauseKind, survey: &Survey<'_>, member: &SurveyedMember<'
         Some(unit) => Repair::new(Action::RaiseLimit, format!("raise {property} in {unit}")),
         None => Repair::new(Action::RaiseLimit, format!("raise the limit of {what} for etcd")),
     };
-    if let Some(limit) = member.host()?.vitals.limits.first().filter(|_| !is_stopped_by_signal(member)) {
-        return of_limit(limit, member, unit).filter(|_| kind != CauseKind::ForeignData).or_else(|| stop(kind, member));
+    if let Some(limit) = member.host()?.vitals.limits.first()
+        && !is_stopped_by_signal(member)
+    {
+        if kind == CauseKind::ForeignData {
+            return stop(kind, member);
+        }
+        return of_limit(limit, member, unit).or_else(|| stop(kind, member));
     }
     Some(match kind {
         CauseKind::Suspended => {

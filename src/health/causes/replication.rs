@@ -30,7 +30,9 @@ fn cure_of_stale_voters(input: &DiagnosisInput<'_>, survey: &Survey<'_>, stale: 
         data::restore().when("once the clients are stopped and a backup is taken")
     } else if !stale.iter().any(|member| member.has_process()) {
         Cure::of([CureStep::apply([])]).when("to start the members, and correct them where that is safe")
-    } else if let Some(precautions) = raft_voters::precautions(survey).filter(|_| survey.infer_quorum() == Some(true)) {
+    } else if let Some(precautions) = raft_voters::precautions(survey)
+        && survey.infer_quorum() == Some(true)
+    {
         cure_without_left_out(survey, &precautions)
     } else if survey.infer_quorum() == Some(true) {
         correct.risk("No write is lost, but writes may stop for some seconds at each restart.")

@@ -122,7 +122,7 @@ pub(crate) fn describe_conflict(cluster: &Cluster, found: &Identification, confl
         ForeignOwner::Token(_) => true,
         ForeignOwner::Twin | ForeignOwner::Unknown => false,
     };
-    let identity = found.record.as_ref().filter(|_| !members.iter().all(is_named));
+    let identity = if members.iter().all(is_named) { None } else { found.record.as_ref() };
     let identity = identity.map(|own| format!(" ({})", own.identity)).unwrap_or_default();
     format!("{}; this spec is {}{identity}", each.join(", and "), cluster.name)
 }

@@ -162,7 +162,10 @@ fn reading<'a>(case: &Case<'a>) -> Option<&'a Reading> {
 
 /// Returns `None` if the keys of either side are unknown.
 fn likeness(case: &Case<'_>, recorded: &Position) -> Option<Likeness> {
-    let live = reading(case)?.keys.as_ref().filter(|_| !recorded.keys.is_empty())?;
+    let live = reading(case)?.keys.as_ref()?;
+    if recorded.keys.is_empty() {
+        return None;
+    }
     Some(KeySample::compare(&recorded.keys, live))
 }
 
@@ -192,7 +195,10 @@ fn is_sample_due(case: &Case<'_>, own: &IdentityRecord, observed: &Position) -> 
 
 /// Returns `None` without a quorum, because the members that respond may then be behind the others.
 fn live_position(case: &Case<'_>) -> Option<Position> {
-    let cluster_id = case.survey.cluster_id().filter(|_| case.survey.infer_quorum() == Some(true))?;
+    let cluster_id = case.survey.cluster_id()?;
+    if case.survey.infer_quorum() != Some(true) {
+        return None;
+    }
     let voters = || case.survey.serving_voters().map(|(_, etcd)| etcd);
     let read = reading(case).and_then(|reading| reading.revision);
     let reported = voters().filter_map(|etcd| etcd.revision).max();

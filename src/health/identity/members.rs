@@ -25,7 +25,10 @@ pub(super) fn judge(case: &Case<'_>, own: Option<&IdentityRecord>) -> Result<Ide
     if !foreign.is_empty() {
         return Ok(IdentityVerdict::Conflict(Conflict::Members(foreign)));
     }
-    let Some(own) = own.filter(|_| has_data) else { return Ok(IdentityVerdict::Unobserved) };
+    if !has_data {
+        return Ok(IdentityVerdict::Unobserved);
+    }
+    let Some(own) = own else { return Ok(IdentityVerdict::Unobserved) };
     if own.names.contains(&case.cluster.name) {
         return Ok(IdentityVerdict::Own);
     }
@@ -74,7 +77,7 @@ fn other_owner(
             return Ok(Some(ForeignOwner::Marker { names: record.names.clone(), identity: record.identity }));
         }
     }
-    if let Some(own) = own.filter(|_| has_own_id) {
+    if has_own_id && let Some(own) = own {
         return Ok(is_twin(case, own, sighting)?.then_some(ForeignOwner::Twin));
     }
     let is_own_name =

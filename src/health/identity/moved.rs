@@ -13,7 +13,10 @@ use crate::units::MemberName;
 /// Returns the declared members that the member list has at another address, and whose data is not at the declared one.
 pub(crate) fn listed_elsewhere(cluster: &Cluster, inventory: &Inventory) -> BTreeSet<MemberName> {
     let survey = Survey::from_inventory(inventory);
-    let Some(list) = newest(&survey).filter(|_| !cluster.runtime.is_external()) else { return BTreeSet::new() };
+    if cluster.runtime.is_external() {
+        return BTreeSet::new();
+    }
+    let Some(list) = newest(&survey) else { return BTreeSet::new() };
     let is_at_its_address = |member: &SurveyedMember<'_>, entry: &ListedMember| {
         let declared = cluster.members.iter().find(|declared| declared.name == member.view.name);
         declared.is_none_or(|declared| entry.peer_urls.iter().any(|url| cluster.is_address_of(declared, url)))

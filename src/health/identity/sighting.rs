@@ -77,5 +77,8 @@ fn sighting<'a>(cluster: &'a Cluster, member: &'a SurveyedMember<'a>) -> Option<
 fn token_owner(token: &str) -> Option<ClusterName> {
     let (name, time) = token.strip_prefix("quorate-")?.rsplit_once('-')?;
     let is_time = time.contains('T') && time.starts_with(|first: char| first.is_ascii_digit());
-    name.parse().ok().filter(|_| is_time)
+    if !is_time {
+        return None;
+    }
+    name.parse().ok()
 }

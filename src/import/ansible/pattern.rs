@@ -41,7 +41,7 @@ fn range(bounds: &str) -> Option<Vec<String>> {
         [first, last, step] => (first, last, step.parse().ok().filter(|step| *step > 0)?),
         _ => return None,
     };
-    let letter = |text: &str| LETTERS.find(text).filter(|_| text.len() == 1);
+    let letter = |text: &str| if text.len() == 1 { LETTERS.find(text) } else { None };
     if let (Some(first), Some(last)) = (letter(first), letter(last)) {
         return (first <= last).then(|| LETTERS[first..=last].chars().step_by(step).map(String::from).collect());
     }

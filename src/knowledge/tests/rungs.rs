@@ -180,8 +180,10 @@ fn a_backup_can_be_restored_to_its_own_version() {
     // Every backup can be restored.
     for minor in knowledge.minors() {
         let latest = knowledge.latest(*minor).unwrap();
-        for rule in knowledge.backup_rules(latest).filter(|_| *minor > Minor::new(2, 0)) {
-            assert!(knowledge.restore_rules(rule.saves, latest).next().is_some(), "{:?} of {latest}", rule.saves);
+        if *minor > Minor::new(2, 0) {
+            for rule in knowledge.backup_rules(latest) {
+                assert!(knowledge.restore_rules(rule.saves, latest).next().is_some(), "{:?} of {latest}", rule.saves);
+            }
         }
     }
     for tool in ["3.4.23", "3.5.33"] {

@@ -41,7 +41,9 @@ impl Observer<'_> {
             is_enabled: found.pod.exists() && !found.pod.is_stopped(),
             lacks_claims: helper.lacks_claims().await,
         });
-        if let Some(trouble) = pod.trouble.as_ref().filter(|_| !pod.is_running) {
+        if !pod.is_running
+            && let Some(trouble) = pod.trouble.as_ref()
+        {
             facts.ended = Some(trouble.evidence.clone());
             if matches!(trouble.kind, PodTroubleKind::CrashLoop | PodTroubleKind::VolumeFull) {
                 let log = self.pods.namespace.log(&pod.name, &pod.container, ContainerRun::Current).await;

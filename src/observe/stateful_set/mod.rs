@@ -91,9 +91,11 @@ impl Observer<'_> {
         let mut container = ContainerView::read(&self.pods.namespace, &found.pod).await?;
         pod.options = container.options(self.options.knowledge).await?;
         let host = host.as_ref().map_err(Unobserved::clone)?;
-        let why_down = pod.trouble.as_ref().filter(|_| !pod.is_running);
+        let why_down = if pod.is_running { None } else { pod.trouble.as_ref() };
         let why_down = why_down.map(|trouble| Unobserved::no_answer(trouble.evidence.clone()));
-        if let Some(why) = why_down.clone().filter(|_| view.is_external) {
+        if view.is_external
+            && let Some(why) = why_down.clone()
+        {
             return Err(why);
         }
         let endpoint = self.endpoint(&mut container, pod).await?;

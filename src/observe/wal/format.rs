@@ -139,12 +139,16 @@ pub(crate) fn is_intact(mut bytes: &[u8], is_newest: bool) -> bool {
     loop {
         let is_valid = match frame(bytes) {
             Frame::Record(record, size) => {
-                let expected = checksum.filter(|_| record.kind != CHECKSUM_RECORD).map(|before: u32| {
-                    let mut digest =
-                        crc_fast::Digest::new_with_init_state(CrcAlgorithm::Crc32Iscsi, u64::from(!before));
-                    digest.update(&record.data);
-                    digest.finalize()
-                });
+                let expected = if record.kind == CHECKSUM_RECORD {
+                    None
+                } else {
+                    checksum.map(|before: u32| {
+                        let mut digest =
+                            crc_fast::Digest::new_with_init_state(CrcAlgorithm::Crc32Iscsi, u64::from(!before));
+                        digest.update(&record.data);
+                        digest.finalize()
+                    })
+                };
                 checksum = Some(record.checksum);
                 expected.is_none_or(|expected| expected == u64::from(record.checksum)).then_some(size)
             }
@@ -211,7 +215,10 @@ impl EndScan {
 
     /// Returns `None` if the file is not a WAL, or nothing in it was ever committed.
     pub(crate) fn result(&self) -> Option<LogEnd> {
-        let owner = self.owner.as_ref().filter(|_| self.commit > 0)?;
+        if self.commit <= 0 {
+            return None;
+        }
+        let owner = self.owner.as_ref()?;
         Some(LogEnd {
             member_id: MemberId(owner.member_id),
             cluster_id: ClusterId(owner.cluster_id),

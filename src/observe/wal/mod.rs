@@ -69,7 +69,10 @@ pub(crate) async fn v2_entries(host: &Host, tail: &WalTail<'_>, limit: Bytes) ->
                 remaining = remaining.saturating_sub(size);
                 break;
             }
-            remaining = remaining.checked_sub(size).filter(|_| scan.pending() <= MAX_RECORD_SIZE)?;
+            if scan.pending() > MAX_RECORD_SIZE {
+                return None;
+            }
+            remaining = remaining.checked_sub(size)?;
             skip += count;
             count = (count * 4).min(MAX_BLOCKS_PER_READ);
         }

@@ -265,7 +265,9 @@ impl<'a> Planner<'_, 'a> {
         if cluster.absent.len() < self.input.cluster.absent.len() {
             plan.declared = self.input.cluster.sealed();
         }
-        if let Some(observed) = self.facts.certificates.filter(|_| plan.creates_members()) {
+        if let Some(observed) = self.facts.certificates
+            && plan.creates_members()
+        {
             certificates::check_new_member(present, observed)?;
         }
         let after = self.facts.with(after).map(|after| Facts { replace: Vec::new(), ..after });
@@ -287,7 +289,7 @@ impl<'a> Planner<'_, 'a> {
         projection::start(&mut after, &started);
         // New files alone leave a stopped cluster as it was observed, so the stage that starts it can follow.
         let after = self.facts.with(after).or_else(|| started.is_empty().then(|| self.facts.clone()));
-        let after = after.filter(|_| kind == ChangeKind::Certificates);
+        let after = if kind == ChangeKind::Certificates { after } else { None };
         Ok(Some(Planned::new(
             kind,
             plan,
@@ -333,7 +335,7 @@ impl<'a> Planner<'_, 'a> {
             };
             return Ok(planned(plan, StageRole::Dependent, Some(after)));
         }
-        let after = self.facts.with(after).filter(|_| !plan.kind.rolls_back());
+        let after = if plan.kind.rolls_back() { None } else { self.facts.with(after) };
         Ok(planned(plan, StageRole::Independent, after))
     }
 

@@ -45,7 +45,9 @@ pub fn warn(all: &[Needs<'_>], observed: &Observed, findings: &mut Findings) {
         let gets_other_key = is_rewritten && first.is_some_and(|first| !first.has_same_key(ca));
         if gets_other_key { state != CaKeyState::Absent } else { state == CaKeyState::Differs }
     };
-    if let Some((_, files)) = members().find(breaks_key).filter(|_| !observed.policy.update_kubeadm) {
+    if !observed.policy.update_kubeadm
+        && let Some((_, files)) = members().find(breaks_key)
+    {
         let text = format!(
             "`kubeadm upgrade` fails unless {} is the key of ca_cert. To install it, and renew kubeadm's etcd client \
              certificates, set update_kubeadm = true in the `certificates` block",

@@ -67,7 +67,9 @@ pub fn steps(
     }
     steps.extend(all.iter().filter(|needs| is_repaired(needs)).filter_map(|needs| renew(observed, needs, false)));
     // Until its certificates are renewed, an expired CA must stay in a member's file as the sign of a pending repair.
-    steps.extend(write_trust(observed, all).filter(|_| changes_trust));
+    if changes_trust {
+        steps.extend(write_trust(observed, all));
+    }
     steps.extend(kubeadm::install_key(observed, all.iter().filter(|needs| changes_trust || needs.trust.is_empty())));
     steps.extend(kubeadm::renew_clients(observed, all));
     if !started.is_empty() {

@@ -169,7 +169,9 @@ fn refuse_merge(observed: &Observed, merge: &Merge<'_>, findings: &mut Findings)
     let text = Problem::observed(seen).expected(must).fix(fix);
     let index = findings.refusals.len();
     findings.rule(PlanRule::CaSeparation).refuse(text);
-    if let Some(file) = merge.member.ca_files(Side::Peer).next().filter(|_| observed.policy.peer.is_none()) {
+    if let Some(file) = merge.member.ca_files(Side::Peer).next()
+        && observed.policy.peer.is_none()
+    {
         let ca_cert = format!("  ca_cert = {:?}", file.path);
         let lines = ["peer {", &ca_cert, "  ca_key  = file(\"peer-ca-key.pem\")", "}"];
         findings.propose(

@@ -20,7 +20,8 @@ pub fn missing_to_delete_v2_keys(cluster: &Cluster) -> Option<String> {
 
 /// Returns a full sentence on how to have quorate disable the v2 API and remove its keys before the upgrade.
 pub fn to_retire_v2_api(cluster: &Cluster, survey: &Survey<'_>) -> String {
-    match missing_to_delete_v2_keys(cluster).filter(|_| !v2_content::may_retire_v2(cluster, survey)) {
+    let missing = if v2_content::may_retire_v2(cluster, survey) { None } else { missing_to_delete_v2_keys(cluster) };
+    match missing {
         None => {
             "Quorate can do this only while all members run the same release, so first declare the newest patch of \
              their minor version and apply."

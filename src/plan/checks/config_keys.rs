@@ -100,10 +100,13 @@ fn check_newly_read_type(
     let parent = || Some((flag_for_key(key.rsplit_once('.')?.0)?, "map"));
     let Some((flag, actual)) = flag_for_key(key).map(|flag| (flag, yaml_type.as_str())).or_else(parent) else { return };
     let reads = |version| flag.versions.contains(version) && flag.is_read_from_config(version);
-    let Some(wanted) = type_wanted(flag, actual, to, knowledge).filter(|_| reads(to) && !reads(present)) else {
+    let Some(wanted) = type_wanted(flag, actual, to, knowledge) else {
         return;
     };
-    let line = line_to_write(&flag.name, &option.value, to, knowledge).ok().filter(|_| flag.key() == key);
+    if !reads(to) || reads(present) {
+        return;
+    }
+    let line = if flag.key() == key { line_to_write(&flag.name, &option.value, to, knowledge).ok() } else { None };
     findings.rule(PlanRule::ConfigValueType).member(member.view).refuse(
         Problem::observed(format!(
             "{} has type {actual} and is set {}; {present} ignores it",

@@ -187,9 +187,10 @@ fn unknown_setting(option: &str, value: &str, version: &Version, knowledge: &Kno
                 let parts: Option<Vec<_>> = older_form(option, value, version, knowledge).into_iter().collect();
                 parts?.first().map(|(name, value)| format!("{name} = \"{value}\""))
             };
-            let instead = newer.or_else(|| older().filter(|_| comes_with.is_some()));
+            let instead = newer.or_else(|| if comes_with.is_some() { older() } else { None });
             // An empty value counts as unset.
-            let fix = match (instead.filter(|_| !value.trim().is_empty()), comes_with) {
+            let instead = if value.trim().is_empty() { None } else { instead };
+            let fix = match (instead, comes_with) {
                 (Some(instead), _) => format!("declare {instead} instead"),
                 (None, Some(first)) => format!("remove it until the cluster runs {first}"),
                 (None, None) => "remove it".to_owned(),

@@ -343,7 +343,9 @@ fn check_claims(claims: Vec<Claim<'_>>, findings: &mut Findings) {
             tightest = Some((free, needed));
         }
     }
-    if let Some((free, needed)) = tightest.filter(|_| findings.refusals.len() == before) {
+    if findings.refusals.len() == before
+        && let Some((free, needed)) = tightest
+    {
         findings.pass(
             PlanRule::DiskRoom,
             format!("enough disk space: the tightest file system needs {needed} and has {free} free"),

@@ -227,7 +227,8 @@ fn check_binary_exists(member: &SurveyedMember<'_>, findings: &mut Findings) {
 
 /// Returns the size of a member's rollback point: its data directory, plus its WAL if that is stored elsewhere.
 pub fn rollback_point_size(facts: &MemberFacts) -> Bytes {
-    let wal = facts.data_dir.wal_size.filter(|_| facts.data_dir.wal_dir.is_some()).unwrap_or_default();
+    let wal =
+        if facts.data_dir.wal_dir.is_some() { facts.data_dir.wal_size.unwrap_or_default() } else { Default::default() };
     Bytes(facts.data_dir.size.0.saturating_add(wal.0))
 }
 

@@ -172,12 +172,13 @@ fn flag(
         !matches!(knowledge.flag_state(&option.name, &etcd.server_version), FlagState::Absent { .. })
     });
     let location = describe_source(option, member);
-    let since = match (gone_after, comes_with.filter(|_| path.is_downgrade())) {
+    let added_in = if path.is_downgrade() { comes_with } else { None };
+    let since = match (gone_after, added_in) {
         (_, Some(first)) => format!(" (added in {first})"),
         (Some(last), None) => format!(" (last supported in {last})"),
         (None, None) => String::new(),
     };
-    let unguarded = guards.filter(|_| !has_equivalent_replacement(option, instead, facts));
+    let unguarded = if has_equivalent_replacement(option, instead, facts) { None } else { guards };
     let other = if is_empty {
         Vec::new()
     } else if path.is_downgrade() {
@@ -187,9 +188,10 @@ fn flag(
     };
     let present = current_version(member, path);
     let instead = removed_option_hint(option, &other, present, &path.to, knowledge);
-    let advice = advice
-        .filter(|_| !path.is_downgrade())
-        .map_or_else(String::new, |advice| format!(" ({})", advice.trim_end_matches('.')));
+    let advice = match advice {
+        Some(advice) if !path.is_downgrade() => format!(" ({})", advice.trim_end_matches('.')),
+        _ => String::new(),
+    };
     let not_rewritable = not_rewritable.map_or_else(String::new, |why| format!(" (quorate cannot change it: {why})"));
     let next_step = if knowledge.flag(&option.name).is_some_and(|flag| flag.stays_on) {
         format!(
@@ -493,11 +495,12 @@ const PEER_AUTH_OPTIONS: [&str; 2] = ["peer-client-cert-auth", "peer-ca-file"];
 /// Checks that a member's peer certificate names the address that it connects from, or a DNS name that resolves to it.
 fn peer_certificate(cluster: &Cluster, member: &SurveyedMember<'_>, facts: &MemberFacts) -> Vec<String> {
     let is_enabled = |name: &&str| facts.option(name).is_some_and(|set| !set.value.is_empty() && set.value != "false");
-    let Some(certificate) =
-        peer_identity::shown_to_peers(&facts.certificates).filter(|_| PEER_AUTH_OPTIONS.iter().any(is_enabled))
-    else {
+    let Some(certificate) = peer_identity::shown_to_peers(&facts.certificates) else {
         return Vec::new();
     };
+    if !PEER_AUTH_OPTIONS.iter().any(is_enabled) {
+        return Vec::new();
+    }
     let name = &member.view.name;
     let declared = cluster.members.iter().find(|declared| declared.name == *name).map_or("", |found| &found.address);
     let Some(address) = peer_identity::peer_address(member.etcd(), declared) else { return Vec::new() };

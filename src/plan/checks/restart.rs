@@ -83,12 +83,16 @@ fn warn_pending_changes(member: &SurveyedMember<'_>, facts: &MemberFacts, findin
         )
     });
     let is_unknown_edit = facts.restart.config_is_newer && !has_own_last_edit(member, facts);
-    let in_file = facts.config_file.as_ref().filter(|_| is_unknown_edit).map(|file| {
+    let in_file = if is_unknown_edit {
+        facts.config_file.as_ref().map(|file| {
         format!(
             "{file} was modified after {name} read it. The restart applies the new content, and quorate cannot tell \
              what that changes. If the change should not be part of this run, revert the file first"
         )
-    });
+    })
+    } else {
+        None
+    };
     let in_options = facts.changes_at_next_start().map(|(added, dropped)| {
         format!("its configuration changed after it started: the restart adds {added} and drops {dropped}")
     });

@@ -34,7 +34,7 @@ pub fn edits(
 
     let keeps_unit =
         changes.joining().filter(|change| joiners.get(change.name()).is_some_and(|joiner| joiner.create.is_none()));
-    let keeps_unit = keeps_unit.filter(|_| !input.cluster.runtime.has_fixed_command());
+    let keeps_unit = if input.cluster.runtime.has_fixed_command() { None } else { keeps_unit };
     let mut edits: Vec<_> =
         joiners.iter().filter_map(|(name, joiner)| Some((name.clone(), joiner.edit.clone()?))).collect();
     for member in changes.kept.iter().chain(keeps_unit.map(|change| &change.member)) {

@@ -146,7 +146,7 @@ fn entry<'l>(
         spec.is_peer_url_of(declared, url) || (is_derived && host_of(url) == Some(declared.address.as_str()))
     };
     let is_unstarted = |listed: &&ListedMember| listed.name.is_empty() && listed.peer_urls.iter().any(is_own);
-    let unstarted = || list.iter().find(is_unstarted).filter(|_| member.facts().is_none());
+    let unstarted = || if member.facts().is_none() { list.iter().find(is_unstarted) } else { None };
     member.entry_in(list).or_else(named).or_else(unstarted)
 }
 

@@ -89,7 +89,10 @@ fn copy(
     input: &Input<'_>,
 ) -> Result<CopiedService, Obstacle> {
     let facts = &*at_start(model.facts);
-    let container = facts.container.as_ref().filter(|_| !facts.started_by_other).ok_or(Obstacle::Wrapper)?;
+    if facts.started_by_other {
+        return Err(Obstacle::Wrapper);
+    }
+    let container = facts.container.as_ref().ok_or(Obstacle::Wrapper)?;
     let mut declared = changed_options(facts, spec);
     declared.retain(|option, _| OWN_OPTIONS.contains(&option.as_str()));
     if container.ports.is_some() {

@@ -226,7 +226,7 @@ fn check_instance(input: &Input<'_>, change: &MemberChange<'_>, host: &HostFacts
 /// Checks that the host has no other etcd, and that the old member's client URL also reaches the new one.
 fn check_host(cluster: &Cluster, change: &MemberChange<'_>, host: &HostFacts, findings: &mut Findings) {
     if let Some(facts) = change.member.facts() {
-        let advertised = facts.option("advertise-client-urls").filter(|_| facts.data_dir.has_member);
+        let advertised = if facts.data_dir.has_member { facts.option("advertise-client-urls") } else { None };
         let declared = cluster.client_url(change.declared);
         let is_set = cluster.settings.contains_key("advertise-client-urls");
         // With `tls`, a later stage decides the scheme.

@@ -108,7 +108,10 @@ impl<'a> Builder<'a> {
         let was_held =
             |name| self.input.held.is_some_and(|held| held.is_before_removal_of(self.changes.cluster_id, name));
         let holds = self.input.cluster.rollout.hold_before == Some(HoldPoint::Remove) && !removed().all(was_held);
-        removed().next().filter(|_| holds)
+        if !holds {
+            return None;
+        }
+        removed().next()
     }
 
     fn gate(&self) -> Gate {
@@ -131,7 +134,10 @@ impl<'a> Builder<'a> {
     }
 
     fn disarm(&mut self) {
-        let Some(through) = self.serving.first().filter(|_| !self.corrupt.is_empty()).cloned() else { return };
+        if self.corrupt.is_empty() {
+            return;
+        }
+        let Some(through) = self.serving.first().cloned() else { return };
         let before = vec![self.gate()];
         let disarm = action(&through, MembershipChange::DisarmCorrupt { members: std::mem::take(&mut self.corrupt) });
         let why = "the corrupt member has left, but etcd keeps its alarm";
@@ -186,7 +192,7 @@ impl<'a> Builder<'a> {
         let name = change.name();
         if let Some(entry) = change.entry {
             let can_transfer = change.is_voting() && self.has(Feature::MoveLeader);
-            let transferee = self.serving.first().filter(|_| can_transfer).cloned();
+            let transferee = if can_transfer { self.serving.first().cloned() } else { None };
             self.serving.retain(|other| other != name);
             let before = vec![self.gate()];
             self.voters.retain(|url| !entry.peer_urls.contains(url));

@@ -157,7 +157,10 @@ fn apart(options: &Options<'_>, address: impl Fn(&str) -> String) -> Vec<String>
 
 /// Returns the argument that also logs to the member's files, because etcd exits if it cannot open one. With rotation it does not.
 fn with_log_files(options: &Options<'_>) -> Option<String> {
-    let outputs = options.get("log-outputs").filter(|_| options.get("enable-log-rotation") != Some(&"true"))?;
+    let outputs = options.get("log-outputs")?;
+    if options.get("enable-log-rotation") == Some(&"true") {
+        return None;
+    }
     let files: Vec<&str> = outputs.split(',').filter(|output| output.starts_with('/')).collect();
     (!files.is_empty()).then(|| format!("--log-outputs={},stderr", files.join(",")))
 }

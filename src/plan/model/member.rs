@@ -34,7 +34,10 @@ impl MemberAction {
     /// Returns the re-add that this step performs or finishes.
     pub fn readds(&self) -> Option<&Replacement> {
         let starts_joining = |operation: &Operation| matches!(operation, Operation::StartJoining { .. });
-        self.readd.as_deref().filter(|_| self.operations.iter().any(starts_joining))
+        if !self.operations.iter().any(starts_joining) {
+            return None;
+        }
+        self.readd.as_deref()
     }
 
     /// Returns whether the member already has the right binary and is started or restarted only to change its options.

@@ -223,7 +223,7 @@ pub fn check(
     }
     requirements::check_downgrade(downgrade, path, survey, findings);
     let meets_minimum = downgrade.old_at_least.as_ref().is_none_or(|minimum| path.to >= *minimum);
-    if let Some(option) = rung.compatibility_option().filter(|_| meets_minimum) {
+    if meets_minimum && let Some(option) = rung.compatibility_option() {
         check_downgrade_option(path, survey, downgrade, option, cluster, knowledge, findings);
     }
 }

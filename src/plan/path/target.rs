@@ -114,7 +114,10 @@ pub fn minor_of_new_cluster(survey: &Survey<'_>) -> Option<Minor> {
         _ => false,
     };
     let running = survey.agreed(|etcd| etcd.server_version.minor());
-    running.filter(|_| survey.members.iter().any(never_served))
+    if !survey.members.iter().any(never_served) {
+        return None;
+    }
+    running
 }
 
 /// Checks that the declared version may be installed.

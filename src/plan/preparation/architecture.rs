@@ -53,7 +53,10 @@ pub fn with_variable(
 
 pub fn arch_override(member: &SurveyedMember<'_>, arch: &str) -> Option<(SettingsFile, FileEdit)> {
     // A unit's variables do not reach a container.
-    let service = member.host()?.service().filter(|_| member.facts().is_some_and(|facts| facts.container.is_none()))?;
+    let service = member.host()?.service()?;
+    if !member.facts().is_some_and(|facts| facts.container.is_none()) {
+        return None;
+    }
     // A wrong value may come from an environment file, which overrides any drop-in.
     let is_set = super::settings::at_start(member.facts()?).options.iter().any(|set| set.name == OPTION);
     if is_set || !arch.bytes().all(|byte| byte.is_ascii_alphanumeric()) {

@@ -21,11 +21,15 @@ pub fn action(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, too
     // A version without v3 has only v2 keys, so they are backed up even if there are none.
     let holds_v2 = v3.is_none() || etcd.v2_keys.is_some_and(|keys| keys > 0);
     let saves_v2 = holds_v2 && rules.iter().any(|rule| rule.saves == KeySpace::V2);
-    let v2 = source.facts().filter(|_| saves_v2).map(|facts| V2Backup {
-        data_dir: facts.data_dir.path.clone(),
-        wal_dir: facts.data_dir.wal_dir.clone(),
-        size: v2_size(facts, Some(etcd)),
-    });
+    let v2 = if saves_v2 {
+        source.facts().map(|facts| V2Backup {
+            data_dir: facts.data_dir.path.clone(),
+            wal_dir: facts.data_dir.wal_dir.clone(),
+            size: v2_size(facts, Some(etcd)),
+        })
+    } else {
+        None
+    };
     Some(BackupAction { member: source.view.name.clone(), verify: cluster.backup.verify, v3, v2, tools: tools.clone() })
 }
 

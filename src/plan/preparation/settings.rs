@@ -35,7 +35,10 @@ pub fn proposed(
     member: &SurveyedMember<'_>,
     knowledge: &Knowledge,
 ) -> Option<Rewrite> {
-    let facts = member.facts().filter(|_| path.left.contains(&member.view.name))?;
+    let facts = member.facts()?;
+    if !path.left.contains(&member.view.name) {
+        return None;
+    }
     let running = member.etcd().map(|etcd| &etcd.server_version);
     let mut set = if path.is_downgrade() {
         path.rung(knowledge).map(|rung| downgrade_options(rung, &path.to, knowledge)).unwrap_or_default()
@@ -196,7 +199,10 @@ pub fn to_start(
     if fitted.change.is_none() && fitted.unfit.is_empty() {
         return None;
     }
-    reverted.or(fitted.change.filter(|_| cluster.rollout.settings == SettingsPolicy::Rewrite))
+    if cluster.rollout.settings != SettingsPolicy::Rewrite {
+        return reverted;
+    }
+    reverted.or(fitted.change)
 }
 
 /// Rebases `change`, which was computed for the current files, onto the files as they are after `first` has been
@@ -249,7 +255,10 @@ fn content_under_version<'k>(
         text = note.edit.reversed().apply(&text)?;
         first = Some(note);
     }
-    let first = first.filter(|_| text != file.text)?;
+    if text == file.text {
+        return None;
+    }
+    let first = first?;
     // The user edited the file in between.
     if !left_version(first) && notes.iter().any(|note| left_version(note)) {
         return None;

@@ -57,7 +57,7 @@ pub fn restarts_before(
     minor: Minor,
     to: &Version,
 ) -> usize {
-    let option = option_to_disable(knowledge, minor, to).filter(|_| may_retire_v2(cluster, survey));
+    let option = if may_retire_v2(cluster, survey) { option_to_disable(knowledge, minor, to) } else { None };
     let Some(option) = option else { return 0 };
     let serves = |member: &SurveyedMember<'_>| {
         member.facts().and_then(|facts| facts.option(option)).is_some_and(|set| set.value != "false")
@@ -131,7 +131,7 @@ impl Restart {
             _ => None,
         };
         if let Observed::Known(etcd) = &mut view.etcd {
-            etcd.v2_keys = left.filter(|_| self == Self::WithApi).map(|left| left.keys);
+            etcd.v2_keys = if self == Self::WithApi { left.map(|left| left.keys) } else { None };
             etcd.v2_others.clear();
         }
     }
@@ -152,7 +152,10 @@ pub fn deletion(cluster: &Cluster, survey: &Survey<'_>, path: &Transition, knowl
     let is_disabled = cluster.settings.get(option).is_some_and(|value| value == "false");
     let has_v2_content = |etcd: &EtcdFacts| etcd.v2_keys.is_some_and(|keys| keys > 0) || !etcd.v2_others.is_empty();
     let through = survey.serving().find(|(_, etcd)| has_v2_content(etcd));
-    through.filter(|_| may_delete && is_disabled && !path.is_rung()).map(|(view, _)| Action::DeleteV2Keys {
+    if !may_delete || !is_disabled || path.is_rung() {
+        return None;
+    }
+    through.map(|(view, _)| Action::DeleteV2Keys {
         through: view.name.clone(),
         keys: keys(survey),
         hidden: hidden(survey),
@@ -171,7 +174,10 @@ pub fn warn_v2_api_disabled(
 ) {
     let keys = keys(survey);
     let deletes = steps.iter().any(|step| matches!(step.action, Action::DeleteV2Keys { .. }));
-    let Some(option) = v2_api_option(knowledge).filter(|_| keys > 0 && !deletes && !path.is_rung()) else { return };
+    if keys <= 0 || deletes || path.is_rung() {
+        return;
+    }
+    let Some(option) = v2_api_option(knowledge) else { return };
     let is_on = |facts: &MemberFacts| facts.option(option).is_some_and(|set| set.value != "false");
     let is_disabled = |member: &&SurveyedMember<'_>| {
         path.left.contains(&member.view.name)
@@ -196,9 +202,12 @@ pub fn warn_v2_api_enabled(
     path: &Transition,
     findings: &mut Findings,
 ) {
-    let Some(left) = unserved_keys(survey).filter(|_| may_retire_v2(cluster, survey) && !path.is_rung()) else {
+    let Some(left) = unserved_keys(survey) else {
         return;
     };
+    if !may_retire_v2(cluster, survey) || path.is_rung() {
+        return;
+    }
     let is_enabled = |option: &str| cluster.settings.get(option).is_some_and(|value| value == "true");
     if v2_api_option(knowledge).is_some_and(is_enabled) {
         let text = format!(

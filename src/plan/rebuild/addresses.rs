@@ -26,7 +26,9 @@ pub(super) fn moves_of(input: &RebuildInput<'_>, declared: &Member, setup: &Memb
         }
         let Some(new) = url.as_deref().and_then(host_of) else { continue };
         let old = hosts_in(setup, option);
-        if let Some(first) = old.first().filter(|_| !old.contains(&new)) {
+        if let Some(first) = old.first()
+            && !old.contains(&new)
+        {
             moves.insert((*first).to_owned(), new.to_owned());
         }
     }

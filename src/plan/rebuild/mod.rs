@@ -175,13 +175,15 @@ fn check_not_in_use(declared: &Member, host: &NewHost, setup: &MemberSetup, find
         Some(there) => there.text().zip(own.text()).is_some_and(|(theirs, ours)| theirs != ours),
         None => false,
     };
-    for file in setup.files.iter().filter(|_| host.is_shared).filter(differs) {
-        let observed = format!(
-            "its host has another etcd, which may use {}, and the backup has other content for that",
-            file.path
-        );
-        let fix = "choose another host. Or move that file away, if nothing uses it";
-        refuse(&declared.name, Problem::observed(observed).fix(fix), findings);
+    if host.is_shared {
+        for file in setup.files.iter().filter(differs) {
+            let observed = format!(
+                "its host has another etcd, which may use {}, and the backup has other content for that",
+                file.path
+            );
+            let fix = "choose another host. Or move that file away, if nothing uses it";
+            refuse(&declared.name, Problem::observed(observed).fix(fix), findings);
+        }
     }
 }
 

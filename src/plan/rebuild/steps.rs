@@ -45,9 +45,11 @@ fn plan(
     let size = pins.values().map(|pin| releases::release_size(pin)).max().unwrap_or_default();
     disk_space::check_store(input, &survey, size, &mut findings);
     create::disks_mounted(&survey, &mut findings);
-    for member in survey.members.iter().filter(|_| !cluster.runtime.is_managed()) {
-        if let Some(installation) = installations.get(&member.view.name) {
-            check_host(member, installation, &mut findings);
+    if !cluster.runtime.is_managed() {
+        for member in survey.members.iter() {
+            if let Some(installation) = installations.get(&member.view.name) {
+                check_host(member, installation, &mut findings);
+            }
         }
     }
     for member in &cluster.members {

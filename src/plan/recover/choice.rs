@@ -51,8 +51,10 @@ pub fn choose<'a>(
         // The member of an unfinished recovery proves itself by serving, and its data changes while it does.
         let serves =
             request.forced.as_ref() == Some(survivor.name()) && survivor.member.etcd().is_some_and(checks::has_quorum);
-        let proof =
-            survivor.missing_proof(request.verdicts.get(survivor.name()), input.knowledge).filter(|_| !serves)?;
+        if serves {
+            return None;
+        }
+        let proof = survivor.missing_proof(request.verdicts.get(survivor.name()), input.knowledge)?;
         Some(Choice::Unproven(survivor.name().clone(), proof))
     };
     let Some(chosen) = candidates.chosen(request) else {

@@ -74,7 +74,8 @@ fn decide_in_place(input: &Input<'_>, request: &RecoveryRequest, gathered: &Gath
     });
     let (etcd, survivor) = match recovered {
         Some(etcd) => (etcd.clone(), None),
-        None => match choice::choose(input, &survey, request, &mut findings).filter(|_| findings.refusals.is_empty()) {
+        None => match choice::choose(input, &survey, request, &mut findings) {
+            _ if !findings.refusals.is_empty() => return Err(findings.refusals.into()),
             Some(Choice::Survivor(survivor)) => (survivor.alone(input.cluster), Some(survivor)),
             Some(Choice::Unproven(name, proof)) => return Err(NoPlan::Needs(vec![Need::Proof(name, proof)])),
             Some(Choice::Retired(name, run)) => return Ok(plan_move_back(input, &survey, &name, &run)),

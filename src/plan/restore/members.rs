@@ -112,7 +112,7 @@ pub(super) fn members(
                 data_dir,
                 wal_dir,
                 peer_urls: peer_urls(&from.input, survey, member),
-                user: cluster.runtime.service_account().filter(|_| facts.is_none()).map(str::to_owned),
+                user: if facts.is_none() { cluster.runtime.service_account().map(str::to_owned) } else { None },
             },
         );
     }

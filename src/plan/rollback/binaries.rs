@@ -232,7 +232,9 @@ fn refuse_not_kept(
     findings: &mut Findings,
 ) {
     let mut seen = format!("etcd {to} was not kept on {}", member.view.host_label);
-    if let Some(host) = member.host().filter(|_| !from.input.missing_releases.is_empty()) {
+    if !from.input.missing_releases.is_empty()
+        && let Some(host) = member.host()
+    {
         seen.push_str(&format!(", and its release is unavailable: {}", why_missing(&from.input, to, &host.arch)));
     }
     findings.rule(PlanRule::OldBinaryKept).member(member.view).refuse(

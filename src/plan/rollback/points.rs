@@ -36,7 +36,7 @@ pub fn find(survey: &Survey<'_>, version: &Version) -> Result<PointSet, Vec<Stri
     }
     // Sort by longest log first. If indexes are equal or any is unknown, sort by newest first.
     let all_known = found.iter().all(|(_, point)| point.raft_index.is_some());
-    let length = |point: &RollbackPointFacts| point.raft_index.filter(|_| all_known);
+    let length = |point: &RollbackPointFacts| if all_known { point.raft_index } else { None };
     found.order_by(|(_, a), (_, b)| (length(b), &b.taken_at).cmp(&(length(a), &a.taken_at)));
     let longest = found.first().and_then(|(_, point)| point.raft_index);
     let now = survey.serving_in_cluster().filter_map(|(_, etcd)| etcd.raft_index).max();

@@ -115,7 +115,10 @@ fn start(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, step
         if !serving.contains(name) {
             serving.push(name.clone());
         }
-        let Some(sha256) = digest(replacement, name).filter(|_| !up(name)) else { continue };
+        let Some(sha256) = digest(replacement, name) else { continue };
+        if up(name) {
+            continue;
+        }
         let mut after: Vec<Gate> = runs(name).into_iter().collect();
         after.push(Gate::CaughtUp {
             member: name.clone(),

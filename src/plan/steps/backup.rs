@@ -19,7 +19,8 @@ pub fn stage_tool(cluster: &Cluster, action: &BackupAction) -> Option<Step> {
 
 /// Estimates the backup's duration from the observed sizes.
 pub fn estimate(action: &BackupAction, survey: &Survey<'_>) -> Span {
-    let db = survey.serving_in_cluster().filter_map(|(_, etcd)| etcd.db_size).max().filter(|_| action.v3.is_some());
+    let db =
+        if action.v3.is_some() { survey.serving_in_cluster().filter_map(|(_, etcd)| etcd.db_size).max() } else { None };
     let v2 = action.v2.as_ref().and_then(|v2| v2.size);
     estimates::backup(Bytes(db.unwrap_or_default().0.saturating_add(v2.unwrap_or_default().0)), action.verify)
 }

@@ -86,7 +86,7 @@ fn start_together(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
 fn rewrite_settings_first(from: &StepInputs<'_>, member: &SurveyedMember<'_>, steps: &mut Vec<Step>) {
     let Some(StoppedMember { facts, version, sha256 }) = stopped(member) else { return };
     let Some(settings) = settings_for_start(from, member, version) else { return };
-    let old = kept_binary(from, member).filter(|_| *version == from.path.to);
+    let old = if *version == from.path.to { kept_binary(from, member) } else { None };
     let path = &facts.binary.path;
     let action = MemberAction {
         member: member.view.name.clone(),

@@ -8,7 +8,10 @@ use crate::units::Span;
 
 /// Returns the wait for this member, if the rung needs one.
 pub fn gate(from: &StepInputs<'_>, member: &SurveyedMember<'_>) -> Option<Gate> {
-    let rule = from.knowledge.timing().settle(&from.path.to).filter(|_| from.path.is_rung())?;
+    if !from.path.is_rung() {
+        return None;
+    }
+    let rule = from.knowledge.timing().settle(&from.path.to)?;
     let size = v2_size(member.facts()?, member.etcd())?;
     let recommended = rule.wait_for(size)?;
     if !from.survey.serving().any(|(_, etcd)| etcd.v2_keys.is_some_and(|keys| keys > 0)) {

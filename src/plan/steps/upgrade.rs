@@ -225,7 +225,9 @@ fn enable_or_cancel_downgrade(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
                 .undo(Undo::CancelDowngrade)
                 .takes(estimate::VERSION_MOVES),
         );
-    } else if let Some(to) = path.downgrade_target.filter(|_| path.cancels()) {
+    } else if let Some(to) = path.downgrade_target
+        && path.cancels()
+    {
         let why = format!(
             "a downgrade to {to} is enabled, which holds the cluster version there whichever version the members run"
         );
@@ -253,7 +255,10 @@ fn downgrade_gates(from: &StepInputs<'_>) -> [Gate; 2] {
 /// Returns the option that lets the older binary accept the newer cluster version, in a downgrade that does not lower
 /// the cluster version first.
 fn downgrade_option<'a>(from: &StepInputs<'a>) -> Option<&'a str> {
-    from.path.rung(from.knowledge).filter(|_| from.path.is_downgrade())?.compatibility_option()
+    if !from.path.is_downgrade() {
+        return None;
+    }
+    from.path.rung(from.knowledge)?.compatibility_option()
 }
 
 fn member_step(from: &StepInputs<'_>, member: &SurveyedMember<'_>, is_first: bool, steps: &mut Vec<Step>) {
@@ -266,7 +271,7 @@ fn member_step(from: &StepInputs<'_>, member: &SurveyedMember<'_>, is_first: boo
     };
     // A restart that only changes options keeps the member's binary, even if it is a custom build.
     let current_sha256 =
-        member.running_sha256().or(facts.binary.sha256).filter(|_| keeps_its_binary(member, from.path));
+        if keeps_its_binary(member, from.path) { member.running_sha256().or(facts.binary.sha256) } else { None };
     let new_sha256 = current_sha256.unwrap_or(new.sha256);
     let name = member.view.name.clone();
     // A stopped member has been started by an earlier step.
@@ -298,9 +303,9 @@ fn member_step(from: &StepInputs<'_>, member: &SurveyedMember<'_>, is_first: boo
     if downgrade_option(from).is_some() {
         // Older etcd panics on the leader's entry that finishes an earlier downgrade, so wait for that entry first.
         let entry_may_be_pending = is_first && from.path.cluster_version_behind;
-        before.extend(
-            downgrade_end_delay(from, &from.path.from).filter(|_| entry_may_be_pending).map(|span| Gate::Soak { span }),
-        );
+        if entry_may_be_pending {
+            before.extend(downgrade_end_delay(from, &from.path.from).map(|span| Gate::Soak { span }));
+        }
         after.push(Gate::ClusterVersion { minor: to.minor(), within: rollout.version_timeout });
     } else if from.path.is_downgrade() {
         before.extend(downgrade_gates(from));

@@ -15,10 +15,11 @@ use crate::units::{MemberName, Version, quorate};
 
 /// Builds the rung for these steps, with its point of no return, client notes and advisories.
 pub fn build(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, steps: Vec<Step>) -> Rung {
-    let known = path.rung(input.knowledge).filter(|_| path.is_rung());
+    let known = if path.is_rung() { path.rung(input.knowledge) } else { None };
     let from = path.live_minor();
     // Advisories describe the upgrade, so they do not apply to a downgrade, which reverts those changes.
-    let mut advisories = known.filter(|_| !path.is_downgrade()).map_or_else(Vec::new, |rung| {
+    let upgrade = if path.is_downgrade() { None } else { known };
+    let mut advisories = upgrade.map_or_else(Vec::new, |rung| {
         rung.advisories_for(&path.to)
             .map(|advisory| Note {
                 rule: advisory.fact.name.clone(),
@@ -37,7 +38,10 @@ pub fn build(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, steps: V
         );
         advisories.push(Note::new(PlanRule::NothingToHoldBefore, text));
     }
-    let no_return = known.filter(|_| !path.left.is_empty()).map(|rung| NoReturn {
+    let no_return = if path.left.is_empty() {
+        None
+    } else {
+        known.map(|rung| NoReturn {
         before_last_member: true,
         up_to_there: match rung.rollback.mixed {
             MixedRollback::SwapBinary if path.is_downgrade() => {
@@ -76,7 +80,8 @@ pub fn build(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, steps: V
         source: rollback_source(rung, path),
         hold,
         goes_on: hold.and_then(|_| hold::skip_reason(input.held, survey, path, &steps)),
-    });
+    })
+    };
     let mut clients = client_notes(input, &path.from, &steps);
     if path.is_downgrade() {
         clients.push(format!("features added in {from} are unavailable as soon as the downgrade is enabled"));
@@ -85,11 +90,10 @@ pub fn build(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, steps: V
 }
 
 fn rollback_source(rung: &KnownRung, path: &Transition) -> String {
-    let fact = rung
-        .downgrade
-        .as_ref()
-        .filter(|_| path.is_downgrade())
-        .map_or(&rung.rollback.fact, |downgrade| &downgrade.fact);
+    let fact = match &rung.downgrade {
+        Some(downgrade) if path.is_downgrade() => &downgrade.fact,
+        _ => &rung.rollback.fact,
+    };
     fact.sources.first().map(ToString::to_string).unwrap_or_default()
 }
 

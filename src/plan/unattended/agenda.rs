@@ -332,7 +332,10 @@ impl Scheduler<'_> {
     }
 
     fn host_activity(&self, chore: Chore, member: &MemberName) -> Option<BootObstacle> {
-        let boot = self.situation.boots.get(member).filter(|_| chore == Chore::Reboot)?.as_ref().ok()?;
+        if chore != Chore::Reboot {
+            return None;
+        }
+        let boot = self.situation.boots.get(member)?.as_ref().ok()?;
         boot.obstacles.iter().find(|obstacle| obstacle.is_temporary()).cloned()
     }
 }

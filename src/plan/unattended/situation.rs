@@ -84,7 +84,7 @@ impl Situation<'_> {
     pub(super) fn unreviewed_edit(&self, chore: Chore, member: &SurveyedMember<'_>) -> Option<Hindrance> {
         let name = &member.view.name;
         // A replacement tries the start beforehand, and a member that crashes has no process to compare with.
-        let doubt = doubt_about_next_start(member).filter(|_| chore != Chore::Replace);
+        let doubt = if chore == Chore::Replace { None } else { doubt_about_next_start(member) };
         let is_edited = doubt.is_some() || self.edited.contains(name);
         is_edited.then(|| Hindrance::UnreviewedEdit { chore, member: name.clone(), doubt })
     }

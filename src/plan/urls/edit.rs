@@ -85,7 +85,10 @@ pub(super) fn for_the_others(input: &Input<'_>, survey: &Survey<'_>, edits: &[Ed
         Some(Step::new(action(&member.view.name, MembershipChange::SetInitialCluster(change)), why))
     };
     let others = survey.members.iter().filter(|member| edits.iter().all(|edit| *edit.name() != member.view.name));
-    others.filter(|_| input.cluster.runtime.edits_without_restart()).filter_map(step).collect()
+    if !input.cluster.runtime.edits_without_restart() {
+        return Vec::new();
+    }
+    others.filter_map(step).collect()
 }
 
 impl<'a> Edit<'a> {
@@ -157,13 +160,16 @@ impl<'a> Edit<'a> {
         adapted_probes(&old, &new, version, knowledge).map_err(|why| (why, hint()))?;
         let manifest = Manifest::parse(&new).map_err(|why| (why, hint()))?;
         let listeners = url_list::urls(&self.after, LISTEN_CLIENT);
-        for probe in manifest.probes().filter(|_| options.contains_key(LISTEN_CLIENT)) {
-            let Some(port) = manifest.probe_port(probe).map(|port| &port.text) else { continue };
-            let host = probe.get("httpGet").get("host").text().unwrap_or(url_list::ANY_ADDRESS);
-            let is_served =
-                [host, url_list::ANY_ADDRESS].iter().any(|host| listeners.contains(&format!("http://{host}:{port}")));
-            if !is_served && listeners.iter().any(|url| url.ends_with(&format!(":{port}"))) {
-                return Err((format!("the kubelet probes the client port {port}"), hint()));
+        if options.contains_key(LISTEN_CLIENT) {
+            for probe in manifest.probes() {
+                let Some(port) = manifest.probe_port(probe).map(|port| &port.text) else { continue };
+                let host = probe.get("httpGet").get("host").text().unwrap_or(url_list::ANY_ADDRESS);
+                let is_served = [host, url_list::ANY_ADDRESS]
+                    .iter()
+                    .any(|host| listeners.contains(&format!("http://{host}:{port}")));
+                if !is_served && listeners.iter().any(|url| url.ends_with(&format!(":{port}"))) {
+                    return Err((format!("the kubelet probes the client port {port}"), hint()));
+                }
             }
         }
         Ok(())
@@ -231,7 +237,7 @@ impl<'a> Edit<'a> {
             peer_name: url_list::value(before, "peer-cert-allowed-cn")
                 .and_then(|names| names.split(',').next())
                 .map(str::to_owned),
-            user: Some(user.clone()).filter(|_| cluster.runtime.has_dedicated_hosts()),
+            user: cluster.runtime.has_dedicated_hosts().then(|| user.clone()),
             extends: false,
         }))
     }
@@ -300,17 +306,19 @@ fn covers(certificate: &CertificateFacts, host: &str) -> bool {
 
 /// Refuses the edits of an adopted cluster whose spec does not allow them.
 pub(super) fn check_allowed(locator: Locator<'_>, edits: &[Edit<'_>], findings: &mut Findings) {
-    for edit in edits.iter().filter(|_| !may_edit(locator.cluster)).take(1) {
-        findings.rule(PlanRule::UrlsAsDeclared).refuse(
-            Problem::observed(format!(
-                "the spec declares TLS or an address that the options of {} do not have",
-                edit.name()
-            ))
-            .expected("quorate edits the files of an adopted member only if the spec allows it")
-            .fix(
-                "set settings = \"rewrite\" in the `rollout` block. If only the way to a host has changed, set \
+    if !may_edit(locator.cluster) {
+        for edit in edits.iter().take(1) {
+            findings.rule(PlanRule::UrlsAsDeclared).refuse(
+                Problem::observed(format!(
+                    "the spec declares TLS or an address that the options of {} do not have",
+                    edit.name()
+                ))
+                .expected("quorate edits the files of an adopted member only if the spec allows it")
+                .fix(
+                    "set settings = \"rewrite\" in the `rollout` block. If only the way to a host has changed, set \
                  `host` in the member's `connection` block and keep its `address`",
-            ),
-        );
+                ),
+            );
+        }
     }
 }

@@ -37,10 +37,10 @@ fn next_change(locator: Locator<'_>, survey: &Survey<'_>) -> Option<UrlChange> {
         may_edit(locator.cluster) || locator.moved(member).is_none_or(|moved| moved.is_new_address)
     };
     let is_due = |change: &UrlChange| survey.members.iter().any(|member| !change.options(locator, member).is_empty());
-    UrlChange::ALL
-        .into_iter()
-        .find(is_due)
-        .filter(|_| locator.cluster.tls().is_some() || survey.members.iter().all(is_meant))
+    if locator.cluster.tls().is_none() && !survey.members.iter().all(is_meant) {
+        return None;
+    }
+    UrlChange::ALL.into_iter().find(is_due)
 }
 
 /// A plan, and the cluster as it leaves it.
@@ -72,7 +72,8 @@ pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> PlanResult<Optio
         return Ok(None);
     }
     let wanted = maintenance::wanted_releases(input.inventory);
-    let subject = match stage.filter(|_| !pass.edits.is_empty()) {
+    let edited_stage = if pass.edits.is_empty() { None } else { stage };
+    let subject = match edited_stage {
         None => StageSubject::MemberList,
         Some(UrlChange::Addresses) => StageSubject::Addresses,
         Some(UrlChange::ServeTls) => StageSubject::ServeTls,
@@ -151,13 +152,17 @@ impl<'a> Pass<'a> {
         match (self.locator.entry(member), new) {
             (Some(entry), Some(to)) => Some(PeerUrlChange { id: entry.id, from: entry.peer_urls.clone(), to }),
             (Some(_), None) => {
-                self.locator.correction(member).filter(|_| self.has_quorum || self.is_down(&member.view.name))
+                if self.has_quorum || self.is_down(&member.view.name) {
+                    self.locator.correction(member)
+                } else {
+                    None
+                }
             }
             (None, new) => {
                 // A run may have ended between the edit and the start.
                 let is_unconfirmed =
                     self.was_interrupted && !self.survey.any_serving() && self.locator.has_former_address(member);
-                let to = new.or_else(|| self.locator.right_urls(member).filter(|_| is_unconfirmed))?;
+                let to = new.or_else(|| if is_unconfirmed { self.locator.right_urls(member) } else { None })?;
                 Some(PeerUrlChange { id: member.facts()?.data_dir.member_id?, from: Vec::new(), to })
             }
         }
@@ -252,8 +257,11 @@ impl<'a> Pass<'a> {
         let is_possible = self.has_quorum
             && !self.locator.cluster.runtime.uses_images()
             && self.locator.moved(&edit.member).is_some();
+        if !is_possible {
+            return None;
+        }
         let peers = self.serving.iter().filter(|name| *name != edit.name()).cloned().collect();
-        let check = MembershipChange::CheckPeers { peer_urls: edit.peer_urls.clone().filter(|_| is_possible)?, peers };
+        let check = MembershipChange::CheckPeers { peer_urls: edit.peer_urls.clone()?, peers };
         Some(Step::new(action(edit.name(), check), "finds a wrong address or a firewall before anything changes"))
     }
 
@@ -277,7 +285,9 @@ impl<'a> Pass<'a> {
         restart.operations.retain(|operation| *operation != Operation::RewriteSettings);
         restart.operations.splice(stop + 1..stop + 1, edit.change.iter().map(|_| Operation::RewriteSettings));
         restart.settings.clone_from(&edit.change);
-        if let Some(change) = self.update(&edit.member).filter(|_| edit.peer_urls.is_some()) {
+        if edit.peer_urls.is_some()
+            && let Some(change) = self.update(&edit.member)
+        {
             restart.operations.push(Operation::CheckPeerUrls { urls: change.to.clone() });
             restart.operations.insert(stop, Operation::UpdatePeerUrls(change));
         }

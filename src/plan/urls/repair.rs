@@ -100,7 +100,10 @@ fn update_survivor(plan: &mut Plan, input: &Input<'_>, survey: &Survey<'_>) {
     let from = locator.entry(member).map(|entry| entry.peer_urls.clone()).unwrap_or_default();
     let id = member.etcd().map(|etcd| etcd.member_id).or_else(|| member.facts()?.data_dir.member_id);
     let is_declared = locator.moved(member).is_some() || locator.right_urls(member).is_some();
-    let Some(id) = id.filter(|_| is_declared && !url_list::are_same(&from, peer_urls)) else { return };
+    let Some(id) = id else { return };
+    if !is_declared || url_list::are_same(&from, peer_urls) {
+        return;
+    }
     let update =
         update_step(&member.view.name, PeerUrlChange { id, from, to: peer_urls.clone() }, true, members, input.cluster);
     rung.steps[at].after.clone_from(&update.before);

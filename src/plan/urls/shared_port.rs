@@ -33,7 +33,10 @@ struct ExposedVersion<'a> {
 
 /// Returns the member's version, if its next start may meet the defect.
 fn exposed(facts: &MemberFacts) -> Option<ExposedVersion<'_>> {
-    let version = facts.binary.version.as_ref().filter(|_| shares_port(facts))?;
+    let version = facts.binary.version.as_ref()?;
+    if !shares_port(facts) {
+        return None;
+    }
     Some(ExposedVersion { version, fixed: plain_listener_fix(version)? })
 }
 
@@ -44,9 +47,7 @@ pub(super) fn check_edits(stage: Option<UrlChange>, cluster: &Cluster, edits: &[
         Some(UrlChange::ServeTls) => true,
         Some(UrlChange::PeerTls | UrlChange::Clients) => cluster.tls() == Some(TlsMode::Optional),
     };
-    if let Some(ExposedVersion { version, fixed }) =
-        edits.iter().find_map(|edit| exposed(&edit.after)).filter(|_| needs_plain)
-    {
+    if needs_plain && let Some(ExposedVersion { version, fixed }) = edits.iter().find_map(|edit| exposed(&edit.after)) {
         findings.rule(PlanRule::SharedClientPort).refuse(
             Problem::observed(format!("{}, which this change of TLS needs", defect(version)))
                 .expected(EXPECTED)
@@ -57,7 +58,9 @@ pub(super) fn check_edits(stage: Option<UrlChange>, cluster: &Cluster, edits: &[
 
 pub(crate) fn check_creation(cluster: &Cluster) -> Result<(), Vec<Refusal>> {
     let mut findings = Findings::default();
-    if let Some(fixed) = plain_listener_fix(&cluster.version).filter(|_| cluster.tls() == Some(TlsMode::Optional)) {
+    if let Some(fixed) = plain_listener_fix(&cluster.version)
+        && cluster.tls() == Some(TlsMode::Optional)
+    {
         findings.rule(PlanRule::SharedClientPort).refuse(
             Problem::observed(format!("{}, which tls = \"optional\" needs", defect(&cluster.version)))
                 .expected(EXPECTED)
@@ -71,7 +74,7 @@ pub(crate) fn check_creation(cluster: &Cluster) -> Result<(), Vec<Refusal>> {
 pub(super) fn warn(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
     let stays = cluster.tls() != Some(TlsMode::Required)
         && survey.members.iter().filter_map(|member| member.facts()).any(shares_port);
-    if let Some(fixed) = plain_listener_fix(&cluster.version).filter(|_| stays) {
+    if stays && let Some(fixed) = plain_listener_fix(&cluster.version) {
         findings.rule(PlanRule::SharedClientPort).warn(format!(
             "{}. Restart a member that runs without responding, and use version {fixed} or later",
             defect(&cluster.version)

@@ -29,7 +29,9 @@ pub(crate) fn notes(input: &Input<'_>) -> Vec<Note> {
             let text = format!("its `address` has changed, but not its {}, so it keeps that URL", listed(outdated));
             findings.rule(PlanRule::UrlsAsDeclared).member(name).warn(text);
         }
-        if let Some(problem) = locator.unused_address(member).filter(|_| !locator.may_mean_move(member)) {
+        if let Some(problem) = locator.unused_address(member)
+            && !locator.may_mean_move(member)
+        {
             let text = format!("{}: {}", problem.observed, problem.own_fix().unwrap_or_default());
             findings.rule(PlanRule::UrlsAsDeclared).member(name).warn(text);
         }
@@ -97,11 +99,10 @@ fn old_addresses(locator: Locator<'_>, edits: &[Edit<'_>]) -> Option<Note> {
          remove the old address, and run {} to restart the member",
         quorate!("apply")
     );
-    edits
-        .iter()
-        .find(stays)
-        .filter(|_| locator.cluster.members.len() > 1)
-        .map(|_| Note::new(PlanRule::OldAddress, text))
+    if locator.cluster.members.len() <= 1 {
+        return None;
+    }
+    edits.iter().find(stays).map(|_| Note::new(PlanRule::OldAddress, text))
 }
 
 fn for_kubeadm(cluster: &Cluster) -> Option<Note> {

@@ -168,13 +168,13 @@ pub fn plan(input: &Input<'_>, legs: &[Version]) -> Result<Projected, Vec<Refusa
             .settings
             .retain(|option, _| input.knowledge.has_flag(option, to) || !declared_version_has(input, option));
         let next = legs.get(index + 1);
-        let next = next.filter(|_| discards_v2 && running.as_ref() == Some(to));
+        let next = if discards_v2 && running.as_ref() == Some(to) { next } else { None };
         let restart = next.and_then(|next| Restart::between(input.knowledge, to, next));
         if let Some(restart) = restart {
             cluster = restart.spec(cluster, input.knowledge);
         }
         running = Some(to.clone());
-        let held = input.held.filter(|_| index == 0);
+        let held = if index == 0 { input.held } else { None };
         let checked = restart
             .map_or(Ok(()), |restart| restart.check(&cluster, &Survey::from_inventory(&inventory), input.knowledge));
         let leg = Input { cluster: &cluster, inventory: &inventory, held, ..*input };
@@ -243,7 +243,10 @@ fn declared_version_has(input: &Input<'_>, option: &str) -> bool {
 /// choose another.
 fn with_rung_context(mut refusal: Refusal, legs: &[Version], index: usize, input: &Input<'_>) -> Refusal {
     if refusal.is(PlanRule::ReleaseAvailable) {
-        let Some(intermediate) = legs.get(index).filter(|_| index + 1 < legs.len()) else { return refusal };
+        if index + 1 >= legs.len() {
+            return refusal;
+        }
+        let Some(intermediate) = legs.get(index) else { return refusal };
         let minor = intermediate.minor();
         let mut running = input.inventory.members.iter().filter_map(|view| view.etcd.known());
         refusal.extend_fix(match running.any(|etcd| etcd.server_version == *intermediate) {

@@ -150,7 +150,7 @@ impl Ledger {
             let turn = OwedTurn {
                 run: run.id.clone(),
                 member: member.clone(),
-                hooks: last_hooks.first().filter(|_| has_hooks_left).map(|call| call.operation),
+                hooks: if has_hooks_left { last_hooks.first().map(|call| call.operation) } else { None },
                 // A run that has failed leaves a member stopped only if it must not start.
                 may_start: is_left_stopped && run.plan.is_unattended && run.outcome == RunOutcome::Unfinished,
                 rebooted_from: run.rebooted_from(step.id),

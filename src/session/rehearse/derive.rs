@@ -177,9 +177,11 @@ pub(super) fn blueprint(
                 continue;
             }
             let Some(value) = substitute(dir, &option.name, &option.value, &mut omitted) else { continue };
-            match flag.filter(|_| option.source != OptionSource::Argument) {
-                Some(flag) => own.environment.insert(flag.env.clone(), value),
-                None => own.arguments.insert(option.name.clone(), value),
+            match flag {
+                Some(flag) if option.source != OptionSource::Argument => {
+                    own.environment.insert(flag.env.clone(), value)
+                }
+                _ => own.arguments.insert(option.name.clone(), value),
             };
         }
         options.insert(member.name.clone(), own);

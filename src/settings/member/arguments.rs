@@ -75,7 +75,9 @@ impl Rewriter<'_> {
             declared: &|name| declared.get(name).map(String::as_str),
             ignored_today: &|_| false,
             // A variable that an argument already overrides does not conflict: it stays overridden, or is removed.
-            elsewhere: &|name| self.in_environment(name).filter(|_| settings.iter().all(|set| set.name != name)),
+            elsewhere: &|name| {
+                if settings.iter().all(|set| set.name != name) { self.in_environment(name) } else { None }
+            },
         };
         let decisions = decide(&settings, &context);
         (settings, decisions)
@@ -188,7 +190,7 @@ impl Rewriter<'_> {
             };
             // A variable that occurs twice cannot be changed for only one of its uses.
             let is_alone = command.words.iter().filter(|other| other.variable() == Some(name)).count() == 1;
-            let found = self.variable(name).filter(|_| is_alone);
+            let found = if is_alone { self.variable(name) } else { None };
             if let Some(words) = found.and_then(|(_, variable)| variable.words()) {
                 let position = |piece| CommandWord { piece, origin: Origin::Variable(name.to_owned()) };
                 visible.extend(words.into_iter().map(position));

@@ -220,8 +220,10 @@ impl Rewriter<'_> {
             let mut assignments = all.iter().rev().filter(|(_, variable)| variable.name == *name);
             let (file, last) = assignments.next().ok_or(NOT_READ)?;
             changes.entry(*file).or_default().insert(last.place, new.clone());
-            for (file, earlier) in assignments.filter(|_| new.iter().all(|(kept, _)| kept != name)) {
-                changes.entry(*file).or_default().insert(earlier.place, Vec::new());
+            if new.iter().all(|(kept, _)| kept != name) {
+                for (file, earlier) in assignments {
+                    changes.entry(*file).or_default().insert(earlier.place, Vec::new());
+                }
             }
         }
         Ok(changes)

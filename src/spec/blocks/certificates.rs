@@ -62,7 +62,9 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> Option<Certificates> {
     let holds_before_reissue = section.choice("hold_before", &[("reissue", true)], cx).unwrap_or_default();
     let allow_ca_merge = section.flag("allow_ca_merge", cx).is_some_and(|flag| flag.value);
     let update_kubeadm = section.flag("update_kubeadm", cx).filter(|flag| flag.value);
-    if let Some(flag) = update_kubeadm.as_ref().filter(|_| peer.is_some()) {
+    if peer.is_some()
+        && let Some(flag) = update_kubeadm.as_ref()
+    {
         let detail = "kubeadm signs peer and server certificates with the same CA, so `kubeadm upgrade` would undo the \
                       `peer` block. Remove one of the two.";
         cx.reports.error(SpecRule::Value, flag.site, "Conflicting settings", detail.to_owned());

@@ -186,7 +186,10 @@ fn latest_patch(minor: &str, cx: &Cx) -> Option<Version> {
 const ARCHITECTURES: [&str; 5] = ["amd64", "arm64", "ppc64le", "s390x", "x86_64"];
 
 fn is_allowed_version(version: &Version, allowed: PreReleases, site: Site, cx: &mut Cx) -> bool {
-    let Some(pre) = version.pre_release().filter(|_| allowed == PreReleases::Refuse) else { return true };
+    if allowed != PreReleases::Refuse {
+        return true;
+    }
+    let Some(pre) = version.pre_release() else { return true };
     // Debian, Alpine and container images add suffixes such as -1, -r0 and -amd64.
     let is_alpine_suffix =
         |pre: &str| pre.strip_prefix('r').is_some_and(|rest| rest.bytes().all(|byte| byte.is_ascii_digit()));
@@ -286,20 +289,22 @@ fn check_unique_names(names: &[Placed<MemberName>], cx: &mut Cx) {
 fn check_conflicts(members: &[member::DecodedMember], runtime: &Runtime, cx: &mut Cx) {
     let mut endpoints: BTreeMap<&str, &member::DecodedMember> = BTreeMap::new();
     // External members may share an address, and their peer URLs are not used.
-    for decoded in members.iter().filter(|_| !runtime.is_external()) {
-        let mut reported = None;
-        for (name, endpoint, site) in [
-            ("client_url", &decoded.client_endpoint, decoded.client_site),
-            ("peer_url", &decoded.peer_endpoint, decoded.peer_site),
-        ] {
-            // A single member has no peers to reach, so it may use loopback.
-            if members.len() > 1 && is_remote_loopback(decoded, endpoint) {
-                report_loopback((name, endpoint, site), runtime, cx);
-            } else if let Some(other) = endpoints.insert(endpoint, decoded)
-                && reported != Some(site)
-            {
-                report_shared_endpoint(decoded, other, (endpoint.as_str(), site), runtime, cx);
-                reported = Some(site);
+    if !runtime.is_external() {
+        for decoded in members.iter() {
+            let mut reported = None;
+            for (name, endpoint, site) in [
+                ("client_url", &decoded.client_endpoint, decoded.client_site),
+                ("peer_url", &decoded.peer_endpoint, decoded.peer_site),
+            ] {
+                // A single member has no peers to reach, so it may use loopback.
+                if members.len() > 1 && is_remote_loopback(decoded, endpoint) {
+                    report_loopback((name, endpoint, site), runtime, cx);
+                } else if let Some(other) = endpoints.insert(endpoint, decoded)
+                    && reported != Some(site)
+                {
+                    report_shared_endpoint(decoded, other, (endpoint.as_str(), site), runtime, cx);
+                    reported = Some(site);
+                }
             }
         }
     }
@@ -327,7 +332,7 @@ fn check_conflicts(members: &[member::DecodedMember], runtime: &Runtime, cx: &mu
         Runtime::Container(container) => check_one_member_per_host(members, container.unit.as_deref(), "container", cx),
     }
     let has_services = matches!(runtime, Runtime::Container(container) if container.compose_file.is_some());
-    if let Some(site) = members.iter().find_map(|decoded| decoded.container_site).filter(|_| !has_services) {
+    if !has_services && let Some(site) = members.iter().find_map(|decoded| decoded.container_site) {
         let detail = "container overrides service or name of runtime \"container\", which this cluster does not set.";
         cx.reports.error(SpecRule::NoEffect, site, "Container name without effect", detail);
     }

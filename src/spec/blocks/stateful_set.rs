@@ -31,12 +31,14 @@ fn parse_image(name: &str) -> Result<String, &'static str> {
 
 pub fn check_members(set: &StatefulSet, members: &[DecodedMember], cx: &mut Cx) {
     let prefix = format!("{}-", set.name);
-    for decoded in members.iter().filter(|_| !set.name.is_empty()) {
-        let ordinal = StatefulSet::pod_of(&decoded.member).strip_prefix(&prefix);
-        if ordinal.is_none_or(|ordinal| ordinal.parse::<u32>().is_err()) {
-            let detail =
-                format!("The address must be a pod of the StatefulSet, such as \"{prefix}0\", or its DNS name.");
-            cx.reports.error(SpecRule::Value, decoded.client_site, "Invalid address", detail);
+    if !set.name.is_empty() {
+        for decoded in members.iter() {
+            let ordinal = StatefulSet::pod_of(&decoded.member).strip_prefix(&prefix);
+            if ordinal.is_none_or(|ordinal| ordinal.parse::<u32>().is_err()) {
+                let detail =
+                    format!("The address must be a pod of the StatefulSet, such as \"{prefix}0\", or its DNS name.");
+                cx.reports.error(SpecRule::Value, decoded.client_site, "Invalid address", detail);
+            }
         }
     }
 }

@@ -128,7 +128,8 @@ impl Evaluator<'_, '_> {
     }
 
     pub(super) fn can(&mut self, call: &FuncCall) -> EvalResult {
-        let Some(argument) = call.args.get(0).filter(|_| call.args.len() == 1) else {
+        let only = if call.args.len() == 1 { call.args.get(0) } else { None };
+        let Some(argument) = only else {
             let detail = "can() takes exactly one argument.";
             return Err(self.error(SpecRule::Expression, self.site(call), "Wrong number of arguments", detail));
         };

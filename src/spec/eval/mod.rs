@@ -261,7 +261,8 @@ impl Evaluator<'_, '_> {
     }
 
     fn nonsensitive(&mut self, call: &FuncCall) -> EvalResult {
-        let Some(argument) = call.args.get(0).filter(|_| call.args.len() == 1) else {
+        let only = if call.args.len() == 1 { call.args.get(0) } else { None };
+        let Some(argument) = only else {
             let detail = "nonsensitive() takes exactly one argument.";
             return Err(self.error(SpecRule::Expression, self.site(call), "Wrong number of arguments", detail));
         };

@@ -175,7 +175,10 @@ impl Evaluator<'_, '_> {
     /// Returns `module.NAME` or `cluster.LABEL`.
     fn block_value(&mut self, root: &str, name: &str, site: Site) -> EvalResult {
         let scope = &self.cx.scope;
-        let table = scope.clusters.as_ref().filter(|_| root == "cluster").unwrap_or(&scope.modules);
+        let table = match scope.clusters.as_ref() {
+            Some(clusters) if root == "cluster" => clusters,
+            _ => &scope.modules,
+        };
         if let Some(value) = table.get(name) {
             return value.clone().ok_or(Failed);
         }

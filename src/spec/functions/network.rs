@@ -82,5 +82,8 @@ fn padded_ipv4(text: &str) -> Option<IpAddr> {
 }
 
 fn decimal<T: std::str::FromStr>(text: &str) -> Option<T> {
-    text.parse().ok().filter(|_| !text.starts_with('+'))
+    if text.starts_with('+') {
+        return None;
+    }
+    text.parse().ok()
 }

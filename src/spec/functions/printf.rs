@@ -111,7 +111,7 @@ impl<'t> Verb<'t> {
         if let Some(after) = rest.strip_prefix('[') {
             *rest = after;
             position = Some(take_number(rest)?);
-            let closed = rest.strip_prefix(']').filter(|_| !after.starts_with(['0', ']']));
+            let closed = if after.starts_with(['0', ']']) { None } else { rest.strip_prefix(']') };
             *rest = closed.ok_or("An argument index must be a number starting at 1, such as %[1]s.")?;
         }
         let letter = rest.chars().next().filter(|letter| "sqdxXobfeEgGtv".contains(*letter));

@@ -20,9 +20,9 @@ struct Row {
 pub fn decode(content: &str) -> Result<Value, String> {
     let content = text::without_bom(content).replace("\r\n", "\n").replace('\r', "\n");
     // PowerShell writes this line first. Its newline stays, so that lines keep their numbers.
-    let content = match content.find('\n').filter(|_| content.starts_with("#TYPE ")) {
-        Some(end) => &content[end..],
-        None => &content,
+    let content = match content.find('\n') {
+        Some(end) if content.starts_with("#TYPE ") => &content[end..],
+        _ => &content,
     };
     let (delimiter, content) = match content.as_bytes() {
         // The newline stays, so that lines keep their numbers.

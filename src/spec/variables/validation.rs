@@ -27,7 +27,7 @@ fn validate_one(declaration: &Declaration, cx: &mut Cx) {
             continue;
         }
         let message = section.value("error_message", cx).and_then(|message| {
-            let shown = message.value.to_text().filter(|_| !message.value.contains_secret());
+            let shown = if message.value.contains_secret() { None } else { message.value.to_text() };
             shown.and_then(|shown| check_prose(message.site, "error_message", &shown, cx).ok())
         });
         let Some(condition) = section.value("condition", cx) else { continue };

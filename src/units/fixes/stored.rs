@@ -54,7 +54,7 @@ impl Fix {
         while let Some((before, rest)) = text.split_once(COMMAND_START)
             && let Some((args, after)) = rest.split_once('`')
         {
-            let note_end = after.find(NOTE_END).filter(|_| after.starts_with(NOTE_START));
+            let note_end = if after.starts_with(NOTE_START) { after.find(NOTE_END) } else { None };
             let (note, after) = after.split_at(note_end.map_or(0, |end| end + NOTE_END.len()));
             let command = Invocation {
                 args: args.split(' ').map(str::to_owned).collect(),

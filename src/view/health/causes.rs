@@ -21,10 +21,11 @@ pub(in crate::view) fn write_causes(page: &mut Page, causes: &[Cause], verbose: 
         for cause in group {
             page.hanging(0, Tone::Bad, "Cause:", &format!("{}.", cause.summary));
             for evidence in cause.evidence.iter().take(if verbose { usize::MAX } else { MAX_EVIDENCE }) {
-                let end = evidence
-                    .char_indices()
-                    .nth(MAX_EVIDENCE_LENGTH)
-                    .filter(|_| !verbose && !cause.kind.is_unexplained());
+                let end = if !verbose && !cause.kind.is_unexplained() {
+                    evidence.char_indices().nth(MAX_EVIDENCE_LENGTH)
+                } else {
+                    None
+                };
                 page.text(
                     2,
                     Tone::Faint,

@@ -44,7 +44,8 @@ pub(crate) fn doctor_text(report: &DoctorReport, verbose: bool, style: Style) ->
     let is_about_size =
         |it: &DoctorFinding| matches!(it.check, DoctorCheck::Growth | DoctorCheck::BusyKey | DoctorCheck::History);
     let is_full = status.causes.iter().any(|cause| cause.kind == crate::health::causes::CauseKind::QuotaReached);
-    if let Some(keys) = report.keys.as_ref().filter(|_| verbose || is_full || report.findings.iter().any(is_about_size))
+    if let Some(keys) = report.keys.as_ref()
+        && (verbose || is_full || report.findings.iter().any(is_about_size))
     {
         let usage = &keys.usage;
         for (title, rows) in
@@ -73,7 +74,7 @@ pub(super) fn summary(report: &DoctorReport) -> Vec<(&'static str, String)> {
     };
     let members = || report.members.iter();
     let clocks = || members().filter_map(|member| member.clock).map(|clock| clock.ahead_ms);
-    let spread = clocks().max().zip(clocks().min()).filter(|_| clocks().count() > 1);
+    let spread = if clocks().count() > 1 { clocks().max().zip(clocks().min()) } else { None };
     let elections = members().map(|member| member.leader_changes).max();
     let disks = vec![
         worst("WAL fsync", FSYNC, &mut members().filter_map(|member| member.wal_fsync.as_ref())),

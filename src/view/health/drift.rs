@@ -156,7 +156,7 @@ pub(super) fn by_reason<'a>(results: impl Iterator<Item = &'a CheckResult>) -> V
 
 /// Returns the member or cluster that a finding is about.
 pub(in crate::view) fn subject(finding: &Finding) -> String {
-    let host = finding.host.as_deref().filter(|_| finding.member.is_some());
+    let host = if finding.member.is_some() { finding.host.as_deref() } else { None };
     words::subject_name(finding.member.as_ref(), host)
 }
 

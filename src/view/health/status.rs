@@ -58,7 +58,9 @@ fn render(status: &Status, verbose: bool, style: Style) -> String {
     for member in &status.members {
         if verbose {
             write_member(&mut page, member);
-        } else if let Some(reason) = member.unwell.as_ref().filter(|_| status.causes.is_empty()) {
+        } else if status.causes.is_empty()
+            && let Some(reason) = member.unwell.as_ref()
+        {
             page.row(2, &[cell(Tone::Bad, member.name.as_str(), LABEL)], Tone::Plain, reason);
         }
     }
@@ -262,7 +264,8 @@ fn quorum(status: &Status) -> String {
         let votes = if quorum.serving == 0 { format!("{} needed", quorum.needed) } else { votes };
         return format!("{votes}; {} could not be checked; {verdict}", quorum.out_of_sight);
     }
-    match quorum.may_fail.filter(|_| quorum.held == Some(true)) {
+    let may_fail = if quorum.held == Some(true) { quorum.may_fail } else { None };
+    match may_fail {
         None => format!("{votes}: no quorum"),
         Some(0) => format!("{votes}: tolerates no further failure"),
         Some(number) => format!("{votes}: tolerates {}", count(number, "failure", "failures")),

@@ -383,7 +383,8 @@ fn write_later_stage(page: &mut Page, plan: &Plan, index: usize, later: &Foresee
             page.row(indent, &[cell(Tone::Bad, "-", 2)], Tone::Plain, &description.summary);
         }
     }
-    if let Some(no_return) = later.rung.no_return.as_ref().filter(|_| stages::has_point_of_no_return(plan, &later.rung))
+    if let Some(no_return) = later.rung.no_return.as_ref()
+        && stages::has_point_of_no_return(plan, &later.rung)
     {
         let pause = if no_return.hold.is_some() { "; the run pauses there (hold_before)" } else { "" };
         let text = format!("-- point of no return: after this stage, the old binaries can no longer be used{pause} --");
@@ -399,8 +400,8 @@ fn write_notes(page: &mut Page, plan: &Plan) {
         }
     }
     for (index, later) in plan.later.iter().enumerate() {
-        if let Some(no_return) =
-            later.rung.no_return.as_ref().filter(|_| stages::has_point_of_no_return(plan, &later.rung))
+        if let Some(no_return) = later.rung.no_return.as_ref()
+            && stages::has_point_of_no_return(plan, &later.rung)
         {
             page.hanging(0, Tone::Plain, &format!("Rollback after stage {}:", index + 2), &no_return.after);
         }

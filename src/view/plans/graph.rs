@@ -118,7 +118,9 @@ impl Graph {
         let line_before = rung.no_return.as_ref().and_then(|no_return| step_after_no_return(rung, no_return));
         let mut nodes = Vec::new();
         for step in &rung.steps {
-            if let Some(no_return) = rung.no_return.as_ref().filter(|_| line_before == Some(step.id)) {
+            if let Some(no_return) = rung.no_return.as_ref()
+                && line_before == Some(step.id)
+            {
                 nodes.push(no_return_node(frame, line_title, rung, no_return, self.detail));
             }
             let id = format!("r{frame}s{}", step.id.0);
@@ -133,7 +135,9 @@ impl Graph {
             nodes.push(Node { id: id.clone(), shape: Shape::Step, lines: lines(plan, step, self.detail) });
             undone_to = id;
         }
-        if let Some(no_return) = rung.no_return.as_ref().filter(|_| line_before.is_none()) {
+        if line_before.is_none()
+            && let Some(no_return) = rung.no_return.as_ref()
+        {
             nodes.push(no_return_node(frame, line_title, rung, no_return, self.detail));
         }
         self.frames.push(Frame { title, nodes });

@@ -319,13 +319,18 @@ fn write_rung(page: &mut Page, steps: &mut StepWriter<'_>, plan: &Plan, rung: &R
     let line_before = rung.no_return.as_ref().and_then(|no_return| step_after_no_return(rung, no_return));
     for step in &rung.steps {
         page.blank();
-        if let Some(no_return) = rung.no_return.as_ref().filter(|_| line_before == Some(step.id)) {
+        if let Some(no_return) = rung.no_return.as_ref()
+            && line_before == Some(step.id)
+        {
             write_no_return(page, plan, rung, no_return);
             page.blank();
         }
         steps.write(page, step);
     }
-    if let Some(no_return) = rung.no_return.as_ref().filter(|_| line_before.is_none() && !rung.steps.is_empty()) {
+    if line_before.is_none()
+        && !rung.steps.is_empty()
+        && let Some(no_return) = rung.no_return.as_ref()
+    {
         page.blank();
         write_no_return(page, plan, rung, no_return);
     }

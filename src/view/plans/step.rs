@@ -44,7 +44,7 @@ impl<'a> StepWriter<'a> {
 
         let mut rows = rows(self.plan, step);
         let changes_a_member = step.action.disrupts().is_some() || matches!(step.action, Action::CreateMember(_));
-        if let Some((id, first)) = self.first_member.as_ref().filter(|_| changes_a_member) {
+        if changes_a_member && let Some((id, first)) = self.first_member.as_ref() {
             rows = shortened(rows, *id, first);
         }
         for row in &rows {
@@ -69,7 +69,11 @@ pub(in crate::view) fn settings_of(action: &Action) -> Option<&SettingsChange> {
     match action {
         // A change that an earlier run wrote is in the plan only so that it can be rolled back.
         Action::Member(member) => {
-            member.settings.as_ref().filter(|_| member.operations.contains(&Operation::RewriteSettings))
+            if member.operations.contains(&Operation::RewriteSettings) {
+                member.settings.as_ref()
+            } else {
+                None
+            }
         }
         Action::ReplaceData(replace) => replace.replacement.settings.as_ref(),
         Action::Membership(action) => membership::settings(action),

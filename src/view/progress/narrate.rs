@@ -121,7 +121,7 @@ impl Narrator {
 
     /// `[4/7] `.
     fn tag(&self, step: StepId) -> String {
-        let last = self.titles.keys().next_back().filter(|_| self.titles.contains_key(&step));
+        let last = if self.titles.contains_key(&step) { self.titles.keys().next_back() } else { None };
         last.map(|last| format!("[{}/{}] ", step.0, last.0)).unwrap_or_default()
     }
 

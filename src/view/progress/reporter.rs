@@ -124,7 +124,11 @@ impl Reporter {
         output: Output,
         clock: Clock,
     ) -> Self {
-        let brief = plan.as_ref().filter(|_| progress_format != ProgressFormat::Json).map(|(plan, _)| Brief::new(plan));
+        let brief = if progress_format == ProgressFormat::Json {
+            None
+        } else {
+            plan.as_ref().map(|(plan, _)| Brief::new(plan))
+        };
         let sink = match progress_format {
             ProgressFormat::Live => {
                 let expected = plan.as_ref().map(|(plan, _)| Expected::new(plan));

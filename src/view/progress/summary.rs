@@ -158,10 +158,10 @@ impl RunSummary {
             only_moves_back: plan.moves_back().is_some(),
             only_options: plan.changes_options_alone(),
             deletes_keys: plan.steps().any(|step| matches!(step.action, Action::DeleteV2Keys { .. })),
-            still_declared: Some(plan.declared.version.clone())
-                .filter(|_| {
-                    (plan.kind.upgrades() || plan.kind.rolls_back()) && plan.later.is_empty() && !plan.precedes_refusal
-                })
+            still_declared: ((plan.kind.upgrades() || plan.kind.rolls_back())
+                && plan.later.is_empty()
+                && !plan.precedes_refusal)
+                .then(|| plan.declared.version.clone())
                 .filter(|declared| *declared != plan.summary.to),
             not_back: left_on_newer_minor(plan),
             again,

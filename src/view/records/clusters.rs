@@ -48,11 +48,12 @@ pub(crate) fn accepted_text(accepted: &Accepted, style: Style) -> String {
         Acceptance::OtherCluster => format!("Accepted cluster {cluster_id} as {cluster}."),
     };
     let revision = |revision: Option<Revision>| revision.map(|revision| grouped(revision.0));
+    let recorded = if accepted.acceptance == Acceptance::Nothing { None } else { revision(accepted.recorded_revision) };
     let rows = [
         ("identity", Some(identity.to_string())),
         ("members", Some(accepted.peer_urls.join(", ")).filter(|urls| !urls.is_empty())),
         ("revision", revision(accepted.revision)),
-        ("on record", revision(accepted.recorded_revision).filter(|_| accepted.acceptance != Acceptance::Nothing)),
+        ("on record", recorded),
     ];
     let mut page = Page::new(style);
     page.text(0, Tone::Strong, &headline);

@@ -83,14 +83,14 @@ impl Terminal {
     /// Detects the capabilities of standard output.
     pub fn of_stdout(wanted: Option<Color>) -> Self {
         let columns = console::Term::stdout().size_checked().map(|(_, columns)| usize::from(columns));
-        let columns = columns.filter(|_| std::io::stdout().is_terminal());
+        let columns = if std::io::stdout().is_terminal() { columns } else { None };
         Self::decide(columns, wanted, |name| std::env::var(name).ok())
     }
 
     /// Detects the capabilities of standard error.
     pub fn of_stderr(wanted: Option<Color>) -> Self {
         let columns = console::Term::stderr().size_checked().map(|(_, columns)| usize::from(columns));
-        let columns = columns.filter(|_| std::io::stderr().is_terminal());
+        let columns = if std::io::stderr().is_terminal() { columns } else { None };
         Self::decide(columns, wanted, |name| std::env::var(name).ok())
     }
 

@@ -217,7 +217,8 @@ impl Page {
     pub(in crate::view) fn table<const N: usize>(&mut self, titles: [&str; N], rows: Vec<[String; N]>) {
         let rows: Vec<_> = std::iter::once(titles.map(str::to_owned)).chain(rows).collect();
         let width = |column: usize| rows.iter().map(|row| console::measure_text_width(&escape(&row[column]))).max();
-        let widths: Vec<usize> = (0..N).map(|at| width(at).filter(|_| at + 1 < N).map_or(0, |it| it + 2)).collect();
+        let padded = |at: usize| if at + 1 < N { width(at).map_or(0, |it| it + 2) } else { 0 };
+        let widths: Vec<usize> = (0..N).map(padded).collect();
         for (line, row) in rows.iter().enumerate() {
             let tone = if line == 0 { Tone::Strong } else { Tone::Plain };
             self.line(0, &row.iter().zip(&widths).map(|(text, width)| cell(tone, text, *width)).collect::<Vec<_>>());

@@ -184,7 +184,9 @@ impl Walk<'_> {
             spec.version = 1;
         } else if finding["rule"] == "shared-client-port" && said.contains("declare version") {
             spec.version = spec.version.max(1);
-        } else if let Some(version) = version_in(&said).filter(|_| said.contains("declare")) {
+        } else if let Some(version) = version_in(&said)
+            && said.contains("declare")
+        {
             spec.version = version;
         }
         if spec != self.spec {

@@ -22,13 +22,14 @@ impl Walk<'_> {
         let right = self.spec.clone();
         let present = right.with_presence(Presence::Present);
         // Plain processes are found by the cluster's directory, so there it is all or none.
-        let slot = member.filter(|_| self.client.hosts.is_adopted()).map(|number| present[number % present.len()]);
+        let slot =
+            if self.client.hosts.is_adopted() { member.map(|number| present[number % present.len()]) } else { None };
         if order == Order::Restore {
             self.quorate.run(&["backup"])?;
         }
         let backup = self.backups()?.pop().map(|(_, id)| id).unwrap_or_default();
         // Only a pin can tell a checkout without state which of two clusters with one name is meant.
-        let pin = self.identity.clone().filter(|_| self.has_lost_state);
+        let pin = if self.has_lost_state { self.identity.clone() } else { None };
         self.declare(Spec { typo: Some(slot.map_or(Typo::AllMembers, Typo::Member)), pin, ..right.clone() })?;
         let replace = format!("-replace={}", slot.unwrap_or(Slot::NEIGHBOR));
         let args: &[&str] = match order {

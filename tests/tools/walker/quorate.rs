@@ -41,7 +41,10 @@ impl Ran {
 
     /// Returns the line in which a command that ran to its end reports its success.
     pub fn final_claim(&self) -> Option<&str> {
-        self.output.lines().rfind(|line| line.starts_with("Done in")).filter(|_| self.succeeded() && !self.was_cut)
+        if !self.succeeded() || self.was_cut {
+            return None;
+        }
+        self.output.lines().rfind(|line| line.starts_with("Done in"))
     }
 
     pub fn is_done(&self) -> bool {

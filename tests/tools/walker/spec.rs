@@ -149,7 +149,9 @@ impl Spec {
             Edit::RemoveMember(number) => {
                 self.member(nth(number)).presence = Presence::Absent;
                 // With fewer than three members, every restart would be an outage.
-                if let Some(spare) = Slot::all().find(|slot| !present.contains(slot)).filter(|_| present.len() <= 3) {
+                if let Some(spare) = Slot::all().find(|slot| !present.contains(slot))
+                    && present.len() <= 3
+                {
                     self.member(spare).presence = Presence::Present;
                 }
             }

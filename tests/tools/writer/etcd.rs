@@ -264,7 +264,7 @@ impl Etcd {
         let answer = self.post(endpoint, path, body, timeout).await;
         let said = answer.as_ref().err().map(ToString::to_string).unwrap_or_default();
         let is_denied = ["user name is empty", "invalid auth token"].iter().any(|words| said.contains(words));
-        if let Some((name, password)) = self.user.as_ref().filter(|_| is_denied).and_then(|user| user.split_once(':')) {
+        if is_denied && let Some((name, password)) = self.user.as_ref().and_then(|user| user.split_once(':')) {
             *endpoint.token.lock().unwrap() = None;
             let login = self
                 .post(endpoint, "/auth/authenticate", &json!({"name": name, "password": password}), timeout)

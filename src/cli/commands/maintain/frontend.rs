@@ -91,7 +91,10 @@ impl MaintainFrontend<'_> {
                 }
             }
             // A repair or an urgent renewal that is vetoed needs a person.
-            Err(failure) if let Some(reason) = veto_in(&failure).filter(|_| due.waits_for_earlier_waves()) => {
+            Err(failure)
+                if let Some(reason) = veto_in(&failure)
+                    && due.waits_for_earlier_waves() =>
+            {
                 ChoreAttempt::Yielded(due, Delay::Postponed { reason })
             }
             Err(failure) => return Err(failure),

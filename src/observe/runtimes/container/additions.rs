@@ -21,7 +21,8 @@ fn value<'s>(sources: &'s Sources, name: &str) -> Option<&'s str> {
 pub(super) fn next_start(launch: &Launch, running: Option<(&Process, &Inspected)>) -> Option<Sources> {
     let mut next = launch.next.clone()?;
     let Some((process, container)) = running.filter(|(_, container)| container.once().is_empty()) else {
-        let defaults = BITNAMI_DEFAULTS.into_iter().filter(|_| start_script(launch).is_some());
+        let defaults = if start_script(launch).is_some() { BITNAMI_DEFAULTS.as_slice() } else { &[] };
+        let defaults = defaults.iter().copied();
         let unset: Vec<_> = defaults.filter(|(name, _)| value(&next, name).is_none()).collect();
         next.environment.extend(unset.into_iter().map(|(name, value)| (name.to_owned(), value.to_owned())));
         return Some(next);

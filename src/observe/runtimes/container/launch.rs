@@ -182,7 +182,7 @@ impl Launch {
             return Err(LaunchProblem::NoCreateCommand { name: name.to_owned() });
         }
         let path = bare_container::definition_path(store, *engine, name);
-        let edited = records.text(&path).filter(|_| records.bare_state.contains(bare.id()));
+        let edited = if records.bare_state.contains(bare.id()) { records.text(&path) } else { None };
         let edited = edited.and_then(|text| Some((text.to_owned(), Definition::parse(text, name)?)));
         let (compose, Definition { image, entrypoint, command, environment }) =
             edited.unwrap_or_else(|| (bare.definition().render(name), bare.definition()));

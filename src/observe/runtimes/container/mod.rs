@@ -74,7 +74,7 @@ impl RuntimeObserver for Container {
             let own =
                 launch.project.as_ref().filter(|(own, _)| own == path).map(|(_, project)| project.compose.as_str());
             let text = own.or(output.launch.text(path))?;
-            let section = launch.name.as_ref().filter(|_| !has_file_to_itself(&output.launch, &launch));
+            let section = if has_file_to_itself(&output.launch, &launch) { None } else { launch.name.as_ref() };
             let text = section
                 .map_or_else(|| Some(image::mask(text, &launch.image)), |service| compose::section(text, service));
             text_file(path, *kind, text?.as_bytes())

@@ -70,7 +70,7 @@ fn find_pod(output: &ProbeOutput, path: &str) -> Result<Setup, String> {
     };
     // The kubelet applies every change at once, so the process has the values that only the kubelet knows.
     let is_literal = !next.args.iter().any(|arg| arg.contains("$("));
-    let next = process.filter(|_| !is_literal).map_or(next, sources);
+    let next = if is_literal { next } else { process.map_or(next, sources) };
     let working_dir = manifest.working_dir().to_owned();
     let definition = Definition { file: path.to_owned(), container, next: Some(next), working_dir, runs_image: None };
     let mut setup = container::setup(definition, process);

@@ -36,7 +36,10 @@ impl RuntimeObserver for Systemd {
 
     fn settings_files(&self, output: &ProbeOutput, setup: &Setup) -> Vec<SettingsFile> {
         let mut files = Vec::new();
-        let Some(unit) = output.unit.as_ref().filter(|_| setup.next.is_some()) else { return files };
+        if setup.next.is_none() {
+            return files;
+        }
+        let Some(unit) = output.unit.as_ref() else { return files };
         let units: Vec<Option<SettingsFile>> =
             unit.files.iter().map(|(path, bytes)| text_file(path, SettingsKind::Unit, bytes)).collect();
         // The effective command is only known if all unit files were read.

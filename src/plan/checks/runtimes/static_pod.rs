@@ -59,7 +59,7 @@ fn check_pod(pod: &PodFacts, member: &SurveyedMember<'_>, findings: &mut Finding
         let seen = format!("the kubelet is not running on the host of {name}");
         let fix = "start it there".to_owned();
         refuse(PlanRule::KubeletRunning, seen, "only the kubelet can stop and start a static pod", fix);
-    } else if let Some(parked) = pod.parked.as_ref().filter(|_| is_serving) {
+    } else if is_serving && let Some(parked) = pod.parked.as_ref() {
         refuse(
             PlanRule::KubeletRunning,
             format!("{name} is still running, although its manifest was moved to {parked}"),

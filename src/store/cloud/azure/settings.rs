@@ -89,7 +89,7 @@ impl Settings {
             connection = ConnectionString::default();
         }
         let secret = Credentials::from_secret(connection.key, connection.sas_token)
-            .or_else(|| sources.azure_secret().filter(|_| !is_other(&from_variable)))
+            .or_else(|| if is_other(&from_variable) { None } else { sources.azure_secret() })
             .or_else(|| sources.terraform_secret());
         let needs_identity = sources.switch(declared.use_azuread_auth, "ARM_USE_AZUREAD") == Some(true);
         let credentials = match secret {

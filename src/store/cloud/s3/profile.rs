@@ -105,9 +105,7 @@ fn section(text: &str, is_wanted: impl Fn(&str) -> bool) -> Option<BTreeMap<Stri
             continue;
         }
         let is_nested = indent > last_indent;
-        if let Some((header, _)) =
-            content.strip_prefix('[').and_then(|rest| rest.split_once(']')).filter(|_| !is_nested)
-        {
+        if !is_nested && let Some((header, _)) = content.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
             is_inside = is_wanted(header);
             last_indent = usize::MAX;
             if is_inside {
@@ -121,7 +119,7 @@ fn section(text: &str, is_wanted: impl Fn(&str) -> bool) -> Option<BTreeMap<Stri
                 outer = name.clone();
                 last_indent = indent;
             }
-            if let Some(settings) = found.as_mut().filter(|_| is_inside) {
+            if is_inside && let Some(settings) = found.as_mut() {
                 settings.insert(name, value.trim().to_owned());
             }
         }

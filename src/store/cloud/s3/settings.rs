@@ -36,10 +36,11 @@ pub(super) fn from_environment(
     let source = credential_source(&variables, &profile)?;
     add_defaults(&mut variables, &profile, source)?;
     let has_keys = source == CredentialSource::Profile && profile.has_only_keys();
-    for setting in ["aws_access_key_id", "aws_secret_access_key", "aws_session_token"].into_iter().filter(|_| has_keys)
-    {
-        variables.remove(&setting.to_ascii_uppercase());
-        variables.extend(profile.get(setting).map(|value| (setting.to_ascii_uppercase(), value.to_owned())));
+    if has_keys {
+        for setting in ["aws_access_key_id", "aws_secret_access_key", "aws_session_token"].into_iter() {
+            variables.remove(&setting.to_ascii_uppercase());
+            variables.extend(profile.get(setting).map(|value| (setting.to_ascii_uppercase(), value.to_owned())));
+        }
     }
     let builder = configure(location, &variables)?;
     if source == CredentialSource::Environment || has_keys {
@@ -55,7 +56,8 @@ fn add_defaults(variables: &mut Variables, profile: &Profile, source: Credential
     {
         variables.entry("AWS_ENDPOINT".to_owned()).or_insert_with(|| endpoint.to_owned());
     }
-    let for_store = STORE_SETTINGS.into_iter().filter(|_| source == CredentialSource::Profile);
+    let for_store = if source == CredentialSource::Profile { STORE_SETTINGS.as_slice() } else { &[] };
+    let for_store = for_store.iter().copied();
     for (setting, variable) in for_store.chain([("region", "AWS_DEFAULT_REGION")]) {
         if let Some(value) = profile.get(setting) {
             variables.entry(variable.to_owned()).or_insert_with(|| value.to_owned());

@@ -33,7 +33,7 @@ pub(super) fn describe(plan: &Plan, action: &CertificateAction) -> Description {
 }
 
 fn details(action: &CertificateAction) -> Vec<(&'static str, String)> {
-    let files = action.files.iter().filter(|_| writes(action));
+    let files = if writes(action) { action.files.iter() } else { [].iter() };
     let files = files.map(|file| ("file", format!("{} on {}: {}", file.path, file.member, file.why)));
     files.chain(action.pauses.then(|| ("hold", "the run pauses before this step".to_owned()))).collect()
 }
@@ -43,19 +43,21 @@ pub fn changes(plan: &Plan) -> Vec<(&'static str, String)> {
     let mut lines: Vec<((&'static str, String), Vec<MemberName>)> = Vec::new();
     for step in plan.steps() {
         let Action::Certificates(action) = &step.action else { continue };
-        for file in action.files.iter().filter(|_| writes(action)) {
-            let name = file.path.rsplit('/').next().unwrap_or_default();
-            let has_peer_ca = plan.declared.certificates.as_ref().is_some_and(|policy| policy.peer.is_some());
-            let change = match action.change {
-                CertificateChange::Trust if has_peer_ca => ("trust", format!("{name}: {}", file.why)),
-                CertificateChange::Trust => ("trust", file.why.clone()),
-                CertificateChange::InstallKey => ("key", format!("{} {}", file.path, file.why)),
-                _ => ("renew", format!("{name} {}", file.why)),
-            };
-            match lines.iter_mut().find(|(other, _)| *other == change) {
-                Some((_, members)) if members.contains(&file.member) => {}
-                Some((_, members)) => members.push(file.member.clone()),
-                None => lines.push((change, vec![file.member.clone()])),
+        if writes(action) {
+            for file in action.files.iter() {
+                let name = file.path.rsplit('/').next().unwrap_or_default();
+                let has_peer_ca = plan.declared.certificates.as_ref().is_some_and(|policy| policy.peer.is_some());
+                let change = match action.change {
+                    CertificateChange::Trust if has_peer_ca => ("trust", format!("{name}: {}", file.why)),
+                    CertificateChange::Trust => ("trust", file.why.clone()),
+                    CertificateChange::InstallKey => ("key", format!("{} {}", file.path, file.why)),
+                    _ => ("renew", format!("{name} {}", file.why)),
+                };
+                match lines.iter_mut().find(|(other, _)| *other == change) {
+                    Some((_, members)) if members.contains(&file.member) => {}
+                    Some((_, members)) => members.push(file.member.clone()),
+                    None => lines.push((change, vec![file.member.clone()])),
+                }
             }
         }
     }
