@@ -32,7 +32,7 @@ const ABANDONED: Duration = Duration::from_secs(24 * 3600);
 const MAX_ATTEMPTS: u32 = 5;
 
 #[derive(Serialize, Deserialize)]
-struct Record {
+struct ReleaseRecord {
     format: u32,
     release: Release,
 }
@@ -68,7 +68,7 @@ pub(super) fn load(place: &Path, version: &Version, platform: &Platform) -> Opti
     let place = place.canonicalize().ok()?;
     let mut text = String::new();
     File::open(place.join(RECORD)).ok()?.take(RECORD_LIMIT).read_to_string(&mut text).ok()?;
-    let Record { format: FORMAT, mut release } = json::from_str(&text).ok()? else { return None };
+    let ReleaseRecord { format: FORMAT, mut release } = json::from_str(&text).ok()? else { return None };
     if (&release.version, &release.platform) != (version, platform) {
         return None;
     }
@@ -93,12 +93,12 @@ pub(super) fn install(prepared: &Path, place: &Path, mut release: Release) -> io
     for (name, binary) in &mut release.binaries {
         binary.path = place.join(name);
     }
-    let record = Record { format: FORMAT, release };
+    let record = ReleaseRecord { format: FORMAT, release };
     let file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(prepared.join(RECORD))?;
     serde_json::to_writer_pretty(&file, &record)?;
     file.sync_all()?;
     std::fs::set_permissions(prepared, std::os::unix::fs::PermissionsExt::from_mode(0o700))?;
-    let Record { release, .. } = record;
+    let ReleaseRecord { release, .. } = record;
     let mut tries = 0;
     while let Err(error) = std::fs::rename(prepared, place) {
         // Another process installed it first.

@@ -45,7 +45,7 @@ struct DigestState {
 }
 
 #[derive(Serialize, Deserialize)]
-struct Record {
+struct DigestRecord {
     form: u32,
     files: Vec<(PathBuf, Fingerprint, Sha256)>,
 }
@@ -69,7 +69,7 @@ impl Digests {
         let mut text = String::new();
         let read = File::open(cache.join(DIGEST_FILE))
             .and_then(|file| file.take(MAX_DIGEST_FILE_BYTES).read_to_string(&mut text));
-        let record = read.ok().and_then(|_| json::from_str::<Record>(&text).ok());
+        let record = read.ok().and_then(|_| json::from_str::<DigestRecord>(&text).ok());
         for (path, fingerprint, digest) in
             record.filter(|record| record.form == FORMAT).map(|record| record.files).unwrap_or_default()
         {
@@ -90,7 +90,7 @@ impl Digests {
         let write = || -> io::Result<()> {
             atomic_file::write(
                 &cache.join(DIGEST_FILE),
-                &serde_json::to_vec(&Record { form: FORMAT, files })?,
+                &serde_json::to_vec(&DigestRecord { form: FORMAT, files })?,
                 WriteMode::Cache,
             )
         };

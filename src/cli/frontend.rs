@@ -13,7 +13,7 @@ use crate::execute::StopSignal;
 use crate::execute::event::Event;
 use crate::plan::model::Plan;
 use crate::plan::rules::PlanRule;
-use crate::session::frontend::{Approval, Approver, Completed, Frontend, Progress};
+use crate::session::frontend::{ApplyProgress, Approval, Approver, Completed, Frontend};
 use crate::session::{Events, Planned, Ran, Session, SessionError};
 use crate::units::{MemberName, Span};
 use crate::view::{CompletedRungs, stage_text};
@@ -150,26 +150,28 @@ impl Frontend for TerminalFrontend<'_> {
         Ok(ran)
     }
 
-    fn report(&self, progress: Progress<'_>) {
+    fn report(&self, progress: ApplyProgress<'_>) {
         let screen = &self.context.screen;
         match progress {
-            Progress::NextStage { plan, completed, shown } if screen.format == Format::Human && !screen.verbose => {
+            ApplyProgress::NextStage { plan, completed, shown }
+                if screen.format == Format::Human && !screen.verbose =>
+            {
                 screen.out.write(&stage_text(plan, completed.rungs, shown, screen.style()));
             }
-            Progress::Planned(plan) | Progress::NextStage { plan, .. } => screen.show_plan(plan),
-            Progress::BaselineAccepted(members) => self.notice(format!(
+            ApplyProgress::Planned(plan) | ApplyProgress::NextStage { plan, .. } => screen.show_plan(plan),
+            ApplyProgress::BaselineAccepted(members) => self.notice(format!(
                 "the startup options of {} changed since they were last approved, and are now the drift baseline",
                 members.iter().map(MemberName::as_str).collect::<Vec<_>>().join(", ")
             )),
-            Progress::RunEnded => {
+            ApplyProgress::RunEnded => {
                 if let Some(signals) = self.signals.get() {
                     signals.end_run_of(&self.session.cluster.name);
                 }
             }
-            Progress::Soaking { next, duration } => {
+            ApplyProgress::Soaking { next, duration } => {
                 self.notice(format!("the next stage, to {next}, starts in {duration} (rung_soak)"));
             }
-            Progress::Finished { approved, completed } => {
+            ApplyProgress::Finished { approved, completed } => {
                 if completed.rungs > 1 {
                     let goal = approved.goal();
                     let took = Span::from_secs(completed.took.as_secs());

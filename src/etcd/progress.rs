@@ -17,11 +17,11 @@ struct Variables {
 
 #[derive(Deserialize)]
 struct RaftStatus {
-    progress: BTreeMap<MemberId, Progress>,
+    progress: BTreeMap<MemberId, FollowerProgress>,
 }
 
 #[derive(Deserialize)]
-struct Progress {
+struct FollowerProgress {
     #[serde(rename = "match")]
     matched: RaftIndex,
 }

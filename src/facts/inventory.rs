@@ -98,7 +98,7 @@ pub struct Inventory {
     pub(crate) auth: Option<Observed<super::auth::AuthFacts>>,
     /// `None` if no leader responds.
     #[serde(skip)]
-    pub(crate) progress: Option<Observed<super::raft::Progress>>,
+    pub(crate) progress: Option<Observed<super::raft::RaftProgress>>,
     /// The members that are declared absent and still run. Only looked up if no other member has data.
     #[serde(skip)]
     pub(crate) running_absent: Vec<MemberName>,

@@ -56,7 +56,7 @@ impl RaftMembers {
 
 /// The leader's record of the other members.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Progress {
+pub(crate) struct RaftProgress {
     pub leader: MemberId,
     pub members: RaftMembers,
     /// The members that have acknowledged all entries that the leader had when it was first asked.
@@ -65,7 +65,7 @@ pub(crate) struct Progress {
     pub behind: BTreeMap<MemberId, u64>,
 }
 
-impl Progress {
+impl RaftProgress {
     /// Whether the leader counts stale voters, and enough of those follow it.
     pub fn commits_with_stale_voters(&self) -> bool {
         let counted = &self.members.counted;

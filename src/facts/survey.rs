@@ -7,7 +7,7 @@ use crate::facts::inventory::{
     EtcdFacts, EtcdProcess, FailureKind, HostFacts, Inventory, ListedMember, ListedMembers, MemberFacts, MemberView,
     Observed,
 };
-use crate::facts::raft::{Progress, RaftMembers, current_leader};
+use crate::facts::raft::{RaftMembers, RaftProgress, current_leader};
 use crate::units::{ClusterId, MemberId, MemberName, Minor, Sha256};
 
 /// The state of a declared member.
@@ -54,7 +54,7 @@ pub struct Survey<'a> {
     /// Indexes into `members`, for those serving in the declared cluster.
     by_id: BTreeMap<MemberId, usize>,
     listed_elsewhere: &'a BTreeSet<MemberName>,
-    progress: Option<&'a Progress>,
+    progress: Option<&'a RaftProgress>,
 }
 
 impl<'a> Survey<'a> {
@@ -226,7 +226,7 @@ impl<'a> Survey<'a> {
     /// Returns whether the serving members form a quorum.
     pub fn has_quorum(&self) -> bool {
         (self.serving_voters().count() >= self.quorum() && !self.is_outvoted())
-            || self.progress.is_some_and(Progress::commits_with_stale_voters)
+            || self.progress.is_some_and(RaftProgress::commits_with_stale_voters)
     }
 
     /// Returns whether no running member can become the leader, because each counts too many voters that are gone.
@@ -247,7 +247,7 @@ impl<'a> Survey<'a> {
     }
 
     /// Returns the leader's record of the members, if it has reported one.
-    pub(crate) fn progress(&self) -> Option<&'a Progress> {
+    pub(crate) fn progress(&self) -> Option<&'a RaftProgress> {
         self.progress
     }
 

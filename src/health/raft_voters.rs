@@ -6,7 +6,7 @@
 use super::cluster::display_name;
 use super::{Judged, NotMade, member, member_list};
 use crate::facts::inventory::Observed;
-use crate::facts::raft::{Progress, RaftMembers};
+use crate::facts::raft::{RaftMembers, RaftProgress};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::knowledge::{Feature, Knowledge};
 use crate::spec::listed;
@@ -36,7 +36,7 @@ pub(crate) fn is_left_out(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> b
 /// Whether the running leader's raft has the listed members, whatever its snapshot has.
 pub(crate) fn has_correct_leader(survey: &Survey<'_>) -> bool {
     let is_correct =
-        |progress: &Progress| !progress.members.are_stale() && survey.acting_leader() == Some(progress.leader);
+        |progress: &RaftProgress| !progress.members.are_stale() && survey.acting_leader() == Some(progress.leader);
     survey.progress().is_some_and(is_correct)
 }
 

@@ -4,7 +4,7 @@ use std::fmt;
 
 use super::{Judged, NotMade, links, member, one, raft_voters};
 use crate::facts::inventory::EtcdFacts;
-use crate::facts::raft::Progress;
+use crate::facts::raft::RaftProgress;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::units::{MemberId, Problem};
 
@@ -33,7 +33,11 @@ impl fmt::Display for Shortfall {
 }
 
 /// Returns `None` if the member counts. `status`, `drift`, the planner and the gates all decide by this.
-pub(crate) fn shortfall(etcd: &EtcdFacts, leader: Option<MemberId>, progress: Option<&Progress>) -> Option<Shortfall> {
+pub(crate) fn shortfall(
+    etcd: &EtcdFacts,
+    leader: Option<MemberId>,
+    progress: Option<&RaftProgress>,
+) -> Option<Shortfall> {
     let id = etcd.member_id;
     if progress.is_some_and(|progress| progress.members.leave_out(id)) {
         Some(Shortfall::NotCounted)

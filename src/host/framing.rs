@@ -96,7 +96,7 @@ impl RemoteProcess {
 
 /// The state of the search for the marker.
 #[derive(Debug)]
-pub(super) enum Progress {
+pub(super) enum FrameProgress {
     /// The marker has not arrived yet.
     Waiting,
     /// The marker just arrived. `first` is the start of the command's output.
@@ -117,21 +117,21 @@ impl MarkerFinder {
         Self { marker: marker.0.as_bytes().to_vec(), buffer: Vec::new() }
     }
 
-    pub(super) fn feed(&mut self, chunk: &[u8]) -> Progress {
+    pub(super) fn feed(&mut self, chunk: &[u8]) -> FrameProgress {
         let from = self.buffer.len().saturating_sub(self.marker.len() + MARKER_LINE_LIMIT);
         self.buffer.extend_from_slice(chunk);
         let window = &self.buffer[from..];
         let Some(at) = window.windows(self.marker.len()).position(|part| part == self.marker) else {
-            return if self.buffer.len() > NOISE_LIMIT { Progress::Flooded } else { Progress::Waiting };
+            return if self.buffer.len() > NOISE_LIMIT { FrameProgress::Flooded } else { FrameProgress::Waiting };
         };
         let line = &window[at + self.marker.len()..];
         let Some(end) = line.iter().position(|&b| b == b'\n') else {
-            return if line.len() > MARKER_LINE_LIMIT { Progress::Flooded } else { Progress::Waiting };
+            return if line.len() > MARKER_LINE_LIMIT { FrameProgress::Flooded } else { FrameProgress::Waiting };
         };
         let process = std::str::from_utf8(&line[..end]).ok().and_then(|stat| RemoteProcess::parse(stat.trim()));
         let first = line[end + 1..].to_vec();
         self.buffer.truncate(from + at);
-        Progress::Started { process, first }
+        FrameProgress::Started { process, first }
     }
 
     /// Returns the output before the marker.
@@ -164,7 +164,7 @@ mod tests {
             for chunk in [&stream[..cut], &stream[cut..]] {
                 if found.is_some() {
                     got.extend_from_slice(chunk);
-                } else if let Progress::Started { process, first } = finder.feed(chunk) {
+                } else if let FrameProgress::Started { process, first } = finder.feed(chunk) {
                     found = process;
                     got = first;
                 }
@@ -179,7 +179,7 @@ mod tests {
     fn endless_noise_hits_the_limit() {
         let mut finder = MarkerFinder::new(&Marker("quorate-00ff".into()));
         let mut rounds = 0;
-        while matches!(finder.feed(&[b'x'; 1000]), Progress::Waiting) {
+        while matches!(finder.feed(&[b'x'; 1000]), FrameProgress::Waiting) {
             rounds += 1;
             assert!(rounds < 100);
         }

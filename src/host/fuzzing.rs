@@ -2,7 +2,7 @@
 
 use super::connect_errors::{ConnectFailure, explain, explain_not_started};
 use super::error::{last_line, sanitize};
-use super::framing::{Marker, MarkerFinder, Progress};
+use super::framing::{FrameProgress, Marker, MarkerFinder};
 use crate::fuzzing::assert_no_control_chars;
 use crate::spec::model::{Become, Ssh};
 use crate::units::Span;
@@ -15,9 +15,9 @@ fn find(chunks: &[&[u8]]) -> (Option<Vec<u8>>, Vec<u8>) {
         match (&mut found, chunk) {
             (Some(bytes), chunk) => bytes.extend_from_slice(chunk),
             (None, chunk) => match finder.feed(chunk) {
-                Progress::Waiting => {}
-                Progress::Flooded => break,
-                Progress::Started { process, first } => {
+                FrameProgress::Waiting => {}
+                FrameProgress::Flooded => break,
+                FrameProgress::Started { process, first } => {
                     assert!(process.is_none_or(|process| process.group > 1));
                     found = Some(first);
                 }

@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use super::command::Privilege;
 use super::connect_errors::explain_not_started;
 use super::error::sanitize;
-use super::framing::{Marker, MarkerFinder, Progress, words};
+use super::framing::{FrameProgress, Marker, MarkerFinder, words};
 use super::link::{Exit, Link, LinkError, Running};
 use super::reconnect::Reconnecting;
 use super::{Host, HostError};
@@ -392,9 +392,9 @@ impl LockProcess {
             match &mut self.finder {
                 None => self.read.extend_from_slice(&chunk[..length]),
                 Some(finder) => match finder.feed(&chunk[..length]) {
-                    Progress::Waiting => {}
-                    Progress::Flooded => return None,
-                    Progress::Started { first, .. } => {
+                    FrameProgress::Waiting => {}
+                    FrameProgress::Flooded => return None,
+                    FrameProgress::Started { first, .. } => {
                         self.read = first;
                         self.finder = None;
                     }

@@ -10,7 +10,7 @@ use tokio::sync::OnceCell;
 use super::command::{Output, Privilege, STDERR_LIMIT};
 use super::connect_errors::explain_not_started;
 use super::error::reconnect_failed;
-use super::framing::{Marker, MarkerFinder, Progress, RemoteProcess, STOP, words};
+use super::framing::{FrameProgress, Marker, MarkerFinder, RemoteProcess, STOP, words};
 use super::link::{Exit, Link, LinkError, Running};
 use super::pace::Pace;
 use super::session_script::run_script;
@@ -446,9 +446,9 @@ async fn pump_out(
             &chunk[..length]
         } else {
             match finder.feed(&chunk[..length]) {
-                Progress::Waiting => continue,
-                Progress::Flooded => return Err(StreamError::TooMuch),
-                Progress::Started { process, first: bytes } => {
+                FrameProgress::Waiting => continue,
+                FrameProgress::Flooded => return Err(StreamError::TooMuch),
+                FrameProgress::Started { process, first: bytes } => {
                     let _ = state.started.set(process);
                     first = bytes;
                     &first[..]
@@ -478,9 +478,9 @@ async fn pump_err(
             errors.push(&chunk[..length]);
         } else {
             match finder.feed(&chunk[..length]) {
-                Progress::Waiting => {}
-                Progress::Flooded => return Err(StreamError::TooMuch),
-                Progress::Started { first, .. } => {
+                FrameProgress::Waiting => {}
+                FrameProgress::Flooded => return Err(StreamError::TooMuch),
+                FrameProgress::Started { first, .. } => {
                     started = true;
                     errors.push(&first);
                 }

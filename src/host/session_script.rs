@@ -2,7 +2,7 @@
 
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
-use super::framing::{Marker, MarkerFinder, Progress};
+use super::framing::{FrameProgress, Marker, MarkerFinder};
 use super::link::Running;
 use super::perform::{CHUNK_SIZE, CommandState, StreamError, Tail};
 use crate::units::Bytes;
@@ -73,9 +73,9 @@ async fn read_out(
             &chunk[..length]
         } else {
             match finder.feed(&chunk[..length]) {
-                Progress::Waiting => continue,
-                Progress::Flooded => return Err(StreamError::TooMuch),
-                Progress::Started { process, first: bytes } => {
+                FrameProgress::Waiting => continue,
+                FrameProgress::Flooded => return Err(StreamError::TooMuch),
+                FrameProgress::Started { process, first: bytes } => {
                     let _ = state.started.set(process);
                     first = bytes;
                     &first[..]
@@ -115,9 +115,9 @@ async fn read_err(
             &chunk[..length]
         } else {
             match finder.feed(&chunk[..length]) {
-                Progress::Waiting => continue,
-                Progress::Flooded => return Err(StreamError::TooMuch),
-                Progress::Started { first: bytes, .. } => {
+                FrameProgress::Waiting => continue,
+                FrameProgress::Flooded => return Err(StreamError::TooMuch),
+                FrameProgress::Started { first: bytes, .. } => {
                     started = true;
                     first = bytes;
                     &first[..]

@@ -9,7 +9,7 @@ use super::inventory::{HostFacts, OptionFact};
 use super::member::{self, Declared};
 use super::probe_output::{File, ProbeOutput};
 use super::records::RecordError;
-use super::wal::format::{Progress, Scan};
+use super::wal::format::{Scan, ScanProgress};
 use super::{access, certificates, facts, records};
 use crate::formats::options::Sources;
 use crate::formats::{config_file, systemd};
@@ -46,7 +46,7 @@ pub fn host(bytes: &[u8], member: &Member, runtime: &Runtime, knowledge: &Knowle
 pub fn wal(bytes: &[u8]) {
     let mut scan = Scan::after(None);
     let (first, second) = bytes.split_at(bytes.len() / 2);
-    if scan.feed(first) == Progress::More {
+    if scan.feed(first) == ScanProgress::More {
         scan.feed(second);
     }
     assert!(scan.pending() <= bytes.len());

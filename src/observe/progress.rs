@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::etcd::EtcdAdmin;
 use crate::facts::inventory::{EtcdFacts, Observed};
-use crate::facts::raft::{Progress, RaftMembers, current_leader};
+use crate::facts::raft::{RaftMembers, RaftProgress, current_leader};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::observe::Observation;
 use crate::units::{MemberId, RaftIndex};
@@ -48,7 +48,7 @@ pub(crate) async fn look_up(observation: &mut Observation) {
 }
 
 /// Returns `None` if the member does not report its progress, or is no longer the leader.
-pub(crate) async fn ask(client: &dyn EtcdAdmin, leader: &EtcdFacts, awaited: &Awaited) -> Option<Progress> {
+pub(crate) async fn ask(client: &dyn EtcdAdmin, leader: &EtcdFacts, awaited: &Awaited) -> Option<RaftProgress> {
     let mut indexes = client.replicated_indexes().await.ok()?;
     let newest = indexes.values().copied().max()?;
     for (round, pause) in PAUSES.into_iter().enumerate() {
@@ -68,7 +68,7 @@ fn progress(
     indexes: &BTreeMap<MemberId, RaftIndex>,
     newest: RaftIndex,
     awaited: &Awaited,
-) -> Progress {
+) -> RaftProgress {
     let mut members = RaftMembers::default();
     for entry in &leader.members {
         members.listed.insert(entry.id, entry.is_learner);
@@ -85,5 +85,5 @@ fn progress(
             behind.insert(id, newest.0.saturating_sub(index.0));
         }
     }
-    Progress { leader: leader.member_id, members, up_to_date, behind }
+    RaftProgress { leader: leader.member_id, members, up_to_date, behind }
 }

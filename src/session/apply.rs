@@ -4,7 +4,7 @@ use crate::execute::StopSignal;
 use crate::journal::Ending;
 use crate::plan::hooks;
 use crate::plan::model::{Kind, Plan};
-use crate::session::frontend::{ApplyError, Approval, Approver, Completed, Frontend, Progress};
+use crate::session::frontend::{ApplyError, ApplyProgress, Approval, Approver, Completed, Frontend};
 use crate::session::upgrade_path::stop_at;
 use crate::session::{Events, Live, Planned, Session};
 use crate::units::MemberName;
@@ -15,7 +15,7 @@ impl Session {
         let mut planned = frontend.show_planning(async |events| self.plan_apply(replace, events).await).await?;
         stop_at(&mut planned.plan, self.until)?;
         frontend.show_planning(async |_| self.attach_rehearsal(&mut planned.plan)).await?;
-        frontend.report(Progress::Planned(&planned.plan));
+        frontend.report(ApplyProgress::Planned(&planned.plan));
         if planned.plan.is_empty() && planned.plan.later.is_empty() {
             let changed = self.accept_baseline(&planned.live);
             self.mark_hosts(&planned.live, &|_| ()).await;
@@ -28,7 +28,7 @@ impl Session {
                 frontend.show_planning(renew).await?;
             }
             if !changed.is_empty() {
-                frontend.report(Progress::BaselineAccepted(&changed));
+                frontend.report(ApplyProgress::BaselineAccepted(&changed));
             }
         }
         self.obtain_approval(&planned, frontend).await?;
@@ -37,7 +37,7 @@ impl Session {
 
     /// Asks for approval of a plan that has no later rungs, such as a restart or a rollback, and executes it.
     pub(crate) async fn apply_once<F: Frontend>(&self, planned: Planned, frontend: &F) -> Result<Ending, F::Error> {
-        frontend.report(Progress::Planned(&planned.plan));
+        frontend.report(ApplyProgress::Planned(&planned.plan));
         if planned.plan.is_empty() || frontend.is_dry_run() {
             return Ok(Ending::Succeeded);
         }
@@ -85,7 +85,7 @@ impl Session {
                 Kind::RestoreKeys => self.execute_key_restore(plan, &live, stop, events).await,
                 _ => self.execute(plan, &live, stop, events).await,
             };
-            frontend.report(Progress::RunEnded);
+            frontend.report(ApplyProgress::RunEnded);
             if let Ok(ran) = &mut ran {
                 self.diagnose_failure(plan, &live, &mut ran.ending).await;
             }

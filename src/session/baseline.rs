@@ -67,7 +67,9 @@ impl Session {
         let mut next = before.clone().without_identity().identifying(&self.cluster, id);
         next.identity = Some(record.clone());
         self.save_baseline(&before, &next);
-        self.baseline().and_then(|stored| stored.identity).is_some_and(|stored| stored.history == record.history)
+        self.baseline()
+            .and_then(|stored| stored.identity)
+            .is_some_and(|stored| stored.history_started_at == record.history_started_at)
     }
 
     pub(super) fn forget_identity(&self) {

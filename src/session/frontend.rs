@@ -47,14 +47,14 @@ pub(crate) trait Frontend: Approver {
         run: impl AsyncFnOnce(Events<'_>) -> Result<Ran, SessionError>,
     ) -> Result<Ran, Self::Error>;
 
-    fn report(&self, progress: Progress<'_>);
+    fn report(&self, progress: ApplyProgress<'_>);
 
     /// Called once, after approval. From then on, an interruption must only set the returned signal.
     fn stop_signal(&self) -> Result<StopSignal, Self::Error>;
 }
 
 /// An event outside a run.
-pub(crate) enum Progress<'a> {
+pub(crate) enum ApplyProgress<'a> {
     Planned(&'a Plan),
     /// There is nothing to do, and the changed startup options of these members are now the drift baseline.
     BaselineAccepted(&'a [MemberName]),

@@ -2,7 +2,7 @@
 //! operation.
 
 use super::copy::Source;
-use super::frontend::{Completed, Frontend, Progress};
+use super::frontend::{ApplyProgress, Completed, Frontend};
 use super::rebuild::Rebuild;
 use crate::backup::{
     self, BackupError, Examined, Opened, Repository, Shrunk, StoredBackup, Tools, TrialListens, packed_set,
@@ -119,7 +119,7 @@ impl Session {
         if !is_without_data(&Survey::from_inventory(&second.live.observation.inventory)) {
             return self.apply_once(second, frontend).await;
         }
-        frontend.report(Progress::Planned(&second.plan));
+        frontend.report(ApplyProgress::Planned(&second.plan));
         self.run_plan(&second.plan, second.live, Completed::default(), frontend.stop_signal()?, frontend).await
     }
 

@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use crate::journal::Ending;
 use crate::plan::model::Plan;
-use crate::session::frontend::{ApplyError, Completed, Frontend, Progress};
+use crate::session::frontend::{ApplyError, ApplyProgress, Completed, Frontend};
 use crate::session::{Planned, Session};
 use crate::units::Minor;
 
@@ -38,7 +38,7 @@ impl Session {
             if let Some(next) = plan.later.first()
                 && !soak.is_zero()
             {
-                frontend.report(Progress::Soaking { next: &next.to, duration: soak });
+                frontend.report(ApplyProgress::Soaking { next: &next.to, duration: soak });
                 let _ = tokio::time::timeout(soak.duration(), stop.wait_for(Option::is_some)).await;
                 if let Some(signal) = stop.borrow().clone() {
                     return Ok(Ending::Interrupted { signal });
@@ -52,7 +52,7 @@ impl Session {
                 plan.stop_at(approved.goal().minor());
             }
             if plan.is_empty() {
-                frontend.report(Progress::Planned(&plan));
+                frontend.report(ApplyProgress::Planned(&plan));
                 live.close().await;
                 break;
             }
@@ -65,10 +65,10 @@ impl Session {
                 live.close().await;
                 return Ok(Ending::Interrupted { signal });
             }
-            frontend.report(Progress::NextStage { plan: &plan, completed, shown: &shown });
+            frontend.report(ApplyProgress::NextStage { plan: &plan, completed, shown: &shown });
         }
         if completed.rungs > 0 {
-            frontend.report(Progress::Finished { approved: &approved, completed });
+            frontend.report(ApplyProgress::Finished { approved: &approved, completed });
         }
         Ok(Ending::Succeeded)
     }

@@ -43,7 +43,7 @@ const SNAPSHOT_WRITE_TIMEOUT: Duration = Duration::from_secs(120);
 const MAX_WAL_READ: Bytes = Bytes::mebi(2048);
 
 /// One member's progress.
-struct Progress {
+struct SnapshotProgress {
     name: MemberName,
     applied: RaftIndex,
     newest: Option<RaftIndex>,
@@ -52,7 +52,7 @@ struct Progress {
     v2_key: Option<String>,
 }
 
-impl Progress {
+impl SnapshotProgress {
     fn covers(&self, start: RaftIndex) -> bool {
         self.newest.is_some_and(|newest| newest >= start)
     }
@@ -124,7 +124,7 @@ pub(super) async fn take_as_requested(world: &Environment<'_>, request: &Request
         if clean.len() == members.len() {
             return Ok(skipped("the new version can replay every WAL"));
         }
-        let pending: Vec<&Progress> =
+        let pending: Vec<&SnapshotProgress> =
             members.iter().filter(|member| !member.covers(start) && !clean.contains(&member.name)).collect();
         if pending.is_empty() {
             let holders: Vec<String> = members
@@ -196,7 +196,11 @@ pub(super) async fn take_as_requested(world: &Environment<'_>, request: &Request
 }
 
 /// Returns the members whose snapshot and WAL are verified to contain nothing that the new version rejects.
-async fn clean_members(world: &Environment<'_>, members: &[Progress], accepted: Option<V2Entries>) -> Vec<MemberName> {
+async fn clean_members(
+    world: &Environment<'_>,
+    members: &[SnapshotProgress],
+    accepted: Option<V2Entries>,
+) -> Vec<MemberName> {
     let each = members.iter().filter(|progress| progress.v2_key.is_none()).map(async |progress| {
         let accepted = accepted?;
         let member = world.member(&progress.name).ok()?;
@@ -247,7 +251,7 @@ fn v2_keys_found(names: &[String], cluster: &Cluster) -> EffectResult {
 }
 
 /// Returns the applied index and latest snapshot of each member of the step.
-async fn poll_progress(world: &Environment<'_>, wanted: &RaftSnapshots) -> Result<Vec<Progress>, ExecuteError> {
+async fn poll_progress(world: &Environment<'_>, wanted: &RaftSnapshots) -> Result<Vec<SnapshotProgress>, ExecuteError> {
     try_join_all(wanted.members.iter().map(async |(name, count)| {
         let member = world.member(name)?;
         let newest = member.host.newest_raft_snapshot(member.site).await?;
@@ -256,7 +260,7 @@ async fn poll_progress(world: &Environment<'_>, wanted: &RaftSnapshots) -> Resul
         // A snapshot received from the leader is on disk before the member has applied it to its database.
         let applied_snapshot = newest.filter(|snapshot| snapshot.index <= applied);
         let newest = applied_snapshot.as_ref().map(|snapshot| snapshot.index);
-        Ok(Progress {
+        Ok(SnapshotProgress {
             name: name.clone(),
             applied,
             newest,

@@ -10,7 +10,7 @@ use std::time::Duration;
 use crate::erased::Order as _;
 use crate::execute::interfaces::error::ExecuteError;
 use crate::facts::inventory::{Alarm, EtcdFacts, ListedMember, Observed};
-use crate::facts::raft::Progress;
+use crate::facts::raft::RaftProgress;
 use crate::plan::checks::quorum::MIN_VOTERS;
 use crate::plan::model::{Gate, MemberAction};
 use crate::units::{MemberId, MemberName, Minor, RaftIndex, RaftTerm, Sha256, Version};
@@ -27,7 +27,7 @@ pub struct GateObservation {
     /// The members whose process is known not to be running.
     pub dead: BTreeSet<MemberName>,
     /// The leader's record of the members. It is looked up, like `broken_links`, once the gates pass without it.
-    pub(crate) progress: Option<Progress>,
+    pub(crate) progress: Option<RaftProgress>,
     pub(crate) broken_links: Vec<[MemberName; 2]>,
 }
 

@@ -434,27 +434,27 @@ fn leader_of_others_ignores_the_member_itself() {
 
 #[test]
 fn a_stop_needs_voters_that_replicate_and_reach_each_other() {
-    use crate::facts::raft::{Progress, RaftMembers, Roles};
+    use crate::facts::raft::{RaftMembers, RaftProgress, Roles};
 
     let [m1, m2, m3]: [MemberName; 3] = ["m1", "m2", "m3"].map(|name| name.parse().unwrap());
     let gates = [Gate::QuorumWithout { member: m1, within: Span::from_secs(1) }];
     let id = |name: &MemberName| observation().members[name].known().unwrap().member_id;
     let listed =
         Roles { voters: observation().responding().map(|(_, facts)| facts.member_id).collect(), ..Roles::default() };
-    let progress = Progress {
+    let progress = RaftProgress {
         leader: id(observation().leader().unwrap()),
         up_to_date: listed.voters.clone(),
         behind: Default::default(),
         members: RaftMembers { counted: listed.clone(), listed },
     };
-    let waiting = |progress: &Progress, broken_links| {
+    let waiting = |progress: &RaftProgress, broken_links| {
         let observation = GateObservation { progress: Some(progress.clone()), broken_links, ..observation() };
         judge(&gates, &observation, Duration::ZERO).waiting.join("; ")
     };
     assert_eq!(waiting(&progress, Vec::new()), "");
     assert_eq!(waiting(&progress, vec![[m2, m3.clone()]]), "m2 and m3 cannot reach each other");
 
-    let behind = Progress { behind: [(id(&m3), 2)].into(), ..progress.clone() };
+    let behind = RaftProgress { behind: [(id(&m3), 2)].into(), ..progress.clone() };
     assert!(
         waiting(&behind, Vec::new()).starts_with("m3 has not acknowledged the leader's last 2 entries; without m1")
     );

@@ -42,7 +42,7 @@ impl IdentityRecord {
 
     /// A record that was made from a pin alone may stand for any branch.
     pub fn knows_branch(&self) -> bool {
-        self.last_served().is_some() || self.history.is_some() || !self.lineage.is_empty()
+        self.last_served().is_some() || self.history_started_at.is_some() || !self.lineage.is_empty()
     }
 
     /// Returns when this branch parted from another, if it descends from that.
@@ -135,7 +135,7 @@ impl IdentityRecord {
             members,
             members_since: None,
             former_urls: Vec::new(),
-            history: None,
+            history_started_at: None,
             position: None,
             loss: None,
             served_at: None,

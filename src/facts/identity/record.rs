@@ -22,8 +22,8 @@ pub(crate) struct IdentityRecord {
     pub cluster_ids: BTreeSet<ClusterId>,
     /// When its current history began: at the latest restore, recovery or accepted loss. Revisions can only be compared
     /// within one history.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub history: Option<Timestamp>,
+    #[serde(rename = "history", default, skip_serializing_if = "Option::is_none")]
+    pub history_started_at: Option<Timestamp>,
     /// How far that history is known to have come.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub position: Option<Position>,
@@ -184,7 +184,7 @@ impl IdentityRecord {
             identity,
             names: BTreeSet::from([name]),
             cluster_ids: BTreeSet::from([identity.first_id]),
-            history: None,
+            history_started_at: None,
             position: None,
             loss: None,
             members: Vec::new(),
@@ -290,17 +290,23 @@ impl IdentityRecord {
         } else {
             self.add_former_urls(other.members.iter().map(|member| member.peer_url.clone()));
         }
-        if other.history > self.history
-            || (other.history == self.history && self.loss.is_none() && other.loss.is_some())
-        {
-            self.history = other.history;
+        let is_same_history = other.history_started_at == self.history_started_at;
+        // A loss freezes the position, so a record that has none yet may be further and still outdated.
+        let reveals_loss = is_same_history && self.loss.is_none() && other.loss.is_some();
+        if other.history_started_at > self.history_started_at || reveals_loss {
+            self.history_started_at = other.history_started_at;
             self.position.clone_from(&other.position);
             self.loss.clone_from(&other.loss);
-        } else if other.history == self.history
-            && let Some(position) = &other.position
-        {
+        } else if is_same_history && let Some(position) = &other.position {
             self.reach(position.clone());
         }
+    }
+
+    /// When the history began, advanced or was found lost, whichever came last.
+    pub fn last_updated(&self) -> Option<Timestamp> {
+        let advanced_at = self.position.as_ref().map(|position| position.at);
+        let lost_at = self.loss.as_ref().map(|loss| loss.at);
+        self.history_started_at.max(advanced_at).max(lost_at)
     }
 
     /// Adds what one of the cluster's own backups shows.
@@ -328,16 +334,16 @@ impl IdentityRecord {
 
     /// Begins a history that sorts after the current one, even if this machine's clock is behind.
     pub fn begin_history(&mut self, now: Timestamp) {
-        let after_current = self.history.map(|began| Timestamp(began.0.saturating_add(1)));
-        self.history = Some(now).max(after_current);
+        let after_current = self.history_started_at.map(|began| Timestamp(began.0.saturating_add(1)));
+        self.history_started_at = Some(now).max(after_current);
         self.position = None;
         self.loss = None;
     }
 
     fn is_in_history(&self, backup: &KnownBackup) -> bool {
         match &backup.record {
-            Some(record) => record.history == self.history && record.loss.is_none(),
-            None => Some(backup.taken_at) > self.history,
+            Some(record) => record.history_started_at == self.history_started_at && record.loss.is_none(),
+            None => Some(backup.taken_at) > self.history_started_at,
         }
     }
 

@@ -51,7 +51,8 @@ pub(super) fn nowhere(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option
     let old_hosts: Vec<(&MemberName, &str)> = old_hosts.collect();
     let restore = || super::identity::restore(input);
     let backup = input.inventory.identity.as_deref().and_then(|found| found.own_backups().next_back());
-    if old_hosts.is_empty() && (backup.is_some() || input.cluster.identity.is_some()) {
+    let has_existed = backup.is_some() || input.cluster.identity.is_some();
+    if has_existed && old_hosts.is_empty() {
         let evidence =
             backup.map(|backup| format!("the store has backups of a cluster with this name, such as {}", backup.id));
         let cause =
@@ -170,7 +171,8 @@ pub(super) fn inconsistency(_: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Opti
     };
     let cause =
         |members| Cause::new(CauseKind::DataDiffers, members).evidence(evidence).affecting_others(!accused.is_empty());
-    if culprits.is_empty() || (groups.len() > 1 && majority.is_none()) {
+    let is_split_without_majority = groups.len() > 1 && majority.is_none();
+    if culprits.is_empty() || is_split_without_majority {
         let members: Vec<MemberName> = survey.serving_in_cluster().map(|(view, _)| view.name.clone()).collect();
         let text = "find the members that are wrong with `etcdctl endpoint hashkv --cluster` and their logs";
         let replace = Cure::of([

@@ -1,7 +1,7 @@
 //! The spec leads to another cluster or to old addresses, or the cluster has lost data.
 
 use super::{Cause, CauseKind, Cure, CureStep, DiagnosisInput, HostAction, SpecEdit, names};
-use crate::facts::identity::{Conflict, ForeignMember, ForeignOwner, Identification, KnownBackup};
+use crate::facts::identity::{Conflict, ForeignMember, ForeignOwner, Identification, IdentityRecord, KnownBackup};
 use crate::facts::inventory::{ListedMember, MemberView};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::urls::host_of;
@@ -31,23 +31,8 @@ pub(super) fn wrong_cluster(input: &DiagnosisInput<'_>) -> Option<Cause> {
 fn cures_for_members(input: &DiagnosisInput<'_>, found: &Identification, foreign: &[ForeignMember]) -> Vec<Cure> {
     let name = &input.cluster.name;
     let own = found.record.as_ref().filter(|own| own.names.contains(name));
-    let correct = |one: &ForeignMember| {
-        let recorded = own.and_then(|own| own.members.iter().find(|known| known.name == one.member.as_str()));
-        let declared = input.cluster.members.iter().find(|declared| declared.name == one.member);
-        let recorded =
-            recorded.filter(|known| !declared.is_some_and(|it| input.cluster.is_address_of(it, &known.peer_url)));
-        let last_seen =
-            recorded.map(|known| format!(", which was last seen at {}", known.peer_url)).unwrap_or_default();
-        let text = format!("correct the address of {}{last_seen}", one.member);
-        CureStep::edit(SpecEdit::SetAddress, Some(&one.member), &[], text)
-    };
-    let mut cures = vec![Cure::of(foreign.iter().map(correct))];
-    let is_whole = input.inventory.members.iter().all(|view| {
-        let has_data = view.etcd.known().is_some() || view.data_dir().is_some_and(|data| data.has_member);
-        !has_data || foreign.iter().any(|one| one.member == view.name)
-    });
-    let ids = || foreign.iter().filter_map(|one| one.cluster_id);
-    let id = ids().next().filter(|first| is_whole && ids().all(|id| id == *first));
+    let mut cures = vec![Cure::of(foreign.iter().map(|one| correct_address(input, own, &one.member)))];
+    let id = only_cluster(input, foreign);
     let has_other_name = foreign.iter().any(|one| match &one.owner {
         ForeignOwner::Marker { names, .. } => !names.contains(name),
         ForeignOwner::Token(_) => true,
@@ -73,6 +58,31 @@ fn cures_for_members(input: &DiagnosisInput<'_>, found: &Identification, foreign
         _ => {}
     }
     cures
+}
+
+fn correct_address(input: &DiagnosisInput<'_>, own: Option<&IdentityRecord>, name: &MemberName) -> CureStep {
+    let recorded = own.and_then(|own| own.members.iter().find(|known| known.name == name.as_str()));
+    let declared = input.cluster.members.iter().find(|declared| declared.name == *name);
+    let mut text = format!("correct the address of {name}");
+    if let Some(known) = recorded
+        && !declared.is_some_and(|declared| input.cluster.is_address_of(declared, &known.peer_url))
+    {
+        text.push_str(&format!(", which was last seen at {}", known.peer_url));
+    }
+    CureStep::edit(SpecEdit::SetAddress, Some(name), &[], text)
+}
+
+/// Returns the other cluster's ID, if every declared member with data belongs to it. Only then can the spec mean it.
+fn only_cluster(input: &DiagnosisInput<'_>, foreign: &[ForeignMember]) -> Option<ClusterId> {
+    for view in &input.inventory.members {
+        let has_data = view.etcd.known().is_some() || view.data_dir().is_some_and(|data| data.has_member);
+        if has_data && foreign.iter().all(|one| one.member != view.name) {
+            return None;
+        }
+    }
+    let mut ids = foreign.iter().filter_map(|one| one.cluster_id);
+    let first = ids.next()?;
+    ids.all(|id| id == first).then_some(first)
 }
 
 pub(super) fn accept(id: ClusterId) -> CureStep {
@@ -199,8 +209,11 @@ pub(super) fn outdated_spec(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> 
     let former =
         || record.iter().flat_map(|record| &record.former_urls).chain(input.last_seen.iter().map(|(_, url)| url));
     let has_left = moved.iter().any(|(declared, _)| former().any(|url| input.cluster.is_address_of(declared, url)));
-    let has_quorum = survey.infer_quorum() == Some(true);
-    if moved.is_empty() || !has_quorum || (!has_left && survey.has_quorum()) {
+    if moved.is_empty() || survey.infer_quorum() != Some(true) {
+        return None;
+    }
+    let is_ordinary_replacement = !has_left && survey.has_quorum();
+    if is_ordinary_replacement {
         return None;
     }
     let members: Vec<MemberName> = moved.iter().map(|(declared, _)| declared.name.clone()).collect();

@@ -5,7 +5,6 @@
 
 mod access;
 mod addresses;
-mod ailment;
 mod cause;
 mod comparison;
 pub(crate) mod crash_loop;
@@ -15,6 +14,7 @@ mod data;
 pub(crate) mod external;
 mod history;
 mod identity;
+mod member_fault;
 mod member_list;
 mod network;
 mod outage;

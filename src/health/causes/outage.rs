@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::ailment::{self, Ailment, Listing, Outlook};
 use super::data::UNLESS_UNMOUNTED;
+use super::member_fault::{self, Listing, MemberFault, Outlook};
 use super::member_list::{self, Stray};
 use super::repair::Repair;
 use super::{Cause, CauseKind, Cure, CureStep, DiagnosisInput, HostAction, SpecEdit, names};
@@ -26,7 +26,7 @@ enum Quorum {
 struct Outage<'a> {
     survey: &'a Survey<'a>,
     list: Option<&'a [ListedMember]>,
-    ailments: Vec<Ailment<'a>>,
+    faults: Vec<MemberFault<'a>>,
     strays: Vec<Stray<'a>>,
     /// The voters that serve, or could.
     survivors: Vec<&'a MemberName>,
@@ -37,20 +37,20 @@ struct Outage<'a> {
     quorum: Quorum,
 }
 
-/// `is_cut_off` says that another cause already keeps members from reaching each other.
-pub(super) fn causes<'a>(input: &DiagnosisInput<'_>, survey: &'a Survey<'a>, is_cut_off: bool) -> Vec<Cause> {
+/// `is_partitioned` says that another cause already keeps members from reaching each other.
+pub(super) fn causes<'a>(input: &DiagnosisInput<'_>, survey: &'a Survey<'a>, is_partitioned: bool) -> Vec<Cause> {
     let outage = Outage::new(input, survey);
     // Members at the same limit need different cures if it has ended some of them.
-    let mut by_kind: BTreeMap<(CauseKind, bool), Vec<&Ailment<'_>>> = BTreeMap::new();
-    for ailment in outage.ailments.iter().filter(|ailment| !outage.is_victim(ailment, is_cut_off)) {
-        by_kind.entry((ailment.kind, ailment.outlook == Outlook::Running)).or_default().push(ailment);
+    let mut by_kind: BTreeMap<(CauseKind, bool), Vec<&MemberFault<'_>>> = BTreeMap::new();
+    for fault in outage.faults.iter().filter(|fault| !outage.is_victim(fault, is_partitioned)) {
+        by_kind.entry((fault.kind, fault.outlook == Outlook::Running)).or_default().push(fault);
     }
     let (first, last): (Vec<_>, Vec<_>) =
         by_kind.values().partition(|group| group[0].kind < CauseKind::HostUnreachable);
     let mut causes: Vec<Cause> = first.into_iter().map(|group| outage.of_members(group)).collect();
     causes.extend(outage.strays.iter().map(|stray| outage.of_stray(stray)));
     causes.extend(last.into_iter().map(|group| outage.of_members(group)));
-    if causes.is_empty() && !is_cut_off {
+    if causes.is_empty() && !is_partitioned {
         causes.extend(outage.without_leader());
     }
     causes.extend(member_list::learners(survey));
@@ -60,27 +60,31 @@ pub(super) fn causes<'a>(input: &DiagnosisInput<'_>, survey: &'a Survey<'a>, is_
 impl<'a> Outage<'a> {
     fn new(input: &DiagnosisInput<'_>, survey: &'a Survey<'a>) -> Self {
         let list = newest(survey);
-        let mut ailments = Vec::new();
+        let mut faults = Vec::new();
         let mut survivors = Vec::new();
         let mut can_recover = false;
         for member in &survey.members {
-            let entry = list.map(|list| member_list::entry_of(input.cluster, member, list));
-            let listing = entry.map_or(Listing::Unknown, |entry| entry.map_or(Listing::Absent, Listing::Listed));
-            let ailment = ailment::of(input, survey, member, listing);
-            let has_data = ailment
+            let listing = match list {
+                Some(list) => {
+                    member_list::entry_of(input.cluster, member, list).map_or(Listing::Absent, Listing::Listed)
+                }
+                None => Listing::Unknown,
+            };
+            let fault = member_fault::of(input, survey, member, listing);
+            let has_data = fault
                 .as_ref()
                 .is_none_or(|it| matches!(it.outlook, Outlook::Running | Outlook::Startable | Outlook::Hidden));
-            if has_data && entry.is_none_or(|entry| entry.is_some_and(|entry| !entry.is_learner)) {
+            if has_data && listing.may_be_voter() {
                 survivors.push(&member.view.name);
                 can_recover |= !is_emptied(input.inventory, member);
             }
-            ailments.extend(ailment);
+            faults.extend(fault);
         }
         let quorum = match survey.infer_quorum() {
             Some(true) => Quorum::Held,
             // A member that is started gets the listed voters first, and can then win an election.
             _ if survey.is_outvoted()
-                && ailments.iter().all(|it| !matches!(it.outlook, Outlook::Startable | Outlook::Hidden)) =>
+                && faults.iter().all(|it| !matches!(it.outlook, Outlook::Startable | Outlook::Hidden)) =>
             {
                 Quorum::Lost
             }
@@ -88,47 +92,41 @@ impl<'a> Outage<'a> {
             _ => Quorum::Lost,
         };
         let strays = list.map(|list| member_list::strays(input.cluster, survey, list)).unwrap_or_default();
-        Self {
-            survey,
-            list,
-            ailments,
-            strays,
-            survivors,
-            can_recover,
-            restore: super::identity::restore(input),
-            quorum,
-        }
+        Self { survey, list, faults, strays, survivors, can_recover, restore: super::identity::restore(input), quorum }
     }
 
     fn with(&self, outlook: Outlook) -> impl Iterator<Item = &'a MemberName> {
-        self.ailments.iter().filter(move |ailment| ailment.outlook == outlook).map(|ailment| ailment.member)
+        self.faults.iter().filter(move |fault| fault.outlook == outlook).map(|fault| fault.member)
+    }
+
+    /// Too few voters have their data, and no unreachable host could bring more.
+    fn only_recovery_helps(&self) -> bool {
+        self.quorum == Quorum::Lost && self.with(Outlook::Unknown).next().is_none()
     }
 
     /// A member that starts without quorum does not respond until there is one. `recover` starts a stopped one.
-    fn is_victim(&self, ailment: &Ailment<'_>, is_cut_off: bool) -> bool {
-        match ailment.kind {
-            CauseKind::Unresponsive | CauseKind::RestartLoop => self.quorum != Quorum::Held || is_cut_off,
+    fn is_victim(&self, fault: &MemberFault<'_>, is_partitioned: bool) -> bool {
+        match fault.kind {
+            CauseKind::Unresponsive | CauseKind::RestartLoop => self.quorum != Quorum::Held || is_partitioned,
             // A member also logs these about a peer that is at fault, or gone.
             CauseKind::PeerCertificateRejected | CauseKind::PeerSchemeDiffers | CauseKind::NameUnresolved => {
-                let is_gone = |other: &Ailment<'_>| matches!(other.outlook, Outlook::Unknown | Outlook::Lost);
-                ailment.outlook == Outlook::Running
-                    && (is_cut_off || (self.quorum != Quorum::Held && self.ailments.iter().any(is_gone)))
+                let is_gone = |other: &MemberFault<'_>| matches!(other.outlook, Outlook::Unknown | Outlook::Lost);
+                let waits_for_lost_peer = self.quorum != Quorum::Held && self.faults.iter().any(is_gone);
+                fault.outlook == Outlook::Running && (is_partitioned || waits_for_lost_peer)
             }
-            CauseKind::Stopped | CauseKind::StartTimedOut => {
-                self.quorum == Quorum::Lost && self.with(Outlook::Unknown).next().is_none()
-            }
+            CauseKind::Stopped | CauseKind::StartTimedOut => self.only_recovery_helps(),
             _ => false,
         }
     }
 
-    fn of_members(&self, group: &[&Ailment<'a>]) -> Cause {
-        let members: Vec<MemberName> = group.iter().map(|ailment| ailment.member.clone()).collect();
+    fn of_members(&self, group: &[&MemberFault<'a>]) -> Cause {
+        let members: Vec<MemberName> = group.iter().map(|fault| fault.member.clone()).collect();
         let kind = group[0].kind;
         let outlook = group[0].outlook;
         let cures = match outlook {
             Outlook::Hidden => vec![Cure::of([self.reach(&members)])],
             Outlook::Unknown => self.for_hosts(&members),
-            _ if self.quorum == Quorum::Lost && (outlook == Outlook::Lost || outlook == Outlook::New) => {
+            Outlook::Lost | Outlook::New if self.quorum == Quorum::Lost => {
                 vec![if kind == CauseKind::DataMissing { self.recovery_unless_unmounted() } else { self.recovery() }]
             }
             Outlook::Lost | Outlook::New => vec![self.replacement(kind, group)],
@@ -152,18 +150,22 @@ impl<'a> Outage<'a> {
         Cause { cures, ..stray.cause() }.affecting_others(self.quorum != Quorum::Held && !stray.entry.is_learner)
     }
 
-    fn for_start(&self, kind: CauseKind, group: &[&Ailment<'a>], members: &[MemberName]) -> Vec<Cure> {
-        let them = names(members);
+    fn can_apply_start(&self, kind: CauseKind) -> bool {
         // `apply` starts members only if it has no member to add or remove, and can observe all of them. It starts every
         // one that is down, so the repairs of the later causes would have to come first.
-        let is_ready =
-            |other: &Ailment<'_>| other.outlook == Outlook::Startable && (other.kind <= kind || other.repair.is_none());
+        let is_ready = |other: &MemberFault<'_>| {
+            other.outlook == Outlook::Startable && (other.kind <= kind || other.repair.is_none())
+        };
         // It also needs to see their data, and waits for the health of the others, which a broken link may rule out.
         let is_hidden = |member: &SurveyedMember<'_>| member.host().is_some_and(|host| host.vitals.is_data_hidden);
-        let can_apply = self.strays.is_empty()
-            && self.ailments.iter().all(is_ready)
+        self.strays.is_empty()
+            && self.faults.iter().all(is_ready)
             && !self.survey.members.iter().any(is_hidden)
-            && links::broken(self.survey).is_empty();
+            && links::broken(self.survey).is_empty()
+    }
+
+    fn for_start(&self, kind: CauseKind, group: &[&MemberFault<'a>], members: &[MemberName]) -> Vec<Cure> {
+        let them = names(members);
         let start = match kind {
             CauseKind::Unresponsive => Some(CureStep::on_hosts(
                 HostAction::Restart,
@@ -171,9 +173,9 @@ impl<'a> Outage<'a> {
                 format!("restart {them}, unless the log shows progress"),
             )),
             _ if group[0].outlook == Outlook::Running => None,
-            _ if self.quorum == Quorum::Lost && self.with(Outlook::Unknown).next().is_none() => None,
+            _ if self.only_recovery_helps() => None,
             CauseKind::BinaryUnfit | CauseKind::BinaryTooOld => Some(CureStep::apply([])),
-            _ if can_apply => Some(CureStep::apply([])),
+            _ if self.can_apply_start(kind) => Some(CureStep::apply([])),
             _ => Some(CureStep::on_hosts(HostAction::Start, members, format!("start {them} by hand"))),
         };
         let mut cures = vec![Cure::of(repairs(group).chain(start))];
@@ -205,9 +207,9 @@ impl<'a> Outage<'a> {
         cures
     }
 
-    fn replacement(&self, kind: CauseKind, group: &[&Ailment<'a>]) -> Cure {
+    fn replacement(&self, kind: CauseKind, group: &[&MemberFault<'a>]) -> Cure {
         let cure = Cure::of(repairs(group).chain([CureStep::apply(self.with(Outlook::Lost))]));
-        let are_others_up = self.ailments.iter().all(|it| matches!(it.outlook, Outlook::Lost | Outlook::New));
+        let are_others_up = self.faults.iter().all(|it| matches!(it.outlook, Outlook::Lost | Outlook::New));
         match kind {
             _ if !are_others_up => cure.when("once the other members are up"),
             CauseKind::MemberMissing | CauseKind::ForeignData => cure.when("if the address in the spec is right"),
@@ -280,7 +282,7 @@ impl<'a> Outage<'a> {
         let cure = if !self.can_recover {
             self.restore.clone()
         } else {
-            let stops = self.ailments.iter().filter(|ailment| ailment.outlook == Outlook::Lost).collect::<Vec<_>>();
+            let stops = self.faults.iter().filter(|fault| fault.outlook == Outlook::Lost).collect::<Vec<_>>();
             let revision = self.survey.serving_voters().filter_map(|(_, etcd)| etcd.revision).max();
             let which =
                 revision.map_or_else(|| "The last writes".to_owned(), |it| format!("Writes after revision {it}"));
@@ -298,13 +300,16 @@ impl<'a> Outage<'a> {
     fn without_leader(&self) -> Option<Cause> {
         let has_leader = self.survey.serving_voters().any(|(_, etcd)| etcd.leader.is_some());
         let may_serve_unseen = self.survey.members.iter().any(SurveyedMember::is_running_unseen);
-        if has_leader || (!self.survey.any_serving() && (self.ailments.is_empty() || may_serve_unseen)) {
+        // Without any answer, only members that are seen to fail show that there is no leader.
+        let is_seen_failing = !self.faults.is_empty() && !may_serve_unseen;
+        let is_known = self.survey.any_serving() || is_seen_failing;
+        if has_leader || !is_known {
             return None;
         }
         let members: Vec<MemberName> = self.survivors.iter().copied().cloned().collect();
         let text = "check that the members reach each other at their peer URLs, and accept each other's certificates";
         let network = Cure::of([CureStep::on_hosts(HostAction::RepairNetwork, &members, text)]);
-        let evidence = self.ailments.iter().filter_map(|it| Some(format!("{}: {}", it.member, it.evidence.as_ref()?)));
+        let evidence = self.faults.iter().filter_map(|it| Some(format!("{}: {}", it.member, it.evidence.as_ref()?)));
         let logged = self.survey.members.iter().filter(|member| member.etcd().is_some()).filter_map(|member| {
             let (_, message) = member.host()?.vitals.log.as_ref()?.stall.as_ref()?;
             Some(format!("{}: it logs: {message}", member.view.name))
@@ -319,13 +324,13 @@ impl<'a> Outage<'a> {
 }
 
 /// Returns a step for each distinct repair.
-fn repairs(group: &[&Ailment<'_>]) -> impl Iterator<Item = CureStep> + use<> {
+fn repairs(group: &[&MemberFault<'_>]) -> impl Iterator<Item = CureStep> + use<> {
     let mut distinct: Vec<(&Repair, Vec<&MemberName>)> = Vec::new();
-    for ailment in group {
-        let Some(repair) = &ailment.repair else { continue };
+    for fault in group {
+        let Some(repair) = &fault.repair else { continue };
         match distinct.iter_mut().find(|(other, _)| *other == repair) {
-            Some((_, members)) => members.push(ailment.member),
-            None => distinct.push((repair, vec![ailment.member])),
+            Some((_, members)) => members.push(fault.member),
+            None => distinct.push((repair, vec![fault.member])),
         }
     }
     let steps: Vec<CureStep> = distinct.iter().map(|(repair, members)| repair.step(members)).collect();

@@ -1,5 +1,6 @@
 //! Compares the cluster's position with the recorded one, and brings the record up to date.
 
+use super::history_break::HistoryBreak;
 use super::{Case, Need, Reading, Rewind};
 use crate::erased::Order as _;
 use crate::facts::identity::{
@@ -23,23 +24,20 @@ pub(super) enum DataOutcome {
 }
 
 pub(super) fn judge(case: &Case<'_>, own: &mut IdentityRecord) -> Result<DataOutcome, Need> {
-    let unknown = |own: &IdentityRecord, doubt| {
-        Ok(DataOutcome::Judged(if own.loss.is_some() { DataVerdict::Lost } else { DataVerdict::Unknown(doubt) }))
-    };
-    if case.sightings.iter().any(|sighting| sighting.is_being_replaced) {
+    if case.members.iter().any(|member| member.is_being_replaced) {
         return Ok(DataOutcome::Judged(DataVerdict::Unknown(DataDoubt::RunUnderWay)));
     }
     let Some(observed) = live_position(case) else {
         if own.loss.is_some() && unrecorded_rewind(case, own)?.is_some() {
             own.begin_history(case.evidence.now);
         }
-        return unknown(own, DataDoubt::NoQuorum);
+        return Ok(unknown(own, DataDoubt::NoQuorum));
     };
     if is_mixed(case, own, &observed) {
-        return unknown(own, DataDoubt::MixedData);
+        return Ok(unknown(own, DataDoubt::MixedData));
     }
     if may_be_stray(case, own, &observed) {
-        return unknown(own, DataDoubt::NoQuorum);
+        return Ok(unknown(own, DataDoubt::NoQuorum));
     }
     if case.evidence.rewind.made().is_some() && unrecorded_rewind(case, own)?.is_some() {
         own.begin_history(case.evidence.now);
@@ -58,39 +56,25 @@ pub(super) fn judge(case: &Case<'_>, own: &mut IdentityRecord) -> Result<DataOut
     case.evidence.backups.or_need(Need::Backups)?;
     case.evidence.rewind.or_need(Need::Rewind)?;
     if case.evidence.reading.or_need(Need::Reading)?.is_none() {
-        return unknown(own, DataDoubt::NoQuorum);
+        return Ok(unknown(own, DataDoubt::NoQuorum));
     }
     if case.evidence.is_run_under_way {
-        return unknown(own, DataDoubt::RunUnderWay);
+        return Ok(unknown(own, DataDoubt::RunUnderWay));
     }
     Ok(judge_break(case, own, &recorded, &observed))
+}
+
+/// A loss on record stands until the data is shown to be back.
+fn unknown(own: &IdentityRecord, doubt: DataDoubt) -> DataOutcome {
+    DataOutcome::Judged(if own.loss.is_some() { DataVerdict::Lost } else { DataVerdict::Unknown(doubt) })
 }
 
 /// The cluster is not where its recorded history leads, and no run of quorate explains that.
 fn judge_break(case: &Case<'_>, own: &mut IdentityRecord, recorded: &Position, observed: &Position) -> DataOutcome {
     let likeness = likeness(case, recorded);
-    let has_new_id = observed.cluster_id != recorded.cluster_id;
-    let is_behind = recorded.is_ahead_of(observed);
-    let has_own_marker =
-        case.sightings.iter().filter_map(|sighting| sighting.marker).any(|marker| own.is_same_cluster(&marker.record));
-    // A v2 restore keeps the raft log, so it leaves no sign there.
-    let looks_restored = observed.is_restored || (observed.has_v2_keys && recorded.has_v2_keys);
-    let is_explained = match (&own.loss, likeness) {
-        // The data is back: its disk was mounted, or it was restored by hand.
-        (Some(loss), Some(Likeness::Same)) if loss.cluster_id != observed.cluster_id || !loss.had_own_data => {
-            observed.is_restored || (!has_new_id && !is_behind)
-        }
-        (Some(_), _) => false,
-        (None, _) if !recorded.has_data() && recorded.revision.is_some() => {
-            has_own_marker || looks_restored || !observed.has_data()
-        }
-        // An application may write the same first keys into an empty cluster, so they prove no restore.
-        (None, Some(Likeness::Same)) if has_new_id => looks_restored || (has_own_marker && !is_behind),
-        (None, Some(Likeness::Same)) => observed.is_restored && !recorded.is_restored,
-        (None, None) => has_new_id && looks_restored,
-        (None, Some(_)) => false,
-    };
-    if is_explained {
+    let has_own_marker = case.has_marker_of(own);
+    let found = HistoryBreak { recorded, observed, likeness, has_own_marker };
+    if found.explain(own.loss.as_ref()).is_some() {
         begin_history(case, own);
         record_observation(case, own);
         return DataOutcome::Judged(DataVerdict::Kept);
@@ -119,7 +103,7 @@ pub(super) fn begin_history(case: &Case<'_>, own: &mut IdentityRecord) {
         && own.has_branch_served()
     {
         let is_listed = |url: &str| list.iter().flat_map(|entry| &entry.peer_urls).any(|own| is_same_place(own, url));
-        let has_marker = case.sightings.iter().any(|sighting| sighting.marker.is_some());
+        let has_marker = case.members.iter().any(|member| member.marker.is_some());
         if !has_marker && !own.members.iter().any(|member| is_listed(&member.peer_url)) {
             own.begin_branch(BranchId::derived_from(&id.to_string()), own.members.clone(), case.evidence.now);
         }
@@ -135,7 +119,7 @@ fn continues(recorded: &Position, observed: &Position) -> bool {
 /// Whether the members that serve have another cluster ID than the recorded one, which some member still has.
 fn is_mixed(case: &Case<'_>, own: &IdentityRecord, observed: &Position) -> bool {
     let recorded = own.position.as_ref().map(|position| position.cluster_id).filter(|id| *id != observed.cluster_id);
-    recorded.is_some() && case.sightings.iter().any(|sighting| sighting.cluster_id == recorded)
+    recorded.is_some() && case.members.iter().any(|member| member.cluster_id == recorded)
 }
 
 /// Whether one member has formed a cluster of its own, while others that cannot be asked may have the recorded one.
@@ -150,10 +134,12 @@ fn may_be_stray(case: &Case<'_>, own: &IdentityRecord, observed: &Position) -> b
 
 /// Returns the latest rewind, if the record was last brought up to date before it.
 pub(super) fn unrecorded_rewind<'a>(case: &Case<'a>, own: &IdentityRecord) -> Result<Option<&'a Rewind>, Need> {
-    let position = own.position.as_ref().map(|position| position.at);
-    let updated = own.history.max(position).max(own.loss.as_ref().map(|loss| loss.at));
-    let rewind = case.evidence.rewind.or_need(Need::Rewind)?.as_ref();
-    Ok(rewind.filter(|rewind| Some(rewind.ended) > updated && !(rewind.is_recovery && own.loss.is_some())))
+    let Some(rewind) = case.evidence.rewind.or_need(Need::Rewind)? else { return Ok(None) };
+    // A recovery keeps one member's data, which may be as empty as the loss has left it.
+    if rewind.is_recovery && own.loss.is_some() {
+        return Ok(None);
+    }
+    Ok((Some(rewind.ended) > own.last_updated()).then_some(rewind))
 }
 
 fn reading<'a>(case: &Case<'a>) -> Option<&'a Reading> {
@@ -205,8 +191,7 @@ fn live_position(case: &Case<'_>) -> Option<Position> {
     let raft_index = voters().filter_map(|etcd| etcd.raft_index).max();
     // Each revision takes a raft entry. A restore begins a new log, with a snapshot of one entry for each member.
     let is_log_too_short = reported.zip(raft_index).is_some_and(|(revision, index)| revision.0 > index.0);
-    let mut snapshots =
-        case.sightings.iter().filter_map(|sighting| sighting.member.facts()?.data_dir.newest_snap.as_ref());
+    let mut snapshots = case.members.iter().filter_map(|member| member.surveyed.facts()?.data_dir.newest_snap.as_ref());
     let has_first_snapshot = snapshots.any(|snapshot| snapshot.index.0 <= case.survey.voters() as u64);
     Some(Position {
         at: case.evidence.now,
@@ -219,19 +204,21 @@ fn live_position(case: &Case<'_>) -> Option<Position> {
     })
 }
 
+/// Whether the observation shows something that the record lacks.
+fn adds_to(recorded: &Position, observed: &Position) -> bool {
+    let has_other_apis =
+        observed.revision.is_some() != recorded.revision.is_some() || observed.has_v2_keys != recorded.has_v2_keys;
+    let is_first_sample = recorded.keys.is_empty() && !observed.keys.is_empty();
+    observed.is_ahead_of(recorded) || has_other_apis || is_first_sample
+}
+
 /// Records the cluster's position and its members. A cluster that has not changed leaves the record as it is.
 pub(super) fn record_observation(case: &Case<'_>, own: &mut IdentityRecord) {
     let Some(observed) = live_position(case) else { return };
     if !own.has_branch_served() {
         own.served_at = Some(observed.at).max(own.branch_began_at());
     }
-    let has_changed = |recorded: &Position| {
-        observed.is_ahead_of(recorded)
-            || observed.revision.is_some() != recorded.revision.is_some()
-            || observed.has_v2_keys != recorded.has_v2_keys
-            || (recorded.keys.is_empty() && !observed.keys.is_empty())
-    };
-    if own.position.as_ref().is_none_or(has_changed) {
+    if own.position.as_ref().is_none_or(|recorded| adds_to(recorded, &observed)) {
         own.reach(observed);
     }
     let known = |entry: &ListedMember| {

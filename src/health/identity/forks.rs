@@ -86,8 +86,8 @@ pub(super) fn choose<'b>(
 /// A marker outlives the data beside it, and a member that was left behind may return. So only members with data count, and
 /// of those the ones on the newest branch.
 fn by_markers<'b>(case: &Case<'_>, own: &IdentityRecord, branches: &'b Branches) -> Option<&'b IdentityRecord> {
-    let with_data = case.sightings.iter().filter(|sighting| sighting.has_data || sighting.is_being_replaced);
-    let records = with_data.filter_map(|sighting| Some(&sighting.marker?.record));
+    let with_data = case.members.iter().filter(|member| member.has_data || member.is_being_replaced);
+    let records = with_data.filter_map(|member| Some(&member.marker?.record));
     let newest = records.filter(|record| own.is_same_cluster(record)).max_by_key(|record| record.branch_began_at())?;
     branches.get(newest.branch())
 }

@@ -1,6 +1,6 @@
 //! Gathers what is known of the declared cluster into one record.
 
-use super::sighting::{self, Sighting};
+use super::member_evidence::{self, MemberEvidence};
 use super::{Case, Evidence, Need, data};
 use crate::facts::identity::{Branches, Conflict, HostMarker, IdentityRecord, KnownBackup, Ownership};
 use crate::facts::inventory::Inventory;
@@ -12,7 +12,7 @@ use crate::units::{ClusterId, ClusterIdentity, ClusterName};
 /// The pin decides which cluster is meant, or else the state. Without either, it is the one at the declared addresses.
 pub(super) fn own_record(case: &Case<'_>) -> Result<Option<IdentityRecord>, Need> {
     let Case { cluster, evidence, .. } = *case;
-    let has_marker = case.sightings.iter().any(|sighting| sighting.marker.is_some());
+    let has_marker = case.members.iter().any(|member| member.marker.is_some());
     let is_first_contact = evidence.recorded.is_none() && !has_marker && observed_id(case).is_some();
     let is_blank = |member: &SurveyedMember<'_>| member.view.data_dir().is_some_and(|data| data.is_blank);
     if is_first_contact || is_without_data(case.survey) || case.survey.members.iter().any(is_blank) {
@@ -101,7 +101,7 @@ pub(super) fn observed_id(case: &Case<'_>) -> Option<ClusterId> {
     if case.survey.any_serving() {
         return case.survey.cluster_id();
     }
-    let mut ids = case.sightings.iter().filter_map(|sighting| sighting.cluster_id);
+    let mut ids = case.members.iter().filter_map(|member| member.cluster_id);
     let first = ids.next()?;
     ids.all(|id| id == first).then_some(first)
 }
@@ -111,35 +111,42 @@ fn of_hosts(case: &Case<'_>) -> Option<IdentityRecord> {
     let observed = observed_id(case);
     let has_name = |marker: &&HostMarker| marker.record.names.contains(&case.cluster.name);
     let knows_id = |marker: &&HostMarker| observed.is_some_and(|id| marker.record.cluster_ids.contains(&id));
-    let markers = || case.sightings.iter().filter_map(|sighting| sighting.marker);
-    let forwarding = || all_markers(case).filter(|marker| marker.has_left && observed.is_none()).find(has_name);
-    let found = markers().filter(has_name).max_by_key(knows_id).or_else(|| markers().find(knows_id));
-    found.or_else(forwarding).map(|marker| marker.record.clone())
+    let mut markers = case.members.iter().filter_map(|member| member.marker);
+    let by_name = markers.clone().filter(has_name).max_by_key(knows_id);
+    if let Some(marker) = by_name.or(markers.find(knows_id)) {
+        return Some(marker.record.clone());
+    }
+    if observed.is_some() {
+        return None;
+    }
+    // A host that the cluster has left shows where it has moved.
+    let forwarding = all_markers(case).filter(|marker| marker.has_left).find(has_name)?;
+    Some(forwarding.record.clone())
 }
 
 /// Derives the record of a cluster that has none. Its backups, if they have one, are merged into it.
 fn of_observation(case: &Case<'_>) -> Option<IdentityRecord> {
     let id = observed_id(case)?;
-    let name = members_of(case, id).find_map(|sighting| sighting.created_for.clone());
+    let name = members_of(case, id).find_map(|member| member.created_for.clone());
     let derived = derive(case, id, name.unwrap_or_else(|| case.cluster.name.clone()));
     let mut stored = backups(case.evidence).iter().rev().filter_map(|backup| backup.record.as_ref());
     Some(stored.find(|record| record.is_same_cluster(&derived)).cloned().unwrap_or(derived))
 }
 
 fn derive(case: &Case<'_>, id: ClusterId, name: ClusterName) -> IdentityRecord {
-    let anchor = members_of(case, id).filter_map(|sighting| sighting.anchor).min();
+    let anchor = members_of(case, id).filter_map(|member| member.anchor).min();
     IdentityRecord::new(ClusterIdentity { first_id: id, anchor }, name)
 }
 
-fn members_of<'a>(case: &Case<'a>, id: ClusterId) -> impl Iterator<Item = &'a Sighting<'a>> {
-    case.sightings.iter().filter(move |sighting| sighting.cluster_id == Some(id))
+fn members_of<'a>(case: &Case<'a>, id: ClusterId) -> impl Iterator<Item = &'a MemberEvidence<'a>> {
+    case.members.iter().filter(move |member| member.cluster_id == Some(id))
 }
 
 /// The records of earlier releases have only a cluster ID.
 fn add_anchor(case: &Case<'_>, own: &mut IdentityRecord) {
     let members = || members_of(case, own.identity.first_id);
-    if own.identity.anchor.is_none() && members().all(|sighting| sighting.marker.is_none()) {
-        own.identity.anchor = members().filter_map(|sighting| sighting.anchor).min();
+    if own.identity.anchor.is_none() && members().all(|member| member.marker.is_none()) {
+        own.identity.anchor = members().filter_map(|member| member.anchor).min();
     }
 }
 
@@ -160,15 +167,15 @@ pub(crate) fn accepted_record(
     evidence: &Evidence,
     own: Option<&IdentityRecord>,
 ) -> Option<(ClusterId, IdentityRecord)> {
-    let inventory = sighting::relevant(cluster, inventory);
+    let inventory = member_evidence::relevant(cluster, inventory);
     let survey = Survey::from_inventory(&inventory);
-    let sightings = sighting::all(cluster, &survey);
-    let case = Case { cluster, survey: &survey, sightings: &sightings, evidence };
+    let members = member_evidence::all(cluster, &survey);
+    let case = Case { cluster, survey: &survey, members: &members, evidence };
     let id = observed_id(&case)?;
-    if sightings.iter().filter_map(|sighting| sighting.cluster_id).any(|other| other != id) {
+    if members.iter().filter_map(|member| member.cluster_id).any(|other| other != id) {
         return None;
     }
-    let mut markers = sightings.iter().filter_map(|sighting| sighting.marker);
+    let mut markers = members.iter().filter_map(|member| member.marker);
     let marked = markers.find(|marker| marker.record.cluster_ids.contains(&id)).map(|marker| &marker.record);
     let mut record = match (marked, own) {
         (Some(marked), Some(own)) if own.is_same_cluster(marked) => own.clone(),

@@ -7,20 +7,22 @@
 pub(crate) mod checks;
 mod data;
 pub(crate) mod forks;
+mod history_break;
 mod known;
+mod member_evidence;
 mod members;
 pub(crate) mod moved;
-mod sighting;
 #[cfg(test)]
 pub(crate) mod tests;
 
 use std::borrow::Cow;
 
 pub(crate) use known::accepted_record;
-use sighting::Sighting;
+use member_evidence::MemberEvidence;
 
 use crate::facts::identity::{
-    BranchBasis, Conflict, DataVerdict, Identification, IdentityRecord, IdentityVerdict, KeySample, KnownBackup,
+    BranchBasis, Branches, Conflict, DataVerdict, Identification, IdentityRecord, IdentityVerdict, KeySample,
+    KnownBackup,
 };
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
@@ -105,13 +107,19 @@ impl<T> Lookup<T> {
 struct Case<'a> {
     cluster: &'a Cluster,
     survey: &'a Survey<'a>,
-    sightings: &'a [Sighting<'a>],
+    members: &'a [MemberEvidence<'a>],
     evidence: &'a Evidence,
+}
+
+impl Case<'_> {
+    fn has_marker_of(&self, own: &IdentityRecord) -> bool {
+        self.members.iter().filter_map(|member| member.marker).any(|marker| own.is_same_cluster(&marker.record))
+    }
 }
 
 /// Compares an observation with all that is on record.
 pub(crate) fn identify(cluster: &Cluster, inventory: &Inventory, evidence: &Evidence) -> Result<Identification, Need> {
-    let mut inventory = sighting::relevant(cluster, inventory);
+    let mut inventory = member_evidence::relevant(cluster, inventory);
     let returned = forks::returned(&inventory, evidence.now);
     let mut evidence = Cow::Borrowed(evidence);
     // Their revision and their member list are not this branch's, and a reading may come from one of them.
@@ -121,8 +129,8 @@ pub(crate) fn identify(cluster: &Cluster, inventory: &Inventory, evidence: &Evid
     }
     let returned_branch = returned.as_ref().and_then(|returned| returned.branch.as_ref());
     let survey = Survey::from_inventory(&inventory);
-    let sightings = sighting::all(cluster, &survey);
-    let case = Case { cluster, survey: &survey, sightings: &sightings, evidence: &evidence };
+    let members = member_evidence::all(cluster, &survey);
+    let case = Case { cluster, survey: &survey, members: &members, evidence: &evidence };
     let mut record = known::own_record(&case)?;
     let branches = record.as_ref().map(|own| known::branches(&case, own, returned_branch)).unwrap_or_default();
     let mut branch_basis = BranchBasis::OnlyBranch;
@@ -145,13 +153,9 @@ pub(crate) fn identify(cluster: &Cluster, inventory: &Inventory, evidence: &Evid
             data::DataOutcome::OtherCluster => identity = IdentityVerdict::Conflict(members::all_unknown(&case)),
         }
     }
-    // The cure names a backup.
-    let has_crashed = inventory.members.iter().any(|view| view.host.known().is_some_and(|host| host.crash.is_some()));
-    let lacks_log = inventory.members.iter().any(|view| view.data_dir().is_some_and(|data| data.lacks_log));
-    if ((has_crashed || lacks_log) && !survey.any_serving())
-        || data == DataVerdict::Lost
-        || matches!(identity, IdentityVerdict::Conflict(Conflict::Members(_)))
-    {
+    let has_foreign_members = matches!(identity, IdentityVerdict::Conflict(Conflict::Members(_)));
+    // The cure of each names a backup.
+    if data == DataVerdict::Lost || has_foreign_members || is_down_and_damaged(&survey) {
         evidence.backups.or_need(Need::Backups)?;
     }
     let mut rivals = Vec::new();
@@ -159,18 +163,7 @@ pub(crate) fn identify(cluster: &Cluster, inventory: &Inventory, evidence: &Evid
         && branch_basis == BranchBasis::Members
         && !matches!(identity, IdentityVerdict::Conflict(_))
     {
-        rivals = forks::rivals(own, &branches);
-        // No settlement hides a second cluster at the declared addresses.
-        if rivals.is_empty() {
-            rivals.extend(returned_branch.cloned());
-        }
-        for rival in &mut rivals {
-            forks::drop_own_members(rival, own);
-        }
-        // An idle cluster leaves its record as it is, and would then seem to have ended with the rebuild.
-        if survey.infer_quorum() == Some(true) && rivals.iter().any(|rival| !own.has_served_beside(rival)) {
-            own.served_at = Some(evidence.now);
-        }
+        rivals = note_rivals(&case, own, &branches, returned_branch);
     }
     let own_branch = record.as_ref().map(IdentityRecord::branch);
     let other_branches = branches.served().filter(|other| Some(other.branch()) != own_branch).cloned().collect();
@@ -180,4 +173,36 @@ pub(crate) fn identify(cluster: &Cluster, inventory: &Inventory, evidence: &Evid
         _ => Vec::new(),
     };
     Ok(Identification { record, identity, data, backups, branch_basis, other_branches, rivals, returned })
+}
+
+fn is_down_and_damaged(survey: &Survey<'_>) -> bool {
+    if survey.any_serving() {
+        return false;
+    }
+    let has_crashed =
+        survey.members.iter().any(|member| member.view.host.known().is_some_and(|host| host.crash.is_some()));
+    let lacks_log = survey.members.iter().any(|member| member.view.data_dir().is_some_and(|data| data.lacks_log));
+    has_crashed || lacks_log
+}
+
+/// Returns the other sides of a fork, and records in `own` that it has served beside them.
+fn note_rivals(
+    case: &Case<'_>,
+    own: &mut IdentityRecord,
+    branches: &Branches,
+    returned: Option<&IdentityRecord>,
+) -> Vec<IdentityRecord> {
+    let mut rivals = forks::rivals(own, branches);
+    // No settlement hides a second cluster at the declared addresses.
+    if rivals.is_empty() {
+        rivals.extend(returned.cloned());
+    }
+    for rival in &mut rivals {
+        forks::drop_own_members(rival, own);
+    }
+    // An idle cluster leaves its record as it is, and would then seem to have ended with the rebuild.
+    if case.survey.infer_quorum() == Some(true) && rivals.iter().any(|rival| !own.has_served_beside(rival)) {
+        own.served_at = Some(case.evidence.now);
+    }
+    rivals
 }

@@ -32,19 +32,17 @@ pub(crate) fn listed_elsewhere(cluster: &Cluster, inventory: &Inventory) -> BTre
         survey.members.iter().filter(is_elsewhere).map(|member| member.view.name.clone()).collect();
     // An `address` may be only the way to a host, while the members use another network. The others would show that.
     let mut serving = survey.members.iter().filter(|member| member.etcd().is_some());
-    if elsewhere.is_empty()
-        || serving.any(|member| member.entry_in(list).is_some_and(|entry| is_at_its_address(member, entry)))
-    {
-        return elsewhere;
-    }
-    BTreeSet::new()
+    let are_addresses_in_use =
+        serving.any(|member| member.entry_in(list).is_some_and(|entry| is_at_its_address(member, entry)));
+    if are_addresses_in_use { elsewhere } else { BTreeSet::new() }
 }
 
 /// A host that a member has left keeps the data of the removed member, whose unit may go on restarting it.
 fn has_data_of(inventory: &Inventory, member: &SurveyedMember<'_>, entry: &ListedMember) -> bool {
-    let Some(data) = member.view.data_dir().filter(|data| data.has_member && member.etcd().is_none()) else {
-        return member.etcd().is_some();
-    };
+    if member.etcd().is_some() {
+        return true;
+    }
+    let Some(data) = member.view.data_dir().filter(|data| data.has_member) else { return false };
     if let Some(id) = data.member_id {
         return id == entry.id;
     }

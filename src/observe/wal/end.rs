@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::format::{EndScan, Progress};
+use super::format::{EndScan, ScanProgress};
 use super::{BLOCK_SIZE, MAX_BLOCKS_PER_READ, MAX_RECORD_SIZE, files_from, list, read_blocks};
 use crate::erased::{CollectMap as _, join_all};
 use crate::facts::inventory::{DataDirFacts, Inventory, Unobserved};
@@ -35,7 +35,7 @@ async fn log_end(host: &Host, data: &DataDirFacts) -> Option<LogEnd> {
     let mut count = 1;
     while skip < MAX_BLOCKS && scan.pending() <= MAX_RECORD_SIZE {
         let chunk = read_blocks(host, &path, skip, count).await?;
-        if scan.feed(&chunk) == Progress::FileDone || (chunk.len() as u64) < count * BLOCK_SIZE {
+        if scan.feed(&chunk) == ScanProgress::FileDone || (chunk.len() as u64) < count * BLOCK_SIZE {
             return scan.result();
         }
         skip += count;

@@ -34,7 +34,7 @@ const FIRST_BATCH_BYTES: usize = 1_000_000;
 
 /// `walpb.Record`.
 #[derive(Clone, PartialEq, prost::Message)]
-struct Record {
+struct WalRecord {
     #[prost(int64, tag = "1")]
     kind: i64,
     /// The CRC-32C of the data of all records so far.
@@ -97,7 +97,7 @@ struct V2Request {
 
 enum Frame {
     /// A record, and the number of bytes that its frame takes.
-    Record(Record, usize),
+    Record(WalRecord, usize),
     /// The bytes end inside the frame.
     Incomplete,
     /// Zeros: etcd preallocates its files, and has written nothing from here on.
@@ -115,7 +115,7 @@ fn frame(bytes: &[u8]) -> Frame {
     }
     let padding = if header & HAS_PADDING == 0 { 0 } else { usize::from(header.to_le_bytes()[7] & 7) };
     let Some(padded) = rest.get(..length.saturating_add(padding)) else { return Frame::Incomplete };
-    Record::decode(&padded[..length]).map_or(Frame::Invalid, |record| Frame::Record(record, 8 + padded.len()))
+    WalRecord::decode(&padded[..length]).map_or(Frame::Invalid, |record| Frame::Record(record, 8 + padded.len()))
 }
 
 /// Returns the member and cluster that wrote a WAL file, from its first bytes. Returns `None` if it is not a WAL file
@@ -166,7 +166,7 @@ pub(crate) fn is_intact(mut bytes: &[u8], is_newest: bool) -> bool {
 }
 
 /// Appends `bytes` to `pending`, and passes each complete record in it to `each`.
-fn read_records(pending: &mut Vec<u8>, bytes: &[u8], mut each: impl FnMut(&Record)) -> Progress {
+fn read_records(pending: &mut Vec<u8>, bytes: &[u8], mut each: impl FnMut(&WalRecord)) -> ScanProgress {
     pending.extend_from_slice(bytes);
     let mut used = 0;
     loop {
@@ -177,9 +177,9 @@ fn read_records(pending: &mut Vec<u8>, bytes: &[u8], mut each: impl FnMut(&Recor
             }
             Frame::Incomplete => {
                 pending.drain(..used);
-                return Progress::More;
+                return ScanProgress::More;
             }
-            Frame::End | Frame::Invalid => return Progress::FileDone,
+            Frame::End | Frame::Invalid => return ScanProgress::FileDone,
         }
     }
 }
@@ -195,7 +195,7 @@ pub(crate) struct EndScan {
 
 impl EndScan {
     /// Consumes the next bytes of the file.
-    pub(crate) fn feed(&mut self, bytes: &[u8]) -> Progress {
+    pub(crate) fn feed(&mut self, bytes: &[u8]) -> ScanProgress {
         read_records(&mut self.pending, bytes, |record| {
             let data = record.data.as_slice();
             match record.kind {
@@ -244,7 +244,7 @@ pub(crate) struct Scan {
 
 /// Whether a scan wants more of the current file.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Progress {
+pub(crate) enum ScanProgress {
     More,
     FileDone,
 }
@@ -262,7 +262,7 @@ impl Scan {
     }
 
     /// Consumes the next bytes of the current file.
-    pub(crate) fn feed(&mut self, bytes: &[u8]) -> Progress {
+    pub(crate) fn feed(&mut self, bytes: &[u8]) -> ScanProgress {
         let mut pending = std::mem::take(&mut self.pending);
         let progress = read_records(&mut pending, bytes, |record| self.record(record));
         self.pending = pending;
@@ -285,7 +285,7 @@ impl Scan {
         (complete || self.is_decided()).then_some(self.found)
     }
 
-    fn record(&mut self, record: &Record) {
+    fn record(&mut self, record: &WalRecord) {
         match record.kind {
             SNAPSHOT_RECORD => {
                 let snapshot = Snapshot::decode(record.data.as_slice());
@@ -338,7 +338,7 @@ mod tests {
     use super::*;
 
     fn framed(kind: i64, data: Vec<u8>) -> Vec<u8> {
-        let record = Record { kind, checksum: 0, data }.encode_to_vec();
+        let record = WalRecord { kind, checksum: 0, data }.encode_to_vec();
         let padding = (8 - record.len() % 8) % 8;
         let mut frame = record.len() as u64;
         if padding > 0 {
@@ -353,7 +353,7 @@ mod tests {
         let mut all = Vec::new();
         for data in [&b"the first entry, long enough"[..], b"the second entry, long enough"] {
             all.extend_from_slice(data);
-            let record = Record { kind: ENTRY_RECORD, checksum: crc_fast::crc32_iscsi(&all), data: data.to_vec() };
+            let record = WalRecord { kind: ENTRY_RECORD, checksum: crc_fast::crc32_iscsi(&all), data: data.to_vec() };
             let record = record.encode_to_vec();
             file.extend((record.len() as u64).to_le_bytes().into_iter().chain(record));
         }
@@ -420,7 +420,7 @@ mod tests {
         let file = [records.concat(), vec![0; 64]].concat();
         let results = [1, 7, file.len()].map(|chunk_size| {
             let mut scan = Scan::after(snapshot.map(RaftIndex));
-            let _ = file.chunks(chunk_size).find(|chunk| scan.feed(chunk) == Progress::FileDone);
+            let _ = file.chunks(chunk_size).find(|chunk| scan.feed(chunk) == ScanProgress::FileDone);
             scan.result(RaftIndex(applied))
         });
         assert!(results.iter().all(|result| *result == results[0]), "{results:?}");
@@ -432,7 +432,7 @@ mod tests {
         let end = |records: &[Vec<u8>]| {
             let mut scan = EndScan::default();
             let file = [records.concat(), vec![0; 64]].concat();
-            let _ = file.chunks(7).find(|chunk| scan.feed(chunk) == Progress::FileDone);
+            let _ = file.chunks(7).find(|chunk| scan.feed(chunk) == ScanProgress::FileDone);
             scan.result().map(|end| (end.member_id.0, end.commit.0, end.last.0))
         };
         let owner = || framed(METADATA_RECORD, Metadata { member_id: 7, cluster_id: 9 }.encode_to_vec());

@@ -8,7 +8,7 @@ pub(crate) mod format;
 use std::collections::BTreeMap;
 
 pub(crate) use self::end::log_ends;
-use self::format::{Progress, Scan};
+use self::format::{Scan, ScanProgress};
 use crate::erased::{Order as _, join_all};
 use crate::facts::inventory::{Observed, Unobserved, V2Entries};
 use crate::host::{Command, Host};
@@ -65,7 +65,7 @@ pub(crate) async fn v2_entries(host: &Host, tail: &WalTail<'_>, limit: Bytes) ->
         while !scan.is_decided() {
             let chunk = read_blocks(host, &format!("{dir}/{name}"), skip, count).await?;
             let size = chunk.len() as u64;
-            if scan.feed(&chunk) == Progress::FileDone || size < count * BLOCK_SIZE {
+            if scan.feed(&chunk) == ScanProgress::FileDone || size < count * BLOCK_SIZE {
                 remaining = remaining.saturating_sub(size);
                 break;
             }

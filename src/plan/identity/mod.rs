@@ -107,8 +107,9 @@ pub(crate) fn check_creation(input: &Input<'_>, is_new_cluster: bool) -> Result<
 pub(crate) fn check_source(inventory: &Inventory, source: &KnownBackup) -> Result<(), Vec<Refusal>> {
     let Some(found) = inventory.identity.as_deref() else { return Ok(()) };
     let open_loss = found.record.as_ref().filter(|own| own.loss.is_some());
-    let is_of_same_history =
-        open_loss.zip(source.record.as_ref()).is_some_and(|(own, then)| own.history == then.history);
+    let is_of_same_history = open_loss
+        .zip(source.record.as_ref())
+        .is_some_and(|(own, then)| own.history_started_at == then.history_started_at);
     let mut findings = Findings::default();
     if source.follows_loss() && is_of_same_history {
         let earlier = found.best_backup().map_or("BACKUP", |backup| &backup.id);

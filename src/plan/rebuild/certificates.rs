@@ -2,7 +2,7 @@
 
 use super::addresses::moves_of;
 use super::{NewHost, RebuildInput, refuse};
-use crate::facts::setup::{ClusterSetup, FileRole, MemberSetup};
+use crate::facts::setup::{ClusterSetup, FileRole, HostFile, MemberSetup};
 use crate::facts::tls_files::{Side, TLS_OPTIONS};
 use crate::pki::{Authorities, Certificate, to_pem};
 use crate::plan::findings::Findings;
@@ -47,61 +47,24 @@ pub(super) fn decide(
     let mut lacking = Vec::new();
     for (path, key_path) in &setup.keys {
         let Some(file) = setup.file(path).filter(|file| file.role != FileRole::TrustedCa) else { continue };
-        let is_for_etcd = file.role == FileRole::Certificate;
         let old = file.certificates().into_iter().next();
         let covers = |host: &str| old.as_ref().is_some_and(|old| old.covers(host));
         let moved = moves.iter().filter(|(old, new)| covers(old) && !covers(new));
-        let mut new_hosts: Vec<String> = moved.map(|(_, new)| new.clone()).collect();
-        let side = side_of(setup, path);
-        let has_declared_issuer = |certificate: &Certificate| match input.authorities {
-            Some(authorities) if is_for_etcd => certificate.is_signed_by(&side.authority(authorities).certificate),
-            _ => true,
+        let pair = KeyPair {
+            input,
+            setup,
+            path,
+            key_path,
+            is_for_etcd: file.role == FileRole::Certificate,
+            is_locked_out: is_locked_out(file, &recorded_cas, &cas),
+            new_hosts: moved.map(|(_, new)| new.clone()).collect(),
         };
-        // kubeadm's client certificates for etcd are among the further files.
-        let is_anchored = |cas: &[Certificate]| cas.iter().any(|ca| ca.anchors(&file.certificates()));
-        let is_locked_out =
-            path.ends_with("-client.crt") && path.contains("etcd") && is_anchored(&recorded_cas) && !is_anchored(&cas);
-        let suits = |certificate: &Certificate| {
-            certificate.is_valid_at(input.now)
-                && has_declared_issuer(certificate)
-                && new_hosts.iter().all(|host| certificate.covers(host))
-        };
-
-        let has_key_on_host = host.file(key_path).is_some();
-        if is_for_etcd
-            && has_key_on_host
-            && host.file(path).is_some_and(|own| own.certificates().first().is_some_and(suits))
-        {
-            kept_on_host.extend([path.clone(), key_path.clone()]);
-            continue;
-        }
-        let flaw = match &old {
-            None if !is_for_etcd => continue,
-            None => Some(format!("the backup lacks {path}")),
-            Some(_) if !setup.has_content(key_path) => Some(format!("the backup lacks the key {key_path}")),
-            Some(old) if !old.is_valid_at(input.now) => Some(format!("{path} has expired")),
-            Some(old) if is_locked_out || !has_declared_issuer(old) => Some(format!("{path} is from another CA")),
-            Some(old) if !suits(old) => Some(format!("{path} lacks its new address")),
-            Some(_) => None,
-        };
-        // kubeadm insists on the node's name in its certificates. etcd does not need it.
-        let is_renamed = covers(&setup.hostname) && !host.hostname.is_empty() && !covers(&host.hostname);
-        if is_renamed {
-            new_hosts.push(host.hostname.clone());
-        }
-        let signer = if (is_for_etcd || is_locked_out) && flaw.is_some() && input.has_declared_ca {
-            Some(Signer::Declared(side))
-        } else {
-            old.as_ref().and_then(|old| recorded_signer(input.recorded, old))
-        };
-        match (old.zip(signer), flaw) {
-            (_, None) if !is_renamed => {}
-            (Some((old, signer)), _) => {
-                reissues.push(Reissue { path: path.clone(), key_path: key_path.clone(), old, new_hosts, signer })
-            }
-            (None, None) => {}
-            (None, Some(flaw)) if is_for_etcd => lacking.push(flaw),
-            (None, Some(flaw)) => findings.rule(PlanRule::BackupRebuilds).member(name).warn(flaw),
+        match pair.decide(old, host) {
+            Treatment::AsRecorded => {}
+            Treatment::KeepThatOfHost => kept_on_host.extend([path.clone(), key_path.clone()]),
+            Treatment::Reissue(reissue) => reissues.push(*reissue),
+            Treatment::Unusable(flaw) if pair.is_for_etcd => lacking.push(flaw),
+            Treatment::Unusable(flaw) => findings.rule(PlanRule::BackupRebuilds).member(name).warn(flaw),
         }
     }
     if !lacking.is_empty() {
@@ -114,12 +77,113 @@ pub(super) fn decide(
                    but clients must then trust it";
         refuse(name, problem.fix(fix), findings);
     }
+    // If the user has supplied the certificates and nothing else names a CA, the host's CA files go with them.
     if !kept_on_host.is_empty() && reissues.is_empty() && input.authorities.is_none() {
         kept_on_host
             .extend(host.files.iter().filter(|file| file.role == FileRole::TrustedCa).map(|file| file.path.clone()));
     }
     setup.files.retain(|file| !kept_on_host.contains(&file.path));
     reissues
+}
+
+/// A recorded certificate and its key.
+struct KeyPair<'a> {
+    input: &'a RebuildInput<'a>,
+    setup: &'a MemberSetup,
+    path: &'a str,
+    key_path: &'a str,
+    /// Otherwise it is one of the further files, without which etcd still starts.
+    is_for_etcd: bool,
+    is_locked_out: bool,
+    /// The addresses that it must cover after the move.
+    new_hosts: Vec<String>,
+}
+
+enum Treatment {
+    AsRecorded,
+    KeepThatOfHost,
+    Reissue(Box<Reissue>),
+    /// It has this flaw, and no CA can replace it.
+    Unusable(String),
+}
+
+impl KeyPair<'_> {
+    fn decide(&self, old: Option<Certificate>, host: &NewHost) -> Treatment {
+        if self.is_for_etcd && self.is_supplied_by(host) {
+            return Treatment::KeepThatOfHost;
+        }
+        let old = match old {
+            Some(old) => old,
+            None if self.is_for_etcd => return Treatment::Unusable(format!("the backup lacks {}", self.path)),
+            None => return Treatment::AsRecorded,
+        };
+        let flaw = self.flaw(&old);
+        let mut new_hosts = self.new_hosts.clone();
+        // kubeadm insists on the node's name in its certificates. etcd does not need it.
+        let is_renamed = old.covers(&self.setup.hostname) && !host.hostname.is_empty() && !old.covers(&host.hostname);
+        if is_renamed {
+            new_hosts.push(host.hostname.clone());
+        } else if flaw.is_none() {
+            return Treatment::AsRecorded;
+        }
+        let belongs_to_etcd_ca = self.is_for_etcd || self.is_locked_out;
+        let signer = if flaw.is_some() && belongs_to_etcd_ca && self.input.has_declared_ca {
+            Some(Signer::Declared(side_of(self.setup, self.path)))
+        } else {
+            recorded_signer(self.input.recorded, &old)
+        };
+        let Some(signer) = signer else { return flaw.map_or(Treatment::AsRecorded, Treatment::Unusable) };
+        Treatment::Reissue(Box::new(Reissue {
+            path: self.path.to_owned(),
+            key_path: self.key_path.to_owned(),
+            old,
+            new_hosts,
+            signer,
+        }))
+    }
+
+    fn is_supplied_by(&self, host: &NewHost) -> bool {
+        let Some(file) = host.file(self.path) else { return false };
+        host.file(self.key_path).is_some() && file.certificates().first().is_some_and(|own| self.is_suitable(own))
+    }
+
+    fn flaw(&self, old: &Certificate) -> Option<String> {
+        let Self { path, key_path, .. } = self;
+        if !self.setup.has_content(key_path) {
+            return Some(format!("the backup lacks the key {key_path}"));
+        }
+        if !old.is_valid_at(self.input.now) {
+            return Some(format!("{path} has expired"));
+        }
+        if self.is_locked_out || !self.has_declared_issuer(old) {
+            return Some(format!("{path} is from another CA"));
+        }
+        (!self.is_suitable(old)).then(|| format!("{path} lacks its new address"))
+    }
+
+    fn is_suitable(&self, certificate: &Certificate) -> bool {
+        certificate.is_valid_at(self.input.now)
+            && self.has_declared_issuer(certificate)
+            && self.new_hosts.iter().all(|host| certificate.covers(host))
+    }
+
+    fn has_declared_issuer(&self, certificate: &Certificate) -> bool {
+        match self.input.authorities {
+            Some(authorities) if self.is_for_etcd => {
+                certificate.is_signed_by(&side_of(self.setup, self.path).authority(authorities).certificate)
+            }
+            _ => true,
+        }
+    }
+}
+
+/// Whether this is one of kubeadm's client certificates for etcd, and the rebuild drops its CA.
+fn is_locked_out(file: &HostFile, recorded_cas: &[Certificate], cas: &[Certificate]) -> bool {
+    if !file.path.ends_with("-client.crt") || !file.path.contains("etcd") {
+        return false;
+    }
+    let is_anchored = |cas: &[Certificate]| cas.iter().any(|ca| ca.anchors(&file.certificates()));
+    is_anchored(recorded_cas) && !is_anchored(cas)
 }
 
 fn trusted_cas(setup: &MemberSetup) -> Vec<Certificate> {

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use crate::facts::inventory::*;
-use crate::facts::raft::{Progress, RaftMembers, Roles};
+use crate::facts::raft::{RaftMembers, RaftProgress, Roles};
 use crate::knowledge::Feature;
 use crate::plan::model::{Plan, Refusal, ReleasePin};
 pub use crate::plan::testing::*;
@@ -526,10 +526,10 @@ impl Situation {
 
 impl Situation {
     /// Returns the record of a leader whose raft has the listed members, all up to date.
-    pub(crate) fn progress(&self) -> Progress {
+    pub(crate) fn progress(&self) -> RaftProgress {
         let etcd = self.inventory.members.iter().find_map(|view| view.etcd.known()).unwrap();
         let listed = Roles { voters: etcd.members.iter().map(|entry| entry.id).collect(), ..Roles::default() };
-        Progress {
+        RaftProgress {
             leader: etcd.leader.unwrap(),
             up_to_date: listed.voters.clone(),
             behind: Default::default(),
@@ -537,7 +537,7 @@ impl Situation {
         }
     }
 
-    pub(crate) fn with_progress(mut self, edit: impl FnOnce(&mut Progress)) -> Self {
+    pub(crate) fn with_progress(mut self, edit: impl FnOnce(&mut RaftProgress)) -> Self {
         let mut progress = self.progress();
         edit(&mut progress);
         self.inventory.progress = Some(Observed::Known(progress));

@@ -57,11 +57,11 @@ impl Session {
         let newest = positions.first().filter(|newest| baseline.cluster_id.is_none_or(|id| id == newest.cluster_id));
         let cluster_id = baseline.cluster_id.or(newest.map(|newest| newest.cluster_id))?;
         let mut record = IdentityRecord::of_cluster_id(cluster_id, name.clone());
-        record.history = self.latest_rewind().map(|rewind| rewind.ended);
+        record.history_started_at = self.latest_rewind().map(|rewind| rewind.ended);
         record.names.extend(baseline.former_names.iter().cloned());
         record.cluster_ids.extend(positions.iter().map(|position| position.cluster_id));
         let of_baseline = baseline.cluster_id.map(|id| Position::new(evidence.now, id, None));
-        record.position = newest.filter(|newest| Some(newest.at) > record.history).cloned().or(of_baseline);
+        record.position = newest.filter(|newest| Some(newest.at) > record.history_started_at).cloned().or(of_baseline);
         let known =
             |(name, peer_url): (MemberName, String)| KnownMember { name: name.to_string(), peer_url, client_url: None };
         record.members = baseline.last_seen().into_iter().map(known).collect();

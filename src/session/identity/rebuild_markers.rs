@@ -40,6 +40,7 @@ impl Session {
         let each = inventory.members.iter().map(async |view| {
             let name = &view.name;
             let Some(Ok(host)) = live.hosts.get(name) else { return Ok(()) };
+            let is_new_history = record.is_copy() || !record.has_branch_served();
             let rebuild = match view.unfinished_rebuild() {
                 // The host has what the earlier attempt has installed, until this one is through.
                 Some(_) if !is_installed => return Ok(()),
@@ -47,9 +48,7 @@ impl Session {
                     Some(RebuildAttempt { installed_for: is_installed.then(|| spec_digest(&self.cluster)), revision })
                 }
                 // The user has installed this member, or it has lost its data. It joins the copy or the branch all the same.
-                _ if plan.kind.restores() && !view.has_data() && (record.is_copy() || !record.has_branch_served()) => {
-                    None
-                }
+                _ if plan.kind.restores() && !view.has_data() && is_new_history => None,
                 _ => return Ok(()),
             };
             let data_dir = match live.installations.get(name) {

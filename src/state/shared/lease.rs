@@ -22,7 +22,7 @@ const RENEWALS_PER_TTL: u32 = 4;
 const MAX_ATTEMPTS: u32 = 4;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
-struct Record {
+struct LeaseRecord {
     holder: Holder,
     /// Identifies one acquisition.
     token: String,
@@ -33,7 +33,7 @@ struct Record {
     pid_scope: Option<String>,
 }
 
-impl Record {
+impl LeaseRecord {
     fn read(object: &Object) -> Option<Self> {
         serde_json::from_slice(&object.bytes).ok()
     }
@@ -74,7 +74,7 @@ pub(super) struct Lease {
 
 #[derive(Debug)]
 struct Written {
-    record: Record,
+    record: LeaseRecord,
     /// `None` once the lock is released.
     etag: Option<ETag>,
 }
@@ -94,8 +94,8 @@ impl Lease {
         self.written.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn replace(&self, written: &mut Written, content: fn(&mut Record) -> Vec<u8>) -> Result<(), StateError> {
-        let lost = |to: Option<Record>| StateError::LockLost {
+    fn replace(&self, written: &mut Written, content: fn(&mut LeaseRecord) -> Vec<u8>) -> Result<(), StateError> {
+        let lost = |to: Option<LeaseRecord>| StateError::LockLost {
             path: self.bucket.url(&self.key),
             to: to.map(|record| Box::new(record.holder)),
         };
@@ -107,7 +107,7 @@ impl Lease {
             }
             // An earlier write may have succeeded although its response was lost.
             let current = self.bucket.get(&self.key, MAX_BYTES)?;
-            match current.as_ref().and_then(Record::read) {
+            match current.as_ref().and_then(LeaseRecord::read) {
                 Some(record) if record.token == written.record.token => {
                     written.etag = current.map(|object| object.etag)
                 }
@@ -182,7 +182,8 @@ pub(super) fn take(
 ) -> Result<(Held, Option<Holder>), StateError> {
     let key = key_of(cluster);
     let ttl_seconds = ttl.duration().as_secs();
-    let record = Record { holder: holder.clone(), token: new_id(), ttl_seconds, renewals: 0, pid_scope: pid_scope() };
+    let record =
+        LeaseRecord { holder: holder.clone(), token: new_id(), ttl_seconds, renewals: 0, pid_scope: pid_scope() };
     let held = |etag| {
         let written = Mutex::new(Written { record: record.clone(), etag: Some(etag) });
         Held::start(Lease { bucket: bucket.clone(), key: key.clone(), written }, ttl)
@@ -191,7 +192,7 @@ pub(super) fn take(
     for _ in 0..MAX_ATTEMPTS {
         let current = bucket.get(&key, MAX_BYTES)?;
         if let Some(object) = &current
-            && let Some(other) = Record::read(object)
+            && let Some(other) = LeaseRecord::read(object)
         {
             if other.token == record.token && other.holder == record.holder {
                 return Ok((held(object.etag.clone())?, left_by));
@@ -211,7 +212,7 @@ pub(super) fn take(
 /// Uses this machine's clock, because the result is only displayed, and reading the store's clock needs a write.
 pub(super) fn status(bucket: &Bucket, cluster: &ClusterName) -> Result<LockSeen, StateError> {
     let Some(object) = bucket.get(&key_of(cluster), MAX_BYTES)? else { return Ok(LockSeen::Free) };
-    let Some(record) = Record::read(&object) else { return Ok(LockSeen::Free) };
+    let Some(record) = LeaseRecord::read(&object) else { return Ok(LockSeen::Free) };
     Ok(match record.remaining(object.modified, OffsetDateTime::now_utc().unix_timestamp()) {
         Some(_) => LockSeen::Held(Some(record.holder)),
         None => LockSeen::Left(record.holder),
@@ -221,7 +222,7 @@ pub(super) fn status(bucket: &Bucket, cluster: &ClusterName) -> Result<LockSeen,
 /// Takes the lock from a holder. If it is still running, it notices before its next effect.
 pub(super) fn clear(bucket: &Bucket, cluster: &ClusterName, expected: &Holder) -> Result<bool, StateError> {
     let key = key_of(cluster);
-    let is_expected = |object: &Object| Record::read(object).is_some_and(|record| record.holder == *expected);
+    let is_expected = |object: &Object| LeaseRecord::read(object).is_some_and(|record| record.holder == *expected);
     for _ in 0..MAX_ATTEMPTS {
         let Some(object) = bucket.get(&key, MAX_BYTES)?.filter(is_expected) else { break };
         if bucket.put_if(&key, RELEASED.to_vec(), Some(&object.etag))?.is_some() {
@@ -240,9 +241,9 @@ pub(super) fn locked_clusters(bucket: &Bucket) -> Result<Vec<ClusterName>, State
 mod tests {
     use super::*;
 
-    fn record(pid_scope: Option<String>) -> Record {
+    fn record(pid_scope: Option<String>) -> LeaseRecord {
         let exited = Holder { started: 1, ..Holder::this_process("alice", "ops1", "apply", None) };
-        Record { holder: exited, token: String::new(), ttl_seconds: 60, renewals: 0, pid_scope }
+        LeaseRecord { holder: exited, token: String::new(), ttl_seconds: 60, renewals: 0, pid_scope }
     }
 
     #[test]
@@ -256,7 +257,8 @@ mod tests {
     #[test]
     fn a_lock_of_a_process_that_exited_here_has_expired() {
         assert_eq!(record(pid_scope()).remaining(1000, 1000), None);
-        let running = Record { holder: Holder::this_process("alice", "ops1", "apply", None), ..record(pid_scope()) };
+        let running =
+            LeaseRecord { holder: Holder::this_process("alice", "ops1", "apply", None), ..record(pid_scope()) };
         assert!(running.remaining(1000, 1000).is_some());
     }
 }

@@ -9,8 +9,8 @@ use crate::spec::model::Cluster;
 use crate::units::{Anchor, ClusterId, ClusterName};
 
 /// A declared member that exists at its address.
-pub(super) struct Sighting<'a> {
-    pub member: &'a SurveyedMember<'a>,
+pub(super) struct MemberEvidence<'a> {
+    pub surveyed: &'a SurveyedMember<'a>,
     pub address: &'a str,
     pub has_data: bool,
     pub cluster_id: Option<ClusterId>,
@@ -41,11 +41,11 @@ pub(super) fn relevant<'i>(cluster: &Cluster, inventory: &'i Inventory) -> Cow<'
     Cow::Owned(relevant)
 }
 
-pub(super) fn all<'a>(cluster: &'a Cluster, survey: &'a Survey<'a>) -> Vec<Sighting<'a>> {
-    survey.members.iter().filter_map(|member| sighting(cluster, member)).collect()
+pub(super) fn all<'a>(cluster: &'a Cluster, survey: &'a Survey<'a>) -> Vec<MemberEvidence<'a>> {
+    survey.members.iter().filter_map(|member| evidence_of(cluster, member)).collect()
 }
 
-fn sighting<'a>(cluster: &'a Cluster, member: &'a SurveyedMember<'a>) -> Option<Sighting<'a>> {
+fn member<'a>(cluster: &'a Cluster, member: &'a SurveyedMember<'a>) -> Option<MemberEvidence<'a>> {
     let declared = cluster.members.iter().chain(&cluster.absent).find(|declared| declared.name == member.view.name)?;
     let etcd = member.etcd();
     let data = member.view.data_dir();
@@ -60,8 +60,8 @@ fn sighting<'a>(cluster: &'a Cluster, member: &'a SurveyedMember<'a>) -> Option<
         peer_urls.extend(entry.peer_urls.iter().map(String::as_str));
     }
     let token = member.facts().and_then(|facts| facts.option("initial-cluster-token"));
-    Some(Sighting {
-        member,
+    Some(MemberEvidence {
+        surveyed: member,
         address: &declared.address,
         has_data,
         cluster_id: etcd.map(|etcd| etcd.cluster_id).or_else(|| data?.cluster_id),

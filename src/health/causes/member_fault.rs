@@ -10,7 +10,7 @@ use crate::health::traces::{conflicts, missed_data_dir};
 use crate::knowledge::{Crash, Errno};
 use crate::units::MemberName;
 
-pub(super) struct Ailment<'a> {
+pub(super) struct MemberFault<'a> {
     pub member: &'a MemberName,
     pub kind: CauseKind,
     pub outlook: Outlook,
@@ -44,13 +44,23 @@ pub(super) enum Listing<'a> {
     Listed(&'a ListedMember),
 }
 
+impl Listing<'_> {
+    pub fn may_be_voter(self) -> bool {
+        match self {
+            Self::Unknown => true,
+            Self::Absent => false,
+            Self::Listed(entry) => !entry.is_learner,
+        }
+    }
+}
+
 /// Returns `None` if the member serves, or if the spec may be why it cannot be found or queried.
 pub(super) fn of<'a>(
     input: &DiagnosisInput<'_>,
     survey: &Survey<'a>,
     member: &SurveyedMember<'a>,
     listing: Listing<'_>,
-) -> Option<Ailment<'a>> {
+) -> Option<MemberFault<'a>> {
     let name = &member.view.name;
     let is_unlisted = matches!(listing, Listing::Absent);
     let (kind, evidence) = match member.status {
@@ -90,7 +100,7 @@ pub(super) fn of<'a>(
         Some(elsewhere) => Some([elsewhere].into_iter().chain(evidence).collect::<Vec<_>>().join("; ")),
         None => evidence,
     };
-    Some(Ailment { member: name, kind, outlook: outlook(kind, member), evidence, repair })
+    Some(MemberFault { member: name, kind, outlook: outlook(kind, member), evidence, repair })
 }
 
 /// Lets a difference from the healthy state overrule what the symptom alone suggests.
