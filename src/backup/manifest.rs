@@ -39,6 +39,7 @@ const MAX_CHECKSUM_FILE_SIZE: u64 = 200;
 /// What a backup contains and how it was verified.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[allow(private_interfaces, reason = "a private field would stop other crates from using `..other`")]
 pub struct Manifest {
     pub format: u32,
     /// The ID of the run that took the backup, which is also the name of its directory.
@@ -48,7 +49,8 @@ pub struct Manifest {
     pub cluster_id: ClusterId,
     /// What was known of the cluster when the backup was taken. Earlier releases did not record it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) identity: Option<IdentityRecord>,
+    #[doc(hidden)]
+    pub identity: Option<IdentityRecord>,
     /// The member that the backup was taken from.
     pub member: MemberName,
     pub member_id: MemberId,
@@ -61,7 +63,8 @@ pub struct Manifest {
     pub before: Option<Version>,
     /// A run took it before its first change, as opposed to `backup`. Earlier releases recorded only `before`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub(crate) precedes_change: bool,
+    #[doc(hidden)]
+    pub precedes_change: bool,
     /// When the backup was taken, as RFC 3339 in UTC.
     pub taken_at: String,
     pub duration_ms: u64,
@@ -76,7 +79,8 @@ pub struct Manifest {
     pub encryption: Option<Encryption>,
     /// How the members ran. Earlier releases did not record it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) setup: Option<super::setup::SetupFiles>,
+    #[doc(hidden)]
+    pub setup: Option<super::setup::SetupFiles>,
 }
 
 /// How a backup is encrypted with age. Each file's name has the suffix `.age`.

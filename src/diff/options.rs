@@ -7,6 +7,7 @@ use crate::health::traces::other_data_dir;
 use crate::health::{Judged, NotMade, one};
 use crate::knowledge::Knowledge;
 use crate::settings::{is_as_declared, live};
+use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Cluster, SettingsPolicy};
 use crate::units::{Problem, fix, quorate};
 
@@ -19,7 +20,7 @@ pub(crate) fn differs(facts: &MemberFacts, name: &str, declared: &str, knowledge
 
 pub(super) fn compare(cluster: &Cluster, member: &SurveyedMember<'_>, knowledge: &Knowledge) -> Judged {
     let options = match &member.view.pod {
-        Some(pod) if member.view.is_external && member.etcd().is_some() => &pod.options,
+        Some(pod) if member.view.access() == MemberAccess::EtcdApi && member.etcd().is_some() => &pod.options,
         _ => &facts(member)?.options,
     };
     let is_guessed = |name: &str| member.facts().is_some_and(|facts| facts.is_guessed(name));

@@ -124,9 +124,9 @@ pub(super) fn compare(cluster: &Cluster, member: &SurveyedMember<'_>, usual: Opt
     if cluster.tls().is_some() {
         return Ok(Vec::new());
     }
-    let hint = match cluster.runtime.is_external() {
-        true => "configure the members alike, with the tool that runs them",
-        false => {
+    let hint = match cluster.runtime.has_hosts() {
+        false => "configure the members alike, with the tool that runs them",
+        true => {
             "quorate cannot turn TLS off. To make the members alike, declare a `certificates` block with tls = \"optional\" \
              or \"required\", and apply. \"optional\" keeps HTTP for clients"
         }

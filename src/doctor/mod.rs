@@ -122,7 +122,7 @@ pub(crate) fn examine(input: &DoctorInput<'_>, status: Status, keys: Result<Keys
     findings.extend(upkeep::findings(input, &survey, usage));
     findings.extend(exposure.as_ref().and_then(|exposure| upkeep::exposure(input, exposure)));
     findings.order_by_key(|finding| finding.severity);
-    if input.cluster.runtime.is_external() {
+    if !input.cluster.runtime.has_hosts() {
         unchecked.push(
             "the hosts' clocks, and the members' timeouts and compaction: there is no access to the hosts".to_owned(),
         );

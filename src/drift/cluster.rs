@@ -7,6 +7,7 @@ use crate::facts::survey::Survey;
 use crate::health::cluster::{self, MAX_CHEAP_HASH, describe_each, require_all_visible, require_serving_member};
 use crate::health::{Judged, NotMade, elections, identity, one};
 use crate::knowledge::Feature;
+use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{DriftPolicy, Toggle};
 use crate::units::{Minor, Problem, Version};
 
@@ -61,7 +62,7 @@ fn cluster_version(survey: &Survey<'_>) -> Judged {
     let Some(minor) = survey.agreed(|etcd| etcd.server_version.minor()) else {
         return Err(NotMade::not_applicable("the members run different minor versions"));
     };
-    if survey.serving().any(|(view, etcd)| view.is_external && etcd.metrics.is_none()) {
+    if survey.serving().any(|(view, etcd)| view.access() == MemberAccess::EtcdApi && etcd.metrics.is_none()) {
         return Err(NotMade::unknown("only a member's HTTP port reports the cluster version"));
     }
     require_all_visible(survey)?;

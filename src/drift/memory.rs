@@ -68,7 +68,7 @@ fn log_intact(input: &Input<'_>) -> Judged {
 
 fn replacement(input: &Input<'_>) -> Judged {
     match data_swap::notes(input.inventory) {
-        _ if input.cluster.runtime.is_external() => {
+        _ if !input.cluster.runtime.has_hosts() => {
             Err(NotMade::not_applicable(crate::facts::inventory::NO_HOST_ACCESS))
         }
         Notes::None => {

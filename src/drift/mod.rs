@@ -192,7 +192,7 @@ pub enum Outcome {
 }
 
 /// A difference from the spec, or a health problem.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Finding {
     pub check: Check,
@@ -223,7 +223,20 @@ pub struct CertificateEnd {
     pub not_after: String,
 }
 
+impl PartialEq for Finding {
+    fn eq(&self, other: &Self) -> bool {
+        self.stored_fields() == other.stored_fields()
+    }
+}
+
+impl Eq for Finding {}
+
 impl Finding {
+    fn stored_fields(&self) -> impl Eq {
+        let Self { check, severity, member, subject, host, declared, found, todo, typed: _ } = self;
+        (check, severity, member, subject, host, declared, found, todo)
+    }
+
     pub(crate) fn typed_fix(&self) -> Fix {
         self.typed.of_one(&self.todo)
     }

@@ -25,7 +25,7 @@ pub struct RestartBlockers(Vec<Refusal>);
 
 impl RestartBlockers {
     pub fn find(input: &Input<'_>) -> Self {
-        if input.cluster.runtime.is_external() {
+        if !input.cluster.runtime.has_hosts() {
             return Self(Vec::new());
         }
         Self(restart_refusals(input.cluster, input.inventory, input.knowledge, input.releases))

@@ -13,6 +13,7 @@ use crate::health::catalogue::Nature;
 use crate::health::causes::{Cause, RunHistory};
 use crate::health::{capacity, links, replication};
 use crate::knowledge::Knowledge;
+use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Cluster, DriftPolicy, Toggle};
 use crate::units::{
     Bytes, ClusterId, ClusterIdentity, ClusterName, MemberId, MemberName, RaftIndex, RaftTerm, Revision, Version,
@@ -21,6 +22,7 @@ use crate::units::{
 /// The current status of a cluster.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
+#[allow(private_interfaces, reason = "a private field would stop other crates from using `..other`")]
 pub struct Status {
     pub cluster: ClusterName,
     pub declared: Version,
@@ -30,16 +32,19 @@ pub struct Status {
     pub under_way: Option<String>,
     /// The pauses of unattended work, and the reservation of a stop.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(crate) holds: Vec<Hold>,
+    #[doc(hidden)]
+    pub holds: Vec<Hold>,
     /// `None` if no member responds, or if the members serve different clusters and it is unclear which is the declared
     /// one.
     pub cluster_id: Option<ClusterId>,
     /// The declared cluster's identity, which `identity` in the spec pins. Absent if it has never been observed.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(crate) identity: Option<ClusterIdentity>,
+    #[doc(hidden)]
+    pub identity: Option<ClusterIdentity>,
     /// Set if `restore -as-copy` has built the cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) copy_of: Option<CopySource>,
+    #[doc(hidden)]
+    pub copy_of: Option<CopySource>,
     /// The cluster version that all members of that cluster report, or `None` if they disagree. The same applies to the
     /// fields below.
     pub cluster_version: Option<Version>,
@@ -253,7 +258,7 @@ fn role(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Role {
                 false => Role::Unasked,
             }
         }
-        MemberState::HostUnknown { .. } if member.view.is_external => Role::Unreachable,
+        MemberState::HostUnknown { .. } if member.view.access() == MemberAccess::EtcdApi => Role::Unreachable,
         MemberState::HostUnknown { .. } => Role::Unseen,
         MemberState::Absent { .. } => Role::NotFound,
         MemberState::NeverStarted { .. } | MemberState::Stopped { .. } => Role::Down,

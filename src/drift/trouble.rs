@@ -18,7 +18,7 @@ rules! {
 }
 
 /// An error in the usual form: what was observed, the rule that it violates, and what to do.
-#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[derive(Debug, Clone, serde::Serialize, serde::Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Trouble {
     /// A rule name that `explain` knows.
@@ -32,7 +32,20 @@ pub struct Trouble {
     pub typed: TypedFixes,
 }
 
+impl PartialEq for Trouble {
+    fn eq(&self, other: &Self) -> bool {
+        self.stored_fields() == other.stored_fields()
+    }
+}
+
+impl Eq for Trouble {}
+
 impl Trouble {
+    fn stored_fields(&self) -> impl Eq {
+        let Self { rule, seen, todo, typed: _ } = self;
+        (rule, seen, todo)
+    }
+
     pub(crate) fn new(rule: String, seen: String, fixes: Vec<Fix>) -> Self {
         Self { rule, seen, todo: Fix::texts(&fixes), typed: TypedFixes(fixes) }
     }

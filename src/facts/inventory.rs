@@ -33,6 +33,7 @@ use crate::etcd::NO_TLS;
 pub use crate::etcd::{Alarm, HashKv, ListedMember};
 pub(crate) use crate::etcd::{KeyUsage, Metrics, Usage};
 use crate::facts::identity::{HostMarker, Identification, IdentityRecord, RebuildAttempt};
+use crate::spec::capabilities::MemberAccess;
 use crate::units::{Bytes, ClusterName, MemberName};
 
 /// A value that was observed, or a human-readable reason why it is unknown.
@@ -154,9 +155,9 @@ impl Inventory {
         self.identity.as_ref()?.record.as_ref()
     }
 
-    /// Whether the members were observed without their hosts.
-    pub(crate) fn is_external(&self) -> bool {
-        self.members.iter().any(|view| view.is_external)
+    /// Returns the least access that the observation had to any member.
+    pub(crate) fn access(&self) -> MemberAccess {
+        self.members.iter().map(MemberView::access).min().unwrap_or(MemberAccess::Host)
     }
 
     pub(crate) fn stateful_set(&self) -> Option<&super::pod::SetFacts> {
@@ -196,7 +197,7 @@ pub struct MemberView {
     /// Why `etcd` is unknown, if it is. Not stored.
     #[serde(skip)]
     pub failure: Failure,
-    /// Another tool runs the member, so its host is never observed. Not stored.
+    /// The member was observed through etcd's API alone. Not stored.
     #[serde(skip)]
     pub is_external: bool,
     /// Set for a member of a StatefulSet, if Kubernetes has answered. Not stored.
@@ -206,6 +207,28 @@ pub struct MemberView {
 }
 
 impl MemberView {
+    /// Returns how the observation has reached the member. The exported fields only hold this fact.
+    pub(crate) fn access(&self) -> MemberAccess {
+        match (self.is_external, &self.pod) {
+            (true, _) => MemberAccess::EtcdApi,
+            (false, Some(_)) => MemberAccess::HelperPod,
+            (false, None) => MemberAccess::Host,
+        }
+    }
+
+    /// Returns a member of which nothing is known yet.
+    pub(crate) fn unobserved(name: MemberName, host_label: String, access: MemberAccess) -> Self {
+        Self {
+            name,
+            host_label,
+            host: Observed::Unknown { why: NO_HOST_ACCESS.to_owned() },
+            etcd: Observed::Unknown { why: String::new() },
+            failure: Failure::default(),
+            pod: None,
+            is_external: access == MemberAccess::EtcdApi,
+        }
+    }
+
     /// Whether the host, Kubernetes or the member has responded.
     pub(crate) fn is_reached(&self) -> bool {
         self.pod.is_some() || self.host.known().is_some() || self.etcd.known().is_some()

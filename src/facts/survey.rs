@@ -8,6 +8,7 @@ use crate::facts::inventory::{
     Observed,
 };
 use crate::facts::raft::{RaftMembers, RaftProgress, current_leader};
+use crate::spec::capabilities::MemberAccess;
 use crate::units::{ClusterId, MemberId, MemberName, Minor, Sha256};
 
 /// The state of a declared member.
@@ -492,7 +493,7 @@ impl<'a> SurveyedMember<'a> {
 
 fn status(view: &MemberView) -> MemberState<'_> {
     let host = match &view.host {
-        _ if view.is_external
+        _ if view.access() == MemberAccess::EtcdApi
             && let Some(etcd) = view.etcd.known() =>
         {
             return MemberState::Serving { facts: None, etcd, running: None };

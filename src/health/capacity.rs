@@ -5,6 +5,7 @@ use super::{Judged, NotMade, member, one};
 use crate::facts::inventory::{DataDirFacts, MemberFacts, UNKNOWN_FILE_SYSTEM};
 use crate::facts::survey::SurveyedMember;
 use crate::knowledge::Knowledge;
+use crate::spec::capabilities::MemberAccess;
 use crate::units::{Bytes, Problem, Version};
 
 pub(crate) const QUOTA_OPTION: &str = "quota-backend-bytes";
@@ -42,7 +43,7 @@ pub(crate) fn running_quota(member: &SurveyedMember<'_>, knowledge: &Knowledge) 
 pub(crate) fn quota_room(member: &SurveyedMember<'_>, knowledge: &Knowledge) -> Judged {
     let etcd = member::etcd(member)?;
     let Some(size) = etcd.db_size else { return Ok(Vec::new()) };
-    if member.view.is_external && etcd.metrics.is_none() {
+    if member.view.access() == MemberAccess::EtcdApi && etcd.metrics.is_none() {
         return Err(NotMade::unknown("its metrics, which show the quota, cannot be read"));
     }
     one(running_quota(member, knowledge).filter(|quota| !has_room(size, *quota)).map(|quota| {

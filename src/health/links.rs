@@ -9,6 +9,7 @@ use super::cluster::{require_all_visible, require_serving_member};
 use super::{Judged, NotMade};
 use crate::facts::inventory::{Dial, DialOutcome, EtcdFacts, NO_HOST_ACCESS};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::spec::capabilities::MemberAccess;
 use crate::units::{MemberName, Problem};
 
 /// Two members, in the order of the spec.
@@ -141,7 +142,7 @@ pub(crate) fn connected(survey: &Survey<'_>) -> Judged {
     }
     for member in &survey.members {
         let name = &member.view.name;
-        if member.view.is_external {
+        if member.view.access() == MemberAccess::EtcdApi {
             return Err(NotMade::not_applicable(NO_HOST_ACCESS));
         } else if member.host().is_none() {
             return Err(NotMade::unknown(format!("the links of {name} cannot be tried without its host")));

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use super::{Judged, NotMade, links, one, traces};
 use crate::facts::inventory::{EtcdFacts, FailureKind, HostFacts, MemberFacts, NO_HOST_ACCESS};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::Cluster;
 use crate::units::{ConstFix, Fix, Problem, const_fix, fix, quorate};
 
@@ -19,7 +20,7 @@ pub(crate) const FOREIGN_DATA_HINT: ConstFix = const_fix!(
 
 pub(crate) fn host<'a>(member: &SurveyedMember<'a>) -> Result<&'a HostFacts, NotMade> {
     member.host().ok_or_else(|| match member.view.failure.kind {
-        _ if member.view.is_external => NotMade::not_applicable(NO_HOST_ACCESS),
+        _ if member.view.access() == MemberAccess::EtcdApi => NotMade::not_applicable(NO_HOST_ACCESS),
         FailureKind::HostDenied => NotMade::unknown("its host denies access"),
         _ => NotMade::unknown("its host is unreachable"),
     })
@@ -39,7 +40,7 @@ pub(crate) fn etcd<'a>(member: &SurveyedMember<'a>) -> Result<&'a EtcdFacts, Not
 pub(super) fn can_query(member: &SurveyedMember<'_>) -> Result<(), NotMade> {
     match member.status {
         MemberState::HostUnknown { why } if member.is_behind_endpoint() => Err(NotMade::not_applicable(why)),
-        _ if member.view.is_external => Ok(()),
+        _ if member.view.access() == MemberAccess::EtcdApi => Ok(()),
         _ => facts(member).map(drop),
     }
 }
@@ -60,7 +61,7 @@ pub(crate) fn no_response(member: &SurveyedMember<'_>) -> NotMade {
 
 pub(crate) fn host_reachable(member: &SurveyedMember<'_>) -> Judged {
     match member.status {
-        _ if member.view.is_external => Err(NotMade::not_applicable(NO_HOST_ACCESS)),
+        _ if member.view.access() == MemberAccess::EtcdApi => Err(NotMade::not_applicable(NO_HOST_ACCESS)),
         MemberState::HostUnknown { why } => {
             let hint = "make the host reachable over `ssh` with the spec's connection settings";
             one(Some(Problem::new("its host is reachable", why).fix(hint).with_hints(&member.view.failure.hints)))

@@ -9,6 +9,7 @@ use crate::facts::inventory::Observed;
 use crate::facts::raft::{RaftMembers, RaftProgress};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::knowledge::{Feature, Knowledge};
+use crate::spec::capabilities::MemberAccess;
 use crate::spec::listed;
 use crate::units::{MemberId, Problem};
 
@@ -86,7 +87,7 @@ pub(crate) fn as_listed(survey: &Survey<'_>, member: &SurveyedMember<'_>, knowle
     let version = etcd.map(|etcd| &etcd.server_version).or_else(|| member.facts()?.binary.version.as_ref());
     let is_affected = version.is_none_or(|version| knowledge.features(version).has(Feature::KeepsStaleVoters));
     // Without the defect, all members derive the same voters from the log, so the leader speaks for them.
-    if !is_affected || (member.view.is_external && is_leader) {
+    if !is_affected || (member.view.access() == MemberAccess::EtcdApi && is_leader) {
         return match survey.progress() {
             Some(_) => Ok(Vec::new()),
             None if is_affected => Err(NotMade::unknown("the leader does not report its voters at /debug/vars")),

@@ -112,6 +112,10 @@ impl Host {
         Self(Arc::new(Inner { label, become_: Become::No, link, ssh_settings: None, round_trips: AtomicU64::new(0) }))
     }
 
+    pub(crate) fn is_pod(&self) -> bool {
+        matches!(self.link(), Link::Pod(_))
+    }
+
     /// Returns the pod that this host is, for a member of a StatefulSet.
     pub(crate) fn helper(&self) -> Option<&Helper> {
         if let Link::Pod(helper) = self.link() { Some(helper) } else { None }

@@ -234,7 +234,7 @@ pub enum Effect {
     },
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "result", rename_all = "kebab-case")]
 pub enum EffectResult {
@@ -309,6 +309,14 @@ impl Effect {
         matches!(self, Self::TakeRaftSnapshots | Self::RestoreKeys)
     }
 }
+
+impl PartialEq for EffectResult {
+    fn eq(&self, other: &Self) -> bool {
+        is_stored_alike(self, other)
+    }
+}
+
+impl Eq for EffectResult {}
 
 impl EffectResult {
     /// Builds a failure without hints.
@@ -507,7 +515,7 @@ pub struct KeysCompared {
     pub digest: Sha256,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(tag = "ending", rename_all = "kebab-case")]
 pub enum Ending {
@@ -540,6 +548,14 @@ pub enum Ending {
     },
 }
 
+impl PartialEq for Ending {
+    fn eq(&self, other: &Self) -> bool {
+        is_stored_alike(self, other)
+    }
+}
+
+impl Eq for Ending {}
+
 impl Ending {
     pub(crate) fn failure(
         step: Option<StepId>,
@@ -563,4 +579,9 @@ impl Ending {
             *typed = TypedFixes(fixes);
         }
     }
+}
+
+/// An entry equals the one that is read back from the journal, although that has its fixes only as text.
+fn is_stored_alike<T: Serialize>(one: &T, other: &T) -> bool {
+    matches!((serde_json::to_vec(one), serde_json::to_vec(other)), (Ok(one), Ok(other)) if one == other)
 }

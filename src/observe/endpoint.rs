@@ -92,7 +92,7 @@ pub(crate) fn redirected(
     knowledge: &Knowledge,
 ) -> Option<Client> {
     // No run changes the listeners of a pod, and the API server forwards to them.
-    if host.helper().is_some() {
+    if cluster.runtime.shares_one_template() {
         return None;
     }
     let facts = access::as_dialed(cluster, member, facts);

@@ -23,6 +23,7 @@ use crate::observe::member::{self, Declared, PathKind, Setup};
 use crate::observe::probe::{self, ProbeRequest};
 use crate::observe::probe_output::{File, ProbeOutput};
 use crate::observe::{certificates, container, external, facts, silent};
+use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Cluster, Connection, Member, Pem, Runtime, Toggle};
 use crate::units::{Advised, MemberName, Problem, Version};
 
@@ -99,7 +100,7 @@ pub async fn combine_observations(
     options: &ObserveOptions<'_>,
 ) -> Observation {
     observations.order_by_key(|observed| cluster.members.iter().position(|member| member.name == observed.view.name));
-    if matches!(&cluster.runtime, Runtime::External(runtime) if runtime.endpoint.is_some()) {
+    if cluster.runtime.has_one_endpoint() {
         external::assign_answers(&mut observations);
     }
     for (_, facts) in responding(&mut observations) {
@@ -189,31 +190,28 @@ pub(crate) async fn observe_member_for(
         // The cache is by name, which now belongs to another host.
         return MemberObservation { seen_files: FileCache::default(), ..observed };
     }
+    let access = access_by(cluster, host);
+    let unobserved = |host_label| MemberView::unobserved(member.name.clone(), host_label, access);
     let unknown = |host_label: String, Unobserved { why, failure }| MemberObservation {
         view: MemberView {
-            name: member.name.clone(),
-            host_label,
             etcd: Observed::Unknown { why: format!("its host cannot be observed: {why}") },
             host: Observed::Unknown { why },
             failure,
-            pod: None,
-            is_external: cluster.runtime.is_external(),
+            ..unobserved(host_label)
         },
         client: None,
         seen_files: FileCache::default(),
     };
-    if let Runtime::StatefulSet(set) = &cluster.runtime {
-        let (view, client) = Box::pin(super::stateful_set::observe(cluster, set, member, host, options)).await;
+    if let Some((view, client)) =
+        Box::pin(super::runtimes::observe_without_host(cluster, member, host, access, options)).await
+    {
         return MemberObservation { view, client, seen_files: FileCache::default() };
     }
     let host = match host {
         Ok(host) => host,
         Err(why) => return unknown(declared_label(member), why.clone()),
     };
-    if let Runtime::External(runtime) = &cluster.runtime {
-        let (view, client) = Box::pin(external::observe((cluster, runtime), member, host, options)).await;
-        return MemberObservation { view, client, seen_files: FileCache::default() };
-    }
+
     let peers = links::remote_peers(cluster, member, peers);
     let mut observed_host = match observe_host(purpose, cluster, member, host, &peers, options).await {
         Ok(observed_host) => observed_host,
@@ -255,15 +253,8 @@ pub(crate) async fn observe_member_for(
         Ok(facts) => (Observed::Known(facts), Failure::default()),
         Err(Unobserved { why, failure }) => (Observed::Unknown { why }, failure),
     };
-    let view = MemberView {
-        name: member.name.clone(),
-        host_label: host.label().to_owned(),
-        host: Observed::Known(observed_host.facts),
-        etcd,
-        failure,
-        pod: None,
-        is_external: false,
-    };
+    let view =
+        MemberView { host: Observed::Known(observed_host.facts), etcd, failure, ..unobserved(host.label().to_owned()) };
     MemberObservation { view, client, seen_files: observed_host.seen_files }
 }
 
@@ -465,5 +456,13 @@ fn declared_label(member: &Member) -> String {
             Some(user) => format!("{user}@{}", ssh.destination),
             None => ssh.destination.clone(),
         },
+    }
+}
+
+/// Decides how this observation reaches a member. Helper pods are started only for a command that needs them.
+fn access_by(cluster: &Cluster, host: &Result<Host, Unobserved>) -> MemberAccess {
+    match (cluster.runtime.best_access(), host) {
+        (MemberAccess::HelperPod, Ok(host)) if !host.is_pod() => MemberAccess::EtcdApi,
+        (access, _) => access,
     }
 }

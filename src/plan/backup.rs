@@ -91,12 +91,12 @@ fn require_quorum(cluster: &Cluster, survey: &Survey<'_>, source: &MemberName, f
                 "the cluster must have quorum, or there is no way to confirm that the backup has all \
                  acknowledged writes",
             )
-            .fix(match cluster.runtime.is_external() {
-                true => fix!(
+            .fix(match cluster.runtime.has_hosts() {
+                false => fix!(
                     "start the members with the tool that runs them. To save the data of {source} now, copy its \
                      file member/snap/db"
                 ),
-                false => fix!(
+                true => fix!(
                     "start the stopped members with ",
                     quorate!("apply"),
                     ". If they are permanently lost, run ",

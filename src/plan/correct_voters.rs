@@ -20,12 +20,13 @@ use crate::plan::pass::check_binaries_on_disk;
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::rolling;
 use crate::plan::{backup, data_swap, estimate, projection, stopped};
+use crate::spec::capabilities::MemberAccess;
 use crate::spec::listed;
 use crate::units::{MemberName, Problem, Span, fix, quorate};
 
 pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> PlanResult {
-    if input.is_external() {
-        external::check_command(input.cluster, HostCommand::Restart)?;
+    if input.inventory.access() == MemberAccess::EtcdApi {
+        external::check_command(input.inventory.access(), HostCommand::Restart)?;
     }
     data_swap::check(input.inventory)?;
     check_precautions(&Survey::from_inventory(input.inventory))?;

@@ -62,10 +62,4 @@ impl<'a> Input<'a> {
     pub(crate) fn locator(&self) -> Locator<'a> {
         Locator { cluster: self.cluster, inventory: self.inventory }
     }
-
-    /// Whether the plan must do without the members' hosts.
-    pub(crate) fn is_external(&self) -> bool {
-        let runtime = &self.cluster.runtime;
-        if runtime.has_helper_pods() { self.inventory.is_external() } else { runtime.is_external() }
-    }
 }

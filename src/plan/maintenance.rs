@@ -21,6 +21,7 @@ use crate::plan::steps::{backup, defrag};
 use crate::plan::summary::rung;
 use crate::plan::transition::Transition;
 use crate::plan::{data_swap, hooks, releases, transition};
+use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Cluster, SettingsPolicy, Toggle, V2Content};
 use crate::units::{Problem, Version, fix, quorate};
 
@@ -46,9 +47,9 @@ pub(crate) fn decide(input: &Input<'_>, job: Job, gathered: &Gathered) -> PlanRe
 }
 
 pub(super) fn without_hooks(input: &Input<'_>, job: Job, gathered: &Gathered) -> PlanResult {
-    if input.is_external() {
+    if input.inventory.access() == MemberAccess::EtcdApi {
         if job == Job::Restart {
-            external::check_command(input.cluster, HostCommand::Restart)?;
+            external::check_command(input.inventory.access(), HostCommand::Restart)?;
         }
         return gathered.pin_test_restore_releases(input, plan(input, job)?);
     }

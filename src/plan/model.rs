@@ -680,7 +680,7 @@ impl Note {
 }
 
 /// One reason why a plan was refused. There may be several.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Refusal {
     /// The stable name of the rule.
@@ -702,7 +702,32 @@ pub struct Refusal {
     pub diff: Vec<String>,
 }
 
+impl PartialEq for Refusal {
+    fn eq(&self, other: &Self) -> bool {
+        self.stored_fields() == other.stored_fields()
+    }
+}
+
+impl Eq for Refusal {}
+
+impl PartialOrd for Refusal {
+    fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Ord for Refusal {
+    fn cmp(&self, other: &Self) -> std::cmp::Ordering {
+        self.stored_fields().cmp(&other.stored_fields())
+    }
+}
+
 impl Refusal {
+    fn stored_fields(&self) -> impl Ord {
+        let Self { rule, member, host, seen, must, fix, typed: _ } = self;
+        (rule, member, host, seen, must, fix)
+    }
+
     pub(crate) fn typed_fix(&self) -> Fix {
         self.typed.of_one(&self.fix)
     }

@@ -10,6 +10,7 @@ use crate::plan::findings::Findings;
 use crate::plan::input::Input;
 use crate::plan::model::{Action, Plan, Refusal, ReleasePin, Step};
 use crate::plan::rules::PlanRule;
+use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Cluster, ReleaseSource, Verify};
 use crate::units::{Bytes, Problem, Version};
 
@@ -48,7 +49,7 @@ pub fn pins<'a>(input: &Input<'a>, survey: &Survey<'_>, findings: &mut Findings)
 }
 
 pub(in crate::plan) fn missing_release_hint(input: &Input<'_>) -> &'static str {
-    if input.cluster.runtime.uses_images() && !input.is_external() {
+    if input.cluster.runtime.uses_images() && input.inventory.access() != MemberAccess::EtcdApi {
         "load the image on every host, or name one that they can pull: release { image = \"registry.example/etcd:${version}-0\" }"
     } else if input.cluster.releases.iter().all(ReleaseSource::is_upstream) {
         "give this machine access to the upstream releases, or set another source with a `release` block in the \

@@ -8,6 +8,7 @@ use crate::host::Host;
 use crate::runtime::response::run_script;
 use crate::runtime::service::MARGIN;
 use crate::runtime::{RuntimeError, activity, scripts};
+use crate::spec::capabilities::BootStart;
 use crate::spec::model::Runtime;
 
 /// `needs-restarting` may take a minute.
@@ -27,11 +28,9 @@ fn controller_boot_id() -> String {
 pub(crate) async fn check(host: &Host, runtime: &Runtime, observed: &HostFacts) -> Result<BootFacts, RuntimeError> {
     let container = observed.launch.compose.as_ref();
     let mut obstacles = Vec::new();
-    let unit = match runtime {
-        Runtime::Systemd(systemd) => systemd.unit.as_str(),
-        Runtime::StaticPod(_) => "kubelet.service",
-        Runtime::Container(runtime) if let Some(unit) = &runtime.unit => unit,
-        Runtime::Container(_) => {
+    let unit = match runtime.boot_start() {
+        BootStart::Unit(unit) => unit,
+        BootStart::Engine => {
             if !container.is_some_and(|container| container.is_enabled) {
                 obstacles.push(BootObstacle::NoRestartPolicy);
             }
@@ -40,7 +39,7 @@ pub(crate) async fn check(host: &Host, runtime: &Runtime, observed: &HostFacts) 
                 _ => "docker.service",
             }
         }
-        Runtime::Process(_) | Runtime::External(_) | Runtime::StatefulSet(_) => {
+        BootStart::Nothing => {
             obstacles.push(BootObstacle::PlainProcess);
             ""
         }

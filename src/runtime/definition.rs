@@ -4,6 +4,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
 use super::Refusal;
+use super::member_runtime::orchestrator;
 use super::response::sanitize;
 use super::settings::apply_edit;
 use crate::facts::settings::{FileEdit, SettingsFile, SettingsKind};
@@ -35,7 +36,7 @@ impl<'a> Definition<'a> {
         if let Some(bare) = super::bare::Bare::at(host, &path) {
             bare.write_definition().await?;
         }
-        let on_host = if host.helper().is_some() { "" } else { &path };
+        let on_host = if orchestrator(host).is_some() { "" } else { &path };
         let response = run_script(host, scripts::READ_DEFINITION, &[on_host, store], MARGIN).await?;
         let text = STANDARD.decode(response.all("text").concat()).ok().and_then(|bytes| String::from_utf8(bytes).ok());
         let text = text.ok_or_else(|| response.malformed("the file is not text", ""))?;
@@ -46,8 +47,8 @@ impl<'a> Definition<'a> {
             Some(ImageRecord { sha256, image: name.to_owned(), binary: words.next()?.to_owned() })
         };
         let records = response.all("image").into_iter().filter_map(record).collect();
-        let file = match host.helper() {
-            Some(helper) => super::stateful_set::files::read(host, helper, path, kind).await?,
+        let file = match orchestrator(host) {
+            Some(orchestrator) => orchestrator.read_file(host, path, kind).await?,
             None => SettingsFile { path: response.require("path")?.to_owned(), kind, text },
         };
         Ok(Self { host, file, records })

@@ -10,6 +10,7 @@ use async_trait::async_trait;
 
 use super::definition::Definition;
 use super::installer::StageProgress;
+use super::member_runtime::orchestrator;
 use super::response::sanitize;
 use super::settings::apply_edit;
 use super::stage::parse_preflight;
@@ -36,19 +37,16 @@ fn check_image(name: &str) -> Result<&str, RuntimeError> {
 
 /// Checks the name of an image for a script. The scripts in a helper pod cannot pull it themselves.
 pub(super) async fn usable_image<'n>(host: &Host, name: &'n str) -> Result<&'n str, RuntimeError> {
-    if host.helper().is_some() {
-        pull_image(host, Engine::Kubelet, name).await?;
+    if let Some(orchestrator) = orchestrator(host) {
+        orchestrator.pull_image(host, check_image(name)?).await?;
     }
     check_image(name)
 }
 
 /// Pulls an image unless the host has it, and returns its digest.
 pub(crate) async fn pull_image(host: &Host, engine: Engine, name: &str) -> Result<Sha256, RuntimeError> {
-    if let Some(helper) = host.helper() {
-        let id =
-            Box::pin(helper.open_image(check_image(name)?)).await.map_err(|error| host.kubernetes_error(&error))?;
-        let digest = id.rsplit(':').next().and_then(|digest| digest.parse().ok());
-        return Ok(digest.unwrap_or_else(|| Sha256::of(id.as_bytes())));
+    if let Some(orchestrator) = orchestrator(host) {
+        return orchestrator.pull_image(host, check_image(name)?).await;
     }
     let response = run_script(host, scripts::PULL_IMAGE, &[engine.word(), check_image(name)?], PULL_DEADLINE).await?;
     response.digest("id").ok_or_else(|| response.malformed("it has no digest", ""))

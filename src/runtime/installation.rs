@@ -8,6 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use super::RuntimeError;
 use super::bare::Bare;
 use super::create::CREATE_DEADLINE;
+use super::member_runtime::{AdoptedService, adopted_service};
 use super::response::{run_script, run_script_with_input};
 use super::scripts::{self, Text};
 use crate::erased::Order as _;
@@ -41,13 +42,25 @@ impl<'a> MemberInstallation<'a> {
     /// Removes those files, and the marker of that attempt's restore. The member must have no data.
     pub async fn undo_earlier_attempt(&self, site: &Site) -> Result<(), RuntimeError> {
         let wal = site.wal_dir.as_deref().unwrap_or_default();
-        self.run(scripts::UNDO_INSTALLATION, &[&self.list, self.unit(), &site.data_dir, wal]).await
+        self.run(
+            scripts::UNDO_INSTALLATION,
+            &[&self.list, self.runtime.unit().unwrap_or_default(), &site.data_dir, wal],
+        )
+        .await
     }
 
     /// Removes all files of a copy that `run` has retired, and the data of the copy before it.
     pub async fn remove_copy(&self, site: &Site, copy: ClusterIdentity, run: &str) -> Result<(), RuntimeError> {
         let wal = site.wal_dir.as_deref().unwrap_or_default();
-        let args = [&self.list, self.unit(), &site.data_dir, wal, &site.binary, &copy.to_string(), run];
+        let args = [
+            &self.list,
+            self.runtime.unit().unwrap_or_default(),
+            &site.data_dir,
+            wal,
+            &site.binary,
+            &copy.to_string(),
+            run,
+        ];
         self.run(scripts::REMOVE_COPY, &args).await
     }
 
@@ -58,8 +71,11 @@ impl<'a> MemberInstallation<'a> {
 
     /// Removes the stopped container that an installation has created, which has the options of that time.
     pub async fn remove_container(&self, facts: &MemberFacts) -> Result<(), RuntimeError> {
-        let (Runtime::Container(declared), Some(container)) = (&self.runtime, &facts.container) else { return Ok(()) };
-        if declared.unit.is_some() || self.runtime.is_managed() {
+        let (AdoptedService::Container(declared), Some(container)) = (adopted_service(&self.runtime), &facts.container)
+        else {
+            return Ok(());
+        };
+        if declared.unit.is_some() {
             return Ok(());
         }
         let args = container_args(declared, container, &facts.binary.path, &facts.data_dir.path);
@@ -68,16 +84,15 @@ impl<'a> MemberInstallation<'a> {
 
     /// Installs the member without starting it. One that quorate creates gets only its files here.
     pub async fn install(&self, setup: &MemberSetup, run: &str) -> Result<(), RuntimeError> {
-        match (&self.runtime, &setup.container) {
-            _ if self.runtime.is_managed() => self.write_files(setup, run).await,
-            (Runtime::Systemd(systemd), _) => {
+        match (adopted_service(&self.runtime), &setup.container) {
+            (AdoptedService::Unit(unit), _) => {
                 let release = format!("{}/{}", self.runtime.store(), setup.version);
                 let binary = check_path("binary", &setup.binary)?;
                 self.run(scripts::INSTALL_PROGRAMS, &[&release, &binary, &self.list]).await?;
                 self.write_files(setup, run).await?;
-                self.run(scripts::LOAD_UNIT, &[&systemd.unit]).await
+                self.run(scripts::LOAD_UNIT, &[unit]).await
             }
-            (Runtime::Container(declared), Some(container)) => {
+            (AdoptedService::Container(declared), Some(container)) => {
                 self.write_files(setup, run).await?;
                 if let Some(bare) = Bare::at(self.host, &setup.binary) {
                     return bare
@@ -87,7 +102,7 @@ impl<'a> MemberInstallation<'a> {
                 let args = container_args(declared, container, &setup.binary, &setup.data_dir);
                 self.run(scripts::CREATE_CONTAINER, &args).await
             }
-            _ => self.write_files(setup, run).await,
+            (AdoptedService::Container(_), None) | (AdoptedService::OnlyFiles, _) => self.write_files(setup, run).await,
         }
     }
 
@@ -113,15 +128,6 @@ impl<'a> MemberInstallation<'a> {
         input.push_str("end\n");
         let args = [run, &setup.data_dir, setup.account.as_deref().unwrap_or_default(), &self.list];
         run_script_with_input(self.host, scripts::WRITE_FILES, &args, input.as_bytes(), CREATE_DEADLINE).await.map(drop)
-    }
-
-    /// Empty if the member has none.
-    fn unit(&self) -> &str {
-        match &self.runtime {
-            Runtime::Systemd(systemd) => &systemd.unit,
-            Runtime::Container(container) => container.unit.as_deref().unwrap_or_default(),
-            Runtime::Process(_) | Runtime::StaticPod(_) | Runtime::External(_) | Runtime::StatefulSet(_) => "",
-        }
     }
 
     async fn run(&self, script: Text, args: &[&str]) -> Result<(), RuntimeError> {

@@ -15,8 +15,12 @@ use super::{
     CreateSpec, DataPaths, Digest, Installer, LogCursor, LogLines, MemberNow, Room, Service, StartOutcome, StopOutcome,
     Templates, Trial, TrialOutcome,
 };
+use super::{KeepSettings, SettingsState};
+use crate::facts::settings::{FileEdit, SettingsFile, SettingsKind};
 use crate::host::Host;
 use crate::runtime::{RuntimeError, Site};
+use crate::spec::model::{Container, Runtime};
+use crate::units::Sha256;
 
 /// The life cycle of one member. A method without a comment is documented at the function of the same name in this module.
 #[async_trait]
@@ -107,4 +111,48 @@ pub(crate) fn member_runtime<'a>(host: &'a Host, site: &'a Site) -> Box<dyn Memb
             Box::new(ContainerMember { site, container, installer: ImageInstaller { host, image: &container.image } })
         }
     }
+}
+
+/// What a rebuild has to set up on an empty host, besides writing the recorded files.
+pub(super) enum AdoptedService<'a> {
+    Unit(&'a str),
+    Container(&'a Container),
+    OnlyFiles,
+}
+
+pub(super) fn adopted_service(runtime: &Runtime) -> AdoptedService<'_> {
+    // A later step creates it from the spec.
+    if runtime.is_managed() {
+        return AdoptedService::OnlyFiles;
+    }
+    match runtime {
+        Runtime::Systemd(systemd) => AdoptedService::Unit(&systemd.unit),
+        Runtime::Container(container) => AdoptedService::Container(container),
+        Runtime::Process(_) | Runtime::StaticPod(_) | Runtime::External(_) | Runtime::StatefulSet(_) => {
+            AdoptedService::OnlyFiles
+        }
+    }
+}
+
+/// Keeps a member's definition and pulls its images, where its host does not.
+#[async_trait]
+pub(super) trait Orchestrator: Sync {
+    /// Returns the part of the definition that this file stands for.
+    async fn read_file(&self, host: &Host, path: String, kind: SettingsKind) -> Result<SettingsFile, RuntimeError>;
+
+    /// Unless `installs` is set, this only checks that the edit fits.
+    async fn apply_edit(
+        &self,
+        host: &Host,
+        edit: &FileEdit,
+        installs: bool,
+        keep: Option<&KeepSettings>,
+    ) -> Result<SettingsState, RuntimeError>;
+
+    /// Makes the image's files visible to scripts, and returns its digest.
+    async fn pull_image(&self, host: &Host, image: &str) -> Result<Sha256, RuntimeError>;
+}
+
+pub(super) fn orchestrator(host: &Host) -> Option<&dyn Orchestrator> {
+    Some(host.helper()?)
 }

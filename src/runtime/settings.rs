@@ -5,6 +5,7 @@
 use std::time::Duration;
 
 use super::definition::Definition;
+use super::member_runtime::orchestrator;
 use crate::facts::settings::{FileEdit, SettingsKind};
 use crate::host::Host;
 use crate::runtime::response::run_script;
@@ -69,8 +70,8 @@ pub(super) async fn apply_edit(
     keep: Option<&KeepSettings>,
     reserve: Option<&str>,
 ) -> Result<SettingsState, RuntimeError> {
-    if let Some(helper) = host.helper() {
-        return Box::pin(super::stateful_set::files::apply(host, helper, edit, mode == "place", keep)).await;
+    if let Some(orchestrator) = orchestrator(host) {
+        return orchestrator.apply_edit(host, edit, mode == "place", keep).await;
     }
     let path = check_path("settings file", &edit.path)?;
     let kept = keep.map(|keep| check_path("saved file", &keep.path)).transpose()?.unwrap_or_default();

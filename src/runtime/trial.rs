@@ -64,7 +64,7 @@ pub(super) async fn try_program(
     let binary = check_path("binary", &program.binary)?;
     let account = program.account.as_deref().unwrap_or_default();
     // The paths of a plain process may be relative to its directory.
-    let home = if let Service::Process { dir } = &site.service { dir.as_str() } else { "" };
+    let home = site.service.home().unwrap_or_default();
     let own = [account, home, trial.arch(), &binary];
     trial.run((host, site), scripts::TRY_PROGRAM, (&own, &trial.arguments), timeout).await
 }

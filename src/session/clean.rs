@@ -55,7 +55,7 @@ pub struct Cleaned {
 impl Session {
     /// Checks the hosts and the state, and decides what can be removed. Requires the lock.
     pub async fn find_leftovers(&self, extent: Extent) -> Result<Cleaning, SessionError> {
-        self.check_hosts_are_ours(super::HostCommand::Clean)?;
+        self.check_supports(super::HostCommand::Clean)?;
         let live = self.observe_hosts(super::observe::Scope::Present, Toggle::Off).await?;
         self.require_identity(&live, live.intent)?;
         let mut unseen = live.locks.missing.iter().map(ToString::to_string).collect::<Vec<_>>();

@@ -12,7 +12,7 @@ impl Session {
         options: DestroyOptions,
         events: Events<'_>,
     ) -> Result<Planned, SessionError> {
-        self.check_hosts_are_ours(super::HostCommand::Destroy)?;
+        self.check_supports(super::HostCommand::Destroy)?;
         let mut live = self.observe_to(Intent::Change).await?;
         // A copy gets a final backup only if it has others.
         if live.observation.inventory.own_record().is_some_and(|own| own.is_copy()) {

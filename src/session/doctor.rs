@@ -19,6 +19,7 @@ use crate::observe::{Observation, Purpose};
 use crate::plan::model::StepId;
 use crate::session::observe::{Live, PROBE_DEADLINE, Scope};
 use crate::session::{Events, Session, SessionError};
+use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{DriftPolicy, Toggle};
 use crate::units::{Hinted, MemberName, Revision, Span};
 
@@ -140,7 +141,9 @@ async fn hash_of(snapshot: File, revision: Revision) -> Option<HashKv> {
 }
 
 async fn clocks(live: &Live) -> BTreeMap<MemberName, ClockOffset> {
-    let is_own = |name: &MemberName| live.observation.inventory.member(name).is_some_and(|view| !view.is_external);
+    let is_own = |name: &MemberName| {
+        live.observation.inventory.member(name).is_some_and(|view| view.access() != MemberAccess::EtcdApi)
+    };
     let each = live
         .hosts
         .iter()

@@ -20,6 +20,7 @@ use crate::session::observe::Scope;
 use crate::session::records::changing_runs;
 use crate::session::releases::pin;
 use crate::session::{Session, SessionError, run_under_way};
+use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Connection, Toggle};
 use crate::state::{Holder, StoredRun};
 use crate::units::{Fix, Hinted, MemberName, Problem, Span, Timestamp, whole_second};
@@ -224,11 +225,11 @@ impl Session {
         // Strip each member's hints, because the error gives one hint for all of them.
         let why = inventory.members.iter().filter_map(|view| Some(format!("{}: {}", view.name, view.host.why()?)));
         let error = |why| SessionError::NothingSeen { cluster: self.cluster.name.clone(), why };
-        if !self.cluster.runtime.is_external() {
+        if self.cluster.runtime.has_hosts() {
             return error(why.collect());
         }
         let mut advice = Survey::from_inventory(inventory).failure_hints();
-        if matches!(self.cluster.runtime, crate::spec::model::Runtime::External(_)) {
+        if self.cluster.runtime.best_access() == MemberAccess::EtcdApi {
             advice.push("check that the members run, and that their client URLs can be reached".to_owned());
         }
         let causes: Vec<_> = why.map(|seen| Problem::observed(seen).fixes(advice.clone())).collect();

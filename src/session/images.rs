@@ -40,8 +40,7 @@ pub(super) async fn get(
         let facts = inventory.member(&member.name)?.host.known().filter(|facts| facts.arch == arch)?;
         let has_version = facts.member.as_ref().is_some_and(|own| own.binary.version.as_ref() == Some(version));
         let recorded = || Some(live.installations.get(&member.name)?.container.as_ref()?.engine);
-        let declared =
-            || if let Runtime::Container(runtime) = &cluster.runtime { runtime.engine.map(Engine::from) } else { None };
+        let declared = || cluster.runtime.declared_engine().map(Engine::from);
         let engine = engine(facts).or_else(declared).or_else(recorded)?;
         Some(Target { host: live.hosts.get(&member.name)?.as_ref().ok()?, engine, has_version })
     });

@@ -65,7 +65,7 @@ impl Session {
     /// Connects to each host, takes its lock, and calls `then`, without waiting for the other hosts. The first member's
     /// lock breaks ties, so one of two simultaneous runs gets all locks. Holding any lock blocks all other runs, so
     /// what is observed under it stays valid.
-    pub(super) async fn connect<T>(
+    pub(super) async fn lock_hosts<T>(
         &self,
         cluster: &Cluster,
         then: impl AsyncFn(&Connection, &Host) -> T,
@@ -74,7 +74,7 @@ impl Session {
         let first = members().min_by_key(|member| &member.name).map(|member| &member.connection);
         // Members that share a connection share a lock.
         let lock_of = |connection: &Connection| {
-            let member = members().find(|member| member.connection == *connection && !cluster.runtime.is_external());
+            let member = members().find(|member| member.connection == *connection && cluster.runtime.has_hosts());
             member.map(|member| self.cluster.runtime_of(&member.name).lock())
         };
         let take = async |connection: &Connection, host: &Host| {

@@ -14,6 +14,7 @@ mod choose;
 mod clean;
 mod compat;
 mod connect;
+mod connector;
 mod copy;
 mod destroy;
 mod diagnosis;
@@ -189,12 +190,9 @@ impl Session {
         self.until = minor;
     }
 
-    /// Refuses a command that needs the hosts of an external cluster.
-    fn check_hosts_are_ours(&self, command: HostCommand) -> Result<(), SessionError> {
-        if self.cluster.runtime.has_helper_pods() && !matches!(command, HostCommand::Reboot | HostCommand::Destroy) {
-            return Ok(());
-        }
-        check_command(&self.cluster, command).map_err(SessionError::Refused)
+    /// Refuses a command that the runtime cannot support, before anything is observed.
+    fn check_supports(&self, command: HostCommand) -> Result<(), SessionError> {
+        check_command(self.cluster.runtime.best_access(), command).map_err(SessionError::Refused)
     }
 
     /// Loads the spec and selects the named cluster, or the only one.

@@ -3,6 +3,7 @@
 use crate::erased::CollectMap as _;
 use crate::observe::{peer_names, v2_left, wal};
 use crate::plan::Input;
+use crate::plan::decision::Decision;
 use crate::plan::identity::Intent;
 use crate::plan::needs::{Gathered, Lookup, Need, NoPlan, PlanResult};
 use crate::session::observe::{Live, PROBE_DEADLINE};
@@ -29,7 +30,7 @@ impl Session {
     }
 
     /// Returns the planner's decision about the declared cluster, and refuses any other. The loop ends because a planner never asks for the same thing twice.
-    pub(super) async fn decide<T>(
+    pub(super) async fn decide<T: Decision>(
         &self,
         live: &mut Live,
         events: Events<'_>,
@@ -44,7 +45,7 @@ impl Session {
             let input =
                 Input { held: held.as_ref(), creation, cut_off, ..self.plain_input(&live.observation.inventory) };
             match planner(&input, &live.gathered) {
-                Ok(decision) => return Ok(decision),
+                Ok(decision) => return decision.reviewed(&input).map_err(SessionError::Refused),
                 Err(NoPlan::Refused(refusals)) if matches!(live.intent, Intent::Recover | Intent::ReplaceData) => {
                     return Err(self.with_destroy_diagnosis(SessionError::Refused(refusals), live));
                 }

@@ -98,7 +98,7 @@ impl Session {
         }
         // The spec may reach a host under several names. Finding that out takes a login to every host of the spec.
         if has_unexplained_process {
-            let with_hosts = others.iter().filter(|cluster| !cluster.runtime.is_external());
+            let with_hosts = others.iter().filter(|cluster| cluster.runtime.has_hosts());
             let lookups = stream::iter(with_hosts).map(|cluster| self.find_by_boot_id(cluster, rebooted));
             for found in lookups.buffered(MAX_LOOKUPS).concat().await {
                 if !shared.iter().any(|known| known.cluster.name == found.cluster.name && known.member == found.member)
@@ -125,7 +125,7 @@ impl Session {
 
 fn is_declared_on_same_host(own: &Member, other_cluster: &Cluster, other: &Member) -> bool {
     match (&own.connection, &other.connection) {
-        _ if other_cluster.runtime.is_external() => own.address == other.address,
+        _ if !other_cluster.runtime.has_hosts() => own.address == other.address,
         (Connection::Ssh(own), Connection::Ssh(other)) => {
             own.destination.eq_ignore_ascii_case(&other.destination)
                 && own.port == other.port

@@ -23,6 +23,7 @@ use crate::plan::identity::Intent;
 use crate::plan::membership;
 use crate::plan::needs::Gathered;
 use crate::session::connect::Hosts;
+use crate::session::connector::NeedsFiles;
 use crate::session::locks::HostLocks;
 use crate::session::{Session, SessionError};
 use crate::spec::model::{Cluster, Connection, Runtime, Toggle};
@@ -39,14 +40,6 @@ pub(super) enum Scope {
     Present,
     /// Also the absent members.
     Membership,
-}
-
-/// How an observation reaches the members' hosts.
-pub(super) enum Reach {
-    /// By the connections in the spec. A StatefulSet has none.
-    Declared,
-    /// By helper pods, beside the pods of this observation.
-    Helpers(std::sync::Arc<crate::kubernetes::PodSet>, Box<Inventory>),
 }
 
 /// Open connections, and the observation made over them.
@@ -120,12 +113,28 @@ impl Session {
         scope: Scope,
         hashes: Toggle,
     ) -> Result<Live, SessionError> {
-        self.observe_by(Reach::Declared, purpose, scope, hashes).await
+        self.observe_with(NeedsFiles::No, purpose, scope, hashes).await
     }
 
-    pub(super) async fn observe_by(
+    /// Observes for a command that stops members or reads their files.
+    pub(super) async fn observe_hosts(&self, scope: Scope, hashes: Toggle) -> Result<Live, SessionError> {
+        self.observe_with(NeedsFiles::Yes, Purpose::Plan, scope, hashes).await
+    }
+
+    pub(super) async fn observe_with(
         &self,
-        reach: Reach,
+        needs_files: NeedsFiles,
+        purpose: Purpose,
+        scope: Scope,
+        hashes: Toggle,
+    ) -> Result<Live, SessionError> {
+        // Its future is too large for the stacks of all its callers.
+        Box::pin(self.connect_and_observe(needs_files, purpose, scope, hashes)).await
+    }
+
+    async fn connect_and_observe(
+        &self,
+        needs_files: NeedsFiles,
         purpose: Purpose,
         scope: Scope,
         hashes: Toggle,
@@ -147,24 +156,16 @@ impl Session {
             let on_host = cluster.members.iter().filter(|member| member.connection == *connection);
             join_all(on_host.map(|member| observe_member_for(purpose, &cluster, member, &host, &peers, &options))).await
         };
-        let (hosts, locks, observations) = match &cluster.runtime {
-            Runtime::StatefulSet(set) => {
-                let locks = Box::pin(self.lock_stateful_set(set, &reach)).await?;
-                let hosts = match &reach {
-                    Reach::Helpers(set, pods) => Box::pin(self.start_helpers(&cluster, set, pods)).await?,
-                    Reach::Declared => self.connect_without_locks(&cluster).await,
-                };
-                (hosts, locks, Vec::new())
-            }
-            _ => self.connect(&cluster, observe_on).await?,
-        };
+        let (hosts, locks, observations) = self.connector().connect(&cluster, needs_files, observe_on).await?;
         let mut observations: Vec<_> = observations.into_iter().flatten().collect();
         let options = options();
-        let remaining = cluster.members.iter().filter_map(|member| {
-            let host = hosts.get(&member.name).filter(|host| host.is_err() || cluster.runtime.has_helper_pods())?;
-            Some(observe_member_for(purpose, &cluster, member, host, &[], &options))
+        let is_observed = |name: &MemberName| observations.iter().any(|observed| observed.view.name == *name);
+        let remaining = cluster.members.iter().filter(|member| !is_observed(&member.name));
+        let each = remaining.filter_map(|member| {
+            Some(observe_member_for(purpose, &cluster, member, hosts.get(&member.name)?, &[], &options))
         });
-        observations.extend(join_all(remaining).await);
+        let later = join_all(each).await;
+        observations.extend(later);
         let mut observation = combine_observations(&cluster, observations, &options).await;
         if hashes_if_cheap && is_cheap_to_hash(&observation.inventory) {
             Box::pin(observation.compare_hashes(&self.modules.knowledge)).await;
@@ -277,7 +278,7 @@ impl Session {
         }
         // A lock ends with its connection, and the run must not take that for a lost one.
         let is_connected = |label: &str| live.hosts.values().flatten().any(|host| host.label() == label);
-        if !self.cluster.absent.is_empty() && !self.cluster.runtime.has_helper_pods() {
+        if !self.cluster.absent.is_empty() && self.connector().locks_each_host() {
             live.locks.held.keep_hosts(is_connected);
         }
     }

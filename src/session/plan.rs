@@ -12,6 +12,7 @@ use crate::plan::needs::{Gathered, refused_anyway};
 use crate::plan::rules::PlanRule;
 use crate::plan::summary::pace::{self, StepTook};
 use crate::plan::{Input, basis, correct_voters, data_swap, refused_creation};
+use crate::session::connector::NeedsFiles;
 use crate::session::observe::{Live, Scope};
 use crate::session::records::{changing_runs, has_succeeded};
 use crate::session::rollback::rollback_intent;
@@ -50,11 +51,16 @@ impl Session {
         events: Events<'_>,
     ) -> Result<Planned, SessionError> {
         self.state.check_migrated(&self.cluster.name)?;
+        let needs_files = match replace {
+            _ if !self.may_start_pods => NeedsFiles::No,
+            [] => NeedsFiles::IfMembersDiffer,
+            _ => NeedsFiles::Yes,
+        };
         // Most hosts have the controller's platform, so read its cached release while connecting.
         let cache = self.state.cache_dir();
         let platform = Platform::of_controller();
         let (live, ()) = tokio::join!(
-            self.observe_for_apply(replace),
+            self.observe_with(needs_files, Purpose::Plan, Scope::Membership, self.cluster.rollout.compare_hashes),
             warm_up(&self.cluster.releases, &self.cluster.version, &platform, &cache),
         );
         let mut live = live?;
@@ -76,7 +82,6 @@ impl Session {
             ApplyRequest { replace, history: &history, is_partly_destroyed, certificates: certificates.as_ref(), past };
         let plan = self.decide(&mut live, events, |input, gathered| apply::plan(input, &request, gathered)).await;
         let mut plan = plan.map_err(|error| self.with_diagnosis(error, &live))?;
-        self.review_for_stateful_set(&mut plan, &live)?;
         self.warn_if_partly_destroyed(&mut plan, &live);
         self.warn_of_undone_runs(&mut plan, &live.observation.inventory);
         self.warn_of_pending_work(&mut plan);
@@ -88,7 +93,7 @@ impl Session {
 
     /// Plans the change that a rehearsal makes. That of an external cluster is never applied, but can be rehearsed.
     pub(crate) async fn plan_rehearsal(&self, events: Events<'_>) -> Result<Planned, SessionError> {
-        if !self.cluster.runtime.is_external() {
+        if self.cluster.runtime.has_hosts() {
             return self.plan(events).await;
         }
         let mut live = self.observe(Toggle::Off).await?;
@@ -98,12 +103,12 @@ impl Session {
 
     /// Observes the cluster, and plans a rolling restart or a defragmentation.
     pub(crate) async fn plan_maintenance(&self, job: Job, events: Events<'_>) -> Result<Planned, SessionError> {
+        let needs_files = if job == Job::Restart { NeedsFiles::Yes } else { NeedsFiles::No };
         let mut live =
-            self.observe_hosts_if(|_| job == Job::Restart, Scope::Present, self.cluster.rollout.compare_hashes).await?;
+            self.observe_with(needs_files, Purpose::Plan, Scope::Present, self.cluster.rollout.compare_hashes).await?;
         self.require_not_partly_destroyed(&live).map_err(SessionError::Refused)?;
         let plan = self.decide(&mut live, events, |input, gathered| maintenance::decide(input, job, gathered)).await;
         let mut plan = plan.map_err(|error| self.with_diagnosis(error, &live))?;
-        self.review_for_stateful_set(&mut plan, &live)?;
         self.warn_of_pending_work(&mut plan);
         Ok(Planned { plan: self.with_adjusted_estimates(plan), live })
     }
@@ -156,7 +161,8 @@ impl Session {
         self.check_declares(saved)?;
         let scope = if saved.kind.changes_members() { Scope::Membership } else { Scope::Present };
         let had_hosts = saved.basis.members.values().any(|member| member.binary_path.is_some());
-        let mut live = self.observe_hosts_if(|_| had_hosts, scope, Toggle::Off).await?;
+        let needs_files = if had_hosts { NeedsFiles::Yes } else { NeedsFiles::No };
+        let mut live = self.observe_with(needs_files, Purpose::Plan, scope, Toggle::Off).await?;
         if saved.kind.rolls_back() {
             live.intent = rollback_intent(saved.steps().any(|step| matches!(step.action, Action::ReplaceData(_))));
         }

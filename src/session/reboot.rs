@@ -23,7 +23,7 @@ impl Session {
         scope: RebootScope,
         events: Events<'_>,
     ) -> Result<Option<Planned>, SessionError> {
-        self.check_hosts_are_ours(HostCommand::Reboot)?;
+        self.check_supports(HostCommand::Reboot)?;
         let mut live = self.observe(self.cluster.rollout.compare_hashes).await?;
         let boots = self.observe_boots(&live).await;
         let plan = self.decide_reboot(&mut live, &boots, scope, events).await;

@@ -178,7 +178,7 @@ impl Session {
         let repository = Repository::of(&self.cluster.backup);
         let backup = repository.read_one(&newest.id).map_err(|error| NotMade::unknown(error.to_string()))?;
         let recorded = self.public_setup(&backup).map_err(|error| NotMade::unknown(error.to_string()))?;
-        if self.cluster.runtime.is_external() {
+        if !self.cluster.runtime.has_hosts() {
             let needs_token = backup.manifest.setup.as_ref().is_some_and(|setup| setup.needs_server_token);
             if !needs_token && !self.cluster.backup.include_keys {
                 return Err(NotMade::not_applicable("another tool restores this cluster"));

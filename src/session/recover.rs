@@ -36,7 +36,7 @@ impl Session {
         has_moved_back: bool,
         events: Events<'_>,
     ) -> Result<Planned, SessionError> {
-        self.check_hosts_are_ours(super::HostCommand::Recover)?;
+        self.check_supports(super::HostCommand::Recover)?;
         let mut live = self.observe_hosts(Scope::Membership, Toggle::Off).await?;
         // Members that crash in a loop would count as running, and so as a quorum that may be serving.
         for _ in 0..CRASH_LOOP_RETRIES {
@@ -66,9 +66,7 @@ impl Session {
         let newest = log.and_then(|mut log| log.ranges.pop());
         let log_end = newest.map(|range| (range.timeline.cluster_id, range.last, range.until));
         let request = RecoveryRequest { from, lost, logs, forced, verdicts, retired, has_moved_back, log_end };
-        let mut plan =
-            self.decide(&mut live, events, |input, gathered| recover::decide(input, &request, gathered)).await?;
-        self.review_for_stateful_set(&mut plan, &live)?;
+        let plan = self.decide(&mut live, events, |input, gathered| recover::decide(input, &request, gathered)).await?;
         Box::pin(self.check_ca_of_new_members(&plan, &mut live, events)).await?;
         Ok(Planned { plan, live })
     }

@@ -11,6 +11,7 @@ use crate::plan::model::{PinnedBinary, ReleasePin, StepId};
 use crate::plan::releases::MissingRelease;
 use crate::session::observe::Live;
 use crate::session::{Events, Session, SessionError};
+use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::ReleaseSource;
 use crate::units::Version;
 
@@ -52,7 +53,7 @@ pub async fn get(
             let mut sources = session.cluster.releases.clone();
             // Without helper pods, no image can be read.
             let is_image = |source: &ReleaseSource| matches!(source, ReleaseSource::Image(_));
-            if live.observation.inventory.is_external() && sources.iter().all(is_image) {
+            if live.observation.inventory.access() == MemberAccess::EtcdApi && sources.iter().all(is_image) {
                 sources = vec![ReleaseSource::Upstream];
             }
             let resolved = resolve(&sources, &version, &platform, &cache, |_| None, &progress).await;

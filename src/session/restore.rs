@@ -83,7 +83,7 @@ impl Session {
         events: Events<'_>,
     ) -> Result<OpenRestore<'a>, SessionError> {
         let started_at = Timestamp::now();
-        self.check_hosts_are_ours(super::HostCommand::Restore)?;
+        self.check_supports(super::HostCommand::Restore)?;
         let Some(name) = &request.copy_of else {
             let opened = Box::pin(self.open_source(&request.source, events)).await?;
             return Ok(OpenRestore { request, opened, source: None, started_at });
@@ -160,7 +160,6 @@ impl Session {
                 .decide_restore(&mut live, &source(&examined, Proof::Trial), request, rebuild.as_ref(), events)
                 .await?;
         }
-        self.review_for_stateful_set(&mut plan, &live)?;
         let inventory = &live.observation.inventory;
         match (&restore.source, inventory.own_record()) {
             (Some(source), Some(own)) => {
@@ -170,7 +169,7 @@ impl Session {
                 let describe = |source| Box::new(CopyPlan { source, started_at: restore.started_at, is_resumed });
                 plan.copy = own.copy_of.clone().map(describe);
             }
-            _ if self.cluster.runtime.is_external() || self.own_destruction().is_some() => {}
+            _ if !self.cluster.runtime.has_hosts() || self.own_destruction().is_some() => {}
             _ => plan.warnings.extend(branches::warn_of_old_members(&self.cluster, inventory)),
         }
         if plan.copy.is_none() {

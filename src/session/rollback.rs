@@ -32,18 +32,17 @@ impl Session {
         request: &RollbackRequest,
         events: Events<'_>,
     ) -> Result<RollbackPlanned, SessionError> {
-        self.check_hosts_are_ours(super::HostCommand::Rollback)?;
+        self.check_supports(super::HostCommand::Rollback)?;
         let mut live = self.observe_hosts(super::observe::Scope::Present, self.cluster.rollout.compare_hashes).await?;
         live.intent = rollback_intent(request.by == RollbackMethod::Points);
         let decided =
             self.decide(&mut live, events, |input, gathered| rollback::decide(input, request, gathered)).await;
         let no_plan = match decided {
-            Ok(Rollback::Plan(mut plan)) => {
-                self.review_for_stateful_set(&mut plan, &live)?;
+            Ok(Rollback::Plan(plan)) => {
                 return Ok(RollbackPlanned::Plan(Box::new(Planned { plan: *plan, live })));
             }
             Ok(Rollback::Nothing(why)) => {
-                self.settle_stateful_set(&live, true, events).await?;
+                self.connector().finish_run(&live, true, events).await?;
                 Ok(RollbackPlanned::Nothing { why })
             }
             Ok(Rollback::Choices(choices)) => Ok(RollbackPlanned::Choices(choices)),

@@ -23,6 +23,7 @@ use crate::plan::membership::unlisted::with_sources;
 use crate::plan::model::{Action, Plan, StageSubject, StepId};
 use crate::session::observe::Live;
 use crate::session::{Events, Session, SessionError, records};
+use crate::spec::capabilities::MemberAccess;
 use crate::state::Run;
 use crate::units::{MemberName, Problem, Timestamp};
 
@@ -90,7 +91,7 @@ impl Session {
         if plan.kind.changes_setup() && matches!(ending, Ending::Succeeded | Ending::Held { .. }) {
             Box::pin(self.renew_setup(live, observed.as_ref(), events)).await;
         }
-        Box::pin(self.settle_stateful_set(live, ending == Ending::Succeeded, events)).await?;
+        Box::pin(self.connector().finish_run(live, ending == Ending::Succeeded, events)).await?;
         Ok(Ran { run, ending })
     }
 
@@ -162,7 +163,8 @@ impl Session {
             let host = live.observation.inventory.member(&declared.name).and_then(|view| view.host.known());
             let etcd = live.observation.inventory.member(&declared.name).and_then(|view| view.etcd.known());
             if ((plan.kind.recovers() || plan.subject() == StageSubject::Start) && host.is_none())
-                || ((plan.kind.is_only_a_client() || live.observation.inventory.is_external()) && etcd.is_none())
+                || ((plan.kind.is_only_a_client() || live.observation.inventory.access() == MemberAccess::EtcdApi)
+                    && etcd.is_none())
             {
                 continue;
             }

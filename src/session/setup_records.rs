@@ -38,7 +38,7 @@ impl Session {
     }
 
     async fn store_setup(&self, live: &Live, observed: Option<&Inventory>) -> Result<(), BackupError> {
-        if self.cluster.runtime.is_external() {
+        if !self.cluster.runtime.has_hosts() {
             return Ok(());
         }
         let scope = self.backup_scope();

@@ -4,9 +4,10 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use super::connect::Hosts;
+use super::connector::NeedsFiles;
 use super::lock_wait::RETRY_DELAY;
 use super::locks::{HostLocks, is_here, lock_error};
-use super::observe::{Reach, Scope};
+use super::observe::Scope;
 use super::{Events, Live, Session, SessionError};
 use crate::erased::{CollectMap as _, join_all};
 use crate::execute::event::Event;
@@ -16,52 +17,50 @@ use crate::facts::pod::PodTroubleKind;
 use crate::host::{Host, HostLock, LockError};
 use crate::kubernetes::{Helper, KubeError, Lease, LeaseOutcome, PodSet, SetPod, Strategy};
 use crate::observe::Purpose;
+use crate::plan::checks::runtimes::stateful_set;
 use crate::plan::model::Plan;
-use crate::plan::stateful_set;
+use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Cluster, Member, Runtime, StatefulSet, Toggle};
 use crate::state::Holder;
 use crate::units::{Hinted, MemberName, Problem, quorate};
 
-impl Session {
-    /// Observes for a command that stops members or reads their files.
-    pub(super) async fn observe_hosts(&self, scope: Scope, hashes: Toggle) -> Result<Live, SessionError> {
-        self.observe_hosts_if(|_| true, scope, hashes).await
-    }
+pub(super) struct PodConnector<'a> {
+    pub session: &'a Session,
+    pub set: &'a StatefulSet,
+}
 
-    /// Observes for `apply`. It starts no pod for a StatefulSet whose members are as declared.
-    pub(super) async fn observe_for_apply(&self, replace: &[MemberName]) -> Result<Live, SessionError> {
-        let needs_helpers = |pods: &Inventory| {
-            let differs = stateful_set::needs_helpers(&self.cluster, pods, &self.modules.knowledge);
-            self.may_start_pods && (differs || !replace.is_empty())
-        };
-        self.observe_hosts_if(needs_helpers, Scope::Membership, self.cluster.rollout.compare_hashes).await
-    }
-
-    pub(super) async fn observe_hosts_if(
+impl PodConnector<'_> {
+    pub async fn connect(
         &self,
-        needs_helpers: impl Fn(&Inventory) -> bool,
-        scope: Scope,
-        hashes: Toggle,
-    ) -> Result<Live, SessionError> {
-        let mut reach = Reach::Declared;
-        if let Runtime::StatefulSet(set) = &self.cluster.runtime {
-            let pods = Box::pin(self.observe_without_locks(&self.cluster.with_absent())).await;
-            if needs_helpers(&pods) {
-                stateful_set::check_changeable(&pods).map_err(SessionError::Refused)?;
-                reach = Reach::Helpers(Arc::new(PodSet::new(set)), Box::new(pods));
-            }
-        }
-        Box::pin(self.observe_by(reach, Purpose::Plan, scope, hashes)).await
+        cluster: &Cluster,
+        needs_files: NeedsFiles,
+    ) -> Result<(Hosts, HostLocks), SessionError> {
+        let Some(pods) = self.pods_that_need_helpers(needs_files).await else {
+            let locks = self.lock(MemberAccess::EtcdApi).await?;
+            return Ok((self.session.connect_without_locks(cluster).await, locks));
+        };
+        stateful_set::check_changeable(&pods).map_err(SessionError::Refused)?;
+        let locks = self.lock(MemberAccess::HelperPod).await?;
+        let hosts = self.start_helpers(cluster, &Arc::new(PodSet::new(self.set)), &pods).await?;
+        Ok((hosts, locks))
     }
 
-    pub(super) fn review_for_stateful_set(&self, plan: &mut Plan, live: &Live) -> Result<(), SessionError> {
-        stateful_set::review(plan, &self.cluster, &live.observation.inventory).map_err(SessionError::Refused)
+    async fn pods_that_need_helpers(&self, needs_files: NeedsFiles) -> Option<Inventory> {
+        if needs_files == NeedsFiles::No {
+            return None;
+        }
+        let cluster = &self.session.cluster;
+        let pods = Box::pin(self.session.observe_without_locks(&cluster.with_absent())).await;
+        let are_needed = needs_files == NeedsFiles::Yes
+            || stateful_set::needs_helpers(cluster, &pods, &self.session.modules.knowledge);
+        are_needed.then_some(pods)
     }
 
     /// Takes the Lease, if this command holds the lock of the state. A command that is only a client of etcd also works for an
     /// account that may not use Leases.
-    pub(super) async fn lock_stateful_set(&self, set: &StatefulSet, reach: &Reach) -> Result<HostLocks, SessionError> {
-        let Some(lock) = &self.lock else { return Ok(HostLocks::default()) };
+    async fn lock(&self, access: MemberAccess) -> Result<HostLocks, SessionError> {
+        let set = self.set;
+        let Some(lock) = &self.session.lock else { return Ok(HostLocks::default()) };
         let pods = PodSet::new(set);
         let name = format!("quorate-{}", set.name);
         let host = format!("{}/{}", set.namespace, set.name);
@@ -79,10 +78,12 @@ impl Session {
                     let held = Locks::new(vec![HostLock::of_lease(lease, host, path)]);
                     return Ok(HostLocks { held, missing: Vec::new() });
                 }
-                Ok(LeaseOutcome::HeldBy(_)) if self.lock_wait.continues(since) => tokio::time::sleep(RETRY_DELAY).await,
+                Ok(LeaseOutcome::HeldBy(_)) if self.session.lock_wait.continues(since) => {
+                    tokio::time::sleep(RETRY_DELAY).await
+                }
                 Ok(LeaseOutcome::HeldBy(record)) => return Err(lock_error(LockError::Taken { host, path, record })),
-                Err(KubeError::Forbidden(_)) if matches!(reach, Reach::Declared) => return Ok(HostLocks::default()),
-                Err(error) if matches!(reach, Reach::Declared) => {
+                Err(KubeError::Forbidden(_)) if access == MemberAccess::EtcdApi => return Ok(HostLocks::default()),
+                Err(error) if access == MemberAccess::EtcdApi => {
                     return Ok(HostLocks { held: Locks::default(), missing: vec![error.problem()] });
                 }
                 Err(error) => return Err(failure(&error.problem())),
@@ -90,13 +91,13 @@ impl Session {
         }
     }
 
-    pub(super) async fn start_helpers(
+    async fn start_helpers(
         &self,
         cluster: &Cluster,
         set: &Arc<PodSet>,
         pods: &Inventory,
     ) -> Result<Hosts, SessionError> {
-        if self.lock.is_some() {
+        if self.session.lock.is_some() {
             Helper::delete_abandoned(set).await.map_err(|error| failure(&error.problem()))?;
         }
         let each = cluster
@@ -124,7 +125,7 @@ impl Session {
                 Problem::observed(format!("the definition of pod {} does not show its data directory", pod.name));
             return Err(Unobserved::host_denied(problem.fix("set --data-dir or ETCD_DATA_DIR in the StatefulSet")));
         };
-        match Helper::start(set.clone(), &pod.name, data_dir, self.lock.is_some()).await {
+        match Helper::start(set.clone(), &pod.name, data_dir, self.session.lock.is_some()).await {
             Ok(helper) => Ok(Host::of_helper(helper)),
             // The member's own pod has no node either.
             Err(error @ KubeError::Helper(_)) if pod.node.is_none() => Err(error.problem().into()),
@@ -132,27 +133,21 @@ impl Session {
         }
     }
 
-    /// Call it after every run, however that has ended, and in place of a run that has nothing to do.
-    pub(super) async fn settle_stateful_set(
-        &self,
-        live: &Live,
-        has_succeeded: bool,
-        events: Events<'_>,
-    ) -> Result<(), SessionError> {
+    pub async fn finish_run(&self, live: &Live, has_succeeded: bool, events: Events<'_>) -> Result<(), SessionError> {
         let Some(helper) = live.hosts.values().flatten().find_map(Host::helper) else { return Ok(()) };
         // Another run may be at work by now.
         if live.locks.held.is_empty() || live.locks.held.check().await.is_err() {
             return Ok(());
         }
         let survey = crate::facts::survey::Survey::from_inventory(&live.observation.inventory);
-        let is_present = |name: &str| self.cluster.members.iter().any(|member| member.name.as_str() == name);
+        let is_present = |name: &str| self.session.cluster.members.iter().any(|member| member.name.as_str() == name);
         let were_absent_gone =
             survey.agreed_list().is_some_and(|list| list.iter().all(|entry| is_present(&entry.name)));
         let are_absent_gone = has_succeeded && (live.scope == Scope::Membership || were_absent_gone);
         let has_left = |pod: &SetPod| {
             let is_among = |members: &[Member]| members.iter().any(|member| StatefulSet::pod_of(member) == pod.name());
-            !is_among(&self.cluster.members)
-                && (pod.is_stopped() || (are_absent_gone && is_among(&self.cluster.absent)))
+            !is_among(&self.session.cluster.members)
+                && (pod.is_stopped() || (are_absent_gone && is_among(&self.session.cluster.absent)))
         };
         let notify = |text: String| events(Event::Notice { text });
         let unfinished = format!("the StatefulSet keeps the strategy OnDelete until the next {}", quorate!("apply"));

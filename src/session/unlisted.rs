@@ -26,7 +26,7 @@ impl Session {
     /// Declares absent the members that the cluster has and the spec does not. A command that holds the lock first waits for the new
     /// hosts. Whatever cannot be found out is left to the planner, which refuses a cluster with unknown members.
     pub(crate) async fn add_unlisted_members(&mut self, events: Events<'_>) {
-        if !self.cluster.rollout.removes_unlisted || self.cluster.runtime.is_external() {
+        if !self.cluster.rollout.removes_unlisted || !self.cluster.runtime.has_hosts() {
             return;
         }
         let declared = self.cluster.with_absent();

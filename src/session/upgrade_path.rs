@@ -12,8 +12,8 @@ impl Session {
     /// Executes an approved plan, and then its later stages.
     pub(crate) async fn apply_approved<F: Frontend>(&self, planned: Planned, frontend: &F) -> Result<Ending, F::Error> {
         let Planned { mut plan, mut live } = planned;
-        if plan.is_empty() && self.cluster.runtime.has_helper_pods() {
-            frontend.show_planning(async |events| self.settle_stateful_set(&live, true, events).await).await?;
+        if plan.is_empty() && self.connector().must_finish_empty_run() {
+            frontend.show_planning(async |events| self.connector().finish_run(&live, true, events).await).await?;
         }
         self.ask_before_job(&plan, &live, frontend).await?;
         let approved = plan.clone();

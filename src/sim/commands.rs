@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use crate::facts::inventory::Inventory;
+use crate::plan::decision::Decision as _;
 use crate::plan::model::{Plan, Refusal};
 use crate::plan::needs::{Gathered, Lookup, Need, NoPlan, PlanResult, needs};
 use crate::plan::restore::{Begin, RestoreInput};
@@ -54,7 +55,9 @@ impl Sim {
             ..Gathered::default()
         };
         loop {
-            let needs = match planner(&Input { releases: &[], ..*input }, &gathered) {
+            let needs = match planner(&Input { releases: &[], ..*input }, &gathered)
+                .and_then(|plan| Ok(plan.reviewed(input)?))
+            {
                 Ok(plan) if plan.is_empty() => return Decision::Nothing,
                 Ok(plan) => return Decision::Plan(Box::new(plan)),
                 Err(NoPlan::Refused(refusals)) => return Decision::Refused(refusals),
@@ -108,7 +111,7 @@ impl Sim {
                     asked: &asked,
                     is_unproved: false,
                 };
-                match rollback::plan(&from) {
+                match rollback::plan(&from).and_then(|decided| decided.reviewed(&input)) {
                     Ok(Rollback::Plan(plan)) => Decision::Plan(plan),
                     Ok(Rollback::Nothing(_)) => Decision::Nothing,
                     Ok(Rollback::Choices(choices)) => Decision::Choices { points: choices.points.is_ok() },
@@ -123,7 +126,9 @@ impl Sim {
         let Some(backup) = self.source() else { return Decision::Nothing };
         let packed = |run: &str| self.packed.contains_key(run);
         let input = Input { held: None, ..input };
-        match restore::plan(&RestoreInput { input, backup: &backup, begin, packed: &packed }) {
+        match restore::plan(&RestoreInput { input, backup: &backup, begin, packed: &packed })
+            .and_then(|plan| plan.reviewed(&input))
+        {
             Ok(plan) => Decision::Plan(Box::new(plan)),
             Err(refusals) => Decision::Refused(refusals),
         }

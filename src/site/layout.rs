@@ -156,3 +156,29 @@ impl Layout for External {
         known.site(Service::External, ("binary", "/etcd"), DEFAULT_DATA_DIR)
     }
 }
+
+impl Service {
+    /// Whether scripts can reach the member's files.
+    pub(crate) fn has_files(&self) -> bool {
+        match self {
+            Self::External => false,
+            Self::Systemd { .. }
+            | Self::Process { .. }
+            | Self::StaticPod { .. }
+            | Self::Container { .. }
+            | Self::StatefulSet { .. } => true,
+        }
+    }
+
+    /// A directory that belongs to this member alone, and in which it runs.
+    pub(crate) fn home(&self) -> Option<&str> {
+        match self {
+            Self::Process { dir } => Some(dir),
+            Self::Systemd { .. }
+            | Self::StaticPod { .. }
+            | Self::Container { .. }
+            | Self::StatefulSet { .. }
+            | Self::External => None,
+        }
+    }
+}

@@ -3,13 +3,79 @@
 
 use std::path::Path;
 
-use super::model::{Ownership, Process, Runtime, store_dir};
+use super::model::{ContainerEngine, External, Member, Ownership, Process, Runtime, store_dir};
 use crate::units::MemberName;
 
 /// The data directory of a new systemd member, unless the spec sets one.
 pub const DEFAULT_DATA_DIR: &str = "/var/lib/etcd";
 
+/// How Quorate reaches a member, whatever runs it. Each allows all that the one before does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum MemberAccess {
+    EtcdApi,
+    /// A pod with the member's volumes and images takes the place of its host.
+    HelperPod,
+    Host,
+}
+
+/// What starts a member when its host boots.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum BootStart<'a> {
+    Unit(&'a str),
+    /// The container engine does, if the container has a restart policy.
+    Engine,
+    Nothing,
+}
+
+/// How many members of a cluster one host can run.
+#[derive(Clone, Copy)]
+pub(crate) enum MembersPerHost<'a> {
+    One {
+        unit: &'a str,
+    },
+    OnePerContainerName {
+        default: Option<&'a String>,
+    },
+    /// Only their ports must differ. They have no units.
+    Any,
+}
+
+impl Member {
+    /// Returns the cluster's runtime with this member's overrides.
+    pub(crate) fn runtime_under(&self, runtime: &Runtime) -> Runtime {
+        let mut runtime = runtime.clone();
+        match &mut runtime {
+            Runtime::Systemd(systemd) => systemd.unit = self.unit.clone().unwrap_or(systemd.unit.clone()),
+            Runtime::Container(container) => {
+                container.unit = self.unit.clone().or(container.unit.take());
+                let own = if container.compose_file.is_some() { &mut container.service } else { &mut container.name };
+                *own = self.container.clone().or(own.take());
+            }
+            Runtime::Process(_) | Runtime::StaticPod(_) | Runtime::External(_) | Runtime::StatefulSet(_) => {}
+        }
+        runtime
+    }
+}
+
 impl Runtime {
+    pub(crate) const API_ONLY: Self = Self::External(External::DIRECT);
+
+    pub(crate) fn processes_in(dir: String) -> Self {
+        Self::Process(Process { dir })
+    }
+
+    /// The label of its block.
+    pub(crate) fn name(&self) -> &'static str {
+        match self {
+            Self::Systemd(_) => "systemd",
+            Self::Process(_) => "process",
+            Self::StaticPod(_) => "static_pod",
+            Self::Container(_) => "container",
+            Self::External(_) => "external",
+            Self::StatefulSet(_) => "statefulset",
+        }
+    }
+
     /// Returns the host directory for staged releases and old binaries.
     pub fn store(&self) -> String {
         match self {
@@ -107,25 +173,165 @@ impl Runtime {
         }
     }
 
-    /// Whether a command that needs the members' files starts pods that take the place of their hosts.
-    pub(crate) fn has_helper_pods(&self) -> bool {
-        matches!(self, Self::StatefulSet(_))
+    /// The most access that a command can get. What it has got is in its inventory.
+    pub(crate) fn best_access(&self) -> MemberAccess {
+        match self {
+            Self::External(_) => MemberAccess::EtcdApi,
+            Self::StatefulSet(_) => MemberAccess::HelperPod,
+            Self::Systemd(_) | Self::Process(_) | Self::StaticPod(_) | Self::Container(_) => MemberAccess::Host,
+        }
     }
 
-    /// Whether quorate has no access to the machines of the members. With [helper pods](Self::has_helper_pods), the inventory
-    /// says whether it has their files.
-    pub(crate) fn is_external(&self) -> bool {
-        matches!(self, Self::External(_) | Self::StatefulSet(_))
+    /// Whether Quorate works on the machines of the members.
+    pub(crate) fn has_hosts(&self) -> bool {
+        self.best_access() == MemberAccess::Host
+    }
+
+    /// Whether one URL stands for all members.
+    pub(crate) fn has_one_endpoint(&self) -> bool {
+        match self {
+            Self::External(external) => external.endpoint.is_some(),
+            Self::Systemd(_) | Self::Process(_) | Self::StaticPod(_) | Self::Container(_) | Self::StatefulSet(_) => {
+                false
+            }
+        }
+    }
+
+    /// Whether all members get their options and URLs from one definition, which also says how many there are.
+    pub(crate) fn shares_one_template(&self) -> bool {
+        match self {
+            Self::StatefulSet(_) => true,
+            Self::Systemd(_) | Self::Process(_) | Self::StaticPod(_) | Self::Container(_) | Self::External(_) => false,
+        }
+    }
+
+    /// Whether each start gives a member another IP address under the same name.
+    pub(crate) fn changes_address_at_start(&self) -> bool {
+        match self {
+            Self::StatefulSet(_) => true,
+            Self::Systemd(_) | Self::Process(_) | Self::StaticPod(_) | Self::Container(_) | Self::External(_) => false,
+        }
+    }
+
+    /// The place of a member, if one can exist only together with all those before it.
+    pub(crate) fn position_of(&self, member: &Member) -> Option<impl Ord + use<>> {
+        match self {
+            Self::StatefulSet(_) => Some(super::model::StatefulSet::ordinal_of(member)),
+            Self::Systemd(_) | Self::Process(_) | Self::StaticPod(_) | Self::Container(_) | Self::External(_) => None,
+        }
+    }
+
+    /// The systemd unit of a member.
+    pub(crate) fn unit(&self) -> Option<&str> {
+        match self {
+            Self::Systemd(systemd) => Some(&systemd.unit),
+            Self::Container(container) => container.unit.as_deref(),
+            Self::Process(_) | Self::StaticPod(_) | Self::External(_) | Self::StatefulSet(_) => None,
+        }
+    }
+
+    pub(crate) fn boot_start(&self) -> BootStart<'_> {
+        match self {
+            Self::Systemd(systemd) => BootStart::Unit(&systemd.unit),
+            Self::StaticPod(_) => BootStart::Unit("kubelet.service"),
+            Self::Container(container) => container.unit.as_deref().map_or(BootStart::Engine, BootStart::Unit),
+            Self::Process(_) | Self::External(_) | Self::StatefulSet(_) => BootStart::Nothing,
+        }
+    }
+
+    pub(crate) fn members_per_host(&self) -> MembersPerHost<'_> {
+        match self {
+            Self::Systemd(systemd) => MembersPerHost::One { unit: &systemd.unit },
+            Self::Container(container) => match &container.unit {
+                Some(unit) => MembersPerHost::One { unit },
+                None => MembersPerHost::OnePerContainerName {
+                    default: container.service.as_ref().or(container.name.as_ref()),
+                },
+            },
+            Self::Process(_) | Self::StaticPod(_) | Self::External(_) | Self::StatefulSet(_) => MembersPerHost::Any,
+        }
+    }
+
+    /// Whether a member can name its own container or Compose service.
+    pub(crate) fn has_container_names(&self) -> bool {
+        match self {
+            Self::Container(container) => container.unit.is_none() || container.compose_file.is_some(),
+            Self::Systemd(_) | Self::Process(_) | Self::StaticPod(_) | Self::External(_) | Self::StatefulSet(_) => {
+                false
+            }
+        }
+    }
+
+    /// Whether a member runs a binary that is installed on a host of its own.
+    pub(crate) fn is_host_service(&self) -> bool {
+        self.has_dedicated_hosts() && !self.uses_images()
+    }
+
+    /// A file that starts the member as soon as it exists.
+    pub(crate) fn watched_file(&self) -> Option<&str> {
+        match self {
+            Self::StaticPod(pod) => Some(&pod.manifest),
+            Self::Systemd(_) | Self::Process(_) | Self::Container(_) | Self::External(_) | Self::StatefulSet(_) => None,
+        }
+    }
+
+    /// The engine of the containers that Quorate creates.
+    pub(crate) fn declared_engine(&self) -> Option<ContainerEngine> {
+        match self {
+            Self::Container(container) => container.engine,
+            Self::Systemd(_) | Self::Process(_) | Self::StaticPod(_) | Self::External(_) | Self::StatefulSet(_) => None,
+        }
+    }
+
+    /// Returns the runtime that creates a member like an adopted one, which runs this binary as this user.
+    pub(crate) fn creating_like(&self, binary: &str, user: &str) -> Option<Self> {
+        match self {
+            Self::Systemd(systemd) => Some(Self::Systemd(super::model::Systemd {
+                ownership: Ownership::Managed,
+                user: user.to_owned(),
+                bin_dir: binary.rsplit_once('/')?.0.to_owned(),
+                ..systemd.clone()
+            })),
+            Self::Process(_) | Self::StaticPod(_) | Self::Container(_) | Self::External(_) | Self::StatefulSet(_) => {
+                Some(self.clone())
+            }
+        }
+    }
+
+    /// What tells this member from one of another cluster at the same address. Empty if only its port does.
+    pub(crate) fn service_name(&self, member: &Member) -> String {
+        match self {
+            Self::Systemd(systemd) => member.unit.as_ref().unwrap_or(&systemd.unit).clone(),
+            Self::Process(_) => String::new(),
+            Self::StaticPod(pod) => pod.manifest.clone(),
+            Self::Container(container) => {
+                let unit = member.unit.as_ref().or(container.unit.as_ref()).cloned();
+                let name = member.container.as_ref().or(container.name.as_ref()).cloned();
+                unit.unwrap_or_else(|| container.compose_file.iter().cloned().chain(name).collect())
+            }
+            Self::External(external) => external.endpoint.clone().unwrap_or_default(),
+            Self::StatefulSet(set) => format!("{}/{}", set.context.as_deref().unwrap_or_default(), set.namespace),
+        }
     }
 
     /// Whether an engine starts the members from files of the user, so that one start cannot be given more arguments.
     pub(crate) fn has_fixed_command(&self) -> bool {
-        matches!(self, Self::Container(_))
+        match self {
+            Self::Container(_) => true,
+            Self::Systemd(_) | Self::Process(_) | Self::StaticPod(_) | Self::External(_) | Self::StatefulSet(_) => {
+                false
+            }
+        }
     }
 
     /// Whether the members are on the nodes of a Kubernetes control plane.
     pub(crate) fn serves_kubernetes(&self) -> bool {
-        matches!(self, Self::StaticPod(_))
+        match self {
+            Self::StaticPod(_) => true,
+            Self::Systemd(_) | Self::Process(_) | Self::Container(_) | Self::External(_) | Self::StatefulSet(_) => {
+                false
+            }
+        }
     }
 
     /// Whether a package of the host's distribution may own a member's binary.

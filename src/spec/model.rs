@@ -185,21 +185,6 @@ impl Member {
         }
         sealed
     }
-
-    /// Returns the cluster's runtime with this member's overrides.
-    pub(crate) fn runtime_under(&self, runtime: &Runtime) -> Runtime {
-        let mut runtime = runtime.clone();
-        match &mut runtime {
-            Runtime::Systemd(systemd) => systemd.unit = self.unit.clone().unwrap_or(systemd.unit.clone()),
-            Runtime::Container(container) => {
-                container.unit = self.unit.clone().or(container.unit.take());
-                let own = if container.compose_file.is_some() { &mut container.service } else { &mut container.name };
-                *own = self.container.clone().or(own.take());
-            }
-            Runtime::Process(_) | Runtime::StaticPod(_) | Runtime::External(_) | Runtime::StatefulSet(_) => {}
-        }
-        runtime
-    }
 }
 
 /// A declared image. `version` is a placeholder in its name, as in [`UrlSource::url`].
@@ -307,7 +292,7 @@ impl Cluster {
 
     /// Returns a member's client URL based on the spec alone.
     pub fn client_url(&self, member: &Member) -> String {
-        let has_ca = self.runtime.is_external() && self.client.ca.is_some();
+        let has_ca = !self.runtime.has_hosts() && self.client.ca.is_some();
         let scheme = if self.settings.contains_key("cert-file") || has_ca { "https" } else { "http" };
         member.client_url.clone().unwrap_or_else(|| format!("{scheme}://{}:2379", bracketed(&member.address)))
     }

@@ -49,7 +49,7 @@ impl LogWatch {
         let logs: Vec<(MemberName, Vec<String>)> = join_all(each).await.into_iter().flatten().collect();
         self.record(world.knowledge, logs);
         // Peers reject a new pod only until DNS has its address.
-        if world.cluster.runtime.has_helper_pods() {
+        if world.cluster.runtime.changes_address_at_start() {
             self.rejections = None;
         }
     }

@@ -87,7 +87,7 @@ pub(in crate::execute) async fn clear_logs(
         .filter(|(name, _)| is_wanted(name))
         .filter(|(_, facts)| world.knowledge.features(&facts.server_version).has(Feature::KeepsStaleVoters))
         .collect();
-    if world.members.values().all(|member| member.site.service == crate::site::Service::External) {
+    if world.members.values().all(|member| !member.site.service.has_files()) {
         return Ok(Cleared::NotNeeded);
     }
     let Some((_, model)) = affected.first() else { return Ok(Cleared::NotNeeded) };

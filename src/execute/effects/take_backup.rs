@@ -53,7 +53,7 @@ async fn database_missing(
     action: &BackupAction,
 ) -> Result<Option<EffectResult>, ExecuteError> {
     let member = world.member(&action.member)?;
-    let is_visible = action.v3.is_some() && member.site.service != crate::site::Service::External;
+    let is_visible = action.v3.is_some() && member.site.service.has_files();
     if !is_visible || !member.host.database_is_missing(member.site).await? {
         return Ok(None);
     }

@@ -20,6 +20,7 @@ pub const QUORUM_LAG: RaftIndex = RaftIndex(1000);
 
 /// An observation of all members at one time.
 #[derive(Debug, Clone, Default)]
+#[allow(private_interfaces, reason = "a private field would stop other crates from using `..other`")]
 pub struct GateObservation {
     pub members: BTreeMap<MemberName, Observed<EtcdFacts>>,
     /// The digest of each member's running binary, if it was checked.
@@ -27,8 +28,10 @@ pub struct GateObservation {
     /// The members whose process is known not to be running.
     pub dead: BTreeSet<MemberName>,
     /// The leader's record of the members. It is looked up, like `broken_links`, once the gates pass without it.
-    pub(crate) progress: Option<RaftProgress>,
-    pub(crate) broken_links: Vec<[MemberName; 2]>,
+    #[doc(hidden)]
+    pub progress: Option<RaftProgress>,
+    #[doc(hidden)]
+    pub broken_links: Vec<[MemberName; 2]>,
 }
 
 /// The result of evaluating a step's gates.

@@ -56,7 +56,7 @@ impl Backups for World {
     ) -> Result<StoredBackup, ExecuteError> {
         let member = self.member(&action.member)?;
         let release = match action.verify {
-            Verify::Hash if self.cluster.runtime.is_external() => Path::new(""),
+            Verify::Hash if !self.cluster.runtime.has_hosts() => Path::new(""),
             _ => local_release(self, &action.tools, &member.arch)?,
         };
         let host_etcdctl = layout::staged(&self.cluster.runtime, &action.tools, "etcdctl");

@@ -18,9 +18,9 @@ use crate::spec::model::{Become, Connection};
 use crate::units::{Fix, MemberName, Problem, Span, fix, one_line, quorate};
 
 pub(super) async fn run(world: &World, turn: &Turn<'_>, call: &HookCall) -> Performed {
-    let before = match world.cluster.runtime.is_external() {
-        true => None,
-        false => Some(Before::observe(world, turn.member).await?),
+    let before = match world.cluster.runtime.has_hosts() {
+        false => None,
+        true => Some(Before::observe(world, turn.member).await?),
     };
     let subject = subject(turn, call);
     let HookOutcome { exit, output } = launch(world, turn, call).await?;

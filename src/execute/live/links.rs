@@ -61,7 +61,7 @@ async fn observe_end<'a>(world: &World, name: &'a MemberName, etcd: &EtcdFacts, 
         let container = member.facts.as_ref().and_then(|facts| facts.container.as_ref());
         let has_own_network = container.is_some_and(|container| container.ports.is_some());
         let peers = links::remote_peers(&world.cluster, declared, peers);
-        if has_own_network || peers.is_empty() || world.cluster.runtime.is_external() {
+        if has_own_network || peers.is_empty() || !world.cluster.runtime.has_hosts() {
             return None;
         }
         Some(links::dial(&member.host, peers, None, &new_id(), DIAL_DEADLINE).await)

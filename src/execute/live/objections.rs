@@ -43,7 +43,7 @@ async fn of_people(
     name: &MemberName,
     moment: TurnMoment,
 ) -> Result<Option<String>, ExecuteError> {
-    let host = if world.cluster.runtime.is_external() { None } else { Some(world.observe_host(name).await?) };
+    let host = if world.cluster.runtime.has_hosts() { Some(world.observe_host(name).await?) } else { None };
     let member = world.member(name)?;
     // A turn that has begun is finished in spite of a pause, so that its member is not left out of service.
     if moment == TurnMoment::Start {

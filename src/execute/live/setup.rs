@@ -16,6 +16,7 @@ use crate::plan::model::Plan;
 use crate::runtime::RuntimeError;
 use crate::runtime::setup::{WantedFiles, read_files};
 use crate::site::layout;
+use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Cluster, Member, Pem};
 use crate::units::{MemberName, Problem, absolute, is_secret};
 
@@ -28,7 +29,7 @@ type ObservedHosts = BTreeMap<MemberName, (Host, HostFacts)>;
 
 pub(super) async fn record_for_backup(world: &World, plan: &Plan) -> Recorded {
     let cluster = &world.cluster;
-    if !cluster.runtime.is_external() {
+    if cluster.runtime.has_hosts() {
         return record_setup(cluster, &world.knowledge, &world.observed_hosts).await;
     }
     let each = cluster.members.iter().map(|declared| record_external_member(world, plan, declared));
@@ -72,7 +73,7 @@ async fn record_external_member(
     let cluster = &world.cluster;
     let Some(member) = world.members.get(&declared.name) else { return Ok(None) };
     // The saved plan of an earlier release may ask for the files of a StatefulSet, which has no hosts.
-    if !cluster.backup.include_keys || cluster.runtime.has_helper_pods() {
+    if !cluster.backup.include_keys || cluster.runtime.best_access() == MemberAccess::HelperPod {
         return Ok(None);
     }
     let ca = host_path(cluster.client.ca.as_ref());

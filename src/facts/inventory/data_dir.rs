@@ -15,6 +15,7 @@ use crate::units::{Bytes, ClusterId, MemberId, MemberName, Minor, RaftIndex, Ver
 pub const UNKNOWN_FILE_SYSTEM: &str = "unknown";
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[allow(private_interfaces, reason = "a private field would stop other crates from using `..other`")]
 pub struct DataDirFacts {
     pub path: String,
     /// It contains a `member` directory, so etcd has run here.
@@ -97,7 +98,8 @@ pub struct DataDirFacts {
     pub has_served: bool,
     /// The member was started without data, and has never had a leader since. Not stored.
     #[serde(skip)]
-    pub(crate) is_blank: bool,
+    #[doc(hidden)]
+    pub is_blank: bool,
     /// The ID of the member that created the WAL. Only read if the member is not running; otherwise etcd reports it.
     #[serde(default)]
     pub member_id: Option<MemberId>,
@@ -107,10 +109,12 @@ pub struct DataDirFacts {
     pub cluster_id: Option<ClusterId>,
     /// The marker file beside the directory, which says whose member it is. Not stored.
     #[serde(skip)]
-    pub(crate) marker: Option<Arc<HostMarker>>,
+    #[doc(hidden)]
+    pub marker: Option<Arc<HostMarker>>,
     /// The members in the newest raft snapshot. `None` if there is none, or the version does not keep stale voters. Not stored.
     #[serde(skip)]
-    pub(crate) snapshot_members: Option<Observed<Arc<RaftMembers>>>,
+    #[doc(hidden)]
+    pub snapshot_members: Option<Observed<Arc<RaftMembers>>>,
 }
 
 impl DataDirFacts {

@@ -6,6 +6,7 @@ use super::{Cause, CauseKind, Cure, CureStep, HostAction};
 use crate::facts::inventory::FailureKind;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::{links, member, member_list};
+use crate::spec::capabilities::MemberAccess;
 
 /// `explained` are the other causes, which may already account for a failed handshake.
 pub(super) fn causes(survey: &Survey<'_>, explained: &[Cause]) -> Vec<Cause> {
@@ -14,7 +15,9 @@ pub(super) fn causes(survey: &Survey<'_>, explained: &[Cause]) -> Vec<Cause> {
         own.any(|cause| matches!(cause.kind, CauseKind::CertificateExpired | CauseKind::CertificateMismatch))
     };
     let mut by_kind: BTreeMap<CauseKind, Vec<&SurveyedMember<'_>>> = BTreeMap::new();
-    for member in survey.members.iter().filter(|member| member.has_process() || member.view.is_external) {
+    for member in
+        survey.members.iter().filter(|member| member.has_process() || member.view.access() == MemberAccess::EtcdApi)
+    {
         let kind = match member.view.failure.kind {
             _ if member.denial().is_some() => CauseKind::LoginDenied,
             FailureKind::Tunnel => CauseKind::ForwardingRefused,

@@ -152,7 +152,7 @@ pub(super) fn fork(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<Ca
 pub(super) fn lost_data(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let found = input.inventory.identity.as_deref()?;
     let (recorded, loss) = found.loss()?;
-    let restore = if input.cluster.runtime.is_external() && !super::pods::is_changeable(input.inventory) {
+    let restore = if !input.cluster.runtime.has_hosts() && !super::pods::is_changeable(input.inventory) {
         let backup = found.best_backup().map_or("BACKUP", |backup| &backup.id);
         let export = CureStep::command(quorate!("backup", "export", "-out=snapshot.db", backup));
         let own_tool =

@@ -93,9 +93,9 @@ fn find_causes(input: &DiagnosisInput<'_>) -> Vec<Cause> {
     if survey.any_serving() && survey.cluster_id().is_none() {
         return Vec::new();
     }
-    let mut faults = match input.cluster.runtime.is_external() {
-        true => external::causes(input, &survey),
-        false => faults(input, &survey),
+    let mut faults = match input.cluster.runtime.has_hosts() {
+        false => external::causes(input, &survey),
+        true => faults(input, &survey),
     };
     unfinished::explain_by_recovery(input, &survey, &mut faults);
     // Every other repair is refused until the loss has been restored or accepted.

@@ -22,7 +22,7 @@ pub(super) fn stale_voters(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> O
 
 fn cure_of_stale_voters(input: &DiagnosisInput<'_>, survey: &Survey<'_>, stale: Vec<&SurveyedMember<'_>>) -> Cure {
     let correct = Cure::of([CureStep::command(quorate!("restart", "-correct-voters"))]);
-    if input.cluster.runtime.is_external() {
+    if !input.cluster.runtime.has_hosts() {
         let upgrade = CureStep::edit(SpecEdit::SetVersion, None, &[("version", "3.7")], String::new());
         Cure::of([upgrade]).risk("Writes may stop at each restart until then.")
     } else if stale.iter().all(|member| member.stale_snapshot().is_none()) {

@@ -126,7 +126,7 @@ fn is_in_own_place(case: &Case<'_>, own: &IdentityRecord, member: &MemberEvidenc
 /// A copy that was seeded from a backup has the same keys, so the cluster must also have left its old hosts. External
 /// members have no marker that would tell such a copy from the original.
 fn is_restored_on_new_hosts(case: &Case<'_>, own: &IdentityRecord, id: Option<ClusterId>) -> Result<bool, Need> {
-    if case.cluster.runtime.is_external() || !data::is_restored(case) {
+    if !case.cluster.runtime.has_hosts() || !data::is_restored(case) {
         return Ok(false);
     }
     let is_only_cluster = case.members.iter().all(|member| member.cluster_id.is_none_or(|other| Some(other) == id));

@@ -13,7 +13,7 @@ use crate::units::MemberName;
 /// Returns the declared members that the member list has at another address, and whose data is not at the declared one.
 pub(crate) fn listed_elsewhere(cluster: &Cluster, inventory: &Inventory) -> BTreeSet<MemberName> {
     let survey = Survey::from_inventory(inventory);
-    if cluster.runtime.is_external() {
+    if !cluster.runtime.has_hosts() {
         return BTreeSet::new();
     }
     let Some(list) = newest(&survey) else { return BTreeSet::new() };

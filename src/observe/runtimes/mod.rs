@@ -10,11 +10,15 @@ pub(super) use process::records::Managed;
 pub(super) use static_pod::records::PodRecords;
 pub(super) use systemd::records::Unit;
 
-use crate::facts::inventory::HostFacts;
+use crate::etcd::Client;
+use crate::facts::inventory::{HostFacts, MemberView, Unobserved};
 use crate::facts::settings::{SettingsFile, SettingsKind};
+use crate::host::Host;
 use crate::observe::member::Setup;
 use crate::observe::probe_output::ProbeOutput;
-use crate::spec::model::{External, Runtime};
+use crate::observe::{ObserveOptions, external, stateful_set};
+use crate::spec::capabilities::MemberAccess;
+use crate::spec::model::{Cluster, External, Member, Runtime};
 use crate::units::MemberName;
 
 /// Asks the probe about a member and interprets its answer.
@@ -40,6 +44,23 @@ pub(super) fn observer(runtime: &Runtime) -> &dyn RuntimeObserver {
         Runtime::Container(container) => container,
         Runtime::External(external) => external,
         Runtime::StatefulSet(_) => &External::DIRECT,
+    }
+}
+
+/// Observes a member whose machine is not probed. Returns `None` for any other, and if the connection to it has failed.
+pub(super) async fn observe_without_host(
+    cluster: &Cluster,
+    member: &Member,
+    host: &Result<Host, Unobserved>,
+    access: MemberAccess,
+    options: &ObserveOptions<'_>,
+) -> Option<(MemberView, Option<Client>)> {
+    match &cluster.runtime {
+        Runtime::StatefulSet(set) => Some(stateful_set::observe(cluster, set, member, host, access, options).await),
+        Runtime::External(runtime) => {
+            Some(external::observe((cluster, runtime), member, host.as_ref().ok()?, options).await)
+        }
+        Runtime::Systemd(_) | Runtime::Process(_) | Runtime::StaticPod(_) | Runtime::Container(_) => None,
     }
 }
 

@@ -19,6 +19,7 @@ use crate::host::{ByteStream, Host};
 use crate::kubernetes::{KubeError, Launch, Namespace, PodSet, SetObject, SetPod, Wait};
 use crate::observe::endpoint::not_asked;
 use crate::observe::{ObserveOptions, access, external};
+use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Cluster, Member, StatefulSet};
 use crate::units::{Fix, Hinted, Problem};
 
@@ -32,18 +33,12 @@ pub(super) async fn observe(
     set: &StatefulSet,
     member: &Member,
     host: &Result<Host, Unobserved>,
+    access: MemberAccess,
     options: &ObserveOptions<'_>,
 ) -> (MemberView, Option<Client>) {
     let observer = Observer { cluster, set, member, options, pods: PodSet::new(set) };
-    let mut view = MemberView {
-        name: member.name.clone(),
-        host_label: format!("{}/{}", set.namespace, StatefulSet::pod_of(member)),
-        host: Observed::Unknown { why: crate::facts::inventory::NO_HOST_ACCESS.to_owned() },
-        etcd: Observed::Unknown { why: String::new() },
-        failure: Failure::default(),
-        pod: None,
-        is_external: host.as_ref().is_ok_and(|host| host.helper().is_none()),
-    };
+    let label = format!("{}/{}", set.namespace, StatefulSet::pod_of(member));
+    let mut view = MemberView::unobserved(member.name.clone(), label, access);
     let client = observer.fill_in(&mut view, host).await;
     let client = client.map_err(|unobserved| external::set_unobserved(&mut view, unobserved)).ok();
     (view, client)
@@ -86,14 +81,14 @@ impl Found {
 impl Observer<'_> {
     /// Leaves what it has learned in `view`, even if it fails.
     async fn fill_in(&self, view: &mut MemberView, host: &Result<Host, Unobserved>) -> Result<Client, Unobserved> {
-        let found = self.find(!view.is_external && host.is_ok()).await?;
+        let found = self.find(view.access() != MemberAccess::EtcdApi && host.is_ok()).await?;
         let pod = view.pod.insert(Box::new(self.pod_facts(&found).await?));
         let mut container = ContainerView::read(&self.pods.namespace, &found.pod).await?;
         pod.options = container.options(self.options.knowledge).await?;
         let host = host.as_ref().map_err(Unobserved::clone)?;
         let why_down = if pod.is_running { None } else { pod.trouble.as_ref() };
         let why_down = why_down.map(|trouble| Unobserved::no_answer(trouble.evidence.clone()));
-        if view.is_external
+        if view.access() == MemberAccess::EtcdApi
             && let Some(why) = why_down.clone()
         {
             return Err(why);
@@ -114,7 +109,7 @@ impl Observer<'_> {
                 view.etcd = Observed::Known(facts);
                 Ok(client)
             }
-            Err(why) if view.is_external => Err(why),
+            Err(why) if view.access() == MemberAccess::EtcdApi => Err(why),
             Err(why) => {
                 view.set_unobserved(why);
                 Ok(client)

@@ -20,6 +20,7 @@ use crate::plan::rules::PlanRule;
 use crate::plan::{
     auth, certificates, external, hooks, maintenance, membership, projection, stopped, tools, urls, versions,
 };
+use crate::spec::capabilities::MemberAccess;
 use crate::units::MemberName;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -215,12 +216,12 @@ impl<'a> Planner<'_, 'a> {
         match kind {
             ChangeKind::Users => differs || diff.why_unknown(Aspect::Users).is_some(),
             ChangeKind::Versions => differs || self.is_unchecked,
-            ChangeKind::Members if input.is_external() => {
+            ChangeKind::Members if input.inventory.access() == MemberAccess::EtcdApi => {
                 !self.input.cluster.absent.is_empty() && (differs || self.is_unchecked)
             }
-            _ if input.is_external() => false,
+            _ if input.inventory.access() == MemberAccess::EtcdApi => false,
             // All pods get their URLs from one template.
-            ChangeKind::Urls if input.cluster.runtime.has_helper_pods() => false,
+            ChangeKind::Urls if input.cluster.runtime.shares_one_template() => false,
             ChangeKind::ExpiredCertificates => {
                 self.facts.certificates.is_some_and(|observed| certificates::any_expired(input, observed))
             }
@@ -308,7 +309,7 @@ impl<'a> Planner<'_, 'a> {
 
     fn versions(&self, input: &Input<'_>) -> PlanResult<Planned<'a>> {
         let planned = |plan, role, after| Planned::new(ChangeKind::Versions, plan, role, after);
-        if input.is_external() {
+        if input.inventory.access() == MemberAccess::EtcdApi {
             return Ok(planned(external::plan(input, &self.facts.replace)?, StageRole::Independent, None));
         }
         // The options that name certificates come with those, in the stages of the move to TLS.

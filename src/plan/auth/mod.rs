@@ -17,6 +17,7 @@ use crate::plan::needs::{FOR_BACKUP, Gathered, PlanResult, needs};
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::backup;
 use crate::spec::auth::{Auth, ROOT};
+use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::Cluster;
 use crate::units::{MemberName, Minor, Problem, Version};
 
@@ -88,7 +89,8 @@ fn project(change: AuthChange, users: &mut AuthFacts) {
 fn with_backup(input: &Input<'_>, changes: Vec<Step>, findings: Findings, gathered: &Gathered) -> PlanResult {
     let cluster = input.cluster;
     let wanted = wanted_releases(input.inventory);
-    gathered.require(needs(&wanted, if input.is_external() { &[] } else { FOR_BACKUP }))?;
+    gathered
+        .require(needs(&wanted, if input.inventory.access() == MemberAccess::EtcdApi { &[] } else { FOR_BACKUP }))?;
     let plan = gathered.with_releases(input, &wanted, |input| {
         let survey = Survey::from_inventory(input.inventory);
         let mut findings = findings;

@@ -9,6 +9,7 @@ use crate::plan::preparation::backup;
 use crate::plan::releases::why_missing;
 use crate::plan::rules::PlanRule;
 use crate::plan::transition::Transition;
+use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Cluster, Verify};
 use crate::units::Problem;
 
@@ -38,7 +39,9 @@ pub fn check(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, find
 /// Only the data directory has the v2 store.
 pub fn check_v2_has_host(survey: &Survey<'_>, findings: &mut Findings) {
     let needs_host = |etcd: &EtcdFacts| etcd.db_size.is_none() || etcd.v2_keys.is_some_and(|keys| keys > 0);
-    if let Some((view, _)) = survey.serving().find(|(view, etcd)| view.is_external && needs_host(etcd)) {
+    if let Some((view, _)) =
+        survey.serving().find(|(view, etcd)| view.access() == MemberAccess::EtcdApi && needs_host(etcd))
+    {
         findings.rule(PlanRule::V2BackupPossible).refuse(
             Problem::observed(format!(
                 "{} has v2 data, which cannot be backed up without access to its host",

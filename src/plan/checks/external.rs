@@ -4,7 +4,8 @@ use crate::facts::survey::SurveyedMember;
 use crate::plan::findings::Findings;
 use crate::plan::model::Refusal;
 use crate::plan::rules::PlanRule;
-use crate::spec::model::Cluster;
+use crate::spec::capabilities::MemberAccess;
+
 use crate::units::{Fix, Problem, fix, quorate};
 
 pub const HINT: &str = "do that with the tool that runs the cluster";
@@ -47,9 +48,20 @@ pub(crate) enum HostCommand {
     Clean,
 }
 
-pub(crate) fn check_command(cluster: &Cluster, command: HostCommand) -> Result<(), Vec<Refusal>> {
+impl HostCommand {
+    fn needed_access(self) -> MemberAccess {
+        match self {
+            Self::Reboot | Self::Destroy => MemberAccess::Host,
+            Self::Restart | Self::Restore | Self::Recover | Self::Rollback | Self::Clean => MemberAccess::HelperPod,
+        }
+    }
+}
+
+pub(crate) fn check_command(access: MemberAccess, command: HostCommand) -> Result<(), Vec<Refusal>> {
+    if access >= command.needed_access() {
+        return Ok(());
+    }
     let (observed, hint) = match command {
-        _ if !cluster.runtime.is_external() => return Ok(()),
         HostCommand::Restart => ("a restart stops each member", Fix::from(HINT)),
         HostCommand::Reboot => (
             "a reboot needs access to each host",

@@ -7,6 +7,7 @@ use crate::knowledge::Knowledge;
 use crate::plan::checks::{external, member_list, own_data};
 use crate::plan::findings::{Findings, names_with_verb};
 use crate::plan::rules::PlanRule;
+use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::Cluster;
 use crate::units::{ConstFix, MemberName, Problem, const_fix, fix};
 
@@ -60,7 +61,9 @@ fn check_raft_voters(survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut 
     let expected = "raft must count the voters of the member list, or stopping one member may halt all writes";
     for member in &survey.members {
         match raft_voters::as_listed(survey, member, knowledge) {
-            Err(health::NotMade::Unknown(why)) if member.etcd().is_some() && !member.view.is_external => {
+            Err(health::NotMade::Unknown(why))
+                if member.etcd().is_some() && member.view.access() != MemberAccess::EtcdApi =>
+            {
                 findings
                     .rule(PlanRule::RaftVoters)
                     .member(member.view)
@@ -101,7 +104,9 @@ pub fn check_reachable(survey: &Survey<'_>, findings: &mut Findings) {
     let expected =
         "every host of the cluster must be reachable, because a gate cannot pass for a host that cannot be observed";
     for member in &survey.members {
-        if let (MemberState::HostUnknown { why }, true) = (member.status, member.view.is_external) {
+        if let MemberState::HostUnknown { why } = member.status
+            && member.view.access() == MemberAccess::EtcdApi
+        {
             external::refuse_unobserved(member, why, findings);
         }
         findings.require(PlanRule::HostReachable, Some(member.view), member::host_reachable(member), expected);

@@ -21,5 +21,5 @@ pub(crate) mod quota;
 pub(crate) mod readd;
 pub(crate) mod requirements;
 pub(crate) mod restart;
-pub(in crate::plan) mod runtimes;
+pub(crate) mod runtimes;
 pub(crate) mod safe_start;

@@ -72,7 +72,7 @@ fn edit(input: &Input<'_>, changes: &Changes<'_>, facts: &MemberFacts, list: &st
     }
     // A StatefulSet is edited anyway, and its list must fit its replicas.
     if !cluster.runtime.is_managed()
-        && !cluster.runtime.has_helper_pods()
+        && !cluster.runtime.shares_one_template()
         && cluster.rollout.settings == SettingsPolicy::Keep
     {
         return Err("the `rollout` block does not have settings = \"rewrite\"".to_owned());

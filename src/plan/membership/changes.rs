@@ -94,10 +94,7 @@ impl<'a> Changes<'a> {
                 all.push(MemberChange { declared, member, entry, retires, joins: false });
             }
         }
-        if matches!(input.cluster.runtime, Runtime::StatefulSet(_)) {
-            // A StatefulSet gets a pod only together with all those before it.
-            all.order_by_key(|change| StatefulSet::ordinal_of(change.declared));
-        }
+        all.order_by_key(|change| input.cluster.runtime.position_of(change.declared));
         // An unhealthy member still votes, as all do under a CORRUPT alarm, so quorum may need it until the dead ones have
         // left. The leader goes last within its group, so that leadership moves at most once.
         let is_leader = |change: &MemberChange<'_>| change.entry.map(|entry| entry.id) == newest.leader;

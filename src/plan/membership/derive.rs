@@ -137,12 +137,7 @@ pub(crate) fn derived_cluster(
         data_dir: new.data_dir.clone().or(Some(data_dir)),
         ..new.clone()
     };
-    let mut runtime = cluster.runtime.clone();
-    if let Runtime::Systemd(systemd) = &mut runtime {
-        systemd.ownership = Ownership::Managed;
-        user.clone_into(&mut systemd.user);
-        systemd.bin_dir = facts.binary.path.rsplit_once('/')?.0.to_owned();
-    }
+    let runtime = cluster.runtime.creating_like(&facts.binary.path, user)?;
     Some(Cluster { members: vec![member], runtime, settings, ..cluster.clone() })
 }
 

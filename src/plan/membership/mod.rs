@@ -35,6 +35,7 @@ use crate::plan::model::{Kind, Plan, Refusal};
 use crate::plan::needs::{FOR_BACKUP, Gathered, Lookup, Need, PlanResult};
 use crate::plan::steps::backup;
 use crate::plan::{data_swap, releases};
+use crate::spec::capabilities::MemberAccess;
 use crate::units::MemberName;
 
 /// A plan, and the cluster as it leaves it.
@@ -59,7 +60,7 @@ pub(crate) fn decide(input: &Input<'_>, replace: &[MemberName], gathered: &Gathe
         findings.stop_if_refused()?;
         return Ok(None);
     };
-    if input.is_external() {
+    if input.inventory.access() == MemberAccess::EtcdApi {
         findings.refusals.extend(external::refusals(&survey, &changes));
     }
     // At its next start, such a member would expel the ones that this plan adds.
@@ -67,7 +68,7 @@ pub(crate) fn decide(input: &Input<'_>, replace: &[MemberName], gathered: &Gathe
     findings.stop_if_refused()?;
     gathered.require([Need::Lookup(Lookup::NewMembers)])?;
     let wanted = releases::for_each_host(input.inventory, std::slice::from_ref(&changes.version));
-    let lookups = if input.is_external() { &[] } else { FOR_BACKUP };
+    let lookups = if input.inventory.access() == MemberAccess::EtcdApi { &[] } else { FOR_BACKUP };
     let plan = gathered.plan(input, &wanted, lookups, |input| plan_changes(input, &changes, Purpose::Apply))?;
     let is_repair = changes.all.iter().any(|change| change.entry.is_some() && !change.is_up());
     let after = projection::afterwards(input, &changes, &plan);

@@ -196,7 +196,7 @@ impl super::Plan {
     pub(crate) fn removes_existing(&self, name: &MemberName) -> bool {
         let is_listed = self.has_membership_change(name, |change| matches!(change, MembershipChange::Remove { .. }));
         let has_data = self.basis.members.get(name).is_some_and(|member| member.has_data == Some(true));
-        let is_new_pod = self.declared.runtime.has_helper_pods() && self.adds(name) && !is_listed && !has_data;
+        let is_new_pod = self.declared.runtime.shares_one_template() && self.adds(name) && !is_listed && !has_data;
         self.removes(name) && !is_new_pod
     }
 

@@ -75,7 +75,7 @@ pub(crate) fn warn_that_it_stays(own: &IdentityRecord) -> Option<Note> {
 
 pub(crate) fn check_runtime(cluster: &Cluster) -> Result<(), Vec<Refusal>> {
     let mut findings = Findings::default();
-    if cluster.runtime.is_external() {
+    if !cluster.runtime.has_hosts() {
         findings.rule(PlanRule::HostsEmpty).refuse(
             Problem::observed("quorate installs no members under this runtime")
                 .expected("a copy is built only on empty hosts")

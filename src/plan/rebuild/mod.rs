@@ -90,8 +90,8 @@ pub(crate) fn prepare(input: &RebuildInput<'_>, findings: &mut Findings) -> Inst
         }
         let reissues = certificates::decide(input, declared, host, &mut setup, findings);
         check_files(declared, host, &setup, findings);
-        if let Runtime::StaticPod(pod) = &input.cluster.runtime {
-            park_manifest(&pod.manifest, &mut setup);
+        if let Some(manifest) = input.cluster.runtime.watched_file() {
+            park_manifest(manifest, &mut setup);
         }
         setup.version = input.cluster.version.clone();
         if !setup.files.is_empty() || host.has_earlier_member {
@@ -156,10 +156,9 @@ fn check_declaration(cluster: &Cluster, declared: &Member, setup: &MemberSetup, 
             findings,
         );
     }
-    let is_same_service = match cluster.runtime_of(name) {
-        Runtime::Systemd(_) => setup.unit.is_some() && setup.container.is_none(),
-        Runtime::StaticPod(_) | Runtime::Container(_) => setup.container.is_some(),
-        Runtime::Process(_) | Runtime::External(_) | Runtime::StatefulSet(_) => false,
+    let is_same_service = match &setup.container {
+        Some(_) => cluster.runtime.has_hosts() && cluster.runtime.uses_images(),
+        None => cluster.runtime.is_host_service() && setup.unit.is_some(),
     };
     if !is_same_service || !setup.has_service_definition() {
         let problem =

@@ -9,6 +9,7 @@ use crate::plan::estimate;
 use crate::plan::input::Input;
 use crate::plan::model::{Action, Gate, MembershipChange, Step, Suspension, Undo};
 use crate::plan::steps::action;
+use crate::spec::capabilities::MemberAccess;
 use crate::units::MemberName;
 
 /// Puts the forced start after the steps that only prove something, and before the membership change. The other members are
@@ -73,7 +74,7 @@ fn suspend(member: &SurveyedMember<'_>, may_resume: bool, why: &str) -> Step {
 
 fn force(input: &Input<'_>, request: &RecoveryRequest, survivor: &Survivor<'_>) -> Step {
     let name = survivor.name();
-    let arguments = match input.cluster.runtime.has_helper_pods() {
+    let arguments = match input.cluster.runtime.best_access() == MemberAccess::HelperPod {
         // The start is made outside the member's pod, as a trial is.
         true => survivor.forced_trial(input.knowledge).arguments,
         false => survivor.forced_arguments(input.knowledge),

@@ -11,6 +11,7 @@ use crate::plan::findings::Findings;
 use crate::plan::input::Input;
 use crate::plan::restore::RestoreInput;
 use crate::plan::rules::PlanRule;
+use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Cluster, SettingsPolicy};
 use crate::units::{Bytes, Problem, fix, quorate};
 
@@ -89,7 +90,7 @@ pub(super) fn check_keys(input: &Input<'_>, survey: &Survey<'_>, added: Bytes, f
     });
     let Some((member, in_use, quota)) = shortage else { return };
     let alarm = if is_full { ", and NOSPACE is active" } else { "" };
-    let raise = match input.is_external() {
+    let raise = match input.inventory.access() == MemberAccess::EtcdApi {
         true => "with the tool that runs the cluster".to_owned(),
         false => format!("in `settings`{} and apply that", rewrite_policy(input.cluster)),
     };

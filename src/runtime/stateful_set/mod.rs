@@ -1,6 +1,6 @@
 //! Members that are the pods of a StatefulSet. The API server stops and starts them, and scripts run in a helper pod.
 
-pub(super) mod files;
+mod files;
 
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::{Duration, Instant};

@@ -13,7 +13,7 @@ const BOOT_ID: &str = "/proc/sys/kernel/random/boot_id";
 impl Session {
     /// Returns every identity of the hosts: as declared, and as they report it, which sees through aliases.
     pub(crate) async fn host_ids(&self, live: &Live) -> BTreeSet<HostId> {
-        if self.cluster.runtime.is_external() {
+        if !self.cluster.runtime.has_hosts() {
             return BTreeSet::new();
         }
         let declared = self.cluster.members.iter().chain(&self.cluster.absent).map(|member| match &member.connection {

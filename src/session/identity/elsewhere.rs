@@ -67,7 +67,7 @@ impl Session {
             |known: &KnownMember| unlisted::at_url(&self.cluster, &known.name.parse().ok()?, &known.peer_url, &earlier);
         let mut hosted = Cluster { members: Vec::new(), absent: Vec::new(), ..self.cluster.clone() };
         let mut direct = Cluster {
-            runtime: Runtime::External(External::DIRECT),
+            runtime: Runtime::API_ONLY,
             // An old address may belong to another cluster by now, which must not get the password.
             client: ClientAccess { login: None, ..self.cluster.client.clone() },
             ..hosted.clone()
@@ -83,7 +83,7 @@ impl Session {
                 let connection = Connection::Local { become_: Become::No };
                 direct.members.push(Member { connection, client_url: Some(url), ..member.clone() });
             }
-            if self.cluster.runtime.is_external() {
+            if !self.cluster.runtime.has_hosts() {
                 continue;
             }
             hosted.members.push(member);

@@ -20,7 +20,7 @@ impl Session {
         let inventory = &live.observation.inventory;
         let builds_cluster = plan.kind.restores() || plan.kind.recovers();
         // `destroy` leaves no member behind, and a StatefulSet is restored on its own volumes.
-        if builds_cluster && !self.cluster.runtime.is_external() && self.own_destruction().is_none() {
+        if builds_cluster && self.cluster.runtime.has_hosts() && self.own_destruction().is_none() {
             return branches::record_for_rebuild(inventory, run, Timestamp::now());
         }
         inventory.own_record().cloned()

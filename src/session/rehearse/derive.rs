@@ -138,7 +138,7 @@ pub(super) fn blueprint(
     knowledge: &Knowledge,
     dir: &Path,
 ) -> Option<Blueprint> {
-    let assumed = declared.runtime.is_external().then(|| assumed_options(declared, inventory, from, knowledge));
+    let assumed = !declared.runtime.has_hosts().then(|| assumed_options(declared, inventory, from, knowledge));
     let model = assumed.as_deref().or_else(|| Some(any_member(inventory)?.options.as_slice()))?;
     let is_set = |name: &str| {
         model
@@ -202,7 +202,7 @@ pub(super) fn blueprint(
     let mut after = without_outside_references(declared, dir);
     after.members = present.to_vec();
     after.absent = absent.iter().filter(is_live).cloned().collect();
-    after.runtime = Runtime::Process(Process { dir: path_in(dir, "members") });
+    after.runtime = Runtime::processes_in(path_in(dir, "members"));
     after.releases = vec![ReleaseSource::Url(UrlSource { url, sha256: BTreeMap::new(), sha256sums: None })];
     after.client = ClientAccess {
         ca: file(pki::CA),

@@ -178,7 +178,7 @@ impl Session {
             write_private(&dir.join(name), text.as_bytes())?;
         }
         let versions = [from, &plan.summary.to].into_iter().chain(plan.later.iter().map(|later| &later.to));
-        let via = if self.cluster.runtime.is_external() { plan.declared.via.values() } else { Default::default() };
+        let via = if !self.cluster.runtime.has_hosts() { plan.declared.via.values() } else { Default::default() };
         let versions = versions.chain(via);
         self.link_releases(&live, from, versions.cloned().collect(), dir, &events).await?;
         let password = live.observation.clients.values().find_map(|client| Some(client.login()?.password.clone()));

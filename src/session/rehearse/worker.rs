@@ -341,8 +341,8 @@ async fn execute(
     if let Ending::Failed { reason, step, .. } = ran?.ending {
         phase.failure = Some(reason);
         if let Some(Action::Member(action)) = step.and_then(|step| plan.step(step)).map(|step| &step.action)
-            && let crate::spec::model::Runtime::Process(process) = &session.cluster.runtime
-            && let Ok(log) = std::fs::File::open(format!("{}/{}/log", process.dir, action.member))
+            && let dir = crate::site::layout(&session.cluster.runtime).working_dir(&action.member)
+            && let Ok(log) = std::fs::File::open(format!("{dir}/log"))
         {
             phase.output = super::tail(&log);
         }

@@ -12,6 +12,7 @@ use super::shared::UsedEndpoint;
 use super::{
     auth, certificates, client, drift, hook, maintenance, member, placement, policies, release, runtime, settings,
 };
+use crate::spec::capabilities::{MemberAccess, MembersPerHost};
 use crate::spec::eval::Cx;
 use crate::spec::model::Runtime;
 use crate::spec::rule::SpecRule;
@@ -74,11 +75,11 @@ fn read_body(
     let via = via(section, rollout.pre_releases, cx);
     let identity = section.parsed("identity", SpecRule::Value, "Invalid identity", cx).map(|pin| pin.value);
     let errors = cx.reports.count();
-    let is_external =
+    let has_no_hosts =
         |block: &&Block| block.labels.first().is_some_and(|kind| matches!(kind.as_str(), "external" | "statefulset"));
     let base = match section.block("connection", cx) {
         Some(block) => connection::read(file, block, cx),
-        None if section.blocks("runtime").iter().any(is_external) => ConnectionConfig::local(),
+        None if section.blocks("runtime").iter().any(has_no_hosts) => ConnectionConfig::local(),
         None => ConnectionConfig::default(),
     };
     let mut members = members(section, &base, cx);
@@ -95,7 +96,7 @@ fn read_body(
     let client = section.block("client", cx).map(|block| client::read(file, block, cx)).unwrap_or_default();
     let mut settings = settings::read(section, version.as_ref(), (runtime.is_managed(), rollout.settings), cx);
     let certificates = section.block("certificates", cx).map(|block| certificates::read(file, block, cx));
-    if runtime.is_external() && certificates.is_some() {
+    if !runtime.has_hosts() && certificates.is_some() {
         let detail =
             "Quorate cannot replace the certificates of members that another tool runs. Remove the certificates block.";
         cx.reports.error(SpecRule::NoEffect, section.site, "Certificates require another runtime", detail);
@@ -147,10 +148,10 @@ fn read_body(
 
 /// A backup must not seem to have files that quorate cannot read.
 fn check_keys_are_reachable(section: &Section, runtime: &Runtime, has_hosts: bool, cx: &mut Cx) {
-    let detail = if runtime.has_helper_pods() {
+    let detail = if runtime.best_access() == MemberAccess::HelperPod {
         "The members of a StatefulSet get their files from Secrets and ConfigMaps. Remove include_keys and \
          include_files, and back up those objects with the chart's values."
-    } else if runtime.is_external() && !has_hosts {
+    } else if !runtime.has_hosts() && !has_hosts {
         "Quorate cannot read files through etcd's API. Add a connection block that leads to the members' hosts, or \
          remove include_keys and include_files."
     } else {
@@ -289,7 +290,7 @@ fn check_unique_names(names: &[Placed<MemberName>], cx: &mut Cx) {
 fn check_conflicts(members: &[member::DecodedMember], runtime: &Runtime, cx: &mut Cx) {
     let mut endpoints: BTreeMap<&str, &member::DecodedMember> = BTreeMap::new();
     // External members may share an address, and their peer URLs are not used.
-    if !runtime.is_external() {
+    if runtime.has_hosts() {
         for decoded in members.iter() {
             let mut reported = None;
             for (name, endpoint, site) in [
@@ -308,31 +309,25 @@ fn check_conflicts(members: &[member::DecodedMember], runtime: &Runtime, cx: &mu
             }
         }
     }
-    match runtime {
-        Runtime::Systemd(systemd) => check_one_member_per_host(members, Some(&systemd.unit), "systemd", cx),
-        // An empty directory means that the runtime block is invalid, which was already reported.
-        Runtime::Process(process) if process.dir.is_empty() => {}
-        Runtime::Process(_) => reject_units(members, "process", cx),
-        Runtime::StaticPod(_) => reject_units(members, "static_pod", cx),
-        Runtime::External(_) => reject_units(members, "external", cx),
-        Runtime::StatefulSet(set) => {
-            reject_units(members, "statefulset", cx);
-            super::stateful_set::check_members(set, members, cx);
-        }
-        Runtime::Container(container) if container.unit.is_none() => {
+    match runtime.members_per_host() {
+        MembersPerHost::One { unit } => check_one_member_per_host(members, Some(unit), runtime.name(), cx),
+        // The runtime block is invalid, which was already reported.
+        MembersPerHost::Any if *runtime == runtime::unknown() => {}
+        MembersPerHost::Any => reject_units(members, runtime.name(), cx),
+        MembersPerHost::OnePerContainerName { default } => {
             // Each service or container name counts as a set of hosts of its own.
             let mut by_name: BTreeMap<Option<&String>, Vec<&member::DecodedMember>> = BTreeMap::new();
             for decoded in members {
-                let name = decoded.member.container.as_ref().or(container.service.as_ref()).or(container.name.as_ref());
+                let name = decoded.member.container.as_ref().or(default);
                 by_name.entry(name).or_default().push(decoded);
             }
-            by_name.into_values().for_each(|same| check_one_member_per_host(same, None, "container", cx));
-            return;
+            by_name.into_values().for_each(|same| check_one_member_per_host(same, None, runtime.name(), cx));
         }
-        Runtime::Container(container) => check_one_member_per_host(members, container.unit.as_deref(), "container", cx),
     }
-    let has_services = matches!(runtime, Runtime::Container(container) if container.compose_file.is_some());
-    if !has_services && let Some(site) = members.iter().find_map(|decoded| decoded.container_site) {
+    super::stateful_set::check_members(runtime, members, cx);
+    if !runtime.has_container_names()
+        && let Some(site) = members.iter().find_map(|decoded| decoded.container_site)
+    {
         let detail = "container overrides service or name of runtime \"container\", which this cluster does not set.";
         cx.reports.error(SpecRule::NoEffect, site, "Container name without effect", detail);
     }
@@ -346,7 +341,7 @@ fn check_schemes(
     (settings, settings_unknown): (&BTreeMap<String, String>, bool),
     cx: &mut Cx,
 ) {
-    let may_exist = matches!(runtime, Runtime::Process(_));
+    let may_exist = !runtime.has_dedicated_hosts();
     for decoded in members {
         let client = decoded.member.client_url.as_deref();
         let peer = decoded.member.peer_url.as_deref();
@@ -382,7 +377,7 @@ fn is_remote_loopback(decoded: &member::DecodedMember, endpoint: &str) -> bool {
 /// Rejects a loopback URL. An adopted member may have a loopback client URL, because its clients may all be on the same
 /// host.
 fn report_loopback((name, endpoint, site): (&str, &str, Site), runtime: &Runtime, cx: &mut Cx) {
-    if name == "peer_url" || matches!(runtime, Runtime::Systemd(systemd) if systemd.ownership == Ownership::Managed) {
+    if name == "peer_url" || (runtime.is_managed() && runtime.is_host_service()) {
         let detail = format!("{endpoint} is a loopback address. A member needs an address that other hosts can reach.");
         cx.reports.error(SpecRule::Value, site, format!("Invalid {name}"), detail);
     }
@@ -406,15 +401,13 @@ fn report_shared_endpoint(
         cx.reports.error(SpecRule::Hosts, site, "Duplicate address", detail);
         return;
     }
-    let same_address = decoded.member.address == other.member.address;
-    let hint = match runtime {
-        Runtime::Process(_) if same_address && site == decoded.address_site => {
-            "If both run on one host, give each its own client_url and peer_url."
-        }
-        Runtime::Systemd(_) if same_address && site == decoded.address_site => {
-            "The systemd runtime supports one member per host, so each member needs its own address."
-        }
-        _ => "Give each member its own address or port.",
+    let has_same_address = decoded.member.address == other.member.address && site == decoded.address_site;
+    let hint = if has_same_address && !runtime.has_dedicated_hosts() {
+        "If both run on one host, give each its own client_url and peer_url."
+    } else if has_same_address && runtime.is_host_service() {
+        "The systemd runtime supports one member per host, so each member needs its own address."
+    } else {
+        "Give each member its own address or port."
     };
     let detail = format!("Members {other_name} and {name} would both use {endpoint}. {hint}");
     cx.reports.error(SpecRule::Hosts, site, "Duplicate address", detail);

@@ -31,7 +31,7 @@ fn read(file: FileId, block: &Block, runtime: &Runtime, cx: &mut Cx) -> Option<H
     let during =
         keywords(&section, "during", &RollingOperation::ALL.map(|operation| (operation.word(), operation)), cx);
     let point = point(&section, block, cx)?;
-    if runtime.is_external() && on == HookPlace::Host {
+    if !runtime.has_hosts() && on == HookPlace::Host {
         let detail = "Runtime \"external\" has no access to the hosts. Set on = \"controller\".";
         cx.reports.error(SpecRule::NoEffect, section.site, "Hook needs a host", detail);
     }

@@ -5,6 +5,7 @@ use hcl_edit::structure::Block;
 use super::super::maintenance::{DefragThreshold, Maintenance, Window, seconds_after_midnight};
 use super::lists::keywords;
 use super::policies::size;
+use crate::spec::capabilities::BootStart;
 use crate::spec::eval::Cx;
 use crate::spec::model::Runtime;
 use crate::spec::rule::SpecRule;
@@ -40,12 +41,10 @@ pub fn read(cluster: &Section, runtime: &Runtime, cx: &mut Cx) -> Option<Mainten
     if maintenance.renew_certificates && cluster.blocks("certificates").is_empty() {
         reject("renew_certificates", "Without a certificates block, there is no CA to renew them with.");
     }
-    if maintenance.reboot_if_required
-        && matches!(runtime, Runtime::Process(_) | Runtime::External(_) | Runtime::StatefulSet(_))
-    {
+    if maintenance.reboot_if_required && runtime.boot_start() == BootStart::Nothing {
         reject("reboot", "Hosts are only rebooted under the systemd, static_pod and container runtimes.");
     }
-    if maintenance.replace_damaged && runtime.is_external() {
+    if maintenance.replace_damaged && !runtime.has_hosts() {
         reject("replace_damaged", "Quorate cannot replace a member that another tool runs.");
     }
     Some(maintenance)

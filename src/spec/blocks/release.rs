@@ -49,7 +49,7 @@ fn read_tools(section: &Section, earlier: Option<ToolPolicy>, runtime: &Runtime,
         let detail = "It applies to the whole cluster, whichever source has the release. Set it in one release block.";
         cx.reports.error(SpecRule::Release, site, "Conflicting values of tools", detail);
     }
-    if policy == ToolPolicy::Update && (runtime.uses_images() || runtime.is_external()) {
+    if policy == ToolPolicy::Update && (runtime.uses_images() || !runtime.has_hosts()) {
         let detail = "Quorate installs no binary on the hosts of this runtime, so there are no tools beside one.";
         cx.reports.warning(SpecRule::NoEffect, Some(site), "tools has no effect", detail);
         return None;

@@ -31,7 +31,7 @@ pub fn default() -> Runtime {
 
 /// The placeholder runtime after an error. Conflicts between members depend on the runtime type, so it disables those
 /// checks.
-fn unknown() -> Runtime {
+pub fn unknown() -> Runtime {
     Runtime::Process(Process { dir: String::new() })
 }
 

@@ -26,29 +26,12 @@ pub struct UsedEndpoint {
 
 impl UsedEndpoint {
     pub fn new(read: &member::DecodedMember, runtime: &Runtime) -> Self {
-        let (unit, is_adopted) = match runtime {
-            Runtime::Systemd(systemd) => {
-                let unit = read.member.unit.as_ref().unwrap_or(&systemd.unit).clone();
-                (unit, systemd.ownership == Ownership::Adopted)
-            }
-            Runtime::Process(_) => (String::new(), false),
-            Runtime::StaticPod(pod) => (pod.manifest.clone(), true),
-            Runtime::Container(container) => {
-                let unit = read.member.unit.as_ref().or(container.unit.as_ref()).cloned();
-                let name = read.member.container.as_ref().or(container.name.as_ref()).cloned();
-                (unit.unwrap_or_else(|| container.compose_file.iter().cloned().chain(name).collect()), true)
-            }
-            // Clusters behind different endpoints may use the same addresses.
-            Runtime::External(external) => (external.endpoint.clone().unwrap_or_default(), true),
-            Runtime::StatefulSet(set) => {
-                (format!("{}/{}", set.context.as_deref().unwrap_or_default(), set.namespace), true)
-            }
-        };
+        let has_default_port = runtime.is_managed() && !runtime.uses_images();
         Self {
             member: read.member.name.clone(),
             endpoint: read.client_endpoint.clone(),
-            port_is_known: !runtime.is_external() && (read.member.client_url.is_some() || !is_adopted),
-            unit,
+            port_is_known: runtime.has_hosts() && (read.member.client_url.is_some() || has_default_port),
+            unit: runtime.service_name(&read.member),
             connection: read.member.connection.clone(),
             site: read.client_site,
         }

@@ -29,7 +29,8 @@ fn parse_image(name: &str) -> Result<String, &'static str> {
     is_valid.then(|| name.to_owned()).ok_or("Write an image's name like \"registry.example/debian:13-slim\".")
 }
 
-pub fn check_members(set: &StatefulSet, members: &[DecodedMember], cx: &mut Cx) {
+pub fn check_members(runtime: &Runtime, members: &[DecodedMember], cx: &mut Cx) {
+    let Runtime::StatefulSet(set) = runtime else { return };
     let prefix = format!("{}-", set.name);
     if !set.name.is_empty() {
         for decoded in members.iter() {

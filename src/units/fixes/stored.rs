@@ -1,15 +1,13 @@
 //! Fixes in journals and exported types, whose formats have them as text.
 
-use std::cmp::Ordering;
-
 use super::{Fix, FixStep, Invocation};
 
 const COMMAND_START: &str = "`quorate ";
 const NOTE_START: &str = " (and ";
 const NOTE_END: &str = "possible secrets are not shown)";
 
-/// The steps from which a neighboring field of text was rendered. They are neither stored nor compared, and the default
-/// stands for a text that came from elsewhere.
+/// The steps from which a neighboring field of text was rendered. They are not stored, and the default stands for a text
+/// that came from elsewhere. So they cannot be compared: a type that has them compares its text.
 #[derive(Debug, Clone, Default)]
 pub struct TypedFixes(pub(crate) Vec<Fix>);
 
@@ -24,26 +22,6 @@ impl TypedFixes {
 
     pub(crate) fn of_one(&self, text: &str) -> Fix {
         Fix::join(self.of(&[text.to_owned()]), "")
-    }
-}
-
-impl PartialEq for TypedFixes {
-    fn eq(&self, _: &Self) -> bool {
-        true
-    }
-}
-
-impl Eq for TypedFixes {}
-
-impl PartialOrd for TypedFixes {
-    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-impl Ord for TypedFixes {
-    fn cmp(&self, _: &Self) -> Ordering {
-        Ordering::Equal
     }
 }
 

@@ -2,15 +2,17 @@
 
 mod container;
 mod process;
+pub(crate) mod stateful_set;
 pub(in crate::plan) mod static_pod;
 mod systemd;
 
 pub(in crate::plan) use container::{check_start_scripts, check_untried_starts, refuse_launch_problem};
 
-use crate::facts::inventory::HostFacts;
+use crate::facts::inventory::{HostFacts, Inventory};
 use crate::facts::survey::SurveyedMember;
 use crate::knowledge::Knowledge;
 use crate::plan::findings::Findings;
+use crate::plan::model::{Plan, Refusal};
 use crate::site::{CreateSpec, SiteError};
 use crate::spec::model::{Cluster, External, Runtime};
 
@@ -23,6 +25,11 @@ pub(in crate::plan) trait RuntimePlanner {
         knowledge: &Knowledge,
         findings: &mut Findings,
     );
+
+    /// Checks a finished plan as a whole, and may add warnings to it.
+    fn review(&self, _plan: &mut Plan, _cluster: &Cluster, _inventory: &Inventory) -> Result<(), Vec<Refusal>> {
+        Ok(())
+    }
 
     /// What to do when releases cannot be staged in `store` on this host.
     fn read_only_store_hint(&self, store: &str, host: &HostFacts) -> String;
@@ -41,25 +48,6 @@ pub(in crate::plan) fn planner(runtime: &Runtime) -> &dyn RuntimePlanner {
         Runtime::Container(container) => container,
         Runtime::External(external) => external,
         Runtime::StatefulSet(set) => set,
-    }
-}
-
-/// Its checks concern all members at once, and are in [`crate::plan::stateful_set`].
-impl RuntimePlanner for crate::spec::model::StatefulSet {
-    fn check_member(
-        &self,
-        cluster: &Cluster,
-        member: &SurveyedMember<'_>,
-        knowledge: &Knowledge,
-        findings: &mut Findings,
-    ) {
-        if member.view.is_external {
-            External::DIRECT.check_member(cluster, member, knowledge, findings);
-        }
-    }
-
-    fn read_only_store_hint(&self, _store: &str, _host: &HostFacts) -> String {
-        "let the pods' account write to the directory .quorate on the member's volume".to_owned()
     }
 }
 

@@ -1,19 +1,43 @@
 //! What is special about planning for a StatefulSet: whether its volumes must be observed, who else changes it, and which of
 //! its pods can come and go.
 
-use super::findings::Findings;
-use super::images::images_for;
-use super::model::{Action, Plan, Refusal};
-use super::rules::PlanRule;
+use super::RuntimePlanner;
 use crate::diff::{Aspect, Diff, DiffInput};
-use crate::facts::inventory::{Inventory, MemberView};
+use crate::facts::inventory::{HostFacts, Inventory, MemberView};
 use crate::facts::pod::{PodHazard, SetFacts, SetManager};
-use crate::facts::survey::Survey;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::pods::template_kept;
 use crate::knowledge::Knowledge;
+use crate::plan::findings::Findings;
+use crate::plan::images::images_for;
+use crate::plan::model::{Action, Plan, Refusal};
+use crate::plan::rules::PlanRule;
+use crate::spec::capabilities::MemberAccess;
 use crate::spec::listed;
-use crate::spec::model::{Cluster, Runtime, StatefulSet};
+use crate::spec::model::{Cluster, External, StatefulSet};
 use crate::units::{Problem, fix, image, quorate};
+
+impl RuntimePlanner for StatefulSet {
+    fn check_member(
+        &self,
+        cluster: &Cluster,
+        member: &SurveyedMember<'_>,
+        knowledge: &Knowledge,
+        findings: &mut Findings,
+    ) {
+        if member.view.access() == MemberAccess::EtcdApi {
+            External::DIRECT.check_member(cluster, member, knowledge, findings);
+        }
+    }
+
+    fn read_only_store_hint(&self, _store: &str, _host: &HostFacts) -> String {
+        "let the pods' account write to the directory .quorate on the member's volume".to_owned()
+    }
+
+    fn review(&self, plan: &mut Plan, cluster: &Cluster, inventory: &Inventory) -> Result<(), Vec<Refusal>> {
+        review(self, plan, cluster, inventory)
+    }
+}
 
 /// Returns whether `apply` may have to change a member. `pods` is what the API server and etcd report.
 pub(crate) fn needs_helpers(cluster: &Cluster, pods: &Inventory, knowledge: &Knowledge) -> bool {
@@ -58,9 +82,13 @@ pub(crate) fn check_changeable(pods: &Inventory) -> Result<(), Vec<Refusal>> {
 }
 
 /// Checks a finished plan against the StatefulSet, and adds what its manager must be told.
-pub(crate) fn review(plan: &mut Plan, cluster: &Cluster, inventory: &Inventory) -> Result<(), Vec<Refusal>> {
-    let Runtime::StatefulSet(declared) = &cluster.runtime else { return Ok(()) };
-    if inventory.is_external() {
+fn review(
+    declared: &StatefulSet,
+    plan: &mut Plan,
+    cluster: &Cluster,
+    inventory: &Inventory,
+) -> Result<(), Vec<Refusal>> {
+    if inventory.access() == MemberAccess::EtcdApi {
         return Ok(());
     }
     let Some(set) = inventory.stateful_set() else { return Ok(()) };
