@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 
+use super::log_error::LogError;
 use crate::etcd::EtcdError;
 use crate::etcd::snapshot::SnapshotFileError;
 use crate::host::HostError;
@@ -68,7 +69,7 @@ pub enum BackupError {
     #[error("cannot write {path}: {reason}")]
     Export { path: PathBuf, reason: String },
     #[error(transparent)]
-    Log(#[from] super::log::LogError),
+    Log(#[from] LogError),
 }
 
 impl Hinted for BackupError {
@@ -131,12 +132,6 @@ impl BackupError {
             EtcdError::Denied { .. } => Self::AuthInTrial { said: error.problem().observed },
             other => Self::Etcd(other),
         }
-    }
-
-    pub(super) fn no_identity(backup: &super::StoredBackup) -> Self {
-        let recipients = backup.manifest.encryption.iter().flat_map(|encryption| &encryption.recipients);
-        let recipients: Vec<String> = recipients.map(|key| crate::etcd::quote_untrusted(key.as_bytes())).collect();
-        Self::NoIdentity { path: backup.path.clone(), recipients: recipients.join(", ") }
     }
 
     pub(super) fn file(path: impl Into<PathBuf>, error: &std::io::Error) -> Self {

@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::archive::{self, Contents};
-use super::manifest::{self, Manifest};
-use super::v2_compare::{Compared, compare};
-use super::{BackupError, decide_pruning, list};
+use super::error::BackupError;
+use super::formats::archive::{self, Contents};
+use super::formats::manifest::{self, Manifest, decide_pruning, list};
+use super::taking::v2_compare::{Compared, compare};
 use crate::etcd::V2Tree;
 use crate::fuzzing::{assert_displayable, assert_no_control_chars, scratch};
 use crate::view::{Style, error_text};
@@ -62,7 +62,7 @@ pub fn manifest(text: &[u8]) {
     let cluster = backup.manifest.cluster.clone();
     let pruning = decide_pruning(listing, &cluster, 0, &BTreeMap::new());
     assert!(pruning.remove.is_empty(), "the newest backup is always kept");
-    match super::directory::remove(&dir.join("kept"), &backup.manifest.id) {
+    match super::formats::directory::remove(&dir.join("kept"), &backup.manifest.id) {
         Ok(()) => assert!(!folder.exists()),
         Err(error) => assert_error_displayable(&error),
     }

@@ -1,19 +1,16 @@
 //! Gives the backups and the change log of a cluster its new name. Every step can be repeated after an interruption.
 
-use super::copy::{self, Job};
-use super::folder::{self, Folder};
-use super::log::ChangeLog;
-use super::manifest::{CHECKSUM_FILE, Manifest, StoredBackup};
-use super::{BackupError, BackupScope, BranchStore, Repository, directory};
+use super::error::BackupError;
+use super::formats::directory;
+use super::formats::manifest::{CHECKSUM_FILE, Manifest, StoredBackup};
+use super::formats::scope::Owner;
+use super::log::change_log::ChangeLog;
+use super::repository::Repository;
+use super::stores::branch_store::BranchStore;
+use super::stores::copy::{self, Job};
+use super::stores::folder;
+use super::stores::folder::interface::Folder;
 use crate::atomic_file::{self, WriteMode};
-use crate::spec::model::BackupPolicy;
-
-/// A cluster with one of its names, and where its backups are under that name.
-#[derive(Clone, Copy)]
-pub(crate) struct Owner<'a> {
-    pub scope: &'a BackupScope,
-    pub policy: &'a BackupPolicy,
-}
 
 /// Returns the number of backups. Those in a bucket are copied and verified before they are removed.
 pub(crate) fn rename(old: Owner<'_>, new: Owner<'_>) -> Result<usize, BackupError> {

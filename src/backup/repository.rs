@@ -4,18 +4,26 @@
 //! private scratch directory, and a restore first fetches it into one.
 
 use std::collections::BTreeMap;
+use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::copy::{self, Job, StoredPart, in_background};
-use super::damage::{self, Stamp};
-use super::directory::PartDir;
-use super::folder::{self, Folder, LocalFolder};
-use super::identities::Identities;
-use super::manifest::{self, Listing, Manifest, Pruning, StoredBackup, decide_pruning};
-use super::open::{self, BackupFile, Opened, Origin};
-use super::v3_compare::LiveMember;
-use super::{BackupError, BackupScope, Progress, Request, Taken, take, unfinished};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+use super::error::BackupError;
+use super::formats::damage::{self, Stamp};
+use super::formats::directory::PartDir;
+use super::formats::identities::Identities;
+use super::formats::manifest::{self, Listing, Manifest, Pruning, SNAPSHOT, StoredBackup, V2_ARCHIVE, decide_pruning};
+use super::formats::opened::{BackupFile, Opened, Origin, PlainCopy};
+use super::formats::scope::BackupScope;
+use super::formats::unfinished;
+use super::stores::copy::{self, Job, StoredPart, in_background};
+use super::stores::folder::interface::Folder;
+use super::stores::folder::{self, LocalFolder};
+use super::taking::request::{Progress, Request};
+use super::taking::take::{self, Taken};
+use super::taking::v3_compare::LiveMember;
 use crate::facts::setup::ClusterSetup;
 use crate::spec::model::{BackupPolicy, StoreLocation};
 use crate::store::Bucket;
@@ -26,19 +34,6 @@ pub(crate) struct Repository {
     root: Arc<dyn Folder>,
     /// For new backups. Each existing one has its own.
     recipients: Vec<String>,
-}
-
-/// The plain local copy of a backup that is stored elsewhere or encrypted. It is removed when the last clone is dropped.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct PlainCopy {
-    pub dir: PathBuf,
-    _scratch: Arc<PartDir>,
-}
-
-impl PlainCopy {
-    pub(super) fn in_scratch(scratch: Arc<PartDir>) -> Self {
-        Self { dir: scratch.path().to_owned(), _scratch: scratch }
-    }
 }
 
 impl Repository {
@@ -80,7 +75,7 @@ impl Repository {
 
     /// Like [`Self::find`], with an error that says why the backup is broken, or which ones exist.
     pub fn get(&self, id: &str) -> Result<StoredBackup, BackupError> {
-        open::choose(self.list()?, &self.root.path(), id)
+        choose(self.list()?, &self.root.path(), id)
     }
 
     /// Reads the manifest of a backup that a listing has shown.
@@ -126,7 +121,7 @@ impl Repository {
         let of = plain.manifest.size();
         let stored = self.store(&plain, &|done| (request.progress)(Progress::Storing { done, of })).await?;
         let taken = Taken::new(stored, self.prune(scope, request.keep, request.needed));
-        Ok((taken, Some(PlainCopy { dir: plain.path, _scratch: scratch.clone() })))
+        Ok((taken, Some(PlainCopy::below(scratch.clone(), plain.path))))
     }
 
     /// Copies a local backup here.
@@ -230,7 +225,7 @@ impl Repository {
         progress: &(dyn Fn(Bytes) + Send + Sync),
     ) -> Result<Opened, BackupError> {
         if self.is_plain_and_local(&backup) || backup.manifest.parts().is_empty() {
-            return open::open_stored(backup).await;
+            return open_stored(backup).await;
         }
         if backup.manifest.encryption.is_some() && identities.is_empty() {
             return Err(BackupError::no_identity(&backup));
@@ -285,4 +280,41 @@ impl Repository {
             self.root.child(&backup.manifest.id)
         }
     }
+}
+
+/// Reads the files of a stored backup and verifies them against its manifest.
+pub async fn verify_stored(backup: &StoredBackup) -> Result<(), BackupError> {
+    let dir = backup.path.parent().unwrap_or(&backup.path);
+    Repository::in_dir(dir).verify(backup, &Identities::default()).await
+}
+
+pub(in crate::backup) async fn open_stored(kept: StoredBackup) -> Result<Opened, BackupError> {
+    if kept.manifest.encryption.is_some() {
+        return Err(BackupError::no_identity(&kept));
+    }
+    verify_stored(&kept).await?;
+    let file = async |name: &str, exists: bool| {
+        if !exists {
+            return Ok(None);
+        }
+        let path = kept.path.join(name);
+        let (size, sha256) = manifest::file_digest(&path).await?;
+        Ok::<_, BackupError>(Some(BackupFile { path, size, sha256 }))
+    };
+    let snapshot = file(SNAPSHOT, kept.manifest.v3.is_some()).await?;
+    let v2_archive = file(V2_ARCHIVE, kept.manifest.v2.is_some()).await?;
+    if snapshot.is_none() && v2_archive.is_none() {
+        let reason = "its manifest lists nothing to restore".to_owned();
+        return Err(BackupError::Damaged { path: kept.path, reason });
+    }
+    Ok(Opened { kept, snapshot, v2_archive, plain: None, origin: Origin::Stored })
+}
+
+pub(in crate::backup) fn choose(listing: Listing, dir: &Path, which: &str) -> Result<StoredBackup, BackupError> {
+    let ids: Vec<String> = listing.complete.iter().map(|kept| kept.manifest.id.clone()).collect();
+    listing.find(which)?.ok_or_else(|| BackupError::NoSuch {
+        which: which.chars().take(100).flat_map(char::escape_debug).collect(),
+        dir: dir.to_owned(),
+        there: if ids.is_empty() { "none".to_owned() } else { ids.join(", ") },
+    })
 }

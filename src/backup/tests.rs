@@ -8,15 +8,24 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
+use time::OffsetDateTime;
 use tokio::task::JoinHandle;
 
-use super::take::take_unpruned;
-use super::*;
-use crate::etcd::SnapshotDb;
+use super::error::BackupError;
+use super::formats::manifest::{self, list};
+use super::repository::verify_stored;
+use super::restoring::open::open_path;
+use super::taking::request::{Request, Source, Tools, TrialListens, V2Part, V3Compare, V3Part};
+use super::taking::take::{Taken, take, take_unpruned};
+use super::taking::v3_compare::LiveMember;
 use crate::etcd::snapshot::SnapshotFileError;
 use crate::etcd::testing::{RealMember, release};
-use crate::spec::model::{Become, Connection};
+use crate::etcd::{Client, SnapshotDb};
+use crate::host::Host;
+use crate::spec::model::{Become, Connection, Verify};
+use crate::units::{ClusterId, ClusterName, MemberName, Version};
 
 /// An empty set of backups that runs still need.
 static NONE: std::collections::BTreeMap<String, String> = std::collections::BTreeMap::new();

@@ -102,7 +102,7 @@ pub(crate) fn examine(input: &DoctorInput<'_>, status: Status, keys: Result<Keys
         unchecked.push("whether the members' data is equal: not all were hashed at the same revision".to_owned());
     }
     if status.is_healthy() {
-        for result in status.unknown.iter() {
+        for result in &status.unknown {
             if let Outcome::NotMade { why } = &result.outcome {
                 let member = result.member.as_ref().map(|name| format!(" of {name}")).unwrap_or_default();
                 unchecked.push(format!("{}{member}: {why}", result.check.name()));

@@ -310,7 +310,7 @@ pub fn binary(input: &Input<'_>, member: &SurveyedMember<'_>) -> Option<Vec<Prob
     let before = known(input, member).ok()?;
     let (version, old) = before.binary.as_ref()?;
     let now = member.running_sha256()?;
-    if !member.etcd().is_some_and(|etcd| etcd.server_version == *version) {
+    if member.etcd().is_none_or(|etcd| etcd.server_version != *version) {
         return None;
     }
     let declared = || format!("etcd {version} as of {}, sha256 {}", whole_second(&before.seen_at), old.short());

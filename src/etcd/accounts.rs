@@ -5,11 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures_util::stream::{self, StreamExt as _, TryStreamExt as _};
 use serde::Serialize;
 
-use super::AuthState;
 use super::client::Client;
 use super::error::EtcdError;
-use super::pb;
-use super::rpc;
+use super::{AuthState, pb, rpc};
 use crate::units::{Access, KeyRange, Permission, Sha256};
 
 /// The number of reads in flight. Each goes through the raft log.

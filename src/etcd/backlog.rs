@@ -49,7 +49,8 @@ impl Backlog {
     /// large. Reading stops when this is dropped.
     pub(crate) fn read(snapshot: File, revisions: RangeInclusive<Revision>) -> Self {
         let (sender, receiver) = mpsc::channel(2);
-        tasks::spawn_blocking(move || {
+        // It ends with the receiver.
+        drop(tasks::spawn_blocking(move || {
             let send = |revisions| match sender.blocking_send(Ok(Watched::Revisions(revisions))) {
                 Ok(()) => ControlFlow::Continue(()),
                 Err(_) => ControlFlow::Break(()),
@@ -58,7 +59,7 @@ impl Backlog {
             if let Some(end) = end.transpose() {
                 let _ = sender.blocking_send(end.map(Watched::Ended));
             }
-        });
+        }));
         Self(receiver)
     }
 

@@ -3,12 +3,11 @@
 use std::cmp::Ordering;
 use std::collections::VecDeque;
 
-use super::KeyDigest;
 use super::client::Client;
 use super::digest::Digester;
 use super::error::{EtcdError, quote_untrusted};
 use super::pages::{Page, Pages};
-use super::pb;
+use super::{KeyDigest, pb};
 use crate::erased::try_join_all;
 use crate::units::Revision;
 

@@ -4,9 +4,8 @@
 use super::client::Client;
 use super::error::EtcdError;
 use super::pages::Pages;
-use super::pb;
 use super::v3::{FIRST_KEY, NO_END};
-use super::{Consistency, KeyDigest};
+use super::{Consistency, KeyDigest, pb};
 use crate::units::{Hasher, Revision};
 
 const CALL: &str = "Range (digest)";

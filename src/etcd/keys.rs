@@ -5,8 +5,7 @@ use std::ops::Range;
 use super::client::Client;
 use super::error::EtcdError;
 use super::pages::Pages;
-use super::pb;
-use super::rpc;
+use super::{pb, rpc};
 use crate::units::{Bytes, Revision};
 
 /// etcd's default limit of 128 operations covers a transaction and those in it.

@@ -26,11 +26,9 @@ use tonic::Status;
 use super::client::Client;
 use super::error::{Denial, EtcdError};
 use super::grpc::{self, Channel};
-use super::pb;
-use super::rpc;
 use super::rpc::{Method, Route};
 use super::stream::Fault;
-use super::{AuthState, Endpoint};
+use super::{AuthState, Endpoint, pb, rpc};
 use crate::units::Minor;
 
 /// The first version that looks at a client's token although it has a certificate.

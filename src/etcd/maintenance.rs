@@ -4,8 +4,7 @@ use std::time::Duration;
 
 use super::client::Client;
 use super::error::EtcdError;
-use super::pb;
-use super::rpc;
+use super::{pb, rpc};
 use crate::units::{MemberId, Revision};
 
 impl Client {

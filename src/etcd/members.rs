@@ -2,8 +2,7 @@
 
 use super::client::Client;
 use super::error::EtcdError;
-use super::pb;
-use super::rpc;
+use super::{pb, rpc};
 use crate::units::MemberId;
 
 /// One change of the member list.

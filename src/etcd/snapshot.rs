@@ -12,9 +12,8 @@ use tokio::time::Instant;
 use super::client::Client;
 use super::error::EtcdError;
 use super::grpc::{self, Channel, Responses};
-use super::pb;
-use super::rpc;
 use super::stream::Fault;
+use super::{pb, rpc};
 use crate::units::{Bytes, Hasher, Sha256};
 
 /// The size of the trailing digest.

@@ -4,9 +4,7 @@ use std::time::Duration;
 
 use super::client::Client;
 use super::error::{EtcdError, quote_untrusted};
-use super::pb;
-use super::rpc;
-use super::{Consistency, KeyValue, MemberList, StatusAnswer};
+use super::{Consistency, KeyValue, MemberList, StatusAnswer, pb, rpc};
 use crate::erased::Order as _;
 use crate::etcd::{Alarm, HashKv, ListedMember};
 use crate::units::{Bytes, ClusterId, MemberId, Minor, RaftIndex, RaftTerm, Revision};

@@ -19,10 +19,9 @@ use tonic::{Code, Status};
 use super::client::Client;
 use super::error::EtcdError;
 use super::grpc::{self, Channel, Responses};
-use super::pb;
-use super::rpc;
 use super::stream::Fault;
 use super::v3::{FIRST_KEY, NO_END};
+use super::{pb, rpc};
 use crate::units::{Bytes, Revision, Timestamp};
 
 const CALL: &str = "Watch";

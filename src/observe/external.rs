@@ -10,6 +10,7 @@ use crate::observe::member::PathKind;
 use crate::observe::probe::{self, ProbeRequest};
 use crate::observe::probe_output::ProbeOutput;
 use crate::observe::{MemberObservation, ObserveOptions};
+use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Cluster, External, Member, Toggle};
 use crate::units::Hinted;
 
@@ -30,15 +31,7 @@ fn view_of(
     host_label: String,
     answer: Result<(Client, EtcdFacts), Unobserved>,
 ) -> (MemberView, Option<Client>) {
-    let mut view = MemberView {
-        name: member.name.clone(),
-        host_label,
-        host: Observed::Unknown { why: NO_HOST_ACCESS.to_owned() },
-        etcd: Observed::Unknown { why: String::new() },
-        failure: Failure::default(),
-        pod: None,
-        is_external: true,
-    };
+    let mut view = MemberView::unobserved(member.name.clone(), host_label, MemberAccess::EtcdApi);
     match answer {
         Ok((client, facts)) => {
             view.etcd = Observed::Known(facts);

@@ -24,7 +24,7 @@ use crate::observe::probe::{self, ProbeRequest};
 use crate::observe::probe_output::{File, ProbeOutput};
 use crate::observe::{certificates, container, external, facts, silent};
 use crate::spec::capabilities::MemberAccess;
-use crate::spec::model::{Cluster, Connection, Member, Pem, Runtime, Toggle};
+use crate::spec::model::{Cluster, Connection, Member, Pem, Toggle};
 use crate::units::{Advised, MemberName, Problem, Version};
 
 /// How often a member that is being stopped is checked again, once a second.

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use crate::etcd::EtcdAdmin;
+use crate::etcd::EtcdError;
 use crate::facts::inventory::{EtcdFacts, Observed};
 use crate::facts::raft::{RaftMembers, RaftProgress, current_leader};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
@@ -40,7 +40,7 @@ pub(crate) async fn look_up(observation: &mut Observation) {
         responding: members().filter(|etcd| etcd.leader == Some(id)).map(|etcd| etcd.member_id).collect(),
         unseen: unseen.map(|entry| entry.id).collect(),
     };
-    let progress = ask(client, leader, &awaited).await;
+    let progress = ask(|| client.replicated_indexes(), leader, &awaited).await;
     observation.inventory.progress = Some(match progress {
         Some(progress) => Observed::Known(progress),
         None => Observed::Unknown { why: format!("the leader {} does not report them at /debug/vars", view.name) },
@@ -48,8 +48,12 @@ pub(crate) async fn look_up(observation: &mut Observation) {
 }
 
 /// Returns `None` if the member does not report its progress, or is no longer the leader.
-pub(crate) async fn ask(client: &dyn EtcdAdmin, leader: &EtcdFacts, awaited: &Awaited) -> Option<RaftProgress> {
-    let mut indexes = client.replicated_indexes().await.ok()?;
+pub(crate) async fn ask<F: Future<Output = Result<BTreeMap<MemberId, RaftIndex>, EtcdError>>>(
+    replicated_indexes: impl Fn() -> F,
+    leader: &EtcdFacts,
+    awaited: &Awaited,
+) -> Option<RaftProgress> {
+    let mut indexes = replicated_indexes().await.ok()?;
     let newest = indexes.values().copied().max()?;
     for (round, pause) in PAUSES.into_iter().enumerate() {
         let is_behind = |id: &MemberId| indexes.get(id).is_some_and(|index| *index < newest);
@@ -58,7 +62,7 @@ pub(crate) async fn ask(client: &dyn EtcdAdmin, leader: &EtcdFacts, awaited: &Aw
             break;
         }
         tokio::time::sleep(Duration::from_millis(pause)).await;
-        indexes = client.replicated_indexes().await.ok().filter(|indexes| !indexes.is_empty())?;
+        indexes = replicated_indexes().await.ok().filter(|indexes| !indexes.is_empty())?;
     }
     Some(progress(leader, &indexes, newest, awaited))
 }

@@ -2,8 +2,7 @@
 
 use super::checks::runtimes::planner;
 use super::input::Input;
-use super::model::{Plan, Refusal};
-use super::prepare_stop::StopConditions;
+use super::model::{Plan, Refusal, StopConditions};
 use super::rollback::Rollback;
 use crate::units::MemberName;
 
@@ -51,3 +50,31 @@ macro_rules! without_plan {
 }
 
 without_plan!((), MemberName, StopConditions, Vec<String>);
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::facts::pod::{MemberPod, SetFacts, SetManager};
+    use crate::plan::rules::PlanRule;
+    use crate::plan::tests::builders::healthy;
+    use crate::spec::model::{Runtime, StatefulSet};
+
+    #[test]
+    fn a_plan_from_any_planner_gets_the_review_of_its_runtime() {
+        let mut situation = healthy("3.1.20").to("3.2.32");
+        let plan = situation.plan().unwrap();
+        let declared = StatefulSet {
+            context: None,
+            namespace: "db".into(),
+            name: "kv".into(),
+            container: None,
+            uid: None,
+            helper_image: None,
+        };
+        situation.cluster.runtime = Runtime::StatefulSet(declared);
+        let set = SetFacts { manager: Some(SetManager::Flux), ..SetFacts::default() };
+        situation.view("m1").pod = Some(Box::new(MemberPod { set, ..MemberPod::default() }));
+        let reviewed = situation.with_input(|input| Some(plan).reviewed(input)).unwrap().unwrap();
+        assert!(reviewed.warnings.iter().any(|note| note.is(PlanRule::StatefulSetOwner)));
+    }
+}

@@ -724,8 +724,8 @@ impl Ord for Refusal {
 
 impl Refusal {
     fn stored_fields(&self) -> impl Ord {
-        let Self { rule, member, host, seen, must, fix, typed: _ } = self;
-        (rule, member, host, seen, must, fix)
+        let Self { rule, member, host, seen, must, fix, typed: _, source, diff } = self;
+        (rule, member, host, seen, must, fix, source, diff)
     }
 
     pub(crate) fn typed_fix(&self) -> Fix {

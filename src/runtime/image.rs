@@ -197,7 +197,7 @@ impl<'a> ImageInstaller<'a> {
     }
 }
 
-#[async_trait]
+#[async_trait(?Send)]
 impl Installer for ImageInstaller<'_> {
     async fn stage(
         &self,

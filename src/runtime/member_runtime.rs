@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use async_trait::async_trait;
-
 use super::container::ContainerMember;
 use super::external::ExternalMember;
 use super::image::ImageInstaller;
@@ -12,18 +10,20 @@ use super::stateful_set::SetMember;
 use super::static_pod::PodMember;
 use super::systemd::SystemdMember;
 use super::{
-    CreateSpec, DataPaths, Digest, Installer, LogCursor, LogLines, MemberNow, Room, Service, StartOutcome, StopOutcome,
-    Templates, Trial, TrialOutcome,
+    CreateSpec, DataPaths, Digest, Installer, KeepSettings, LogCursor, LogLines, MemberNow, Room, Service,
+    SettingsState, StartOutcome, StopOutcome, Templates, Trial, TrialOutcome,
 };
-use super::{KeepSettings, SettingsState};
 use crate::facts::settings::{FileEdit, SettingsFile, SettingsKind};
 use crate::host::Host;
 use crate::runtime::{RuntimeError, Site};
 use crate::spec::model::{Container, Runtime};
 use crate::units::Sha256;
 
+/// The result of an asynchronous method. Exported functions await these, so they must be `Send`. With `async_trait`, the
+/// compiler would prove that from scratch for every method, which is slow.
+pub(crate) type HostCall<'a, T> = futures_util::future::BoxFuture<'a, Result<T, RuntimeError>>;
+
 /// The life cycle of one member. A method without a comment is documented at the function of the same name in this module.
-#[async_trait]
 pub(crate) trait MemberRuntime: Send + Sync {
     /// Changes what the member runs.
     fn installer(&self) -> &dyn Installer;
@@ -32,29 +32,29 @@ pub(crate) trait MemberRuntime: Send + Sync {
     /// How long to watch a start, for a member that may take `ready_timeout` to serve.
     fn start_watch(&self, ready_timeout: Duration) -> Duration;
 
-    async fn is_running(&self, digest: Digest) -> Result<MemberNow, RuntimeError>;
-    async fn stop(&self, timeout: Duration, room: Room) -> Result<StopOutcome, RuntimeError>;
-    async fn start(&self, watch: Duration) -> Result<StartOutcome, RuntimeError>;
-    async fn start_joining(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError>;
-    async fn end_joining(&self) -> Result<(), RuntimeError>;
+    fn is_running(&self, digest: Digest) -> HostCall<'_, MemberNow>;
+    fn stop(&self, timeout: Duration, room: Room) -> HostCall<'_, StopOutcome>;
+    fn start(&self, watch: Duration) -> HostCall<'_, StartOutcome>;
+    fn start_joining<'a>(&'a self, more: &'a [String], watch: Duration) -> HostCall<'a, StartOutcome>;
+    fn end_joining(&self) -> HostCall<'_, ()>;
     /// Starts the services that were stopped together with a member that is already running again.
-    async fn start_dependents(&self) -> Result<(), RuntimeError>;
+    fn start_dependents(&self) -> HostCall<'_, ()>;
     /// Returns the newest `limit` lines after `cursor`. An empty cursor only finds the end of the log.
-    async fn read_log(&self, cursor: &str, limit: u32) -> Result<LogLines, RuntimeError>;
-    async fn create(&self, spec: &CreateSpec, templates: &Templates) -> Result<(), RuntimeError>;
+    fn read_log<'a>(&'a self, cursor: &'a str, limit: u32) -> HostCall<'a, LogLines>;
+    fn create<'a>(&'a self, spec: &'a CreateSpec, templates: &'a Templates) -> HostCall<'a, ()>;
     /// See [`super::remove_created`].
-    async fn remove(&self) -> Result<(), RuntimeError>;
+    fn remove(&self) -> HostCall<'_, ()>;
     /// Disables a stopped member and moves its data aside. Returns the new paths.
-    async fn retire(&self, at: DataPaths<'_>, service: RetiredService, id: &str) -> Result<Vec<String>, RuntimeError>;
+    fn retire<'a>(&'a self, at: DataPaths<'a>, service: RetiredService, id: &'a str) -> HostCall<'a, Vec<String>>;
     /// Makes the member start at boot again, after [`Self::retire`] has kept its service. Call it before
     /// [`Self::end_joining`].
-    async fn enable(&self) -> Result<(), RuntimeError>;
+    fn enable(&self) -> HostCall<'_, ()>;
     /// Makes a trial start with the member's own binary, account and environment.
-    async fn try_start(&self, trial: &Trial, timeout: Duration) -> Result<TrialOutcome, RuntimeError>;
+    fn try_start<'a>(&'a self, trial: &'a Trial, timeout: Duration) -> HostCall<'a, TrialOutcome>;
 
     /// Keeps a reboot from starting the member, if its stop does not already do that.
-    async fn disable(&self) -> Result<(), RuntimeError> {
-        Ok(())
+    fn disable(&self) -> HostCall<'_, ()> {
+        Box::pin(async move { Ok(()) })
     }
 
     /// The paths that [`Self::retire`] may move aside besides the data.
@@ -64,26 +64,28 @@ pub(crate) trait MemberRuntime: Send + Sync {
 
     /// Like [`Self::start_joining`], for arguments that a second start must never get. A runtime that writes them down
     /// removes them by itself, without relying on the controller to call [`Self::end_joining`].
-    async fn start_once(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
-        self.start_joining(more, watch).await
+    fn start_once<'a>(&'a self, more: &'a [String], watch: Duration) -> HostCall<'a, StartOutcome> {
+        Box::pin(self.start_joining(more, watch))
     }
 
     /// Like [`Self::start_joining`], for a service that was retired. It creates a data directory that the member's account
     /// cannot. Once the member has data, it may already do the work of [`Self::enable`] and [`Self::end_joining`].
-    async fn start_retired(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
-        self.start_joining(more, watch).await
+    fn start_retired<'a>(&'a self, more: &'a [String], watch: Duration) -> HostCall<'a, StartOutcome> {
+        Box::pin(self.start_joining(more, watch))
     }
 
-    async fn log_cursor(&self) -> Result<LogCursor, RuntimeError> {
-        self.read_log("", 1).await.map(|read| read.cursor)
+    fn log_cursor(&self) -> HostCall<'_, LogCursor> {
+        Box::pin(async move { self.read_log("", 1).await.map(|read| read.cursor) })
     }
 
-    async fn log_lines_since(&self, cursor: &LogCursor, limit: u32) -> Result<LogLines, RuntimeError> {
-        if cursor.0.is_empty() {
-            // The log was empty when the cursor was taken.
-            return Ok(LogLines { lines: Vec::new(), cursor: self.log_cursor().await? });
-        }
-        self.read_log(&cursor.0, limit).await
+    fn log_lines_since<'a>(&'a self, cursor: &'a LogCursor, limit: u32) -> HostCall<'a, LogLines> {
+        Box::pin(async move {
+            if cursor.0.is_empty() {
+                // The log was empty when the cursor was taken.
+                return Ok(LogLines { lines: Vec::new(), cursor: self.log_cursor().await? });
+            }
+            self.read_log(&cursor.0, limit).await
+        })
     }
 }
 
@@ -135,22 +137,21 @@ pub(super) fn adopted_service(runtime: &Runtime) -> AdoptedService<'_> {
 }
 
 /// Keeps a member's definition and pulls its images, where its host does not.
-#[async_trait]
 pub(super) trait Orchestrator: Sync {
     /// Returns the part of the definition that this file stands for.
-    async fn read_file(&self, host: &Host, path: String, kind: SettingsKind) -> Result<SettingsFile, RuntimeError>;
+    fn read_file<'a>(&'a self, host: &'a Host, path: String, kind: SettingsKind) -> HostCall<'a, SettingsFile>;
 
     /// Unless `installs` is set, this only checks that the edit fits.
-    async fn apply_edit(
-        &self,
-        host: &Host,
-        edit: &FileEdit,
+    fn apply_edit<'a>(
+        &'a self,
+        host: &'a Host,
+        edit: &'a FileEdit,
         installs: bool,
-        keep: Option<&KeepSettings>,
-    ) -> Result<SettingsState, RuntimeError>;
+        keep: Option<&'a KeepSettings>,
+    ) -> HostCall<'a, SettingsState>;
 
     /// Makes the image's files visible to scripts, and returns its digest.
-    async fn pull_image(&self, host: &Host, image: &str) -> Result<Sha256, RuntimeError>;
+    fn pull_image<'a>(&'a self, host: &'a Host, image: &'a str) -> HostCall<'a, Sha256>;
 }
 
 pub(super) fn orchestrator(host: &Host) -> Option<&dyn Orchestrator> {

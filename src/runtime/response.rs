@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use super::HostCall;
 use super::error::{Refusal, RuntimeError};
 use super::scripts::Text;
 use crate::host::{Command, Host, HostError, Privilege, Script};
@@ -23,45 +24,53 @@ pub(super) struct Response {
 }
 
 /// Runs `script` with `args` and returns its response. A refusal is returned as an error.
-pub(super) async fn run_script(
-    host: &Host,
+pub(super) fn run_script<'a>(
+    host: &'a Host,
     script: Text,
-    args: &[&str],
+    args: &'a [&'a str],
     deadline: Duration,
-) -> Result<Response, RuntimeError> {
-    for arg in args {
-        if arg.contains('\0') {
-            return Err(RuntimeError::Value { what: "argument", value: sanitize(arg), rule: "contains a NUL byte" });
+) -> HostCall<'a, Response> {
+    Box::pin(async move {
+        for arg in args {
+            if arg.contains('\0') {
+                return Err(RuntimeError::Value {
+                    what: "argument",
+                    value: sanitize(arg),
+                    rule: "contains a NUL byte",
+                });
+            }
         }
-    }
-    let nonce = nonce(host, script)?;
-    let mut all = Vec::with_capacity(args.len() + 1);
-    all.push(nonce.as_str());
-    all.extend_from_slice(args);
-    let to_run = Script { name: script.name, text: script.text, privilege: Privilege::Elevated, deadline };
-    let mut attempts = 1;
-    let output = loop {
-        match host.script(&to_run, &all).await {
-            // It is unknown how far the script got, but every script checks the state first and can be repeated.
-            Err(HostError::Interrupted { .. }) if attempts < MAX_ATTEMPTS => attempts += 1,
-            output => break output?,
-        }
-    };
-    Response::read(host.label(), script.name, &nonce, &output.stdout, &output.stderr)
+        let nonce = nonce(host, script)?;
+        let mut all = Vec::with_capacity(args.len() + 1);
+        all.push(nonce.as_str());
+        all.extend_from_slice(args);
+        let to_run = Script { name: script.name, text: script.text, privilege: Privilege::Elevated, deadline };
+        let mut attempts = 1;
+        let output = loop {
+            match host.script(&to_run, &all).await {
+                // It is unknown how far the script got, but every script checks the state first and can be repeated.
+                Err(HostError::Interrupted { .. }) if attempts < MAX_ATTEMPTS => attempts += 1,
+                output => break output?,
+            }
+        };
+        Response::read(host.label(), script.name, &nonce, &output.stdout, &output.stderr)
+    })
 }
 
 /// Like [`run_script`], for a script that reads a secret from standard input, which no process list shows.
-pub(super) async fn run_script_with_input(
-    host: &Host,
+pub(super) fn run_script_with_input<'a>(
+    host: &'a Host,
     script: Text,
-    args: &[&str],
-    input: &[u8],
+    args: &'a [&'a str],
+    input: &'a [u8],
     deadline: Duration,
-) -> Result<Response, RuntimeError> {
-    let nonce = nonce(host, script)?;
-    let words = [["-c", script.text, "sh", nonce.as_str()].as_slice(), args].concat();
-    let output = host.run(&Command::new("sh", &words).stdin(input).deadline(deadline)).await?;
-    Response::read(host.label(), script.name, &nonce, &output.stdout, &output.stderr)
+) -> HostCall<'a, Response> {
+    Box::pin(async move {
+        let nonce = nonce(host, script)?;
+        let words = [["-c", script.text, "sh", nonce.as_str()].as_slice(), args].concat();
+        let output = host.run(&Command::new("sh", &words).stdin(input).deadline(deadline)).await?;
+        Response::read(host.label(), script.name, &nonce, &output.stdout, &output.stderr)
+    })
 }
 
 fn nonce(host: &Host, script: Text) -> Result<String, RuntimeError> {

@@ -10,7 +10,7 @@ use crate::host::Host;
 use crate::runtime::response::run_script;
 use crate::runtime::service::MARGIN;
 use crate::runtime::{RuntimeError, Site};
-use crate::site::{Service, Trial, TrialProgram, check_path};
+use crate::site::{Trial, TrialProgram, check_path};
 
 /// How a trial ended.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,9 +1,9 @@
 //! Exported items that only earlier releases need.
 
-use crate::session::Session;
-use crate::session::clean::{Cleaning, FoundLeftover};
-use crate::session::error::{Explanation, SessionError};
-use crate::session::observe::Live;
+use super::base::context::Session;
+use super::base::error::{Explanation, SessionError};
+use super::commands::clean::{Cleaning, FoundLeftover};
+use super::observation::observe::Live;
 use crate::units::{MemberName, Minor, renamed_methods};
 
 renamed_methods! {

@@ -91,7 +91,7 @@ impl ActiveRun<'_> {
     }
 }
 
-#[async_trait]
+#[async_trait(?Send)]
 impl Backups for SimBackups<'_> {
     /// The model has no empty hosts.
     async fn install(&self, _: &str, action: &crate::plan::model::InstallAction) -> Result<(), ExecuteError> {

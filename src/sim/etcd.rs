@@ -48,7 +48,7 @@ pub fn v2_tree(release: &Release, revision: u64, digest: u64) -> V2Tree {
     V2Tree { index: revision, nodes: vec![V2Key { path: "/key".into(), node, modified: revision, expires: false }] }
 }
 
-#[async_trait]
+#[async_trait(?Send)]
 impl Observer for Bridge<'_> {
     async fn observe(&self, options: &QuickOptions<'_>) -> Vec<(MemberName, Observed<EtcdFacts>)> {
         let any_unreachable = self.with(|run| run.hosts.iter().any(|&no| !run.sim.world.reachable(no)));
@@ -219,7 +219,7 @@ impl<'a> SimMember<'a> {
     }
 }
 
-#[async_trait]
+#[async_trait(?Send)]
 impl EtcdAdmin for SimMember<'_> {
     async fn compact(&self, _revision: Revision, _timeout: Duration) -> Result<(), EtcdError> {
         self.unmodeled("Compact")

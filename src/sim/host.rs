@@ -122,7 +122,7 @@ impl<'a> SimMember<'a> {
     }
 }
 
-#[async_trait]
+#[async_trait(?Send)]
 impl MemberHost for SimMember<'_> {
     /// The model does not keep staged files.
     async fn discard_settings(&self, _edit: &FileEdit) -> Result<(), RuntimeError> {

@@ -238,7 +238,7 @@ impl<'a> ActiveRun<'a> {
 /// Reports a stall when that fault is due. It keeps no figures.
 pub struct SimProbe<'a>(pub &'a Bridge<'a>);
 
-#[async_trait]
+#[async_trait(?Send)]
 impl AvailabilityProbe for SimProbe<'_> {
     fn turn_to(&self, _step: StepId) {}
 

@@ -1,4 +1,5 @@
 //! Tests that span several modules.
 
+mod runtimes_page;
 mod schemas;
 mod stored_formats;

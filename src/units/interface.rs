@@ -10,13 +10,13 @@ macro_rules! interface {
         $(provided { $($provided:tt)+ })?
     ) => {
         $(#[$doc])*
-        #[async_trait::async_trait]
+        #[async_trait::async_trait(?Send)]
         pub(crate) trait $name: Send + Sync {
             $($(#[$about])* $($method)+ ($($parameter)*) $(-> $output)?;)+
             $($($provided)+)?
         }
 
-        #[async_trait::async_trait]
+        #[async_trait::async_trait(?Send)]
         impl $name for $real {
             $($($method)+ ($($parameter)*) $(-> $output)? { $call })+
         }

@@ -8,7 +8,6 @@ mod availability;
 mod timeline;
 mod versions;
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use minijinja::syntax::SyntaxConfig;

@@ -10,9 +10,9 @@ use flate2::read::DeflateDecoder;
 use flate2::write::DeflateEncoder;
 use prost::Message as _;
 
-use super::error::Flaw;
-use super::{Extent, TimelineId};
-use crate::backup::Identities;
+use super::catalog::{Extent, TimelineId};
+use crate::backup::formats::identities::Identities;
+use crate::backup::log_error::Flaw;
 use crate::crypto::DecryptError;
 use crate::etcd::{HashKv, Transaction};
 use crate::units::{Revision, Sha256, Timestamp};
@@ -29,7 +29,7 @@ pub(super) struct Header {
     pub last: u64,
     #[prost(uint64, tag = "4")]
     pub until: u64,
-    /// See [`super::tail_digest`].
+    /// See [`super::block_queue::tail_digest`].
     #[prost(fixed64, optional, tag = "5")]
     pub tail: Option<u64>,
     #[prost(bool, tag = "6")]

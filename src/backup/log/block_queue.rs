@@ -7,7 +7,7 @@ use std::time::Duration;
 use prost::Message as _;
 
 use super::block::{self, Checkpoint, Header, Payload};
-use super::{Extent, TimelineId};
+use super::catalog::{Extent, TimelineId};
 use crate::etcd::{HashKv, Transaction};
 use crate::units::{Hasher, Revision, Timestamp};
 

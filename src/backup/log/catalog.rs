@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use super::Objects;
-use crate::backup::damage;
+use crate::backup::formats::damage::{self, Stamp};
+use crate::backup::stores::folder::interface::Folder;
 use crate::erased::Order as _;
 use crate::units::{ClusterId, Revision, Timestamp};
 
@@ -190,3 +190,6 @@ impl Catalog {
         self.timelines.iter().flat_map(|(id, timeline)| timeline.bases.iter().map(|base| (*id, base)))
     }
 }
+
+/// The objects of all timelines, by key.
+pub(in crate::backup) type Objects = BTreeMap<String, Stamp>;

@@ -3,12 +3,12 @@
 
 use std::collections::BTreeMap;
 
-use super::{ChangeLog, Objects, TimelineId, catalog};
-use crate::backup::{BackupError, BackupScope};
+use super::catalog::{self, Objects, TimelineId};
+use crate::backup::formats::scope::BackupScope;
 use crate::facts::identity::IdentityRecord;
 use crate::units::{BranchId, ClusterIdentity};
 
-const SUFFIX: &str = ".owner";
+pub(super) const SUFFIX: &str = ".owner";
 
 /// Which timelines of earlier branches a log shows, each up to the rebuild.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -21,27 +21,7 @@ pub(crate) enum Inherited {
     None,
 }
 
-impl ChangeLog {
-    pub fn showing(&self, inherited: Inherited) -> Self {
-        Self { inherited, ..self.clone() }
-    }
-
-    pub fn claim(&self, timeline: TimelineId) -> Result<(), BackupError> {
-        let Some(record) = &self.scope.record else { return Ok(()) };
-        self.put(&format!("{timeline}/{}{SUFFIX}", owner_name(record)), b"\n".to_vec())
-    }
-
-    /// Removes the markers of the timelines before `newest` that have nothing else.
-    pub(super) fn release_empty(&self, newest: Option<TimelineId>) -> Result<(), BackupError> {
-        let objects = self.list()?;
-        let in_use: Vec<TimelineId> =
-            objects.keys().filter(|key| owner(key).is_none()).filter_map(|key| timeline(key)).collect();
-        let is_empty = |key: &&String| timeline(key).is_some_and(|id| Some(id) < newest && !in_use.contains(&id));
-        self.delete_in_order(objects.keys().filter(is_empty))
-    }
-}
-
-fn timeline(key: &str) -> Option<TimelineId> {
+pub(super) fn timeline(key: &str) -> Option<TimelineId> {
     TimelineId::parse(key.split_once('/')?.0)
 }
 
@@ -52,7 +32,7 @@ pub(super) fn owner_name(record: &IdentityRecord) -> String {
     }
 }
 
-fn owner(key: &str) -> Option<(ClusterIdentity, BranchId)> {
+pub(super) fn owner(key: &str) -> Option<(ClusterIdentity, BranchId)> {
     let name = key.split_once('/')?.1.strip_suffix(SUFFIX)?;
     match name.split_once('.') {
         Some((identity, branch)) => Some((identity.parse().ok()?, branch.parse().ok()?)),

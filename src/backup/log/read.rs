@@ -3,9 +3,11 @@
 use std::ops::ControlFlow;
 
 use super::block::{self, Block};
-use super::error::Flaw;
-use super::{ChangeLog, Extent, LogError, Position, TimelineId};
-use crate::backup::BackupError;
+use super::block_queue::Position;
+use super::catalog::{Catalog, Extent, TimelineId};
+use super::change_log::ChangeLog;
+use crate::backup::error::BackupError;
+use crate::backup::log_error::{Flaw, LogError};
 use crate::units::Revision;
 
 /// Segments are fetched this many at a time.
@@ -70,7 +72,7 @@ impl ChangeLog {
     }
 
     /// Returns where a recorder can continue the newest timeline, unless its end is damaged.
-    pub fn end(&self, catalog: &super::Catalog) -> Result<Option<Position>, BackupError> {
+    pub fn end(&self, catalog: &Catalog) -> Result<Option<Position>, BackupError> {
         let Some((&timeline, Some(extent))) =
             catalog.timelines.iter().next_back().map(|(id, timeline)| (id, timeline.end()))
         else {

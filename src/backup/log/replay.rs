@@ -8,12 +8,17 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
+use super::change_log::ChangeLog;
 use super::read::Failed;
-use super::{ChangeLog, LogError, Route, Target};
-use crate::backup::copy::{Job, in_background};
-use crate::backup::directory::PartDir;
-use crate::backup::open::{Opened, Origin};
-use crate::backup::{BackupError, Identities, Manifest, PlainCopy, StoredBackup, V3Content, rebuilt, take};
+use super::restorable::{Route, Target};
+use crate::backup::error::BackupError;
+use crate::backup::formats::directory::PartDir;
+use crate::backup::formats::identities::Identities;
+use crate::backup::formats::manifest::{Manifest, StoredBackup, V3Content, rfc3339};
+use crate::backup::formats::opened::{Opened, Origin, PlainCopy};
+use crate::backup::formats::rebuilt;
+use crate::backup::log_error::LogError;
+use crate::backup::stores::copy::{Job, in_background};
 use crate::etcd::{HashKv, History};
 use crate::units::{Bytes, Revision, Timestamp};
 
@@ -109,7 +114,7 @@ impl ChangeLog {
                 rebuilt::write(&replay.history, replay.compacted, (&base.kept.path, scratch.path()))?;
             let manifest = Manifest {
                 id: ReplayedId { base: &route.base.backup, revision }.to_string(),
-                taken_at: take::rfc3339(replay.at.to_utc()),
+                taken_at: rfc3339(replay.at.to_utc()),
                 v3: Some(V3Content { size: snapshot.size, sha256, revision, keys: None }),
                 v2: None,
                 before: None,

@@ -6,8 +6,10 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::{Base, Catalog, ChangeLog, Extent, LogError, TimelineId};
-use crate::backup::BackupError;
+use super::catalog::{Base, Catalog, Extent, TimelineId};
+use super::change_log::ChangeLog;
+use crate::backup::error::BackupError;
+use crate::backup::log_error::LogError;
 use crate::facts::log_damage::{DamagedPart, LogDamage, LostPeriod};
 use crate::units::{Revision, Timestamp};
 

@@ -6,11 +6,17 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use super::block;
+use super::catalog::{Catalog, Extent, Objects, TimelineId};
+use super::change_log::ChangeLog;
+use super::restorable::Restorable;
 use super::upkeep::expired;
-use super::{Catalog, ChangeLog, Extent, Objects, Restorable, TimelineId, block};
-use crate::backup::copy::{Job, in_background};
-use crate::backup::damage::Stamp;
-use crate::backup::{BackupError, Identities, StoredBackup, retention};
+use crate::backup::error::BackupError;
+use crate::backup::formats::damage::Stamp;
+use crate::backup::formats::identities::Identities;
+use crate::backup::formats::manifest::StoredBackup;
+use crate::backup::formats::retention;
+use crate::backup::stores::copy::{Job, in_background};
 use crate::erased::Order as _;
 use crate::units::{Bytes, Timestamp};
 

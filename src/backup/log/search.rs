@@ -4,9 +4,12 @@ use std::ops::ControlFlow;
 
 use serde::Serialize;
 
-use super::undo::Deletions;
-use super::{Catalog, ChangeLog, Extent, TimelineId, Undo, block};
-use crate::backup::{BackupError, Identities};
+use super::block;
+use super::catalog::{Catalog, Extent, TimelineId};
+use super::change_log::ChangeLog;
+use super::undo::{Deletions, Moment, Undo};
+use crate::backup::error::BackupError;
+use crate::backup::formats::identities::Identities;
 use crate::erased::Order as _;
 use crate::etcd::{KeyChange, Transaction};
 use crate::plan::model::{KeyFilter, key_name};
@@ -28,18 +31,6 @@ pub(crate) enum Recorded {
         timeline: u32,
         is_current: bool,
     },
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
-#[cfg_attr(test, derive(schemars::JsonSchema))]
-pub(crate) struct Moment {
-    pub revision: Revision,
-    /// When the recorder received it. Null if it is from the cluster's own history, which has no times.
-    pub at: Option<Timestamp>,
-    /// Rises whenever the log could not be continued, as after a restore. Revisions may then repeat.
-    pub timeline: Option<u32>,
-    /// Its number means the same in the cluster, which has not been restored since.
-    pub is_current: bool,
 }
 
 /// What one revision did to the keys that were asked for.

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use prost::Message as _;
 
 use super::block::{self, Header, Payload};
-use super::{Extent, TimelineId};
-use crate::backup::Identities;
+use super::catalog::{Extent, TimelineId};
+use crate::backup::formats::identities::Identities;
 use crate::etcd::{KeyChange, Record, Transaction};
 use crate::units::{ClusterId, Revision, Timestamp};
 

@@ -4,14 +4,27 @@ pub(super) mod damage;
 mod undo;
 
 use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
-use super::error::Flaw;
+use super::catalog::Objects;
+use super::change_log::ChangeLog;
+use super::owners::Inherited;
 use super::testing::{TIMELINE, transaction};
-use super::*;
-use crate::backup::{Identities, Opened, open_path};
+use super::{upkeep, *};
+use crate::backup::error::BackupError;
+use crate::backup::formats::damage::Stamp;
+use crate::backup::formats::identities::Identities;
+use crate::backup::formats::opened::Opened;
+use crate::backup::formats::scope::BackupScope;
+use crate::backup::log_error::Flaw;
+use crate::backup::repository::Repository;
+use crate::backup::restoring::open::open_path;
+use crate::backup::stores::folder::LocalFolder;
 use crate::etcd::{HashKv, SnapshotDb, empty_database};
 use crate::plan::model::KeyFilter;
+use crate::spec::model::Retention;
 use crate::units::{Revision, Timestamp};
 
 const SECOND: u64 = 1000;
@@ -33,7 +46,7 @@ fn log_in(dir: &Path) -> ChangeLog {
         folder: Arc::new(LocalFolder(dir.join("_log/test"))),
         retention: Retention::default(),
         scope: BackupScope::by_name(&"test".parse().unwrap()),
-        inherited: super::Inherited::All,
+        inherited: Inherited::All,
         backups: Repository::in_dir(dir),
     }
 }

@@ -8,8 +8,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use super::Target;
-use super::search::Moment;
+use super::restorable::Target;
 use crate::erased::CollectMap as _;
 use crate::etcd::Transaction;
 use crate::formats::kubernetes::{self, Lifecycle};
@@ -299,4 +298,16 @@ fn is_same_accident(one: Moment, next: Moment) -> bool {
         None => next.revision.0.abs_diff(one.revision.0) <= MAX_REVISIONS_BETWEEN,
     };
     one.is_current == next.is_current && is_close
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Moment {
+    pub revision: Revision,
+    /// When the recorder received it. Null if it is from the cluster's own history, which has no times.
+    pub at: Option<Timestamp>,
+    /// Rises whenever the log could not be continued, as after a restore. Revisions may then repeat.
+    pub timeline: Option<u32>,
+    /// Its number means the same in the cluster, which has not been restored since.
+    pub is_current: bool,
 }

@@ -5,9 +5,13 @@
 
 use std::time::Duration;
 
-use super::catalog::Timeline;
-use super::{Base, Catalog, ChangeLog, Extent, Restorable, TimelineId, block};
-use crate::backup::{BackupError, StoredBackup, damage, retention};
+use super::block;
+use super::catalog::{Base, Catalog, Extent, Timeline, TimelineId};
+use super::change_log::ChangeLog;
+use super::restorable::Restorable;
+use crate::backup::error::BackupError;
+use crate::backup::formats::manifest::StoredBackup;
+use crate::backup::formats::{damage, retention};
 use crate::units::Timestamp;
 
 const MAX_MERGED_SIZE: u64 = 8 * 1024 * 1024;

@@ -1,9 +1,11 @@
 //! Tests comparisons while the live cluster compacts, and with a follower.
 
-use super::super::*;
 use super::{Api, Fixture, write};
+use crate::backup::taking::request::{V3Compare, V3Part};
+use crate::backup::taking::v3_compare::LiveMember;
 use crate::etcd::testing::{RealMember, release};
-use crate::etcd::{Comparison, KeyMismatch, SnapshotDb, compare_copy, compare_members};
+use crate::etcd::{Client, Comparison, KeyMismatch, SnapshotDb, compare_copy, compare_members};
+use crate::units::Revision;
 
 /// Overwrites one key and compacts to the result, so that no earlier revision can be read.
 async fn compact_all(client: &Client) {

@@ -9,12 +9,14 @@ use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use super::super::*;
 use super::{Api, Fixture, write};
+use crate::backup::error::BackupError;
+use crate::backup::taking::request::{V2Part, V3Compare, V3Part};
 use crate::etcd::testing::{dialer, release};
 use crate::etcd::{Client, Dialer, Endpoint, EtcdError};
 use crate::host::ByteStream;
-use crate::units::Hinted;
+use crate::spec::model::Verify;
+use crate::units::{ClusterId, Hinted, Revision};
 
 #[tokio::test]
 #[ignore = "needs etcd"]

@@ -5,12 +5,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use super::super::network::Network;
-use super::super::test_restore::{Release, Start, TestRestore};
-use super::super::*;
 use super::{Api, listens_on, version_of, write};
+use crate::backup::error::BackupError;
+use crate::backup::taking::network::Network;
+use crate::backup::taking::request::Tools;
+use crate::backup::taking::test_restore::{Release, Start, TestRestore};
 use crate::etcd::Consistency;
 use crate::etcd::testing::{RealMember, eventually, release, serve};
+use crate::units::Bytes;
 
 /// Returns the PIDs of all other processes that have this text in their arguments.
 fn processes_with(text: &str) -> Vec<u32> {

@@ -127,3 +127,13 @@ pub struct AuthRoleRevokePermissionRequest {
     #[prost(bytes, tag = "3")]
     pub range_end: Vec<u8>,
 }
+
+pub mod permission {
+    #[derive(Clone, Copy, Debug, PartialEq, Eq, prost::Enumeration)]
+    #[repr(i32)]
+    pub enum Type {
+        Read = 0,
+        Write = 1,
+        Readwrite = 2,
+    }
+}

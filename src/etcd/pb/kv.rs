@@ -238,13 +238,3 @@ pub struct CompactionResponse {
     #[prost(message, optional, tag = "1")]
     pub header: Option<ResponseHeader>,
 }
-
-pub mod permission {
-    #[derive(Clone, Copy, Debug, PartialEq, Eq, prost::Enumeration)]
-    #[repr(i32)]
-    pub enum Type {
-        Read = 0,
-        Write = 1,
-        Readwrite = 2,
-    }
-}

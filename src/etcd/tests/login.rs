@@ -12,9 +12,8 @@ use hyper_util::rt::{TokioExecutor, TokioIo};
 use prost::Message as _;
 use tokio::net::TcpStream;
 
-use crate::etcd::pb;
 use crate::etcd::testing::{dialer, serve};
-use crate::etcd::{AuthState, Client, Denial, Endpoint, EtcdError, Login};
+use crate::etcd::{AuthState, Client, Denial, Endpoint, EtcdError, Login, pb};
 use crate::units::Hinted;
 
 const PASSWORD: &str = "correct horse battery";

@@ -37,7 +37,8 @@ pub(super) async fn gather(world: &Environment<'_>, gates: &[Gate], observation:
     let leader = observation.responding().find(|(_, facts)| Some(facts.member_id) == leader);
     let ask_leader = async {
         let (name, facts) = leader?;
-        progress::ask(world.member(name).ok()?.client, facts, &awaited).await
+        let client = world.member(name).ok()?.client;
+        progress::ask(|| client.replicated_indexes(), facts, &awaited).await
     };
     let (progress, broken_links) = tokio::join!(ask_leader, world.observer.broken_links(&relied_on));
     observation.progress = progress;

@@ -90,7 +90,7 @@ impl<'a> Environment<'a> {
 }
 
 /// Checks that involve all members at once.
-#[async_trait]
+#[async_trait(?Send)]
 pub(crate) trait Observer: Send + Sync {
     /// What each member reports about itself.
     async fn observe(&self, options: &QuickOptions<'_>) -> Vec<(MemberName, Observed<EtcdFacts>)>;
@@ -109,7 +109,7 @@ pub(crate) trait Observer: Send + Sync {
 }
 
 /// The members' certificate files. Replaced files are kept under the ID of `run`.
-#[async_trait]
+#[async_trait(?Send)]
 pub(crate) trait Certificates: Send + Sync {
     async fn apply(&self, run: &str, action: &CertificateAction) -> Result<(), ExecuteError>;
     async fn certify(&self, run: &str, member: &MemberName, wanted: &Certification) -> Result<(), ExecuteError>;
@@ -118,7 +118,7 @@ pub(crate) trait Certificates: Send + Sync {
 }
 
 /// What happens to a member's host during its turn, besides the change of the member itself.
-#[async_trait]
+#[async_trait(?Send)]
 pub(crate) trait HostWork: Send + Sync {
     async fn run_hook(&self, turn: &Turn<'_>, call: &HookCall) -> Performed;
     async fn reboot(&self, turn: &Turn<'_>, reboot: &Reboot) -> Performed;
@@ -171,7 +171,7 @@ pub(crate) struct OpenBackup<'a> {
 }
 
 /// The backups on the controller.
-#[async_trait]
+#[async_trait(?Send)]
 pub(crate) trait Backups: Send + Sync {
     /// Installs a member as the backup that is being restored records it, or removes that of a copy again.
     async fn install(&self, run: &str, action: &InstallAction) -> Result<(), ExecuteError>;
@@ -199,7 +199,7 @@ pub(crate) trait JournalWriter: Send {
 }
 
 /// Measures what clients experience during a run. `live::probe::Watcher` documents the methods.
-#[async_trait]
+#[async_trait(?Send)]
 pub(crate) trait AvailabilityProbe: Send + Sync {
     fn turn_to(&self, step: StepId);
     fn end_step(&self, step: StepId) -> Option<Answers>;

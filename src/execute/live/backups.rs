@@ -27,7 +27,7 @@ use crate::units::{ClusterId, Hinted, MemberId, MemberName, Version};
 /// For finding a follower to compare a backup with. After that, the backup's source is used.
 const FOLLOWER_DEADLINE: Duration = Duration::from_secs(2);
 
-#[async_trait]
+#[async_trait(?Send)]
 impl Backups for World {
     async fn install(&self, run: &str, action: &InstallAction) -> Result<(), ExecuteError> {
         let name = &action.member;

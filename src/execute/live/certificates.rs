@@ -21,7 +21,7 @@ use crate::units::MemberName;
 const MAX_HANDSHAKES: u32 = 5;
 const HANDSHAKE_PAUSE: Duration = Duration::from_millis(500);
 
-#[async_trait]
+#[async_trait(?Send)]
 impl Certificates for World {
     async fn apply(&self, run: &str, action: &CertificateAction) -> Result<(), ExecuteError> {
         let authorities = self.authority.as_ref().filter(|authorities| authorities.digest() == action.authority);

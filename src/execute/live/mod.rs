@@ -109,7 +109,7 @@ fn handle(member: &MemberWorld) -> MemberHandle<'_> {
     }
 }
 
-#[async_trait]
+#[async_trait(?Send)]
 impl Observer for World {
     async fn observe(&self, options: &QuickOptions<'_>) -> Vec<(MemberName, Observed<EtcdFacts>)> {
         quick(&self.clients(), options).await
@@ -140,7 +140,7 @@ impl Observer for World {
     }
 }
 
-#[async_trait]
+#[async_trait(?Send)]
 impl HostWork for World {
     async fn run_hook(&self, turn: &Turn<'_>, call: &HookCall) -> Performed {
         hooks::run(self, turn, call).await
@@ -212,7 +212,7 @@ impl JournalWriter for JournalFile {
     }
 }
 
-#[async_trait]
+#[async_trait(?Send)]
 impl AvailabilityProbe for Watcher {
     fn turn_to(&self, step: StepId) {
         Watcher::enter_step(self, step);

@@ -53,7 +53,7 @@ fn collect(cluster: &Cluster, results: Vec<Result<Option<MemberSetup>, RuntimeEr
         }
     }
     if cluster.backup.include_keys {
-        for (name, member) in setup.iter() {
+        for (name, member) in &setup {
             for file in member.files.iter().filter(|file| file.content == FileContent::Omitted) {
                 let observed =
                     format!("the backup lacks {} of {name}, and maybe further files: {WHY_OMITTED}", file.path);

@@ -45,7 +45,7 @@ pub(super) fn all<'a>(cluster: &'a Cluster, survey: &'a Survey<'a>) -> Vec<Membe
     survey.members.iter().filter_map(|member| evidence_of(cluster, member)).collect()
 }
 
-fn member<'a>(cluster: &'a Cluster, member: &'a SurveyedMember<'a>) -> Option<MemberEvidence<'a>> {
+fn evidence_of<'a>(cluster: &'a Cluster, member: &'a SurveyedMember<'a>) -> Option<MemberEvidence<'a>> {
     let declared = cluster.members.iter().chain(&cluster.absent).find(|declared| declared.name == member.view.name)?;
     let etcd = member.etcd();
     let data = member.view.data_dir();

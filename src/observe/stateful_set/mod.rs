@@ -39,7 +39,7 @@ pub(super) async fn observe(
     let observer = Observer { cluster, set, member, options, pods: PodSet::new(set) };
     let label = format!("{}/{}", set.namespace, StatefulSet::pod_of(member));
     let mut view = MemberView::unobserved(member.name.clone(), label, access);
-    let client = observer.fill_in(&mut view, host).await;
+    let client = observer.fill_in(&mut view, access, host).await;
     let client = client.map_err(|unobserved| external::set_unobserved(&mut view, unobserved)).ok();
     (view, client)
 }
@@ -80,15 +80,20 @@ impl Found {
 
 impl Observer<'_> {
     /// Leaves what it has learned in `view`, even if it fails.
-    async fn fill_in(&self, view: &mut MemberView, host: &Result<Host, Unobserved>) -> Result<Client, Unobserved> {
-        let found = self.find(view.access() != MemberAccess::EtcdApi && host.is_ok()).await?;
+    async fn fill_in(
+        &self,
+        view: &mut MemberView,
+        access: MemberAccess,
+        host: &Result<Host, Unobserved>,
+    ) -> Result<Client, Unobserved> {
+        let found = self.find(access == MemberAccess::HelperPod && host.is_ok()).await?;
         let pod = view.pod.insert(Box::new(self.pod_facts(&found).await?));
         let mut container = ContainerView::read(&self.pods.namespace, &found.pod).await?;
         pod.options = container.options(self.options.knowledge).await?;
         let host = host.as_ref().map_err(Unobserved::clone)?;
         let why_down = if pod.is_running { None } else { pod.trouble.as_ref() };
         let why_down = why_down.map(|trouble| Unobserved::no_answer(trouble.evidence.clone()));
-        if view.access() == MemberAccess::EtcdApi
+        if access == MemberAccess::EtcdApi
             && let Some(why) = why_down.clone()
         {
             return Err(why);
@@ -109,7 +114,7 @@ impl Observer<'_> {
                 view.etcd = Observed::Known(facts);
                 Ok(client)
             }
-            Err(why) if view.access() == MemberAccess::EtcdApi => Err(why),
+            Err(why) if access == MemberAccess::EtcdApi => Err(why),
             Err(why) => {
                 view.set_unobserved(why);
                 Ok(client)

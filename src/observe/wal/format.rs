@@ -215,7 +215,7 @@ impl EndScan {
 
     /// Returns `None` if the file is not a WAL, or nothing in it was ever committed.
     pub(crate) fn result(&self) -> Option<LogEnd> {
-        if self.commit <= 0 {
+        if self.commit == 0 {
             return None;
         }
         let owner = self.owner.as_ref()?;

@@ -39,7 +39,7 @@ pub fn refused(input: &Input<'_>) -> Vec<Refusal> {
 /// Checks that URL schemes match the declared certificates, so that a member with certificates really uses them.
 fn certificates_fit_urls(cluster: &Cluster, findings: &mut Findings) {
     if cluster.tls().is_none() {
-        for member in cluster.members.iter() {
+        for member in &cluster.members {
             for (is_peer, url) in [(false, cluster.client_url(member)), (true, cluster.peer_url(member))] {
                 let Some(misfit) = schemes::misfit(&url, is_peer, &cluster.settings) else { continue };
                 let (Misfit::InClear { why, fix } | Misfit::WithoutCertificate { why, fix }) = misfit;

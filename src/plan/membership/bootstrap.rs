@@ -32,12 +32,15 @@ pub fn edits(
         all.flat_map(|(name, urls)| urls.iter().map(move |url| format!("{name}={url}"))).collect();
     let list = entries.iter().map(String::as_str).collect::<Vec<_>>().join(",");
 
-    let keeps_unit =
-        changes.joining().filter(|change| joiners.get(change.name()).is_some_and(|joiner| joiner.create.is_none()));
-    let keeps_unit = if input.cluster.runtime.has_fixed_command() { None } else { keeps_unit };
+    let mut keeps_unit = Vec::new();
+    if !input.cluster.runtime.has_fixed_command() {
+        keeps_unit.extend(
+            changes.joining().filter(|change| joiners.get(change.name()).is_some_and(|joiner| joiner.create.is_none())),
+        );
+    }
     let mut edits: Vec<_> =
         joiners.iter().filter_map(|(name, joiner)| Some((name.clone(), joiner.edit.clone()?))).collect();
-    for member in changes.kept.iter().chain(keeps_unit.map(|change| &change.member)) {
+    for member in changes.kept.iter().chain(keeps_unit.into_iter().map(|change| &change.member)) {
         let Some(facts) = member.facts().map(at_start).filter(|facts| is_outdated(facts, &entries)) else { continue };
         let name = &member.view.name;
         match edit(input, changes, &facts, &list) {

@@ -6,7 +6,7 @@ use crate::facts::inventory::{Alarm, EtcdFacts, ListedMember};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::facts::urls::host_of;
 use crate::plan::input::Input;
-use crate::spec::model::{Cluster, Member, Runtime, StatefulSet};
+use crate::spec::model::{Cluster, Member};
 use crate::units::{ClusterId, MemberId, MemberName, Version};
 
 /// What happens to one member.

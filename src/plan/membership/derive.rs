@@ -11,7 +11,7 @@ use crate::facts::url_list::with_host;
 use crate::facts::urls::host_of;
 use crate::knowledge::Knowledge;
 use crate::site::UnitTemplate;
-use crate::spec::model::{Cluster, Member, Ownership, Runtime};
+use crate::spec::model::{Cluster, Member};
 use crate::units::{Version, is_secret};
 
 /// The options that a new member gets from its own block, or must not have.

@@ -54,7 +54,7 @@ pub fn with_variable(
 pub fn arch_override(member: &SurveyedMember<'_>, arch: &str) -> Option<(SettingsFile, FileEdit)> {
     // A unit's variables do not reach a container.
     let service = member.host()?.service()?;
-    if !member.facts().is_some_and(|facts| facts.container.is_none()) {
+    if member.facts().is_none_or(|facts| facts.container.is_some()) {
         return None;
     }
     // A wrong value may come from an environment file, which overrides any drop-in.

@@ -174,7 +174,7 @@ pub fn warn_v2_api_disabled(
 ) {
     let keys = keys(survey);
     let deletes = steps.iter().any(|step| matches!(step.action, Action::DeleteV2Keys { .. }));
-    if keys <= 0 || deletes || path.is_rung() {
+    if keys == 0 || deletes || path.is_rung() {
         return;
     }
     let Some(option) = v2_api_option(knowledge) else { return };

@@ -20,7 +20,7 @@ use crate::pki::Authorities;
 use crate::plan::findings::Findings;
 use crate::plan::rules::PlanRule;
 use crate::spec::listed;
-use crate::spec::model::{Cluster, Member, Runtime};
+use crate::spec::model::{Cluster, Member};
 use crate::units::{MemberName, Problem, is_below};
 
 pub(crate) struct RebuildInput<'a> {

@@ -46,7 +46,7 @@ fn plan(
     disk_space::check_store(input, &survey, size, &mut findings);
     create::disks_mounted(&survey, &mut findings);
     if !cluster.runtime.is_managed() {
-        for member in survey.members.iter() {
+        for member in &survey.members {
             if let Some(installation) = installations.get(&member.view.name) {
                 check_host(member, installation, &mut findings);
             }

@@ -6,6 +6,7 @@ use std::path::Path;
 use crate::facts::inventory::*;
 use crate::facts::raft::{RaftMembers, RaftProgress, Roles};
 use crate::knowledge::Feature;
+use crate::plan::decision::Decision as _;
 use crate::plan::model::{Plan, Refusal, ReleasePin};
 pub use crate::plan::testing::*;
 use crate::plan::{Creation, Held, Input, plan};
@@ -463,7 +464,11 @@ pub fn render_plan(plan: &Plan) -> String {
 /// Planning and its results.
 impl Situation {
     pub fn plan(&self) -> Result<Plan, Vec<Refusal>> {
-        plan(&Input {
+        self.with_input(|input| plan(input)?.reviewed(input))
+    }
+
+    pub fn with_input<T>(&self, decide: impl FnOnce(&Input<'_>) -> T) -> T {
+        decide(&Input {
             cluster: &self.cluster,
             state_dir: Path::new("/srv/prod/.quorate"),
             modules_dir: None,

@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use async_trait::async_trait;
-
 use super::create::CREATE_DEADLINE;
 use super::data_swap::{RENAME_DEADLINE, check_id, checked};
 use super::service::{LAST_LINES, parse_state, start_deadline, started, stopped};
@@ -14,7 +12,7 @@ use super::{
 use crate::host::Host;
 use crate::runtime::response::run_script;
 use crate::runtime::service::MARGIN;
-use crate::runtime::{RuntimeError, Site, scripts};
+use crate::runtime::{HostCall, RuntimeError, Site, scripts};
 
 pub(super) struct ProcessMember<'a> {
     pub host: &'a Host,
@@ -28,7 +26,6 @@ impl ProcessMember<'_> {
     }
 }
 
-#[async_trait]
 impl MemberRuntime for ProcessMember<'_> {
     fn installer(&self) -> &dyn Installer {
         self.host
@@ -43,67 +40,81 @@ impl MemberRuntime for ProcessMember<'_> {
         START_WATCH
     }
 
-    async fn is_running(&self, digest: Digest) -> Result<MemberNow, RuntimeError> {
-        parse_state(&run_script(self.host, scripts::NOW_PROCESS, &[self.dir, digest.word()], MARGIN).await?)
+    fn is_running(&self, digest: Digest) -> HostCall<'_, MemberNow> {
+        Box::pin(async move {
+            parse_state(&run_script(self.host, scripts::NOW_PROCESS, &[self.dir, digest.word()], MARGIN).await?)
+        })
     }
 
-    async fn stop(&self, timeout: Duration, room: Room) -> Result<StopOutcome, RuntimeError> {
-        let args = [self.dir, &hundredths(timeout), &self.site.data_dir, self.wal_dir(), room.word()];
-        stopped(&run_script(self.host, scripts::STOP_PROCESS, &args, timeout.saturating_add(MARGIN)).await?)
+    fn stop(&self, timeout: Duration, room: Room) -> HostCall<'_, StopOutcome> {
+        Box::pin(async move {
+            let args = [self.dir, &hundredths(timeout), &self.site.data_dir, self.wal_dir(), room.word()];
+            stopped(&run_script(self.host, scripts::STOP_PROCESS, &args, timeout.saturating_add(MARGIN)).await?)
+        })
     }
 
-    async fn start(&self, watch: Duration) -> Result<StartOutcome, RuntimeError> {
-        self.start_joining(&[], watch).await
+    fn start(&self, watch: Duration) -> HostCall<'_, StartOutcome> {
+        Box::pin(async move { self.start_joining(&[], watch).await })
     }
 
-    async fn start_joining(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
-        if let Some(word) = more.iter().find(|word| word.contains('\n')) {
-            let value = word.chars().take(80).collect();
-            return Err(RuntimeError::Value { what: "argument", value, rule: "contains a line break" });
-        }
-        let watched = hundredths(watch);
-        let mut args = vec![self.dir, &watched, LAST_LINES, &self.site.data_dir, self.wal_dir()];
-        args.extend(more.iter().map(String::as_str));
-        started(&run_script(self.host, scripts::START_PROCESS, &args, start_deadline(watch)).await?)
+    fn start_joining<'a>(&'a self, more: &'a [String], watch: Duration) -> HostCall<'a, StartOutcome> {
+        Box::pin(async move {
+            if let Some(word) = more.iter().find(|word| word.contains('\n')) {
+                let value = word.chars().take(80).collect();
+                return Err(RuntimeError::Value { what: "argument", value, rule: "contains a line break" });
+            }
+            let watched = hundredths(watch);
+            let mut args = vec![self.dir, &watched, LAST_LINES, &self.site.data_dir, self.wal_dir()];
+            args.extend(more.iter().map(String::as_str));
+            started(&run_script(self.host, scripts::START_PROCESS, &args, start_deadline(watch)).await?)
+        })
     }
 
     /// The extra arguments were never written down.
-    async fn end_joining(&self) -> Result<(), RuntimeError> {
-        Ok(())
+    fn end_joining(&self) -> HostCall<'_, ()> {
+        Box::pin(async move { Ok(()) })
     }
 
     /// Nothing is stopped together with a plain process.
-    async fn start_dependents(&self) -> Result<(), RuntimeError> {
-        Ok(())
+    fn start_dependents(&self) -> HostCall<'_, ()> {
+        Box::pin(async move { Ok(()) })
     }
 
-    async fn read_log(&self, cursor: &str, limit: u32) -> Result<LogLines, RuntimeError> {
-        log::read(self.host, scripts::LOG_PROCESS, self.dir, cursor, limit).await
+    fn read_log<'a>(&'a self, cursor: &'a str, limit: u32) -> HostCall<'a, LogLines> {
+        Box::pin(log::read(self.host, scripts::LOG_PROCESS, self.dir, cursor, limit))
     }
 
-    async fn create(&self, spec: &CreateSpec, _templates: &Templates) -> Result<(), RuntimeError> {
-        let staged = staged_path(&store_dir(&spec.runtime)?, &spec.version, "etcd");
-        // The plan's description decides what is written, not what was observed.
-        let data_dir = spec.site()?.data_dir;
-        let words = member_args(spec)?.join("\n");
-        let environment = spec.environment()?.join("\n");
-        let args = [self.dir, &data_dir, &staged, &words, &environment];
-        run_script(self.host, scripts::CREATE_PROCESS, &args, CREATE_DEADLINE).await.map(drop)
+    fn create<'a>(&'a self, spec: &'a CreateSpec, _templates: &'a Templates) -> HostCall<'a, ()> {
+        Box::pin(async move {
+            let staged = staged_path(&store_dir(&spec.runtime)?, &spec.version, "etcd");
+            // The plan's description decides what is written, not what was observed.
+            let data_dir = spec.site()?.data_dir;
+            let words = member_args(spec)?.join("\n");
+            let environment = spec.environment()?.join("\n");
+            let args = [self.dir, &data_dir, &staged, &words, &environment];
+            run_script(self.host, scripts::CREATE_PROCESS, &args, CREATE_DEADLINE).await.map(drop)
+        })
     }
 
-    async fn remove(&self) -> Result<(), RuntimeError> {
-        run_script(self.host, scripts::REMOVE_PROCESS, &[self.dir], CREATE_DEADLINE).await.map(drop)
+    fn remove(&self) -> HostCall<'_, ()> {
+        Box::pin(
+            async move { run_script(self.host, scripts::REMOVE_PROCESS, &[self.dir], CREATE_DEADLINE).await.map(drop) },
+        )
     }
 
     /// A plain process is never adopted, so its whole directory is moved.
-    async fn retire(&self, at: DataPaths<'_>, _service: RetiredService, id: &str) -> Result<Vec<String>, RuntimeError> {
-        let (data, wal) = checked(at)?;
-        let args = [self.dir, &data, &wal, check_id(id)?];
-        Ok(run_script(self.host, scripts::RETIRE_PROCESS, &args, RENAME_DEADLINE).await?.texts("aside"))
+    fn retire<'a>(&'a self, at: DataPaths<'a>, _service: RetiredService, id: &'a str) -> HostCall<'a, Vec<String>> {
+        Box::pin(async move {
+            let (data, wal) = checked(at)?;
+            let args = [self.dir, &data, &wal, check_id(id)?];
+            Ok(run_script(self.host, scripts::RETIRE_PROCESS, &args, RENAME_DEADLINE).await?.texts("aside"))
+        })
     }
 
-    async fn try_start(&self, trial: &Trial, timeout: Duration) -> Result<TrialOutcome, RuntimeError> {
-        trial.run((self.host, self.site), scripts::TRY_PROCESS, (&[self.dir], &trial.arguments), timeout).await
+    fn try_start<'a>(&'a self, trial: &'a Trial, timeout: Duration) -> HostCall<'a, TrialOutcome> {
+        Box::pin(async move {
+            trial.run((self.host, self.site), scripts::TRY_PROCESS, (&[self.dir], &trial.arguments), timeout).await
+        })
     }
 
     fn own_files(&self) -> Vec<String> {
@@ -111,8 +122,8 @@ impl MemberRuntime for ProcessMember<'_> {
     }
 
     /// Nothing starts a plain process at boot.
-    async fn enable(&self) -> Result<(), RuntimeError> {
-        Ok(())
+    fn enable(&self) -> HostCall<'_, ()> {
+        Box::pin(async move { Ok(()) })
     }
 }
 

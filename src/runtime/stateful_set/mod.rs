@@ -5,8 +5,6 @@ mod files;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::{Duration, Instant};
 
-use async_trait::async_trait;
-
 use super::data_swap::{RENAME_DEADLINE, check_id, checked};
 use super::image::{ImageInstaller, usable_image};
 use super::response::{run_script, sanitize};
@@ -19,6 +17,7 @@ use super::{
 use crate::facts::pod::POD_PID;
 use crate::knowledge::{fatal_message, peer_error};
 use crate::kubernetes::{ContainerRun, Helper, KubeError, SetPod, Wait};
+use crate::runtime::HostCall;
 
 /// How long a new pod may take to get a node, its volume and its image.
 const START_TIMEOUT: Duration = Duration::from_secs(300);
@@ -136,7 +135,6 @@ impl SetMember<'_> {
     }
 }
 
-#[async_trait]
 impl MemberRuntime for SetMember<'_> {
     fn installer(&self) -> &dyn Installer {
         &self.installer
@@ -151,121 +149,131 @@ impl MemberRuntime for SetMember<'_> {
         ready_timeout.max(MIN_READINESS_WATCH)
     }
 
-    async fn is_running(&self, digest: Digest) -> Result<MemberNow, RuntimeError> {
-        let pod = self.pod().await?;
-        if !pod.is_running() || pod.is_stopped() {
-            return Ok(MemberNow::Stopped { last_exit: last_exit(&pod), unit: None });
-        }
-        let host = self.installer.host;
-        let exe_sha256 = match digest {
-            Digest::Skip => None,
-            Digest::Compute => {
-                let image = usable_image(host, pod.image()).await?;
-                run_script(host, scripts::DIGEST_IN_HELPER, &[image], MARGIN).await?.digest("digest")
+    fn is_running(&self, digest: Digest) -> HostCall<'_, MemberNow> {
+        Box::pin(async move {
+            let pod = self.pod().await?;
+            if !pod.is_running() || pod.is_stopped() {
+                return Ok(MemberNow::Stopped { last_exit: last_exit(&pod), unit: None });
             }
-        };
-        Ok(MemberNow::Running(ProcessNow {
-            pid: POD_PID,
-            started: container_number(&pod),
-            exe: self.site.binary.clone(),
-            exe_replaced: false,
-            exe_sha256,
-            uptime: pod.etcd_status().uptime(),
-            unit: None,
-        }))
-    }
-
-    /// The pod's grace period takes the place of `_timeout`. The kubelet kills a member that exceeds it.
-    async fn stop(&self, _timeout: Duration, room: Room) -> Result<StopOutcome, RuntimeError> {
-        let pod = self.pod().await?;
-        if pod.is_ready() && room != Room::Whatever {
-            let args = [&self.site.data_dir, self.site.wal_dir.as_deref().unwrap_or_default(), room.word()];
-            run_script(self.installer.host, scripts::CHECK_SPACE, &args, MARGIN).await?;
-        }
-        let since = Instant::now();
-        self.helper.set.stop(&pod).await.map_err(|error| self.error(error))?;
-        let exit = last_exit(&self.pod().await?);
-        Ok(match pod.is_running() {
-            true => StopOutcome::Stopped { exit, took: since.elapsed() },
-            false => StopOutcome::AlreadyStopped { last_exit: exit },
+            let host = self.installer.host;
+            let exe_sha256 = match digest {
+                Digest::Skip => None,
+                Digest::Compute => {
+                    let image = usable_image(host, pod.image()).await?;
+                    run_script(host, scripts::DIGEST_IN_HELPER, &[image], MARGIN).await?.digest("digest")
+                }
+            };
+            Ok(MemberNow::Running(ProcessNow {
+                pid: POD_PID,
+                started: container_number(&pod),
+                exe: self.site.binary.clone(),
+                exe_replaced: false,
+                exe_sha256,
+                uptime: pod.etcd_status().uptime(),
+                unit: None,
+            }))
         })
     }
 
-    async fn start(&self, watch: Duration) -> Result<StartOutcome, RuntimeError> {
-        self.start_pod(&[], watch).await.map_err(|error| self.error(error))
+    /// The pod's grace period takes the place of `_timeout`. The kubelet kills a member that exceeds it.
+    fn stop(&self, _timeout: Duration, room: Room) -> HostCall<'_, StopOutcome> {
+        Box::pin(async move {
+            let pod = self.pod().await?;
+            if pod.is_ready() && room != Room::Whatever {
+                let args = [&self.site.data_dir, self.site.wal_dir.as_deref().unwrap_or_default(), room.word()];
+                run_script(self.installer.host, scripts::CHECK_SPACE, &args, MARGIN).await?;
+            }
+            let since = Instant::now();
+            self.helper.set.stop(&pod).await.map_err(|error| self.error(error))?;
+            let exit = last_exit(&self.pod().await?);
+            Ok(match pod.is_running() {
+                true => StopOutcome::Stopped { exit, took: since.elapsed() },
+                false => StopOutcome::AlreadyStopped { last_exit: exit },
+            })
+        })
+    }
+
+    fn start(&self, watch: Duration) -> HostCall<'_, StartOutcome> {
+        Box::pin(async move { self.start_pod(&[], watch).await.map_err(|error| self.error(error)) })
     }
 
     /// The options stay in this pod, where etcd no longer reads them. A learner may fail its probe, so that is not awaited.
-    async fn start_joining(&self, more: &[String], _watch: Duration) -> Result<StartOutcome, RuntimeError> {
-        self.start_pod(more, Duration::ZERO).await.map_err(|error| self.error(error))
+    fn start_joining<'a>(&'a self, more: &'a [String], _watch: Duration) -> HostCall<'a, StartOutcome> {
+        Box::pin(async move { self.start_pod(more, Duration::ZERO).await.map_err(|error| self.error(error)) })
     }
 
     /// The kubelet would repeat these arguments at every restart of a pod. So this start is made in the helper, with `more` as
     /// all its arguments, and the pod follows as it always is.
-    async fn start_once(&self, more: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
-        let host = self.installer.host;
-        let image = usable_image(host, self.installer.image.observed.as_deref().unwrap_or_default()).await?;
-        let seconds = watch.as_secs().to_string();
-        let mut args = vec![image, &self.site.data_dir, &seconds, LAST_LINES];
-        args.extend(more.iter().map(String::as_str));
-        let response = run_script(host, scripts::START_IN_HELPER, &args, watch + MARGIN * 2).await?;
-        if response.require("outcome")? != "served" {
-            return Ok(StartOutcome::Died(Death {
-                exit: None,
-                said: Vec::new(),
-                log: response.texts("log"),
-                unit: None,
-            }));
-        }
-        self.start(Duration::ZERO).await
+    fn start_once<'a>(&'a self, more: &'a [String], watch: Duration) -> HostCall<'a, StartOutcome> {
+        Box::pin(async move {
+            let host = self.installer.host;
+            let image = usable_image(host, self.installer.image.observed.as_deref().unwrap_or_default()).await?;
+            let seconds = watch.as_secs().to_string();
+            let mut args = vec![image, &self.site.data_dir, &seconds, LAST_LINES];
+            args.extend(more.iter().map(String::as_str));
+            let response = run_script(host, scripts::START_IN_HELPER, &args, watch + MARGIN * 2).await?;
+            if response.require("outcome")? != "served" {
+                return Ok(StartOutcome::Died(Death {
+                    exit: None,
+                    said: Vec::new(),
+                    log: response.texts("log"),
+                    unit: None,
+                }));
+            }
+            self.start(Duration::ZERO).await
+        })
     }
 
-    async fn end_joining(&self) -> Result<(), RuntimeError> {
-        Ok(())
+    fn end_joining(&self) -> HostCall<'_, ()> {
+        Box::pin(async move { Ok(()) })
     }
 
-    async fn start_dependents(&self) -> Result<(), RuntimeError> {
-        Ok(())
+    fn start_dependents(&self) -> HostCall<'_, ()> {
+        Box::pin(async move { Ok(()) })
     }
 
     /// The cursor is the kubelet's time of a line. Those sort as text.
-    async fn read_log(&self, cursor: &str, limit: u32) -> Result<LogLines, RuntimeError> {
-        let pod = self.pod().await?;
-        let mut read = LogLines { lines: Vec::new(), cursor: LogCursor(cursor.max("0").to_owned()) };
-        if pod.etcd_status().container_id().is_none() || pod.is_stopped() {
-            return Ok(read);
-        }
-        let lines = self.helper.set.namespace.timed_log(pod.name(), &pod.container, limit).await;
-        for line in lines.map_err(|error| self.error(error))? {
-            if let Some((time, line)) = line.split_once("Z ").filter(|(time, _)| *time > cursor) {
-                read.cursor = LogCursor(time.to_owned());
-                read.lines.push(sanitize(line));
+    fn read_log<'a>(&'a self, cursor: &'a str, limit: u32) -> HostCall<'a, LogLines> {
+        Box::pin(async move {
+            let pod = self.pod().await?;
+            let mut read = LogLines { lines: Vec::new(), cursor: LogCursor(cursor.max("0").to_owned()) };
+            if pod.etcd_status().container_id().is_none() || pod.is_stopped() {
+                return Ok(read);
             }
-        }
-        Ok(read)
+            let lines = self.helper.set.namespace.timed_log(pod.name(), &pod.container, limit).await;
+            for line in lines.map_err(|error| self.error(error))? {
+                if let Some((time, line)) = line.split_once("Z ").filter(|(time, _)| *time > cursor) {
+                    read.cursor = LogCursor(time.to_owned());
+                    read.lines.push(sanitize(line));
+                }
+            }
+            Ok(read)
+        })
     }
 
-    async fn create(&self, _spec: &CreateSpec, _templates: &Templates) -> Result<(), RuntimeError> {
-        Err(self.not_created_here())
+    fn create<'a>(&'a self, _spec: &'a CreateSpec, _templates: &'a Templates) -> HostCall<'a, ()> {
+        Box::pin(async move { Err(self.not_created_here()) })
     }
 
-    async fn remove(&self) -> Result<(), RuntimeError> {
-        Err(self.not_created_here())
+    fn remove(&self) -> HostCall<'_, ()> {
+        Box::pin(async move { Err(self.not_created_here()) })
     }
 
     /// Its pod stays stopped until it joins again, or until the end of the run scales the StatefulSet down.
-    async fn retire(&self, at: DataPaths<'_>, _service: RetiredService, id: &str) -> Result<Vec<String>, RuntimeError> {
-        let (data, wal) = checked(at)?;
-        let args = [data.as_str(), &wal, check_id(id)?, ""];
-        Ok(run_script(self.installer.host, scripts::RETIRE_DATA, &args, RENAME_DEADLINE).await?.texts("aside"))
+    fn retire<'a>(&'a self, at: DataPaths<'a>, _service: RetiredService, id: &'a str) -> HostCall<'a, Vec<String>> {
+        Box::pin(async move {
+            let (data, wal) = checked(at)?;
+            let args = [data.as_str(), &wal, check_id(id)?, ""];
+            Ok(run_script(self.installer.host, scripts::RETIRE_DATA, &args, RENAME_DEADLINE).await?.texts("aside"))
+        })
     }
 
-    async fn enable(&self) -> Result<(), RuntimeError> {
-        Ok(())
+    fn enable(&self) -> HostCall<'_, ()> {
+        Box::pin(async move { Ok(()) })
     }
 
-    async fn try_start(&self, trial: &Trial, timeout: Duration) -> Result<TrialOutcome, RuntimeError> {
-        self.installer.try_start(self.site, trial, timeout).await
+    fn try_start<'a>(&'a self, trial: &'a Trial, timeout: Duration) -> HostCall<'a, TrialOutcome> {
+        Box::pin(self.installer.try_start(self.site, trial, timeout))
     }
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use hcl_edit::structure::Block;
 
-use super::super::model::{Cluster, Connection, DriftPolicy, Member, Ownership, Placement, PreReleases, ToolSettings};
+use super::super::model::{Cluster, Connection, DriftPolicy, Member, Placement, PreReleases, ToolSettings};
 use super::super::schemes::{self, Misfit};
 use super::super::section::{sentence, wrong_type};
 use super::connection::{self, ConnectionConfig};
@@ -291,7 +291,7 @@ fn check_conflicts(members: &[member::DecodedMember], runtime: &Runtime, cx: &mu
     let mut endpoints: BTreeMap<&str, &member::DecodedMember> = BTreeMap::new();
     // External members may share an address, and their peer URLs are not used.
     if runtime.has_hosts() {
-        for decoded in members.iter() {
+        for decoded in members {
             let mut reported = None;
             for (name, endpoint, site) in [
                 ("client_url", &decoded.client_endpoint, decoded.client_site),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use super::super::model::{Connection, Ownership};
+use super::super::model::Connection;
 use super::member;
 use crate::spec::eval::Cx;
 use crate::spec::model::Runtime;

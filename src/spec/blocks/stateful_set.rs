@@ -33,7 +33,7 @@ pub fn check_members(runtime: &Runtime, members: &[DecodedMember], cx: &mut Cx) 
     let Runtime::StatefulSet(set) = runtime else { return };
     let prefix = format!("{}-", set.name);
     if !set.name.is_empty() {
-        for decoded in members.iter() {
+        for decoded in members {
             let ordinal = StatefulSet::pod_of(&decoded.member).strip_prefix(&prefix);
             if ordinal.is_none_or(|ordinal| ordinal.parse::<u32>().is_err()) {
                 let detail =

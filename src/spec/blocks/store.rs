@@ -10,8 +10,7 @@ use crate::spec::rule::SpecRule;
 use crate::spec::section::{Placed, Schema, Section};
 use crate::spec::text;
 use crate::spec::value::Value;
-use crate::units::MissingFeature;
-use crate::units::Span;
+use crate::units::{MissingFeature, Span};
 
 const S3_STATE: Schema =
     Schema { attributes: &["bucket", "prefix", "region", "endpoint", "lock_ttl", "path"], blocks: &[] };

@@ -8,10 +8,18 @@ use std::sync::Mutex;
 use proptest::prelude::*;
 use proptest::sample::Index;
 
-use super::super::testing::{TIMELINE, transaction};
-use super::super::{Base, BlockQueue, ChangeLog, Position, Restorable, Route, Target, TimelineId, Upkeep};
 use super::{SECOND, keys, log_in};
-use crate::backup::{BackupError, Identities, Manifest, open_path, rebuilt};
+use crate::backup::error::BackupError;
+use crate::backup::formats::identities::Identities;
+use crate::backup::formats::manifest::Manifest;
+use crate::backup::formats::rebuilt;
+use crate::backup::log::block_queue::{BlockQueue, Position};
+use crate::backup::log::catalog::{Base, TimelineId};
+use crate::backup::log::change_log::ChangeLog;
+use crate::backup::log::restorable::{Restorable, Route, Target};
+use crate::backup::log::scrub::Upkeep;
+use crate::backup::log::testing::{TIMELINE, transaction};
+use crate::backup::restoring::open::open_path;
 use crate::etcd::{History, empty_database};
 use crate::units::{Revision, Timestamp};
 

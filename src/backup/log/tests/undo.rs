@@ -1,6 +1,7 @@
 //! Which moment `backup log` suggests after a deletion.
 
-use super::super::{Matches, Recorded, Search, UndoObstacle};
+use crate::backup::log::search::{Matches, Recorded, Search};
+use crate::backup::log::undo::UndoObstacle;
 use crate::etcd::{KeyChange, Record, Transaction};
 use crate::plan::model::KeyFilter;
 use crate::units::Timestamp;

@@ -183,7 +183,7 @@ fn verify_stored_backups(args: &VerifyArgs, context: &Context) -> Result<Vec<Ver
     }
     // A base that is gone is in no listing of the backups.
     if args.id() == ALL {
-        for cluster in records.clusters.iter() {
+        for cluster in &records.clusters {
             for damage in records.change_log(cluster).restorable().map_err(not_verified)?.damage(Timestamp::now()) {
                 let DamagedPart::Backup { id } = &damage.part else { continue };
                 if broken.iter().all(|one| one.id != *id) && verified.iter().all(|one| one.id != *id) {

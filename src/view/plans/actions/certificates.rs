@@ -44,7 +44,7 @@ pub fn changes(plan: &Plan) -> Vec<(&'static str, String)> {
     for step in plan.steps() {
         let Action::Certificates(action) = &step.action else { continue };
         if writes(action) {
-            for file in action.files.iter() {
+            for file in &action.files {
                 let name = file.path.rsplit('/').next().unwrap_or_default();
                 let has_peer_ca = plan.declared.certificates.as_ref().is_some_and(|policy| policy.peer.is_some());
                 let change = match action.change {

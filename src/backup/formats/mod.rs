@@ -1,0 +1,16 @@
+//! The files of a backup, and what they say.
+
+pub(super) mod archive;
+pub(super) mod damage;
+pub(super) mod directory;
+pub(super) mod identities;
+pub(super) mod manifest;
+pub(super) mod opened;
+pub(super) mod pack;
+pub(super) mod rebuilt;
+pub(super) mod removed;
+pub(crate) mod retention;
+pub(crate) mod saved_keys;
+pub(super) mod scope;
+pub(super) mod setup_files;
+pub(super) mod unfinished;

@@ -1,0 +1,95 @@
+//! A backup whose files are on the controller, ready to be restored.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use tokio::io::AsyncWriteExt;
+
+use super::directory::PartDir;
+use super::manifest::{Manifest, StoredBackup};
+use crate::backup::error::BackupError;
+use crate::units::{Bytes, Sha256};
+
+/// A backup whose files match its manifest.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Opened {
+    pub kept: StoredBackup,
+    pub snapshot: Option<BackupFile>,
+    pub v2_archive: Option<BackupFile>,
+    /// Holds the files, if the backup is in a bucket or encrypted.
+    pub(crate) plain: Option<PlainCopy>,
+    pub(crate) origin: Origin,
+}
+
+impl Opened {
+    /// Describes a backup by its manifest alone, to plan a restore that is not run.
+    pub(crate) fn unread(kept: StoredBackup) -> Self {
+        let file = |size, sha256| BackupFile { path: PathBuf::new(), size, sha256 };
+        let snapshot = kept.manifest.v3.as_ref().map(|part| file(part.size, part.sha256));
+        let v2_archive = kept.manifest.v2.as_ref().map(|part| file(part.size, part.sha256));
+        Self { kept, snapshot, v2_archive, plain: None, origin: Origin::Stored }
+    }
+
+    /// Whether this is a plain snapshot file. Its manifest was derived from the file, and names no cluster or member.
+    pub(crate) fn is_snapshot_file(&self) -> bool {
+        matches!(self.origin, Origin::SnapshotFile | Origin::Database)
+    }
+
+    pub(crate) fn is_database(&self) -> bool {
+        self.origin == Origin::Database
+    }
+
+    /// Returns the stored backup that it cannot be opened again without. A file belongs to the user, and is never pruned.
+    pub(crate) fn stored(&self) -> Option<&StoredBackup> {
+        match &self.origin {
+            Origin::Stored => Some(&self.kept),
+            Origin::Replay(base) => Some(base),
+            Origin::SnapshotFile | Origin::Database => None,
+        }
+    }
+
+    /// Returns a path that [`open_path`] opens without a network or an identity, for as long as `self` exists.
+    pub(crate) async fn as_local_backup(&self) -> Result<&Path, BackupError> {
+        if self.is_snapshot_file() {
+            return Ok(&self.kept.path);
+        }
+        let Some(plain) = self.plain.as_ref() else { return Ok(&self.kept.path) };
+        Manifest { encryption: None, setup: None, ..self.kept.manifest.clone() }.write(&plain.dir).await?;
+        Ok(&plain.dir)
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Origin {
+    Stored,
+    SnapshotFile,
+    /// A member's `member/snap/db`, which was made into a snapshot.
+    Database,
+    /// The change log was replayed on this backup.
+    Replay(Box<StoredBackup>),
+}
+
+/// One file of a backup, with the digest of its entire content.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct BackupFile {
+    pub path: PathBuf,
+    pub size: Bytes,
+    pub sha256: Sha256,
+}
+
+/// The plain local copy of a backup that is stored elsewhere or encrypted. It is removed when the last clone is dropped.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct PlainCopy {
+    pub dir: PathBuf,
+    _scratch: Arc<PartDir>,
+}
+
+impl PlainCopy {
+    pub(in crate::backup) fn below(scratch: Arc<PartDir>, dir: PathBuf) -> Self {
+        Self { dir, _scratch: scratch }
+    }
+
+    pub(in crate::backup) fn in_scratch(scratch: Arc<PartDir>) -> Self {
+        Self { dir: scratch.path().to_owned(), _scratch: scratch }
+    }
+}

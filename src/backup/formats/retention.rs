@@ -1,0 +1,72 @@
+//! Chooses the backups that `keep_hourly`, `keep_daily` and `keep_weekly` keep.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use super::manifest::StoredBackup;
+use crate::facts::identity::{IdentityRecord, KnownBackup};
+use crate::spec::model::Retention;
+use crate::units::Timestamp;
+
+const HOUR: Duration = Duration::from_secs(3600);
+const DAY: Duration = Duration::from_secs(24 * 3600);
+/// The Unix epoch was a Thursday.
+const DAYS_SINCE_MONDAY: u64 = 3;
+
+/// Returns the ID and the time of each backup.
+pub(crate) fn times_of(backups: &[StoredBackup]) -> Vec<(&str, Timestamp)> {
+    let manifests = backups.iter().map(|kept| &kept.manifest);
+    manifests.filter_map(|manifest| Some((manifest.id.as_str(), Timestamp::parse(&manifest.taken_at)?))).collect()
+}
+
+/// Returns the backup with the data that the cluster has lost, if it has lost any. `backups` are its own, oldest first.
+pub(crate) fn before_loss(record: &IdentityRecord, backups: &[StoredBackup]) -> Option<String> {
+    let known: Vec<KnownBackup> = backups.iter().map(|backup| backup.manifest.known()).collect();
+    // A run other than `backup` may not have read the backups before, and then has not noticed the loss.
+    let mut record = record.clone();
+    let observed = record.position.as_ref().and_then(|position| position.revision);
+    known.iter().rev().for_each(|backup| record.merge_backup(backup));
+    let recorded = record.position.as_ref().and_then(|position| position.revision);
+    let best = record.best_backup(known.iter())?;
+    (record.loss.is_some() || (observed.is_some() && recorded > observed)).then(|| best.id.clone())
+}
+
+/// As in restic, keeps the newest backup of each of the last hours, days and weeks that have one, in UTC. Returns the
+/// reason for each.
+pub(crate) fn kept<'a>(retention: Retention, newest_first: &[(&'a str, Timestamp)]) -> BTreeMap<&'a str, String> {
+    type Period = fn(Timestamp) -> u64;
+    let rules: [(&str, u32, Period); 3] = [
+        ("hour (keep_hourly)", retention.hourly, |time| time.period(HOUR)),
+        ("day (keep_daily)", retention.daily, |time| time.period(DAY)),
+        ("week (keep_weekly)", retention.weekly, |time| (time.period(DAY) + DAYS_SINCE_MONDAY) / 7),
+    ];
+    let mut kept = BTreeMap::new();
+    for (name, count, period) in rules {
+        let periods = newest_first.chunk_by(|(_, one), (_, other)| period(*one) == period(*other));
+        kept.extend(periods.take(count as usize).map(|backups| (backups[0].0, format!("the newest of its {name}"))));
+    }
+    kept
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn periods_without_a_backup_do_not_count() {
+        let times =
+            ["12-28T10:40", "12-28T10:10", "12-28T03:00", "12-27T23:59", "12-27T08:00", "12-21T00:00", "11-01T12:00"];
+        let backups = times.map(|time| (time, Timestamp::parse(&format!("2026-{time}:00Z")).unwrap()));
+        let kept = |hourly, daily, weekly| {
+            kept(Retention { hourly, daily, weekly, ..Retention::default() }, &backups)
+                .into_keys()
+                .rev()
+                .collect::<Vec<_>>()
+        };
+        assert!(kept(0, 0, 0).is_empty());
+        assert_eq!(kept(2, 0, 0), ["12-28T10:40", "12-28T03:00"]);
+        assert_eq!(kept(0, 3, 0), ["12-28T10:40", "12-27T23:59", "12-21T00:00"]);
+        // The 28th is a Monday.
+        assert_eq!(kept(0, 0, 9), ["12-28T10:40", "12-27T23:59", "11-01T12:00"]);
+    }
+}

@@ -1,0 +1,167 @@
+//! Reads and writes the objects of one change log.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use super::block_queue::Sealed;
+use super::catalog::{Base, Catalog, Objects, TimelineId};
+use super::owners::{self, Inherited, SUFFIX, owner, owner_name, timeline};
+#[cfg(test)]
+use super::tests;
+use crate::backup::error::BackupError;
+use crate::backup::formats::damage;
+use crate::backup::formats::directory::LOG_FOLDER;
+use crate::backup::formats::scope::{BackupScope, Owner};
+use crate::backup::log_error::LogError;
+use crate::backup::repository::Repository;
+use crate::backup::stores::folder::interface::Folder;
+use crate::backup::stores::folder::{self, LocalFolder};
+use crate::spec::model::{Cluster, Retention};
+
+/// Names the recorder that started last. The cluster's identity follows it. The stored format fixes this key.
+const RECORDER: &str = "follower";
+
+#[derive(Debug, Clone)]
+pub(crate) struct ChangeLog {
+    pub(super) folder: Arc<dyn Folder>,
+    pub(super) retention: Retention,
+    /// Clusters with one name share a folder, in which each sees only its own timelines.
+    pub(super) scope: BackupScope,
+    pub(super) inherited: Inherited,
+    /// Where its bases are.
+    pub(super) backups: Repository,
+}
+
+impl ChangeLog {
+    pub fn of(cluster: &Cluster, scope: &BackupScope) -> Self {
+        Self::at(Owner { scope, policy: &cluster.backup })
+    }
+
+    pub(in crate::backup) fn at(Owner { scope, policy }: Owner<'_>) -> Self {
+        Self {
+            folder: folder::of(policy).child(&format!("{LOG_FOLDER}/{}", scope.cluster)),
+            retention: policy.retention,
+            scope: scope.clone(),
+            inherited: Inherited::All,
+            backups: Repository::of(policy),
+        }
+    }
+
+    /// Returns what is stored. [`Self::restorable`] decides what of it can be used.
+    pub fn catalog(&self) -> Result<Catalog, BackupError> {
+        Ok(Catalog::from_objects(&self.list()?))
+    }
+
+    pub fn add_segment(&self, sealed: Sealed) -> Result<(), BackupError> {
+        self.put(&sealed.extent.key(sealed.timeline), sealed.bytes)
+    }
+
+    pub fn add_base(&self, timeline: TimelineId, base: &Base) -> Result<(), BackupError> {
+        self.put(&base.key(timeline), b"\n".to_vec())
+    }
+
+    /// Makes every later catalog leave the segment out, until it is written again.
+    pub(super) fn mark_damaged(&self, segment: &str) -> Result<(), BackupError> {
+        self.put(&format!("{segment}.{}", damage::MARKER), b"\n".to_vec())
+    }
+
+    /// Marks the segment that this error is about, if it is damaged, and returns whether it did. An account that may only
+    /// read cannot.
+    pub fn note_damage(&self, error: &BackupError) -> bool {
+        let BackupError::Log(LogError::Segment { path, flaw, .. }) = error else { return false };
+        let key = path.strip_prefix(self.folder.path()).ok().and_then(Path::to_str);
+        flaw.is_damage() && key.is_some_and(|key| self.mark_damaged(key).is_ok())
+    }
+
+    pub fn set_recorder(&self, name: &str) -> Result<(), BackupError> {
+        self.put(&self.recorder_key(), name.into())
+    }
+
+    pub fn has_other_recorder(&self, name: &str) -> Result<bool, BackupError> {
+        Ok(self.get(&self.recorder_key())?.is_some_and(|found| found != name.as_bytes()))
+    }
+
+    pub(super) fn recorder_key(&self) -> String {
+        match &self.scope.record {
+            Some(record) => format!("{RECORDER}-{}", owners::owner_name(record)),
+            None => RECORDER.to_owned(),
+        }
+    }
+
+    /// Copies what is missing of the log of `cluster` among the backups in `dir`.
+    pub fn copy_from(&self, cluster: &Cluster, dir: &Path) -> Result<(), BackupError> {
+        let folder = Arc::new(LocalFolder(dir.join(LOG_FOLDER).join(cluster.name.as_str())));
+        let from = Self { folder, ..self.clone() };
+        self.copy_missing(&from)
+    }
+
+    /// Moves the timelines. The old log is whole until the new one is.
+    pub(in crate::backup) fn move_to(&self, to: &Self) -> Result<(), BackupError> {
+        let keys = self.showing(Inherited::Prunable).list()?;
+        to.copy_missing(self)?;
+        self.delete_in_order(keys.keys())
+    }
+
+    pub(super) fn copy_missing(&self, from: &Self) -> Result<(), BackupError> {
+        let there = self.list()?;
+        // A marker sorts after its segment, so it still counts in the copy. An outdated one must not count again.
+        let objects = from.list()?;
+        let outdated = Catalog::from_objects(&objects).outdated_markers;
+        for (key, stamp) in &objects {
+            let is_there = there.get(key).is_some_and(|copy| copy.size == stamp.size);
+            if !key.starts_with(RECORDER)
+                && !is_there
+                && !outdated.contains(key)
+                && let Some(bytes) = from.get(key)?
+            {
+                self.put(key, bytes)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the objects of the cluster's own timelines.
+    pub(super) fn list(&self) -> Result<Objects, BackupError> {
+        Ok(owners::only_own(self.folder.files()?, &self.scope, self.inherited))
+    }
+
+    pub(super) fn get(&self, key: &str) -> Result<Option<Vec<u8>>, BackupError> {
+        self.get_all(&[key.to_owned()]).remove(0)
+    }
+
+    pub(super) fn get_all(&self, keys: &[String]) -> Vec<Result<Option<Vec<u8>>, BackupError>> {
+        self.folder.read_all(keys)
+    }
+
+    pub(super) fn put(&self, key: &str, bytes: Vec<u8>) -> Result<(), BackupError> {
+        #[cfg(test)]
+        tests::damage::fail_if_asked(&self.folder.path())?;
+        self.folder.write(key, bytes)
+    }
+
+    pub(super) fn delete(&self, key: &str) -> Result<(), BackupError> {
+        #[cfg(test)]
+        tests::damage::fail_if_asked(&self.folder.path())?;
+        self.folder.remove(key)
+    }
+}
+
+impl ChangeLog {
+    pub fn showing(&self, inherited: Inherited) -> Self {
+        Self { inherited, ..self.clone() }
+    }
+
+    pub fn claim(&self, timeline: TimelineId) -> Result<(), BackupError> {
+        let Some(record) = &self.scope.record else { return Ok(()) };
+        self.put(&format!("{timeline}/{}{SUFFIX}", owner_name(record)), b"\n".to_vec())
+    }
+
+    /// Removes the markers of the timelines before `newest` that have nothing else.
+    pub(in crate::backup) fn release_empty(&self, newest: Option<TimelineId>) -> Result<(), BackupError> {
+        let objects = self.list()?;
+        let in_use: Vec<TimelineId> =
+            objects.keys().filter(|key| owner(key).is_none()).filter_map(|key| timeline(key)).collect();
+        let is_empty = |key: &&String| timeline(key).is_some_and(|id| Some(id) < newest && !in_use.contains(&id));
+        self.delete_in_order(objects.keys().filter(is_empty))
+    }
+}

@@ -1,0 +1,507 @@
+//! Builds a whole cluster from a v2 backup on the controller, before anything is stopped. The first member starts from
+//! the backup with `--force-new-cluster`, the others are added one by one, and finally each gets its real peer URLs.
+//! Then all are stopped, and each data directory is packed for its host. There the members find each other like any
+//! cluster that was down.
+//!
+//! Three details are not in etcd's documentation:
+//!
+//! - Each assembly gets a new identity (by running `etcdctl backup` on the backup), so that two clusters from one
+//!   backup do not accept each other's messages.
+//! - The WAL in the backup has no v3 entries. So the first member takes a raft snapshot and is restarted. From then on
+//!   it sends new members the snapshot, which includes the database, instead of the log.
+//! - Peer URLs are changed while the members are still connected, the leader's last. Each member must report all new
+//!   URLs before it is stopped.
+
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+use tokio::io::AsyncWriteExt as _;
+use tokio::process::{Child, Command};
+use tokio::time::Instant;
+
+use super::examine::{Examined, unpack};
+use crate::backup::error::BackupError;
+use crate::backup::formats::opened::Opened;
+use crate::backup::formats::pack::{Packed, pack};
+use crate::backup::taking::request::Tools;
+use crate::backup::taking::test_restore::{
+    Release, TOOL_TIMEOUT, WRAPPER_HEAD, WRAPPER_SCRIPT, block_outgoing_connections, clean_command, deadline_for,
+    dialer_to, enable_v2, path_text, run_v2, tail,
+};
+use crate::backup::taking::v2_compare;
+use crate::erased::Order as _;
+use crate::etcd::{Client, Consistency, Endpoint, EtcdError, ListedMember};
+use crate::units::{MemberId, MemberName, Revision};
+
+/// How many times the assembly is attempted if another process takes one of its ports.
+const PORT_ATTEMPTS: u32 = 3;
+/// The number of raft entries between snapshots on the first member. It is low so that a snapshot comes soon.
+const SNAPSHOT_COUNT: &str = "10";
+/// The maximum number of quorum reads, each of which appends an entry, that are made to trigger a raft snapshot.
+const MAX_READS: u32 = 400;
+/// How many raft entries members may be apart and still count as caught up.
+const MAX_LAG: u64 = 1;
+
+/// The inputs for assembling a cluster.
+pub struct Assembly<'a> {
+    pub opened: &'a Opened,
+    pub examined: &'a Examined,
+    pub tools: &'a Tools<'a>,
+    /// The members, with their real peer URLs.
+    pub members: &'a [(MemberName, Vec<String>)],
+    /// The working directory. It must be on the same file system as `out`.
+    pub scratch: &'a Path,
+    /// The directory for the packed data directories, which are named `NAME.tar.gz`.
+    pub out: &'a Path,
+}
+
+/// One member's data directory, packed for its host.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Assembled {
+    pub member: MemberName,
+    pub packed: Packed,
+}
+
+/// Builds the cluster, verifies that every member has the backup's contents, and packs the data directories.
+pub async fn assemble(assembly: &Assembly<'_>) -> Result<Vec<Assembled>, BackupError> {
+    let release = Release::find(assembly.tools).await?;
+    let mut attempt = 0;
+    loop {
+        attempt += 1;
+        let work_dir = tempfile::Builder::new()
+            .prefix("assembly-")
+            .tempdir_in(assembly.scratch)
+            .map_err(|error| BackupError::file(assembly.scratch, &error))?;
+        match attempt_in(assembly, &release, work_dir.path()).await {
+            Err(BackupError::Assembly { log, .. })
+                if attempt < PORT_ATTEMPTS && log.contains("address already in use") => {}
+            result => return result,
+        }
+    }
+}
+
+async fn attempt_in(
+    assembly: &Assembly<'_>,
+    release: &Release,
+    work_dir: &Path,
+) -> Result<Vec<Assembled>, BackupError> {
+    let unpacked = work_dir.join("backup");
+    let size = unpack(assembly.opened, &unpacked).await?;
+    let mut cluster = Scratch { release, work_dir, limit: deadline_for(size), nodes: Vec::new() };
+    cluster.bootstrap(assembly, &unpacked).await?;
+    for (name, _) in assembly.members.iter().skip(1) {
+        cluster.join(name).await?;
+    }
+    cluster.check(assembly).await?;
+    cluster.set_real_urls(assembly.members).await?;
+    let data_dirs = cluster.stop_all().await?;
+    let mut assembled = Vec::new();
+    for (member, data_dir) in data_dirs {
+        let packed = pack(&data_dir, &assembly.out.join(format!("{member}.tar.gz"))).await?;
+        assembled.push(Assembled { member, packed });
+    }
+    Ok(assembled)
+}
+
+/// The temporary cluster during assembly. Only quorate knows its addresses.
+struct Scratch<'a> {
+    release: &'a Release,
+    work_dir: &'a Path,
+    limit: Duration,
+    nodes: Vec<Node>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Join {
+    /// Turns one member's WAL into a single-member cluster.
+    ForceNewCluster,
+    Existing,
+}
+
+/// How many times a membership change is attempted. On a busy disk, etcd reports a timeout as an internal error.
+const CHANGE_ATTEMPTS: u32 = 4;
+
+/// Sets a member's peer URLs. Retrying is safe, because the change is idempotent.
+async fn set_peer_urls(client: &Client, member: MemberId, peer_urls: &[String]) -> Result<(), EtcdError> {
+    let mut attempt = 1;
+    loop {
+        match client.v2_update_member(member, peer_urls).await {
+            Err(EtcdError::HttpStatus { status: 500, .. }) if attempt < CHANGE_ATTEMPTS => attempt += 1,
+            result => return result,
+        }
+    }
+}
+
+/// One member of the temporary cluster. It is killed on drop.
+struct Node {
+    name: MemberName,
+    data_dir: PathBuf,
+    client_address: SocketAddr,
+    peer_url: String,
+    client: Client,
+    process: Option<Child>,
+    log: PathBuf,
+}
+
+impl Scratch<'_> {
+    /// Starts the first member from the backup, makes it take a raft snapshot, and makes it reachable for the others.
+    async fn bootstrap(&mut self, assembly: &Assembly<'_>, unpacked: &Path) -> Result<(), BackupError> {
+        let Some((name, _)) = assembly.members.first() else { return Err(BackupError::Nothing) };
+        let mut node = self.node(name)?;
+        self.renew_identity(unpacked, &node.data_dir).await?;
+        node.launch(self, Join::ForceNewCluster)?;
+        self.await_barrier(&mut node).await?;
+        self.await_raft_snapshot(&mut node).await?;
+        node.stop(self.limit).await?;
+        node.launch(self, Join::Existing)?;
+        self.await_barrier(&mut node).await?;
+        // It advertises http://localhost:2380, and a member that is added before this is corrected crashes.
+        let id = node.client.v2_status().await?.member_id;
+        set_peer_urls(&node.client, id, std::slice::from_ref(&node.peer_url)).await?;
+        self.nodes.push(node);
+        Ok(())
+    }
+
+    fn node(&self, name: &MemberName) -> Result<Node, BackupError> {
+        let file_error = |error: std::io::Error| BackupError::file(self.work_dir, &error);
+        // Bind both ports at once, so that they differ.
+        let listeners = [(Ipv4Addr::LOCALHOST, 0); 2].map(TcpListener::bind);
+        let [client, peer] = listeners;
+        let client = client.map_err(file_error)?;
+        let peer = peer.map_err(file_error)?;
+        let client_address = client.local_addr().map_err(file_error)?;
+        let peer_url = format!("http://{}", peer.local_addr().map_err(file_error)?);
+        let client = Client::new(Endpoint {
+            label: format!("{name} of the temporary cluster"),
+            dial: dialer_to(client_address),
+            tls: None,
+            http: Vec::new(),
+            login: self.release.login.clone(),
+            deadline: self.limit,
+        });
+        let data_dir = self.work_dir.join(name.as_str());
+        let log = self.work_dir.join(format!("{name}.log"));
+        Ok(Node { name: name.clone(), data_dir, client_address, peer_url, client, process: None, log })
+    }
+
+    /// Copies the backup with new IDs, and moves the database along because etcdctl omits it.
+    async fn renew_identity(&self, from: &Path, to: &Path) -> Result<(), BackupError> {
+        let args = ["backup", "--data-dir", path_text(from)?, "--backup-dir", path_text(to)?];
+        let etcdctl = self.release.dir.join("etcdctl");
+        run_v2(&etcdctl, &args, self.limit).await?;
+        let snap = to.join("member/snap");
+        tokio::fs::create_dir_all(&snap).await.map_err(|error| BackupError::file(&snap, &error))?;
+        let db = from.join("member/snap/db");
+        match tokio::fs::rename(&db, snap.join("db")).await {
+            Err(error) if error.kind() != std::io::ErrorKind::NotFound => Err(BackupError::file(&db, &error)),
+            _ => Ok(()),
+        }
+    }
+
+    async fn await_barrier(&self, node: &mut Node) -> Result<(), BackupError> {
+        let stop_all = Instant::now() + self.limit;
+        let mut tick = tokio::time::interval(Duration::from_millis(50));
+        loop {
+            tick.tick().await;
+            node.check_running(self.release)?;
+            match node.client.v2_barrier().await {
+                Ok(()) => return Ok(()),
+                Err(error @ EtcdError::Denied { .. }) => return Err(BackupError::from_restored_copy(error)),
+                Err(error) if Instant::now() >= stop_all => return Err(node.error(self.release, &error.to_string())),
+                Err(_) => {}
+            }
+        }
+    }
+
+    /// Triggers a raft snapshot of everything so far by making quorum reads, which are raft entries that change
+    /// nothing.
+    async fn await_raft_snapshot(&self, node: &mut Node) -> Result<(), BackupError> {
+        let snap = node.data_dir.join("member/snap");
+        let before = node.client.v2_status().await?.raft_index;
+        let mut tick = tokio::time::interval(Duration::from_millis(5));
+        for _ in 0..MAX_READS {
+            tick.tick().await;
+            node.check_running(self.release)?;
+            node.client.v2_barrier().await?;
+            if newest_raft_snapshot(&snap).is_some_and(|index| index > before.0) {
+                return Ok(());
+            }
+        }
+        Err(node.error(self.release, "it took no raft snapshot"))
+    }
+
+    /// Adds a member, and waits until it has caught up and all members agree on the leader.
+    async fn join(&mut self, name: &MemberName) -> Result<(), BackupError> {
+        let mut node = self.node(name)?;
+        let stop_all = Instant::now() + self.limit;
+        let mut tick = tokio::time::interval(Duration::from_millis(100));
+        loop {
+            tick.tick().await;
+            let Some(first) = self.nodes.first_mut() else { return Err(BackupError::Nothing) };
+            first.check_running(self.release)?;
+            // This is refused while there is no leader, which can happen because adding a member changes the quorum
+            // size.
+            match first.client.v2_add_member(std::slice::from_ref(&node.peer_url)).await {
+                Ok(()) => break,
+                Err(error) if Instant::now() >= stop_all => return Err(first.error(self.release, &error.to_string())),
+                Err(_) => {}
+            }
+        }
+        self.await_listed(&node.peer_url).await?;
+        node.launch(self, Join::Existing)?;
+        self.nodes.push(node);
+        self.await_agreement().await
+    }
+
+    /// Waits until every member lists the new one. At startup the new member asks any of them for the list, and exits
+    /// if it is not in it yet ("member count is unequal").
+    async fn await_listed(&mut self, peer_url: &str) -> Result<(), BackupError> {
+        let stop_all = Instant::now() + self.limit;
+        let mut tick = tokio::time::interval(Duration::from_millis(50));
+        for node in &mut self.nodes {
+            loop {
+                tick.tick().await;
+                node.check_running(self.release)?;
+                let listed = node.client.v2_members().await;
+                let has = |one: &ListedMember| one.peer_urls.iter().any(|url| url == peer_url);
+                if listed.as_ref().is_ok_and(|listed| listed.members.iter().any(has)) {
+                    break;
+                }
+                if Instant::now() >= stop_all {
+                    let why = listed.err().map_or_else(
+                        || format!("its member list lacks the member at {peer_url}"),
+                        |error| error.to_string(),
+                    );
+                    return Err(node.error(self.release, &why));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn await_agreement(&mut self) -> Result<(), BackupError> {
+        let stop_all = Instant::now() + self.limit;
+        let mut tick = tokio::time::interval(Duration::from_millis(50));
+        loop {
+            tick.tick().await;
+            let mut statuses = Vec::new();
+            let mut problem = None;
+            for node in &mut self.nodes {
+                node.check_running(self.release)?;
+                match node.client.v2_barrier().await.and(node.client.v2_status().await) {
+                    Ok(status) => statuses.push((status.leader, status.raft_index.0)),
+                    Err(error) => problem = Some(error.to_string()),
+                }
+            }
+            let indexes = statuses.iter().map(|(_, index)| *index);
+            let lag = indexes.clone().max().unwrap_or_default() - indexes.min().unwrap_or_default();
+            // Each barrier adds two entries that the members queried earlier had not seen.
+            let is_caught_up = lag <= MAX_LAG + 2 * self.nodes.len() as u64;
+            let one_leader =
+                statuses.iter().all(|(leader, _)| leader.is_some() && Some(leader) == statuses.first().map(|s| &s.0));
+            if statuses.len() == self.nodes.len() && is_caught_up && one_leader {
+                return Ok(());
+            }
+            if Instant::now() >= stop_all {
+                let why = problem.unwrap_or_else(|| "the members do not agree on a leader".to_owned());
+                return match self.nodes.last() {
+                    Some(node) => Err(node.error(self.release, &why)),
+                    None => Err(BackupError::Nothing),
+                };
+            }
+        }
+    }
+
+    /// Checks that every member has the backup's contents, key by key.
+    async fn check(&self, assembly: &Assembly<'_>) -> Result<(), BackupError> {
+        for node in &self.nodes {
+            if let Some(expected) = &assembly.examined.v2 {
+                let tree = node.client.v2_tree(Consistency::Linearizable).await?;
+                v2_compare::verify_restored(expected, &tree)
+                    .map_err(|problem| BackupError::V2Differs { problem: format!("{}: {problem}", node.name) })?;
+            }
+            if let Some(v3) = &assembly.examined.v3
+                && let Some(keys) = &v3.keys
+            {
+                let bootstrap = node.client.digest_at(Some(v3.revision)).await?;
+                if bootstrap.digest != keys.digest {
+                    return Err(differs(&node.name, v3.revision, bootstrap.keys, keys.keys));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Sets the real peer URLs, the leader's last. The existing connections stay open, so every member receives all
+    /// changes.
+    async fn set_real_urls(&mut self, members: &[(MemberName, Vec<String>)]) -> Result<(), BackupError> {
+        let Some(first) = self.nodes.first() else { return Err(BackupError::Nothing) };
+        let status = first.client.v2_status().await?;
+        let listed = first.client.v2_members().await?.members;
+        let id_of = |name: &MemberName| listed.iter().find(|one| one.name == name.as_str()).map(|one| one.id);
+        let mut order: Vec<(MemberId, &[String])> =
+            members.iter().filter_map(|(name, urls)| Some((id_of(name)?, urls.as_slice()))).collect();
+        order.order_by_key(|(id, _)| Some(*id) == status.leader);
+        let leader = self.nodes.iter().find(|node| status.leader.is_some() && id_of(&node.name) == status.leader);
+        let leader = match leader {
+            Some(leader) if order.len() == members.len() => leader,
+            _ => return Err(first.error(self.release, "not every member is listed, or there is no leader")),
+        };
+        for (id, urls) in order {
+            set_peer_urls(&leader.client, id, urls).await?;
+        }
+        self.await_real_urls(members).await
+    }
+
+    async fn await_real_urls(&mut self, members: &[(MemberName, Vec<String>)]) -> Result<(), BackupError> {
+        let stop_all = Instant::now() + self.limit;
+        let mut tick = tokio::time::interval(Duration::from_millis(20));
+        loop {
+            tick.tick().await;
+            let mut behind = None;
+            for node in &self.nodes {
+                match node.client.v2_members().await {
+                    Ok(list) if are_listed(members, &list.members) => {}
+                    Ok(_) => behind = Some((node, "it does not know all peer URLs".to_owned())),
+                    Err(error) => behind = Some((node, error.to_string())),
+                }
+            }
+            match behind {
+                None => return Ok(()),
+                Some((node, why)) if Instant::now() >= stop_all => return Err(node.error(self.release, &why)),
+                Some(_) => {}
+            }
+        }
+    }
+
+    /// Stops the members one by one, the leader first, so that it can transfer leadership to a member that is still
+    /// running.
+    async fn stop_all(&mut self) -> Result<Vec<(MemberName, PathBuf)>, BackupError> {
+        let mut data_dirs = Vec::new();
+        while !self.nodes.is_empty() {
+            let leader = match self.nodes.first() {
+                Some(node) => node.client.v2_status().await.ok().and_then(|status| status.leader),
+                None => None,
+            };
+            let mut at = 0;
+            for (index, node) in self.nodes.iter().enumerate() {
+                let id = node.client.v2_status().await.ok().map(|status| status.member_id);
+                if id.is_some() && id == leader {
+                    at = index;
+                }
+            }
+            let mut node = self.nodes.remove(at);
+            node.stop(self.limit).await?;
+            data_dirs.push((node.name.clone(), node.data_dir.clone()));
+        }
+        data_dirs.order();
+        Ok(data_dirs)
+    }
+
+    /// Returns `--initial-cluster` for the next member.
+    fn initial_cluster(&self, next: &Node) -> String {
+        let all = self.nodes.iter().chain(std::iter::once(next));
+        all.map(|node| format!("{}={}", node.name, node.peer_url)).collect::<Vec<_>>().join(",")
+    }
+}
+
+fn differs(member: &MemberName, revision: Revision, found: u64, expected: u64) -> BackupError {
+    BackupError::Differs {
+        what: "keys of the assembled cluster",
+        restored: format!("{member}: {found} keys at revision {revision}"),
+        live: format!("{expected} keys, or different ones, in the backup"),
+    }
+}
+
+fn are_listed(members: &[(MemberName, Vec<String>)], listed: &[ListedMember]) -> bool {
+    let sorted = |urls: &[String]| {
+        let mut urls = urls.to_vec();
+        urls.order();
+        urls
+    };
+    members.len() == listed.len()
+        && members.iter().all(|(name, urls)| {
+            listed.iter().any(|one| one.name == name.as_str() && sorted(&one.peer_urls) == sorted(urls))
+        })
+}
+
+/// Returns the raft index of the newest `.snap` file.
+fn newest_raft_snapshot(dir: &Path) -> Option<u64> {
+    let entries = std::fs::read_dir(dir).ok()?.flatten();
+    entries
+        .filter_map(|entry| {
+            let name = entry.file_name().into_string().ok()?;
+            u64::from_str_radix(name.strip_suffix(".snap")?.split_once('-')?.1, 16).ok()
+        })
+        .max()
+}
+
+impl Node {
+    fn launch(&mut self, cluster: &Scratch<'_>, join: Join) -> Result<(), BackupError> {
+        let file_error = |error: std::io::Error| BackupError::file(&self.log, &error);
+        let log_file = std::fs::OpenOptions::new().create(true).append(true).open(&self.log).map_err(file_error)?;
+        let mut command: Command = clean_command(Path::new("/bin/sh"));
+        let client_url = format!("http://{}", self.client_address);
+        command
+            .args(["-c", &[WRAPPER_HEAD, "beside=\n", WRAPPER_SCRIPT].concat(), "quorate-assembly", ""])
+            .arg(cluster.release.dir.join("etcd"))
+            .args(["--name", self.name.as_str(), "--data-dir"])
+            .arg(&self.data_dir)
+            .args(["--listen-client-urls", &client_url, "--advertise-client-urls", &client_url])
+            .args(["--listen-peer-urls", &self.peer_url, "--initial-advertise-peer-urls", &self.peer_url])
+            .args(["--initial-cluster", &cluster.initial_cluster(self), "--initial-cluster-state", "existing"]);
+        if join == Join::ForceNewCluster {
+            command.args(["--force-new-cluster", "--snapshot-count", SNAPSHOT_COUNT]);
+        }
+        block_outgoing_connections(&mut command);
+        enable_v2(&mut command);
+        command
+            .current_dir(cluster.work_dir)
+            .stdin(Stdio::piped())
+            .stdout(log_file.try_clone().map_err(file_error)?)
+            .stderr(log_file);
+        let process = command
+            .spawn()
+            .map_err(|error| BackupError::CannotRun { program: "/bin/sh".into(), reason: error.to_string() })?;
+        self.process = Some(process);
+        Ok(())
+    }
+
+    fn check_running(&mut self, release: &Release) -> Result<(), BackupError> {
+        match self.process.as_mut().map(Child::try_wait) {
+            Some(Ok(Some(status))) => Err(self.error(release, &format!("it exited ({status})"))),
+            _ => Ok(()),
+        }
+    }
+
+    fn error(&self, release: &Release, reason: &str) -> BackupError {
+        BackupError::Assembly {
+            member: self.name.clone(),
+            version: release.version.clone(),
+            reason: reason.to_owned(),
+            log: tail(&self.log),
+        }
+    }
+
+    /// Stops the member with SIGTERM, so that everything is flushed to disk. If it hangs, it is killed together with
+    /// its wrapper script.
+    async fn stop(&mut self, limit: Duration) -> Result<(), BackupError> {
+        self.client.close().await;
+        let Some(mut process) = self.process.take() else { return Ok(()) };
+        let mut stdin = process.stdin.take();
+        if let Some(stdin) = &mut stdin {
+            // If it has already exited, the write fails harmlessly.
+            let _ = stdin.write_all(b"end\n").await;
+            let _ = stdin.flush().await;
+        }
+        if tokio::time::timeout(limit, process.wait()).await.is_ok() {
+            return Ok(());
+        }
+        drop(stdin);
+        let _ = tokio::time::timeout(TOOL_TIMEOUT, process.wait()).await;
+        Err(BackupError::File { path: self.data_dir.clone(), reason: format!("etcd did not stop within {limit:?}") })
+    }
+}

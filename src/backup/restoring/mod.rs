@@ -1,0 +1,9 @@
+//! Turns a backup into what a restore puts on the hosts.
+
+pub(super) mod assemble;
+pub(super) mod examine;
+pub(super) mod export;
+pub(super) mod open;
+pub mod packed_set;
+pub(super) mod shrink;
+pub(super) mod snapshot_file;

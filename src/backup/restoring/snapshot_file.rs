@@ -1,0 +1,123 @@
+//! Opens a plain snapshot file, as `etcdctl snapshot save` writes it, or a member's database, for a restore or a
+//! verification.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use time::OffsetDateTime;
+
+use crate::backup::error::BackupError;
+use crate::backup::formats::directory::PartDir;
+use crate::backup::formats::manifest::{self, Manifest, StoredBackup, V3Content, rfc3339};
+use crate::backup::formats::opened::{BackupFile, Opened, Origin, PlainCopy};
+use crate::backup::formats::rebuilt;
+use crate::backup::stores::copy::in_background;
+use crate::etcd::SnapshotDb;
+use crate::etcd::snapshot::{self, SnapshotFileError};
+use crate::spec::model::Verify;
+use crate::units::{ClusterId, MemberId, RaftIndex, Revision, Sha256, Version};
+
+/// The placeholder for the names of the cluster and the member, which a snapshot does not record.
+const UNKNOWN: &str = "unknown";
+
+/// Checks the file and describes it in a manifest that exists only in memory.
+///
+/// The ID is derived from the content, so an interrupted restore accepts the same snapshot at any path, and no other
+/// snapshot at the same path. Values that a snapshot does not record are zero or [`UNKNOWN`]. The file is never
+/// modified.
+pub(in crate::backup) async fn open(path: &Path, scratch: &Path) -> Result<Opened, BackupError> {
+    let (snapshot, sha256, plain) = match snapshot::verify(path, None).await {
+        Ok(facts) => {
+            let (size, sha256) = manifest::file_digest(path).await?;
+            (BackupFile { path: path.to_owned(), size, sha256 }, facts.sha256, None)
+        }
+        Err(SnapshotFileError::NoDigest { .. }) => from_database(path.to_owned(), scratch).await?,
+        Err(error) => return Err(explain(path, error)),
+    };
+    let contents = SnapshotDb::read(&snapshot.path, |db| Ok((db.revisions()?.current, db.minor()?))).await;
+    let (revision, minor) = contents.map_err(|error| BackupError::not_a_snapshot(path, &error))?;
+    let modified = path.metadata().and_then(|metadata| metadata.modified());
+    let modified = modified.map_err(|error| BackupError::not_a_snapshot(path, &error))?;
+    let cluster_version = minor.map(|minor| Version::new(minor.major(), minor.number(), 0));
+    let version = cluster_version.clone().unwrap_or(Version::new(0, 0, 0));
+    let manifest = Manifest {
+        format: Manifest::FORMAT,
+        id: format!("snapshot-{}", hex::encode(&sha256.0[..8])),
+        // The constant is a valid name.
+        cluster: UNKNOWN.parse().expect("a cluster name"),
+        cluster_id: ClusterId(0),
+        member: UNKNOWN.parse().expect("a member name"),
+        member_id: MemberId(0),
+        server_version: version.clone(),
+        cluster_version,
+        tools_version: version,
+        before: None,
+        precedes_change: false,
+        taken_at: rfc3339(OffsetDateTime::from(modified)),
+        duration_ms: 0,
+        verify: Verify::Hash,
+        raft_index: RaftIndex(0),
+        v3: Some(V3Content { size: snapshot.size, sha256, revision, keys: None }),
+        v2: None,
+        checks: Vec::new(),
+        encryption: None,
+        setup: None,
+        identity: None,
+    };
+    let origin = if plain.is_some() { Origin::Database } else { Origin::SnapshotFile };
+    let kept = StoredBackup { path: path.to_owned(), manifest };
+    Ok(Opened { kept, snapshot: Some(snapshot), v2_archive: None, plain, origin })
+}
+
+/// A database has no checksum. Copying its records checks its structure, and leaves out its free pages.
+async fn from_database(path: PathBuf, scratch: &Path) -> Result<(BackupFile, Sha256, Option<PlainCopy>), BackupError> {
+    let scratch = Arc::new(PartDir::temporary(scratch)?);
+    in_background(&|_| (), move |_| {
+        let file = std::fs::File::open(&path).map_err(|error| BackupError::not_a_snapshot(&path, &error))?;
+        let history = rebuilt::open(file, &path, scratch.path())?;
+        let (snapshot, sha256) = rebuilt::write(&history, Revision(0), (&path, scratch.path()))?;
+        Ok((snapshot, sha256, Some(PlainCopy::in_scratch(scratch))))
+    })
+    .await
+}
+
+/// Rewords the error for a file that may never have been a snapshot.
+fn explain(path: &Path, error: SnapshotFileError) -> BackupError {
+    let reason = match error {
+        SnapshotFileError::Unreadable { reason, .. } => format!("it cannot be read: {reason}"),
+        SnapshotFileError::TooSmall { size, .. } => format!("it has only {size} bytes"),
+        SnapshotFileError::Cut { size, .. } => {
+            format!("no snapshot has {size} bytes, so it is truncated, compressed, or another kind of file")
+        }
+        SnapshotFileError::Damaged { .. } => "its content does not match the checksum at its end".to_owned(),
+        SnapshotFileError::NotADatabase { .. } => "it does not contain a bbolt database".to_owned(),
+        SnapshotFileError::NoDigest { .. } | SnapshotFileError::AnotherSnapshot { .. } => return error.into(),
+    };
+    BackupError::not_a_snapshot(path, &reason)
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::units::{Hinted, Sha256};
+
+    #[tokio::test]
+    async fn other_files_are_refused_with_the_cause() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("etcd.db");
+        let sealed = |content: Vec<u8>| [content.as_slice(), &Sha256::of(&content).0].concat();
+        let mut only_magic = vec![0; 4096];
+        only_magic[16..20].copy_from_slice(&0xED0C_DAEDu32.to_le_bytes());
+        for (content, cause) in [
+            (Vec::new(), "only 0 bytes"),
+            (vec![1; 4096], "not a bbolt database"),
+            (vec![1; 5000], "compressed"),
+            (vec![1; 4096 + 32], "does not match the checksum"),
+            (sealed(vec![1; 4096]), "does not contain a bbolt database"),
+            (sealed(only_magic), "format version 2"),
+        ] {
+            std::fs::write(&path, content).unwrap();
+            let error = crate::backup::open(dir.path(), path.to_str().unwrap()).await.unwrap_err().advised().pack();
+            assert!(error.contains(cause) && error.contains("etcdctl snapshot save"), "{error}");
+        }
+    }
+}

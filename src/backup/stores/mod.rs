@@ -1,0 +1,6 @@
+//! Moves the files of backups to and from directories and buckets.
+
+pub(super) mod branch_store;
+pub(super) mod copy;
+pub(super) mod folder;
+pub(super) mod setup;

@@ -1,0 +1,219 @@
+//! Stores how the members ran, beside a backup's data. `setup.json` has no secrets, so that `drift` can read it without a key.
+//! An encrypted backup has the whole record in `setup.json.age`.
+
+use std::io::{Read, Write};
+use std::path::Path;
+use std::sync::LazyLock;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use regex::Regex;
+use serde::{Deserialize, Serialize};
+
+use super::folder::LocalFolder;
+use super::folder::interface::Folder;
+use crate::backup::error::BackupError;
+use crate::backup::formats::identities::Identities;
+use crate::backup::formats::setup_files::{SetupFile, SetupFiles};
+use crate::facts::setup::{ClusterSetup, FileContent, FileRole, HostFile};
+use crate::pki::to_pem;
+use crate::units::{Bytes, Sha256, Timestamp, without_secrets};
+
+const PUBLIC: &str = "setup.json";
+const ENCRYPTED: &str = "setup.json.age";
+
+/// How the members ran after a run had changed that. Both parts are in one file, so that they are replaced together.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) struct RenewedSetup {
+    pub at: Timestamp,
+    public: ClusterSetup,
+    /// In Base64.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    encrypted: Option<String>,
+}
+
+impl RenewedSetup {
+    pub(in crate::backup) fn new(setup: &ClusterSetup, recipients: &[String], at: Timestamp) -> std::io::Result<Self> {
+        let mut encrypted = None;
+        if !recipients.is_empty() {
+            encrypted = Some(STANDARD.encode(encrypt(&to_json(setup), recipients)?));
+        }
+        Ok(Self { at, public: public_part(setup, encrypted.is_some()), encrypted })
+    }
+
+    /// The secrets stay sealed unless one of the identities decrypts them.
+    pub fn open(self, identities: &Identities) -> ClusterSetup {
+        self.decrypted(identities).unwrap_or(self.public)
+    }
+
+    fn decrypted(&self, identities: &Identities) -> Option<ClusterSetup> {
+        let stored: Box<dyn Read> = Box::new(std::io::Cursor::new(STANDARD.decode(self.encrypted.as_ref()?).ok()?));
+        let mut json = Vec::new();
+        identities.decrypt(stored).ok()?.read_to_end(&mut json).ok()?;
+        serde_json::from_slice(&json).ok()
+    }
+}
+
+impl SetupFile {
+    fn read(&self, folder: &dyn Folder, name: &str) -> Result<Vec<u8>, BackupError> {
+        let bytes = folder.read(name, self.size)?;
+        if Sha256::of(&bytes) == self.sha256 {
+            Ok(bytes)
+        } else {
+            Err(unusable(folder, name, "it differs from what was written"))
+        }
+    }
+}
+
+impl SetupFiles {
+    /// Secrets are encrypted in memory, and never written in the clear.
+    pub(in crate::backup) fn write(
+        dir: &Path,
+        setup: &ClusterSetup,
+        recipients: &[String],
+        kubernetes: bool,
+    ) -> Result<Self, BackupError> {
+        let write = |name: &str, bytes: Vec<u8>| {
+            let file = SetupFile { size: Bytes(bytes.len() as u64), sha256: Sha256::of(&bytes) };
+            LocalFolder(dir.to_owned()).write(name, bytes).map(|()| file)
+        };
+        let is_encrypted = !recipients.is_empty();
+        let public = write(PUBLIC, to_json(&public_part(setup, is_encrypted)))?;
+        let mut encrypted = None;
+        if is_encrypted {
+            let bytes = encrypt(&to_json(setup), recipients).map_err(|error| BackupError::file(dir, &error))?;
+            encrypted = Some(write(ENCRYPTED, bytes)?);
+        }
+        Ok(Self { public, encrypted, kubernetes, needs_server_token: false })
+    }
+
+    /// Returns the name and the verified content of each file.
+    pub(in crate::backup) fn contents(&self, folder: &dyn Folder) -> Result<Vec<(&'static str, Vec<u8>)>, BackupError> {
+        let files = [(PUBLIC, &self.public)].into_iter().chain(self.encrypted.iter().map(|file| (ENCRYPTED, file)));
+        files.map(|(name, file)| Ok((name, file.read(folder, name)?))).collect()
+    }
+
+    /// Without identities, the secrets of an encrypted backup stay sealed.
+    pub(in crate::backup) fn read(
+        &self,
+        folder: &dyn Folder,
+        identities: &Identities,
+    ) -> Result<ClusterSetup, BackupError> {
+        let json = match &self.encrypted {
+            Some(file) if !identities.is_empty() => {
+                let path = folder.path().join(ENCRYPTED);
+                let stored: Box<dyn Read> = Box::new(std::io::Cursor::new(file.read(folder, ENCRYPTED)?));
+                let mut plain =
+                    identities.decrypt(stored).map_err(|_| BackupError::WrongIdentity { path: path.clone() })?;
+                let mut json = Vec::new();
+                plain.read_to_end(&mut json).map_err(|error| BackupError::file(&path, &error))?;
+                json
+            }
+            _ => self.public.read(folder, PUBLIC)?,
+        };
+        // The parser's error could quote a secret.
+        serde_json::from_slice(&json).map_err(|_| unusable(folder, PUBLIC, "it is not a record of members"))
+    }
+}
+
+/// The backup is not marked as damaged for this, because its data can still be restored.
+fn unusable(folder: &dyn Folder, name: &str, reason: &str) -> BackupError {
+    BackupError::File { path: folder.path().join(name), reason: reason.to_owned() }
+}
+
+fn to_json(setup: &ClusterSetup) -> Vec<u8> {
+    // Strings and numbers always serialize.
+    serde_json::to_vec_pretty(setup).unwrap_or_default()
+}
+
+fn encrypt(plain: &[u8], recipients: &[String]) -> std::io::Result<Vec<u8>> {
+    let encryptor =
+        crate::crypto::Encryptor::new(recipients).map_err(|error| std::io::Error::other(error.to_string()))?;
+    let mut writer = encryptor.wrap_output(Vec::new())?;
+    writer.write_all(plain)?;
+    writer.finish()
+}
+
+fn public_part(setup: &ClusterSetup, is_encrypted: bool) -> ClusterSetup {
+    let mut public = setup.clone();
+    for member in public.values_mut() {
+        let users = member.files.iter().filter(|file| file.role > FileRole::Environment);
+        let commands: String = users.filter_map(HostFile::text).collect();
+        for file in member.files.iter_mut().filter(|file| file.content != FileContent::Omitted) {
+            file.content = match (file.role, file.text()) {
+                (FileRole::Directory, _) => continue,
+                (FileRole::Certificate | FileRole::TrustedCa, _) => FileContent::Text(to_pem(&file.certificates())),
+                _ if is_encrypted => FileContent::Sealed,
+                (FileRole::Environment, Some(text)) => public_variables(text, &commands),
+                (role, Some(text)) if role.configures() && !may_have_secret(text) => continue,
+                _ => FileContent::Omitted,
+            };
+        }
+    }
+    public
+}
+
+fn may_have_secret(text: &str) -> bool {
+    static SECRET: LazyLock<Regex> = LazyLock::new(|| {
+        let name = "(?i-u:password|secret|credential|(api|access|private)[_-]?key)|(?-u:_TOKEN)";
+        let login = r#"ETCDCTL_USER["']?([=:][^\n]*:|\n *value:[^\n]*:)|(etcdctl|curl)[^\n]* (-u|--user)[ =][^ \n]*:"#;
+        // The pattern is constant, and the tests compile it.
+        Regex::new(&format!(r#"({name})[A-Za-z_-]*["']?([=: ] *["']?[^\s\[{{]|\n *value:)|PRIVATE KEY|{login}"#))
+            .expect("a valid pattern")
+    });
+    // Despite their names, these two options hold no secret.
+    let text = text.replace("ETCD_INITIAL_CLUSTER_TOKEN", "").replace("ETCD_AUTH_TOKEN", "");
+    SECRET.is_match(&text) || without_secrets(&text) != text.as_str()
+}
+
+/// Keeps the variables of etcd and Go, and those that the commands refer to. Any other may be a secret.
+fn public_variables(text: &str, commands: &str) -> FileContent {
+    let is_needed = |name: &str| {
+        let is_used = commands.contains(&format!("${name}")) || commands.contains(&format!("${{{name}"));
+        name.starts_with("ETCD") || ["GOMAXPROCS", "GOGC", "GOMEMLIMIT", "GODEBUG"].contains(&name) || is_used
+    };
+    let mut kept = String::new();
+    let mut is_whole = true;
+    for line in text.replace("\\\n", "").lines().filter(|line| !line.trim().is_empty()) {
+        let name = line.trim_start_matches(['#', ' ']).split_once('=').map(|(name, _)| name.trim());
+        let is_comment = line.trim_start().starts_with(['#', ';']);
+        if !is_comment && line.matches('"').count() % 2 == 1 {
+            // A value that spans lines cannot be told from the variables around it.
+            return FileContent::Omitted;
+        }
+        if name.is_some_and(is_needed) && !may_have_secret(line) {
+            kept.extend([line, "\n"]);
+        } else {
+            is_whole &= is_comment;
+        }
+    }
+    if is_whole { FileContent::Text(kept) } else { FileContent::Partial(kept) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_environment_file_loses_what_may_be_secret() {
+        let kept = "ETCD_INITIAL_CLUSTER_TOKEN=prod\nARGS=--debug\n";
+        let text = format!("{kept}ETCD_ROOT_PASSWORD=a\nDATABASE=b\n# the key is c\nETCD_X=http://me:d@proxy\n");
+        assert!(public_variables(&text, "ExecStart=/bin/etcd $ARGS") == FileContent::Partial(kept.to_owned()));
+    }
+
+    #[test]
+    fn secrets_are_found_in_every_kind_of_definition() {
+        for text in [
+            "Environment=VAULT_TOKEN=a",
+            "ROOT_PASSWORD: a",
+            "- name: API_KEY\n  value: a",
+            "--password a",
+            "ETCDCTL_USER=root:a",
+            "- name: ETCDCTL_USER\n  value: root:a",
+            "etcdctl --user=root:a get x",
+        ] {
+            assert!(may_have_secret(text), "{text}");
+        }
+        assert!(!may_have_secret("etcd --initial-cluster-token=prod --key-file=/etc/etcd/server.key"));
+    }
+}

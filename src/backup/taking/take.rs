@@ -1,0 +1,251 @@
+//! Takes one backup from start to finish.
+
+use std::path::{Path, PathBuf};
+use std::time::Instant;
+
+use super::request::{Request, V2Part, V3Part};
+use super::test_restore::Release;
+use super::v2::{self, TakeOutcome};
+use super::v3;
+use super::v3_compare::LiveMember;
+use crate::backup::error::BackupError;
+use crate::backup::formats::directory::PartDir;
+use crate::backup::formats::manifest::{
+    self, Check, Manifest, SNAPSHOT, StoredBackup, V2_ARCHIVE, V2Content, V3Content, rfc3339,
+};
+use crate::backup::formats::setup_files::SetupFiles;
+use crate::etcd::{SnapshotDb, VersionAnswer};
+use crate::facts::identity::IdentityRecord;
+use crate::facts::setup::ClusterSetup;
+use crate::spec::model::Verify;
+use crate::units::{MemberId, RaftIndex};
+
+/// How many times a backup is attempted if the cluster changes in a way that makes the comparison impossible.
+const ATTEMPTS: u32 = 3;
+
+/// A backup that was taken and has passed its checks.
+#[derive(Debug)]
+pub struct Taken {
+    pub path: PathBuf,
+    pub manifest: Manifest,
+    /// The IDs of the older backups that were removed.
+    pub pruned: Vec<String>,
+    /// Why older backups could not be removed. The new one is still valid.
+    pub prune_problem: Option<BackupError>,
+}
+
+/// What a backup records besides the data.
+#[derive(Default)]
+pub(in crate::backup) struct Circumstances<'a> {
+    pub record: Option<IdentityRecord>,
+    pub precedes_change: bool,
+    pub setup: ClusterSetup,
+    /// Those for whom the secrets in the setup are encrypted.
+    pub recipients: &'a [String],
+}
+
+/// The source member's identity and raft index.
+struct Identity {
+    version: VersionAnswer,
+    member_id: MemberId,
+    raft_index: RaftIndex,
+}
+
+/// A backup's contents, with the checks that it has passed.
+struct Parts {
+    v3: Option<V3Content>,
+    v2: Option<V2Content>,
+    checks: Vec<Check>,
+}
+
+/// Takes one backup. On error, nothing is left behind.
+pub async fn take(request: &Request<'_>) -> Result<Taken, BackupError> {
+    let backup = take_unpruned(request, None, Circumstances::default()).await?;
+    Ok(Taken::new(backup, manifest::prune(request.dir, request.cluster, request.keep, request.needed)))
+}
+
+impl Taken {
+    pub(in crate::backup) fn new(
+        StoredBackup { path, manifest }: StoredBackup,
+        pruned: Result<Vec<String>, BackupError>,
+    ) -> Self {
+        match pruned {
+            Ok(pruned) => Self { path, manifest, pruned, prune_problem: None },
+            Err(problem) => Self { path, manifest, pruned: Vec::new(), prune_problem: Some(problem) },
+        }
+    }
+}
+
+/// Compares the test restore with `follower`, which spares the source the reads.
+pub(in crate::backup) async fn take_unpruned(
+    request: &Request<'_>,
+    follower: Option<LiveMember<'_>>,
+    Circumstances { record, precedes_change, setup, recipients }: Circumstances<'_>,
+) -> Result<StoredBackup, BackupError> {
+    let started = Instant::now();
+    let part = PartDir::create(request.dir, request.id)?;
+    let identity = identify(request).await?;
+    let release = match request.verify {
+        Verify::Restore => Some(Release::find(&request.tools).await?),
+        Verify::Hash => None,
+    };
+    let parts = collect(request, follower, release.as_ref(), part.path()).await?;
+    let setup = write_setup(part.path(), &setup, recipients).await?;
+    let manifest = Manifest {
+        format: Manifest::FORMAT,
+        id: request.id.to_owned(),
+        cluster: request.cluster.clone(),
+        cluster_id: request.source.cluster_id,
+        identity: record,
+        member: request.source.name.clone(),
+        member_id: identity.member_id,
+        server_version: identity.version.server,
+        cluster_version: identity.version.cluster,
+        tools_version: request.tools.version.clone(),
+        before: request.before.cloned(),
+        precedes_change,
+        taken_at: rfc3339(request.now),
+        duration_ms: u64::try_from(started.elapsed().as_millis()).unwrap_or(u64::MAX),
+        verify: request.verify,
+        raft_index: identity.raft_index,
+        v3: parts.v3,
+        v2: parts.v2,
+        checks: parts.checks,
+        encryption: None,
+        setup,
+    };
+    manifest.write(part.path()).await?;
+    Ok(StoredBackup { path: part.keep()?, manifest })
+}
+
+async fn identify(request: &Request<'_>) -> Result<Identity, BackupError> {
+    let client = request.source.client;
+    let version = client.version().await?;
+    let member = request.source.name.to_string();
+    if request.v3.is_none() && request.v2.is_none() {
+        return Err(BackupError::Nothing);
+    }
+    let (found, member_id, raft_index) = if request.v3.is_some() {
+        let status = client.status().await?;
+        (status.cluster_id, status.member_id, status.raft_index)
+    } else {
+        let status = client.v2_status().await?;
+        (status.cluster_id, status.member_id, status.raft_index)
+    };
+    if found != request.source.cluster_id {
+        return Err(BackupError::AnotherCluster { member, found, expected: request.source.cluster_id });
+    }
+    Ok(Identity { version, member_id, raft_index })
+}
+
+async fn collect(
+    request: &Request<'_>,
+    follower: Option<LiveMember<'_>>,
+    release: Option<&Release>,
+    dir: &Path,
+) -> Result<Parts, BackupError> {
+    let mut meanwhile = "";
+    for _ in 0..ATTEMPTS {
+        match attempt(request, follower, release, dir).await? {
+            TakeOutcome::Done(parts) => return Ok(parts),
+            TakeOutcome::Again(what) => meanwhile = what,
+        }
+        for name in [SNAPSHOT, V2_ARCHIVE] {
+            let path = dir.join(name);
+            match tokio::fs::remove_file(&path).await {
+                Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
+                    return Err(BackupError::file(&path, &error));
+                }
+                _ => {}
+            }
+        }
+    }
+    Err(BackupError::TooBusy { attempts: ATTEMPTS, meanwhile })
+}
+
+/// Makes one attempt, taking the v3 snapshot first. Its db must be neither older than the raft snapshot in the v2
+/// backup nor newer than that backup's end, because etcd skips v3 entries up to the index recorded in the db.
+async fn attempt(
+    request: &Request<'_>,
+    follower: Option<LiveMember<'_>>,
+    release: Option<&Release>,
+    dir: &Path,
+) -> Result<TakeOutcome<Parts>, BackupError> {
+    let mut parts = Parts { v3: None, v2: None, checks: Vec::new() };
+    let mut saved = None;
+    if let Some(part) = request.v3 {
+        let taken = v3::save(request, part, dir, &mut parts.checks).await?;
+        parts.v3 = Some(taken.content());
+        saved = Some((part, taken));
+    }
+    let mut pulled = None;
+    if let Some(part) = request.v2 {
+        match pull(request, part, dir, saved.as_ref(), &mut parts).await? {
+            TakeOutcome::Done(taken) => pulled = Some(taken),
+            TakeOutcome::Again(what) => return Ok(TakeOutcome::Again(what)),
+        }
+    }
+    let Some(release) = release else { return Ok(TakeOutcome::Done(parts)) };
+    if let Some((part, saved)) = &saved {
+        let (content, checks) = v3::verify_by_restore(request, *part, follower, (release, dir), saved).await?;
+        parts.v3 = Some(content);
+        parts.checks.extend(checks);
+    }
+    if let Some(pulled) = &pulled {
+        let db = saved.as_ref().map(|(_, saved)| saved);
+        let (content, checks) = v2::verify_by_restore(request, release, dir, pulled, db).await?;
+        parts.v2 = Some(content);
+        parts.checks.extend(checks);
+    }
+    Ok(TakeOutcome::Done(parts))
+}
+
+async fn pull(
+    request: &Request<'_>,
+    part: V2Part<'_>,
+    dir: &Path,
+    saved: Option<&(V3Part, v3::Saved)>,
+    parts: &mut Parts,
+) -> Result<TakeOutcome<v2::Pulled>, BackupError> {
+    let pulled = v2::pull(request, part, dir).await?;
+    if let Some((_, saved)) = saved
+        && let TakeOutcome::Again(what) = v2::check_compatible(&pulled, saved)
+    {
+        return Ok(TakeOutcome::Again(what));
+    }
+    let content = pulled.content();
+    let logs = pulled.contents.wal_files;
+    let newest = content
+        .snap_index
+        .map_or_else(|| "no raft snapshot".to_owned(), |index| format!("newest raft snapshot at index {index}"));
+    parts.checks.push(Check {
+        what: "v2 backup, archive".to_owned(),
+        result: format!(
+            "complete, SHA-256 {}, {logs} WAL {}, {newest}",
+            content.sha256.short(),
+            if logs == 1 { "file" } else { "files" }
+        ),
+    });
+    parts.v2 = Some(content);
+    Ok(TakeOutcome::Done(pulled))
+}
+
+/// Also notes what the snapshot in `dir` needs besides itself. Returns `None` if there is nothing to record.
+async fn write_setup(
+    dir: &Path,
+    setup: &ClusterSetup,
+    recipients: &[String],
+) -> Result<Option<SetupFiles>, BackupError> {
+    let snapshot = dir.join(SNAPSHOT);
+    let kubernetes = SnapshotDb::read(&snapshot, SnapshotDb::has_kubernetes_keys).await.unwrap_or(false);
+    // k3s and RKE2 start etcd themselves, so the snapshot of any other member need not be searched.
+    let may_need_token = kubernetes && !setup.values().any(|member| member.has_service_definition());
+    let needs_server_token =
+        may_need_token && SnapshotDb::read(&snapshot, SnapshotDb::has_bootstrap_key).await.unwrap_or(false);
+    if setup.is_empty() && !needs_server_token {
+        return Ok(None);
+    }
+    let mut files = SetupFiles::write(dir, setup, recipients, kubernetes)?;
+    files.needs_server_token = needs_server_token;
+    Ok(Some(files))
+}

@@ -1,0 +1,233 @@
+//! Backs up the v2 key space: runs `etcdctl backup` on a live data directory, downloads the result, and verifies that
+//! it can be restored and matches the live cluster.
+
+use std::path::Path;
+use std::pin::Pin;
+use std::task::{Context, Poll, ready};
+use std::time::Duration;
+
+use tokio::io::{AsyncWrite, AsyncWriteExt};
+
+use super::network::Network;
+use super::request::{Progress, Request, V2Part};
+use super::test_restore::{Release, Start, TestRestore, deadline_for};
+use super::{v2_compare, v3};
+use crate::backup::error::BackupError;
+use crate::backup::formats::archive::{self, Contents, Destination, PACKED_LIMIT};
+use crate::backup::formats::directory;
+use crate::backup::formats::manifest::{Check, V2_ARCHIVE, V2Content};
+use crate::etcd::{Consistency, EtcdError, V2Tree};
+use crate::host::{Command, Output, Privilege};
+use crate::spec::model::Verify;
+use crate::units::{Bytes, Hasher, Sha256};
+
+/// The timeout for creating the backup on the host and downloading it.
+const PULL_TIMEOUT: Duration = Duration::from_secs(30 * 60);
+/// `etcdctl` reads the WAL while etcd writes it, and fails if it catches a partial record.
+const TOOL_ATTEMPTS: u32 = 3;
+/// Progress is reported in steps of this many bytes.
+const PROGRESS_STEP: u64 = 256 * 1024;
+
+/// Creates the backup in a private directory, streams it to stdout, and always removes it. etcdctl sees the member's
+/// directories through symlinks, because before 2.3 it has no option for a separate WAL directory. Since 3.3 it creates
+/// a v3 database without keys (observed 3.3.27), which is removed: 3.0 to 3.2 create none, and a restore expects none.
+const PULL_SCRIPT: &str = r#"
+etcdctl=$1 data=$2 wal=$3
+umask 077
+tmp=$(mktemp -d /var/tmp/quorate-backup.XXXXXX) || exit 70
+trap 'rm -rf "$tmp"' EXIT
+trap 'exit 129' HUP
+trap 'exit 130' INT
+trap 'exit 141' PIPE
+trap 'exit 143' TERM
+mkdir "$tmp/from" "$tmp/from/member" || exit 70
+ln -s "$data/member/snap" "$tmp/from/member/snap" || exit 70
+ln -s "${wal:-$data/member/wal}" "$tmp/from/member/wal" || exit 70
+ETCDCTL_API=2 "$etcdctl" backup --data-dir "$tmp/from" --backup-dir "$tmp/to" >&2 || exit 71
+[ -d "$tmp/to/member/wal" ] || exit 72
+rm -f -- "$tmp/to/member/snap/db" || exit 70
+{ tar -C "$tmp/to" -cf - member || : >"$tmp/failed"; } | gzip -1 || exit 73
+[ ! -e "$tmp/failed" ] || exit 73
+"#;
+const TOOL_FAILED: i32 = 71;
+
+/// A v2 backup on disk.
+pub(in crate::backup) struct Pulled {
+    size: Bytes,
+    sha256: Sha256,
+    pub contents: Contents,
+    live: Option<LiveTrees>,
+}
+
+/// The live keys before and after the backup was made.
+struct LiveTrees {
+    before: V2Tree,
+    after: V2Tree,
+}
+
+impl Pulled {
+    pub(in crate::backup) fn content(&self) -> V2Content {
+        V2Content { size: self.size, sha256: self.sha256, snap_index: self.contents.snap_index, keys: None }
+    }
+}
+
+/// Commits pending writes with a barrier, creates the backup on the host, and downloads it.
+pub(in crate::backup) async fn pull(
+    request: &Request<'_>,
+    part: V2Part<'_>,
+    dir: &Path,
+) -> Result<Pulled, BackupError> {
+    let client = request.source.client;
+    let Some(etcdctl) = request.tools.host_etcdctl else {
+        return Err(BackupError::NoHostTool { host: request.source.host.label().to_owned() });
+    };
+    let path = dir.join(V2_ARCHIVE);
+    let before = read_live_tree(request).await?;
+    // Without the barrier, 3.x would miss the last acknowledged write, because its commit is not in the WAL yet.
+    client.v2_barrier().await?;
+    let mut attempt = 0;
+    let (size, sha256) = loop {
+        attempt += 1;
+        let mut file = HashingWriter::create(&path, request).await?;
+        let args = ["-c", PULL_SCRIPT, "quorate-v2-backup", etcdctl, part.data_dir, part.wal_dir.unwrap_or_default()];
+        let mut command = Command::new("sh", &args).deadline(PULL_TIMEOUT);
+        command.privilege = Privilege::Elevated;
+        let output = request.source.host.receive(&command, &mut file, PACKED_LIMIT).await?;
+        if output.success() {
+            break file.finish(&path).await?;
+        }
+        if output.status != Some(TOOL_FAILED) || attempt == TOOL_ATTEMPTS {
+            return Err(pull_error(&output));
+        }
+        tokio::fs::remove_file(&path).await.map_err(|error| BackupError::file(&path, &error))?;
+    };
+    let after = read_live_tree(request).await?;
+    let contents = archive::read(&path, Destination::Nothing).await?;
+    let live = before.zip(after).map(|(before, after)| LiveTrees { before, after });
+    Ok(Pulled { size, sha256, contents, live })
+}
+
+async fn read_live_tree(request: &Request<'_>) -> Result<Option<V2Tree>, EtcdError> {
+    match request.verify {
+        Verify::Restore => request.source.client.v2_tree(Consistency::Linearizable).await.map(Some),
+        Verify::Hash => Ok(None),
+    }
+}
+
+fn pull_error(output: &Output) -> BackupError {
+    let command = match output.status {
+        Some(70) => "creating a directory in /var/tmp on the host",
+        Some(72) => "etcdctl backup (it created no backup)",
+        Some(73) => "packing the backup on the host",
+        _ => "etcdctl backup",
+    };
+    let status = output.status.map_or_else(|| "killed".to_owned(), |code| format!("exit {code}"));
+    let tail = &output.stderr[output.stderr.len().saturating_sub(400)..];
+    BackupError::Tool { command: command.to_owned(), status, said: crate::etcd::quote_untrusted(tail) }
+}
+
+/// Unpacks the backup, starts it, and compares all keys. On 3.x, `db` is the snapshot of the same member.
+pub(in crate::backup) async fn verify_by_restore(
+    request: &Request<'_>,
+    release: &Release,
+    dir: &Path,
+    pulled: &Pulled,
+    db: Option<&v3::Saved>,
+) -> Result<(V2Content, Vec<Check>), BackupError> {
+    let mut content = pulled.content();
+    let Some(live) = &pulled.live else { return Ok((content, Vec::new())) };
+    (request.progress)(Progress::Unpacking);
+    let data_dir = dir.join("trial-v2");
+    archive::read(&dir.join(V2_ARCHIVE), Destination::Directory(&data_dir)).await?;
+    let mut size = pulled.size;
+    if let Some(saved) = db {
+        v3::install_db(dir, &data_dir, saved).await?;
+        size = Bytes(size.0 + saved.content().size.0);
+    }
+    let within = deadline_for(size);
+    (request.progress)(Progress::Starting { within });
+    let network = Network::isolate(release.listens_on).await;
+    let copy = TestRestore::start(release, &data_dir, size, Start::ForceNewCluster { network: &network }).await?;
+    (request.progress)(Progress::Comparing { within });
+    let restored = copy.client.v2_tree(Consistency::Linearizable).await;
+    copy.stop().await;
+    let removed = tokio::fs::remove_dir_all(&data_dir).await;
+    let restored = restored.map_err(BackupError::from_restored_copy)?;
+    removed.map_err(|error| BackupError::file(&data_dir, &error))?;
+    let compared = v2_compare::compare(&live.before, &live.after, &restored)
+        .map_err(|problem| BackupError::V2Differs { problem })?;
+    let check = Check {
+        what: "test restore, all v2 keys and directories".to_owned(),
+        result: format!(
+            "{} match the live cluster; {} changed during the backup; {} expired; hidden keys cannot be listed; \
+             restored {}",
+            compared.equal,
+            compared.changed_meanwhile,
+            compared.expired,
+            network.describe()
+        ),
+    };
+    content.keys = Some(restored.digest());
+    Ok((content, vec![check]))
+}
+
+/// Requests a retry if the raft snapshot in the backup is newer than the v3 snapshot, because etcd cannot start from
+/// that pair.
+pub(in crate::backup) fn check_compatible(pulled: &Pulled, saved: &v3::Saved) -> TakeOutcome<()> {
+    match pulled.contents.snap_index {
+        Some(index) if index > saved.applied => TakeOutcome::Again("took a raft snapshot in the meantime"),
+        _ => TakeOutcome::Done(()),
+    }
+}
+
+/// A file that is hashed and counted as it is written.
+struct HashingWriter<'a> {
+    file: tokio::fs::File,
+    hash: Hasher,
+    size: u64,
+    reported: u64,
+    request: &'a Request<'a>,
+}
+
+impl<'a> HashingWriter<'a> {
+    async fn create(path: &Path, request: &'a Request<'a>) -> Result<Self, BackupError> {
+        let file = directory::create_file(path).await?;
+        Ok(Self { file, hash: Hasher::default(), size: 0, reported: 0, request })
+    }
+
+    async fn finish(mut self, path: &Path) -> Result<(Bytes, Sha256), BackupError> {
+        let file_error = |error: std::io::Error| BackupError::file(path, &error);
+        self.file.flush().await.map_err(file_error)?;
+        self.file.sync_all().await.map_err(file_error)?;
+        (self.request.progress)(Progress::V2 { done: Bytes(self.size), within: PULL_TIMEOUT });
+        Ok((Bytes(self.size), self.hash.finish()))
+    }
+}
+
+impl AsyncWrite for HashingWriter<'_> {
+    fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<std::io::Result<usize>> {
+        let written = ready!(Pin::new(&mut self.file).poll_write(cx, bytes))?;
+        self.hash.update(&bytes[..written]);
+        self.size += written as u64;
+        if self.size >= self.reported + PROGRESS_STEP {
+            self.reported = self.size;
+            (self.request.progress)(Progress::V2 { done: Bytes(self.size), within: PULL_TIMEOUT });
+        }
+        Poll::Ready(Ok(written))
+    }
+
+    fn poll_flush(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<std::io::Result<()>> {
+        Pin::new(&mut self.file).poll_flush(cx)
+    }
+
+    fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<std::io::Result<()>> {
+        Pin::new(&mut self.file).poll_shutdown(cx)
+    }
+}
+
+/// The result of work that a busy cluster can invalidate without anything being wrong.
+pub(in crate::backup) enum TakeOutcome<T> {
+    Done(T),
+    /// The work must be repeated. The text says what the cluster did in the meantime.
+    Again(&'static str),
+}

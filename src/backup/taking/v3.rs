@@ -1,0 +1,187 @@
+//! Backs up the v3 key space: takes a snapshot, and verifies that it can be restored and matches the live cluster.
+
+use std::path::Path;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use tokio::io::{AsyncReadExt, AsyncWriteExt, BufWriter};
+
+use super::request::{Progress, Request, V3Part};
+use super::test_restore::{Release, Start, TestRestore, deadline_for};
+use super::v3_compare::{LiveMember, LiveSummary, ReadPlan, Verified};
+use crate::backup::error::BackupError;
+use crate::backup::formats::directory;
+use crate::backup::formats::manifest::{Check, SNAPSHOT, V3Content};
+use crate::etcd::snapshot::{self, SnapshotFacts};
+use crate::etcd::{Client, SnapshotDb};
+use crate::units::{Bytes, Hinted, RaftIndex, Revision};
+
+/// The size of the digest at the end of a snapshot, which is not part of the database.
+const TRAILER_SIZE: u64 = 32;
+/// Progress is reported in steps of this many bytes.
+const PROGRESS_STEP: u64 = 256 * 1024;
+const WRITE_BUFFER_SIZE: usize = 1024 * 1024;
+
+/// A snapshot on disk.
+pub(in crate::backup) struct Saved {
+    facts: SnapshotFacts,
+    /// The snapshot must include this revision.
+    min_revision: Revision,
+    /// The revision that its database ends at.
+    revision: Revision,
+    /// Every raft snapshot up to this index was on the member's disk, with its db, before this snapshot was taken.
+    pub applied: RaftIndex,
+}
+
+impl Saved {
+    pub(in crate::backup) fn content(&self) -> V3Content {
+        V3Content { size: self.facts.size, sha256: self.facts.sha256, revision: self.revision, keys: None }
+    }
+}
+
+/// Streams a snapshot into the directory.
+pub(in crate::backup) async fn save(
+    request: &Request<'_>,
+    part: V3Part,
+    dir: &Path,
+    checks: &mut Vec<Check>,
+) -> Result<Saved, BackupError> {
+    let client = request.source.client;
+    let applied = client.status().await?.raft_index;
+    // After a linearizable read on this member, it has every acknowledged write.
+    let min_revision = client.linearizable_read().await?;
+    if let Some(wanted) = part.not_older_than
+        && min_revision < wanted
+    {
+        let member = request.source.name.to_string();
+        return Err(BackupError::TooOld { member, found: min_revision, wanted });
+    }
+    let path = dir.join(SNAPSHOT);
+    // etcd sends 32 KiB at a time, and each write to a file is a trip to another thread.
+    let mut file = BufWriter::with_capacity(WRITE_BUFFER_SIZE, directory::create_file(&path).await?);
+    let reported = AtomicU64::new(0);
+    let progress = |done: Bytes, of: Bytes| {
+        if done == of || done.0 >= reported.load(Ordering::Relaxed) + PROGRESS_STEP {
+            reported.store(done.0, Ordering::Relaxed);
+            (request.progress)(Progress::Snapshot { done, of });
+        }
+    };
+    let facts = client.snapshot(&mut file, &progress).await?;
+    // Read the file back to verify what was written, while it is being synced.
+    let (synced, stored) = tokio::join!(file.get_ref().sync_all(), snapshot::verify(&path, Some(facts.sha256)));
+    synced.map_err(|error| BackupError::file(&path, &error))?;
+    let stored = stored?;
+    checks.push(Check {
+        what: "snapshot hash".to_owned(),
+        result: format!("{} bytes, SHA-256 {} as sent by etcd", stored.size.0, stored.sha256),
+    });
+    checks.push(Check {
+        what: "snapshot age".to_owned(),
+        result: format!(
+            "includes at least revision {min_revision}{}",
+            part.not_older_than.map(|wanted| format!(" (minimum {wanted})")).unwrap_or_default()
+        ),
+    });
+    let revision =
+        SnapshotDb::read(&path, |db| Ok(db.revisions()?.current)).await.unwrap_or_default().max(min_revision);
+    Ok(Saved { facts, min_revision, revision, applied })
+}
+
+/// Restores the snapshot, starts it, and compares it with `follower` or with the member that it was taken from.
+pub(in crate::backup) async fn verify_by_restore(
+    request: &Request<'_>,
+    part: V3Part,
+    follower: Option<LiveMember<'_>>,
+    (release, dir): (&Release, &Path),
+    saved: &Saved,
+) -> Result<(V3Content, Vec<Check>), BackupError> {
+    let path = dir.join(SNAPSHOT);
+    let size = saved.facts.size;
+    let data_dir = dir.join("trial-v3");
+    let plan = SnapshotDb::read(&path, |db| Ok(ReadPlan { revision: db.revisions()?.current, splits: db.splits()? }));
+    let plan = plan.await.map_err(|error| BackupError::not_a_snapshot(&path, &error))?;
+    let revision = plan.revision;
+    let source = LiveMember { name: request.source.name, client: request.source.client };
+    let restore = async {
+        let within = deadline_for(size);
+        (request.progress)(Progress::Restoring { within });
+        release.restore_snapshot(&path, &data_dir, size).await?;
+        (request.progress)(Progress::Starting { within });
+        // The restore command of some releases has been observed to modify its input file.
+        let (copy, intact) = tokio::join!(
+            TestRestore::start(release, &data_dir, size, Start::Plain),
+            snapshot::verify(&path, Some(saved.facts.sha256))
+        );
+        let copy = copy?;
+        if let Err(error) = intact {
+            copy.stop().await;
+            return Err(error.into());
+        }
+        (request.progress)(Progress::Comparing { within });
+        Ok::<_, BackupError>(copy)
+    };
+    let read_live = async { Ok(follower.unwrap_or(source).summarize(part.compare, &plan).await) };
+    let (live, copy) = tokio::try_join!(read_live, restore)?;
+    let compared = async {
+        check_revision(&copy.client, revision, saved).await?;
+        compare(part, (follower, source), live, &copy.client, &plan).await
+    };
+    let compared = compared.await;
+    copy.stop().await;
+    let removed = tokio::fs::remove_dir_all(&data_dir).await;
+    let (Verified { check, keys }, follower_problem) = compared?;
+    removed.map_err(|error| BackupError::file(&data_dir, &error))?;
+    Ok((V3Content { revision, keys, ..saved.content() }, follower_problem.into_iter().chain([check]).collect()))
+}
+
+/// The copy may be ahead of the snapshot, because its leases expire while it runs.
+async fn check_revision(copy: &Client, snapshot_revision: Revision, saved: &Saved) -> Result<(), BackupError> {
+    let restored = copy.status().await.map_err(BackupError::from_restored_copy)?.revision.min(snapshot_revision);
+    let wanted = snapshot_revision.max(saved.min_revision);
+    if restored < wanted {
+        let restored = restored.to_string();
+        let live = format!("{wanted} at the time of the snapshot");
+        return Err(BackupError::Differs { what: "revision", restored, live });
+    }
+    Ok(())
+}
+
+/// `live` is the follower's summary if there is a follower. A follower that fails or has different data must not fail
+/// the backup. In that case the source decides, and the returned check records why.
+async fn compare(
+    part: V3Part,
+    (follower, source): (Option<LiveMember<'_>>, LiveMember<'_>),
+    live: Result<LiveSummary, BackupError>,
+    copy: &Client,
+    plan: &ReadPlan,
+) -> Result<(Verified, Option<Check>), BackupError> {
+    let compared = async { follower.unwrap_or(source).compare(live?, copy, plan).await }.await;
+    let (follower, error) = match (follower, compared) {
+        (Some(follower), Err(error)) => (follower, error),
+        (_, compared) => return Ok((compared?, None)),
+    };
+    let verified = source.compare(source.summarize(part.compare, plan).await?, copy, plan).await?;
+    let problem = Check {
+        what: format!("comparison with follower {}", follower.name),
+        result: format!("failed, so {} was used: {}", source.name, error.problem().observed),
+    };
+    Ok((verified, Some(problem)))
+}
+
+/// Copies the database of a saved snapshot, without its trailing digest, to `member/snap/db` in a data directory.
+pub(in crate::backup) async fn install_db(dir: &Path, data_dir: &Path, saved: &Saved) -> Result<(), BackupError> {
+    let from = dir.join(SNAPSHOT);
+    let to = data_dir.join("member/snap/db");
+    if let Some(parent) = to.parent() {
+        tokio::fs::create_dir_all(parent).await.map_err(|error| BackupError::file(parent, &error))?;
+    }
+    copy_database(&from, &to, saved.facts.size).await
+}
+
+/// Copies the database out of a snapshot of this size, without its trailing digest.
+pub(in crate::backup) async fn copy_database(from: &Path, to: &Path, size: Bytes) -> Result<(), BackupError> {
+    let source = tokio::fs::File::open(from).await.map_err(|error| BackupError::file(from, &error))?;
+    let mut source = source.take(size.0.saturating_sub(TRAILER_SIZE));
+    let mut file = directory::create_file(to).await?;
+    tokio::io::copy(&mut source, &mut file).await.map_err(|error| BackupError::file(to, &error))?;
+    file.flush().await.map_err(|error| BackupError::file(to, &error))
+}

@@ -1,0 +1,78 @@
+//! Lists the backups that have a cluster's name. Clusters often share a backup directory, which a sweep reads only once.
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::{Mutex, PoisonError};
+
+use crate::backup::log::{ChangeLog, ReplayedId};
+use crate::backup::{BackupScope, Listing, Repository};
+use crate::erased::Order as _;
+use crate::facts::identity::KnownBackup;
+use crate::spec::model::{BackupPolicy, Cluster};
+use crate::units::{ClusterName, Hinted, Problem};
+
+/// The backups of each name in one place, oldest first, or why that place cannot be read.
+type Listed = Result<BTreeMap<ClusterName, Vec<KnownBackup>>, Problem>;
+
+/// The directories that have been read.
+#[derive(Default)]
+pub(in crate::session) struct BackupsByName(Mutex<BTreeMap<PathBuf, Listed>>);
+
+impl BackupsByName {
+    /// Includes the last moment of each change log.
+    pub(in crate::session) fn of(&self, cluster: &Cluster) -> Result<Vec<KnownBackup>, Problem> {
+        Ok(with_last_moments(cluster, self.stored(cluster)?))
+    }
+
+    /// Like [`Self::of`], for a store that has been listed.
+    pub(in crate::session) fn in_listing(cluster: &Cluster, listing: &Listing) -> Vec<KnownBackup> {
+        let named = listing.complete.iter().filter(|backup| backup.manifest.cluster == cluster.name);
+        with_last_moments(cluster, named.map(|backup| backup.manifest.known()).collect())
+    }
+
+    fn stored(&self, cluster: &Cluster) -> Result<Vec<KnownBackup>, Problem> {
+        let named = |listed: &Listed| match listed {
+            Ok(all) => Ok(all.get(&cluster.name).cloned().unwrap_or_default()),
+            Err(error) => Err(error.clone()),
+        };
+        // In a bucket, each name has its own folder.
+        if cluster.backup.store().is_some() {
+            return named(&read(&cluster.backup));
+        }
+        let mut dirs = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        named(dirs.entry(cluster.backup.dir.clone()).or_insert_with(|| read(&cluster.backup)))
+    }
+}
+
+/// A log that cannot be read adds nothing. The check `log-current` reports it.
+fn with_last_moments(cluster: &Cluster, mut backups: Vec<KnownBackup>) -> Vec<KnownBackup> {
+    if backups.is_empty() {
+        return backups;
+    }
+    let catalog = ChangeLog::of(cluster, &BackupScope::by_name(&cluster.name)).catalog().unwrap_or_default();
+    for (base, end) in catalog.bases_with_ends() {
+        let Some(backup) = backups.iter_mut().find(|backup| backup.id == base.backup) else { continue };
+        backup.served_until = backup.served_until.max(end.until);
+        if end.last <= base.revision {
+            continue;
+        }
+        let moment = KnownBackup {
+            id: ReplayedId { base: &base.backup, revision: end.last }.to_string(),
+            taken_at: end.until,
+            revision: Some(end.last),
+            is_moment: true,
+            ..backup.clone()
+        };
+        backups.push(moment);
+    }
+    backups.order_by_key(|backup| backup.taken_at);
+    backups
+}
+
+fn read(policy: &BackupPolicy) -> Listed {
+    let mut by_name: BTreeMap<ClusterName, Vec<KnownBackup>> = BTreeMap::new();
+    for backup in Repository::of(policy).list().map_err(|error| error.problem())?.complete {
+        by_name.entry(backup.manifest.cluster.clone()).or_default().push(backup.manifest.known());
+    }
+    Ok(by_name)
+}

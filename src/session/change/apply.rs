@@ -1,0 +1,99 @@
+//! The path of every change to a cluster: plan, approve, execute.
+
+use super::frontend::{ApplyError, ApplyProgress, Approval, Approver, Completed, Frontend};
+use super::upgrade_path::stop_at;
+use crate::execute::StopSignal;
+use crate::journal::Ending;
+use crate::plan::hooks;
+use crate::plan::model::{Kind, Plan};
+use crate::session::base::context::{Events, Session};
+use crate::session::observation::observe::Live;
+use crate::session::planning::plan::Planned;
+use crate::units::MemberName;
+
+impl Session {
+    /// Plans what the spec declares, asks for approval once, and executes the plan and its later rungs.
+    pub(crate) async fn apply<F: Frontend>(&self, replace: &[MemberName], frontend: &F) -> Result<Ending, F::Error> {
+        let mut planned = frontend.show_planning(async |events| self.plan_apply(replace, events).await).await?;
+        stop_at(&mut planned.plan, self.until)?;
+        frontend.show_planning(async |_| self.attach_rehearsal(&mut planned.plan)).await?;
+        frontend.report(ApplyProgress::Planned(&planned.plan));
+        if planned.plan.is_empty() && planned.plan.later.is_empty() {
+            let changed = self.accept_baseline(&planned.live);
+            self.mark_hosts(&planned.live, &|_| ()).await;
+            if !changed.is_empty() || self.baseline().is_some_and(|baseline| baseline.setup_changed_by.is_some()) {
+                let live = &planned.live;
+                let renew = async |events: Events<'_>| {
+                    Box::pin(self.renew_setup(live, Some(&live.observation.inventory), events)).await;
+                    Ok(())
+                };
+                frontend.show_planning(renew).await?;
+            }
+            if !changed.is_empty() {
+                frontend.report(ApplyProgress::BaselineAccepted(&changed));
+            }
+        }
+        self.obtain_approval(&planned, frontend).await?;
+        self.apply_approved(planned, frontend).await
+    }
+
+    /// Asks for approval of a plan that has no later rungs, such as a restart or a rollback, and executes it.
+    pub(crate) async fn apply_once<F: Frontend>(&self, planned: Planned, frontend: &F) -> Result<Ending, F::Error> {
+        frontend.report(ApplyProgress::Planned(&planned.plan));
+        if planned.plan.is_empty() || frontend.is_dry_run() {
+            return Ok(Ending::Succeeded);
+        }
+        self.obtain_approval(&planned, frontend).await?;
+        self.ask_before_job(&planned.plan, &planned.live, frontend).await?;
+        self.run_plan(&planned.plan, planned.live, Completed::default(), frontend.stop_signal()?, frontend).await
+    }
+
+    pub(in crate::session) async fn ask_before_job<F: Frontend>(
+        &self,
+        plan: &Plan,
+        live: &Live,
+        frontend: &F,
+    ) -> Result<(), F::Error> {
+        if !hooks::before_job(plan).is_empty() {
+            frontend.show_planning(async |events| self.ask_hooks(plan, live, events).await).await?;
+        }
+        Ok(())
+    }
+
+    async fn obtain_approval<A: Approver>(
+        &self,
+        Planned { plan, live }: &Planned,
+        approver: &A,
+    ) -> Result<(), A::Error> {
+        if plan.is_empty() || approver.approve(plan)? == Approval::InAdvance {
+            return Ok(());
+        }
+        let differences = self.changed_since(plan, live).await;
+        if differences.is_empty() { Ok(()) } else { Err(ApplyError::Changed(differences).into()) }
+    }
+
+    /// Executes one approved plan, and closes its connections.
+    pub(in crate::session) async fn run_plan<F: Frontend>(
+        &self,
+        plan: &Plan,
+        live: Live,
+        completed: Completed,
+        stop: StopSignal,
+        frontend: &F,
+    ) -> Result<Ending, F::Error> {
+        let run = async |events: Events<'_>| {
+            let mut ran = match plan.kind {
+                Kind::Restore => self.execute_restore(plan, &live, stop, events).await,
+                Kind::RestoreKeys => self.execute_key_restore(plan, &live, stop, events).await,
+                _ => self.execute(plan, &live, stop, events).await,
+            };
+            frontend.report(ApplyProgress::RunEnded);
+            if let Ok(ran) = &mut ran {
+                self.diagnose_failure(plan, &live, &mut ran.ending).await;
+            }
+            live.close().await;
+            ran
+        };
+        Ok(frontend.show_run(plan, completed, run).await?.ending)
+    }
+}

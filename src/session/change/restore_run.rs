@@ -1,0 +1,86 @@
+//! Executes a restore, and keeps its source available until it has succeeded.
+
+use futures_util::{StreamExt as _, TryStreamExt as _};
+
+use super::run::Ran;
+use crate::backup::{BackupError, Repository, StoredBackup, packed_set};
+use crate::execute::StopSignal;
+use crate::execute::event::Event;
+use crate::journal::Ending;
+use crate::plan::model::Plan;
+use crate::session::base::context::{Events, Session};
+use crate::session::base::error::SessionError;
+use crate::session::observation::observe::Live;
+use crate::units::Hinted;
+
+impl Session {
+    /// Executes a restore plan, and removes its packed data on success. A marker file protects the backup from pruning
+    /// in the meantime.
+    pub async fn execute_restore(
+        &self,
+        plan: &Plan,
+        live: &Live,
+        stop: StopSignal,
+        events: Events<'_>,
+    ) -> Result<Ran, SessionError> {
+        let Some(restore) = &live.restore else { return self.execute(plan, live, stop, events).await };
+        // A copy leaves no marker among the backups of its source, and removes none.
+        let scope = self.backup_scope();
+        let is_copy = scope.record.as_ref().is_some_and(|own| own.is_copy());
+        let backup = restore.opened.stored().filter(|backup| !is_copy || scope.owns(&backup.manifest));
+        let holder = self.lock.as_ref().map(|lock| lock.holder.line()).unwrap_or_default();
+        if let Some(Err(error)) = backup.map(|backup| self.repository_of(backup)?.begin_restore(backup, &holder)) {
+            // Not fatal: a user who cannot write to the directory cannot prune it either.
+            events(Event::Notice {
+                text: format!("cannot mark the backup as being restored: {error}", error = error.with_inline_hints()),
+            });
+        }
+        let ran = self.execute(plan, live, stop, events).await?;
+        if ran.ending == Ending::Succeeded {
+            // Cleanup errors do not fail the restore.
+            let report = |error: &dyn Hinted| {
+                let error = error.with_inline_hints();
+                events(Event::Notice { text: format!("cannot remove the restore's leftover files: {error}") });
+            };
+            if let Err(error) = packed_set::forget(&restore.packed_dir) {
+                report(&error);
+            }
+            if let Err(error) = self.end_restores(backup) {
+                report(&error);
+            }
+        }
+        Ok(ran)
+    }
+
+    /// Removes the restore markers, including those of earlier restores that were abandoned for this one.
+    fn end_restores(&self, restored: Option<&StoredBackup>) -> Result<(), BackupError> {
+        let repository = Repository::of(&self.cluster.backup);
+        let others = repository.list().map(|listing| listing.complete).unwrap_or_default();
+        let scope = self.backup_scope();
+        let mut abandoned = others.iter().filter(|kept| scope.may_own(&kept.manifest));
+        abandoned.try_for_each(|kept| repository.end_restore(kept))?;
+        restored.map_or(Ok(()), |kept| self.repository_of(kept)?.end_restore(kept))
+    }
+}
+
+impl Session {
+    /// Keeps keys from the cluster's own history from before the first write until after the last, so that the same
+    /// command can always finish.
+    pub(in crate::session) async fn execute_key_restore(
+        &self,
+        plan: &Plan,
+        live: &Live,
+        stop: StopSignal,
+        events: Events<'_>,
+    ) -> Result<Ran, SessionError> {
+        let Some(from_history) = &live.keys_from_history else { return self.execute(plan, live, stop, events).await };
+        from_history.save()?;
+        let ran = self.execute(plan, live, stop, events).await?;
+        if ran.ending == Ending::Succeeded
+            && let Err(error) = from_history.file.remove()
+        {
+            events(Event::Notice { text: format!("cannot remove the restore's copy of the keys: {error}") });
+        }
+        Ok(ran)
+    }
+}

@@ -1,0 +1,125 @@
+//! Keeps the store's record of the members' files up to date, and reads it for a rebuild.
+
+use crate::backup::{BackupError, BranchStore, Identities, Repository, StoredBackup};
+use crate::erased::{CollectMap as _, Order as _};
+use crate::execute::event::Event;
+use crate::execute::record_setup;
+use crate::facts::inventory::{Inventory, MemberView};
+use crate::facts::setup::ClusterSetup;
+use crate::observe::Purpose;
+use crate::plan::rebuild::records::{self, Secrets};
+use crate::session::base::context::{Events, Session};
+use crate::session::base::error::SessionError;
+use crate::session::observation::observe::Live;
+use crate::units::{Hinted, Timestamp, quorate};
+
+/// How many backups are asked for a member or a version that the newer ones do not record.
+const MAX_BACKUPS_READ: usize = 20;
+
+/// The combined record, and why a part of it could not be read.
+pub(in crate::session) struct StoredSetup {
+    pub recorded: ClusterSetup,
+    pub unread: Option<BackupError>,
+}
+
+impl Session {
+    /// Records the members' files in the store. `observed` is how a run has left them, if that is known.
+    pub(in crate::session) async fn renew_setup(&self, live: &Live, observed: Option<&Inventory>, events: Events<'_>) {
+        match self.store_setup(live, observed).await {
+            Ok(()) => self.note_setup_change(None),
+            Err(error) => {
+                let text = format!(
+                    "the store has no record of the members' new files, which a rebuild needs, until you run {}: {}",
+                    quorate!("backup"),
+                    error.problem().observed
+                );
+                events(Event::Notice { text });
+            }
+        }
+    }
+
+    async fn store_setup(&self, live: &Live, observed: Option<&Inventory>) -> Result<(), BackupError> {
+        if !self.cluster.runtime.has_hosts() {
+            return Ok(());
+        }
+        let scope = self.backup_scope();
+        let backups = scope.own(Repository::of(&self.cluster.backup).list()?);
+        // Without a backup there is nothing to rebuild from, and the first one records the files itself.
+        let Some(newest) = backups.last() else { return Ok(()) };
+        let is_whole =
+            |inventory: &&Inventory| self.cluster.members.iter().all(|member| inventory.member(&member.name).is_some());
+        let inventory = match observed.filter(is_whole) {
+            Some(inventory) => inventory,
+            None => &Box::pin(self.observe_again(Purpose::Check, &self.cluster, &live.hosts)).await.inventory,
+        };
+        let with_host = |view: &MemberView| {
+            let host = live.hosts.get(&view.name)?.as_ref().ok()?;
+            Some((view.name.clone(), (host.clone(), view.host.known()?.clone())))
+        };
+        let hosts = inventory.members.iter().filter_map(with_host).collect_map();
+        let recorded = record_setup(&self.cluster, &self.modules.knowledge, &hosts).await;
+        if recorded.setup.is_empty() {
+            let reason = "no member's files could be read".to_owned();
+            return Err(BackupError::File { path: self.cluster.backup.dir.clone(), reason });
+        }
+        // The clock that has dated the backup may be ahead of this one.
+        let at = Timestamp::now().max(newest.manifest.known().taken_at);
+        BranchStore::of(&self.cluster, &scope).renew_setup(&recorded.setup, at)
+    }
+
+    /// Returns the newest record of each member, whichever backup has the data. `restored` may be outside the store.
+    pub(in crate::session) fn stored_setup(
+        &self,
+        restored: Option<&StoredBackup>,
+    ) -> Result<StoredSetup, SessionError> {
+        let identities = Identities::load(&self.identity_files).map_err(SessionError::NotRestorable)?;
+        let scope = self.backup_scope();
+        let repository = Repository::of(&self.cluster.backup);
+        let mut unread = None;
+        let mut dated: Vec<(Timestamp, ClusterSetup)> = Vec::new();
+        let mut backups = Vec::new();
+        match repository.list() {
+            Ok(listing) => backups = scope.own(listing),
+            Err(error) => unread = Some(error),
+        }
+        if unread.is_none() {
+            match BranchStore::of(&self.cluster, &scope).renewed_setup() {
+                Ok(renewed) => dated.extend(renewed.map(|renewed| (renewed.at, renewed.open(&identities)))),
+                Err(error) => unread = Some(error),
+            }
+        }
+        let mut read = |repository: &Repository, backup: &StoredBackup| {
+            // The public part has the CAs, even if the rest is encrypted for another key.
+            let setup = repository.setup(backup, &identities).unwrap_or_else(|error| {
+                unread.get_or_insert(error);
+                repository.setup(backup, &Identities::default()).unwrap_or_default()
+            });
+            (backup.manifest.known().taken_at, setup)
+        };
+        for backup in backups.iter().rev().take(MAX_BACKUPS_READ) {
+            dated.push(read(&repository, backup));
+            if records::are_enough(&self.cluster, &newest_first(&dated), Secrets::Needed) {
+                break;
+            }
+        }
+        if let Some(backup) = restored {
+            dated.push(read(&self.repository_of(backup)?, backup));
+        }
+        Ok(StoredSetup { recorded: records::combine(&self.cluster, &newest_first(&dated), Secrets::Needed), unread })
+    }
+
+    /// Like [`Self::stored_setup`] for the newest backup, without decrypting anything.
+    pub(in crate::session) fn public_setup(&self, newest: &StoredBackup) -> Result<ClusterSetup, BackupError> {
+        let no_keys = Identities::default();
+        let renewed = BranchStore::of(&self.cluster, &self.backup_scope()).renewed_setup()?;
+        let mut dated = Vec::from_iter(renewed.map(|renewed| (renewed.at, renewed.open(&no_keys))));
+        dated.push((newest.manifest.known().taken_at, Repository::of(&self.cluster.backup).setup(newest, &no_keys)?));
+        Ok(records::combine(&self.cluster, &newest_first(&dated), Secrets::Assumed))
+    }
+}
+
+fn newest_first(dated: &[(Timestamp, ClusterSetup)]) -> Vec<ClusterSetup> {
+    let mut sorted = dated.to_vec();
+    sorted.order_by_key(|(at, _)| std::cmp::Reverse(*at));
+    sorted.into_iter().map(|(_, setup)| setup).collect()
+}

@@ -1,0 +1,96 @@
+//! On-demand backups. Each has its own plan, which is executed and journaled like any other.
+
+use std::sync::Mutex;
+
+use serde::Serialize;
+
+use super::change_log;
+use crate::execute::StopSignal;
+use crate::execute::event::Event;
+use crate::health::identity::checks::describe_loss;
+use crate::journal::{Detail, EffectResult, Ending, Entry};
+use crate::plan::backup;
+use crate::plan::identity::Intent;
+use crate::plan::model::Plan;
+use crate::session::base::context::{Events, Session};
+use crate::session::base::error::SessionError;
+use crate::units::{Bytes, ClusterName, MemberName, Revision, Version, quorate};
+
+/// A summary of a backup's manifest.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub struct BackupSummary {
+    pub id: String,
+    pub cluster: ClusterName,
+    /// When the backup was taken, in RFC 3339.
+    pub taken_at: String,
+    pub member: MemberName,
+    pub version: Version,
+    /// The revision of the v3 snapshot, if there is one.
+    pub revision: Option<Revision>,
+    pub size: Bytes,
+    /// The verification checks and their results.
+    pub checks: Vec<String>,
+    pub dir: String,
+}
+
+impl Session {
+    /// Observes the cluster, takes a backup, and verifies it as the spec requires.
+    pub async fn backup(&self, stop: StopSignal, events: Events<'_>) -> Result<BackupSummary, SessionError> {
+        let mut live = self.observe_to(Intent::Preserve).await?;
+        // The snapshot costs the member more than that.
+        live.evidence.may_read_many_keys = true;
+        Box::pin(self.consult_backups(&mut live)).await;
+        let plan = self.decide(&mut live, events, backup::decide).await;
+        let plan = plan.map_err(|error| self.with_diagnosis(error, &live))?;
+        let plan = plan.ok_or_else(|| SessionError::NoTools { missing: live.missing_releases() })?;
+        if let Some((recorded, loss)) = live.observation.inventory.identity.as_ref().and_then(|found| found.loss()) {
+            let text =
+                format!("the cluster has lost data: {}. See {}", describe_loss(recorded, loss), quorate!("status"));
+            events(Event::Notice { text });
+        }
+        let taken = Mutex::new(None);
+        let watch = |event: Event| {
+            if let Some(summary) = summary(&plan, &event)
+                && let Ok(mut taken) = taken.lock()
+            {
+                *taken = Some(summary);
+            }
+            events(event);
+        };
+        let ran = self.execute(&plan, &live, stop, &watch).await;
+        let taken = taken.into_inner().ok().flatten();
+        if !self.is_for_recorder
+            && let Some(backup) = taken.as_ref()
+            && let Some(client) = live.observation.clients.get(&backup.member)
+            && let Err(problem) = change_log::add_base(&self.cluster, &self.change_log(), client, backup).await
+        {
+            events(Event::Notice { text: format!("the backup is not a base of the change log: {}", problem.observed) });
+        }
+        live.close().await;
+        match (ran?.ending, taken) {
+            (Ending::Succeeded, Some(summary)) => Ok(summary),
+            (Ending::Failed { reason, todo, typed, .. }, _) => Err(SessionError::BackupFailed { reason, todo, typed }),
+            (Ending::Interrupted { signal }, _) => Err(SessionError::BackupStopped { signal }),
+            _ => Err(SessionError::BackupMissing),
+        }
+    }
+}
+
+/// Extracts the summary from the journal line of a completed backup.
+fn summary(plan: &Plan, event: &Event) -> Option<BackupSummary> {
+    let Event::Journal(line) = event else { return None };
+    let Entry::Outcome { result: EffectResult::Done { detail }, .. } = &line.entry else { return None };
+    let Detail::Backup { id, dir, size, revision, checks } = detail else { return None };
+    Some(BackupSummary {
+        id: id.clone(),
+        cluster: plan.cluster.clone(),
+        taken_at: line.began_at(),
+        member: plan.backup_member()?,
+        version: plan.summary.from.clone()?,
+        revision: *revision,
+        size: *size,
+        checks: checks.clone(),
+        dir: dir.clone(),
+    })
+}

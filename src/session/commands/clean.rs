@@ -1,0 +1,275 @@
+//! Finds quorate's leftover files on the hosts and the controller, and removes those that are no longer needed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use crate::backup;
+use crate::erased::{Order as _, join_all};
+use crate::execute::world::{facts_of, site};
+use crate::facts::inventory::EtcdProcess;
+use crate::host::Host;
+use crate::plan::checks::external::HostCommand;
+use crate::plan::leftovers::{CleanupFacts, Extent, why_kept};
+use crate::runtime::{Leftover, LeftoverKind, Site, leftovers, remove_leftovers};
+use crate::session::base::context::Session;
+use crate::session::base::error::SessionError;
+use crate::session::observation::observe::{Live, Scope};
+use crate::session::stored::records::needed_runs_of;
+use crate::spec::model::Toggle;
+use crate::units::{Bytes, Hinted, MemberName, Version};
+
+/// The location of a leftover.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Place {
+    Controller,
+    Host { member: MemberName, host: String },
+}
+
+/// A leftover, with the reason to keep it, if any.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct FoundLeftover {
+    pub place: Place,
+    pub path: String,
+    pub size: Bytes,
+    pub kind: &'static str,
+    pub kept: Option<String>,
+}
+
+/// The leftovers on all hosts and the controller.
+pub struct Cleaning {
+    pub found: Vec<FoundLeftover>,
+    /// The hosts that could not be checked, and why.
+    pub unseen: Vec<String>,
+    live: Live,
+    sites: BTreeMap<MemberName, (Host, Site)>,
+}
+
+/// The result of cleaning.
+#[derive(Debug, Default)]
+pub struct Cleaned {
+    pub gone: Vec<(Place, String)>,
+    pub size: Bytes,
+    /// One message for each item that could not be removed.
+    pub left: Vec<String>,
+}
+
+impl Session {
+    /// Checks the hosts and the state, and decides what can be removed. Requires the lock.
+    pub async fn find_leftovers(&self, extent: Extent) -> Result<Cleaning, SessionError> {
+        self.check_supports(HostCommand::Clean)?;
+        let live = self.observe_hosts(Scope::Present, Toggle::Off).await?;
+        self.require_identity(&live, live.intent)?;
+        let mut unseen = live.locks.missing.iter().map(ToString::to_string).collect::<Vec<_>>();
+        let mut sites = BTreeMap::new();
+        for member in &self.cluster.members {
+            let facts = facts_of(&live.observation.inventory, &member.name);
+            match live.hosts.get(&member.name) {
+                Some(Ok(host)) => {
+                    sites.insert(member.name.clone(), (host.clone(), site(&self.cluster, &member.name, facts)?));
+                }
+                Some(Err(error)) => unseen.push(format!("{}: {}", member.name, error.problem())),
+                None => {}
+            }
+        }
+        let store = self.cluster.runtime.store();
+        let lists = join_all(sites.values().map(|(host, site)| leftovers(host, site, &store))).await;
+        let mut listed: Vec<(MemberName, String, Leftover)> = Vec::new();
+        let mut seen = BTreeSet::new();
+        for ((name, (host, _)), list) in sites.iter().zip(lists) {
+            match list {
+                // Members that share a host share its store.
+                Ok(list) => {
+                    for leftover in list {
+                        let host = host.label().to_owned();
+                        let is_new = seen.insert((host.clone(), leftover.path.clone()));
+                        if is_new {
+                            listed.push((name.clone(), host, leftover));
+                        }
+                    }
+                }
+                Err(error) => unseen.push(format!("{name}: {error}", error = error.with_inline_hints())),
+            }
+        }
+        let mut found = self.controller_leftovers()?;
+        found.extend(self.classify_leftovers(&live, listed, extent)?);
+        found.order_by(|one, other| (&one.place, &one.path).cmp(&(&other.place, &other.path)));
+        Ok(Cleaning { found, unseen, live, sites })
+    }
+
+    fn classify_leftovers(
+        &self,
+        live: &Live,
+        listed: Vec<(MemberName, String, Leftover)>,
+        extent: Extent,
+    ) -> Result<Vec<FoundLeftover>, SessionError> {
+        let mut needed = needed_runs_of(&self.state, &self.cluster.name)?;
+        // A cluster that had a different name in the spec has a separate history here.
+        let is_own = |id: &String| self.state.run_head(id).is_none_or(|head| head.cluster == self.cluster.name);
+        let own: BTreeSet<String> = self.state.run_ids()?.into_iter().filter(is_own).collect();
+        // Keep the binaries needed by rollback points that another state's runs created.
+        let foreign_versions = listed.iter().filter_map(|(_, _, left)| match &left.kind {
+            LeftoverKind::RollbackPoint { run, version } if !own.contains(run) => Some(version.clone()),
+            _ => None,
+        });
+        needed.versions.extend(foreign_versions);
+        let inventory = &live.observation.inventory;
+        let mut versions: BTreeSet<Version> = BTreeSet::new();
+        let mut shared_store = BTreeSet::new();
+        let processes = inventory.members.iter().filter_map(|view| Some((&view.host_label, view.host.known()?)));
+        let processes = processes.flat_map(|(host, facts)| facts.processes.iter().map(move |one| (host, one)));
+        let own_processes: BTreeSet<(&String, u32)> =
+            processes.filter(|(_, one)| one.is_declared_member).map(|(host, one)| (host, one.pid)).collect();
+        let uses_store = |host: &String, process: &EtcdProcess| {
+            self.cluster.runtime.may_share_store_with(Path::new(&process.exe))
+                && !own_processes.contains(&(host, process.pid))
+        };
+        for member in &self.cluster.members {
+            let Some(view) = inventory.member(&member.name) else { continue };
+            versions.extend(view.etcd.known().map(|etcd| etcd.server_version.clone()));
+            versions.extend(facts_of(inventory, &member.name).and_then(|facts| facts.binary.version.clone()));
+            if view.host.known().is_some_and(|host| host.processes.iter().any(|one| uses_store(&view.host_label, one)))
+            {
+                shared_store.insert(member.name.clone());
+            }
+        }
+        // The version of an unobserved member is unknown.
+        let is_observed = |member: &MemberName| {
+            let runs = inventory.member(member).is_some_and(|view| view.etcd.known().is_some());
+            runs || facts_of(inventory, member).is_some_and(|facts| facts.binary.version.is_some())
+        };
+        let is_mixed = versions.len() > 1 || !self.cluster.members.iter().all(|member| is_observed(&member.name));
+        versions.insert(self.cluster.version.clone());
+        let being_replaced = listed
+            .iter()
+            .filter(|(_, _, left)| left.kind == LeftoverKind::Note)
+            .map(|(name, _, _)| name.clone())
+            .collect();
+        let known = CleanupFacts {
+            needed: &needed,
+            own: &own,
+            versions: &versions,
+            being_replaced: &being_replaced,
+            is_mixed,
+            shared_store: &shared_store,
+            extent,
+        };
+        let judge = |(member, host, left): (MemberName, String, Leftover)| FoundLeftover {
+            kept: why_kept(&member, &left, &known),
+            place: Place::Host { member, host },
+            kind: kind_label(&left.kind),
+            path: left.path,
+            size: left.size,
+        };
+        Ok(listed.into_iter().map(judge).collect())
+    }
+
+    /// Lists what test restores and interrupted backups left on the controller. The lock ensures that none of it is in
+    /// use.
+    fn controller_leftovers(&self) -> Result<Vec<FoundLeftover>, SessionError> {
+        let scratch = self.state.scratch_dir()?;
+        let entries = fs::read_dir(&scratch).into_iter().flatten().flatten().map(|entry| (entry.path(), "scratch"));
+        let incomplete =
+            backup::Repository::of(&self.cluster.backup).orphans().into_iter().map(|path| (path, "half of a backup"));
+        let found = entries.chain(incomplete).map(|(path, kind)| FoundLeftover {
+            place: Place::Controller,
+            size: size_of(&path),
+            path: path.display().to_string(),
+            kind,
+            kept: None,
+        });
+        Ok(found.collect())
+    }
+
+    /// Removes the leftovers that are not needed.
+    pub async fn clean(&self, cleaning: &Cleaning) -> Result<Cleaned, SessionError> {
+        let locks = &cleaning.live.locks;
+        locks.held.check().await.map_err(|lost| SessionError::HostsNotLocked { missing: vec![lost] })?;
+        let store = self.cluster.runtime.store();
+        let mut cleaned = Cleaned::default();
+        for found in cleaning.removable().filter(|found| found.place == Place::Controller) {
+            match remove_local(Path::new(&found.path), found.kind) {
+                Ok(()) => cleaned.record_removed(found),
+                Err(why) => cleaned.left.push(why),
+            }
+        }
+        for (name, (host, site)) in &cleaning.sites {
+            let for_member = || {
+                cleaning
+                    .removable()
+                    .filter(|found| matches!(&found.place, Place::Host { member, .. } if member == name))
+            };
+            let paths: Vec<String> = for_member().map(|found| found.path.clone()).collect();
+            if paths.is_empty() {
+                continue;
+            }
+            match remove_leftovers(host, site, &store, &paths).await {
+                Ok(removed) => {
+                    for found in for_member().filter(|found| removed.gone.contains(&found.path)) {
+                        cleaned.record_removed(found);
+                    }
+                    cleaned.left.extend(removed.kept.into_iter().map(|why| format!("{name}: {why}")));
+                }
+                Err(error) => cleaned.left.push(format!("{name}: {error}", error = error.with_inline_hints())),
+            }
+        }
+        Ok(cleaned)
+    }
+}
+
+impl Cleaning {
+    pub fn removable(&self) -> impl Iterator<Item = &FoundLeftover> {
+        self.found.iter().filter(|found| found.kept.is_none())
+    }
+
+    pub async fn close(self) {
+        // Release the locks before closing the connections.
+        drop(self.sites);
+        self.live.close().await;
+    }
+}
+
+impl Cleaned {
+    fn record_removed(&mut self, found: &FoundLeftover) {
+        self.gone.push((found.place.clone(), found.path.clone()));
+        self.size = Bytes(self.size.0.saturating_add(found.size.0));
+    }
+}
+
+fn kind_label(kind: &LeftoverKind) -> &'static str {
+    match kind {
+        LeftoverKind::Release { .. } | LeftoverKind::UsedRelease => "release",
+        LeftoverKind::RollbackPoint { .. } => "rollback point",
+        LeftoverKind::Replaced { .. } => "replaced data",
+        LeftoverKind::Incoming { .. } => "data to be put in place",
+        LeftoverKind::Note => "note",
+        LeftoverKind::Part => "half of something",
+        LeftoverKind::Trial => "temporary file",
+        LeftoverKind::Unknown => "unknown",
+    }
+}
+
+fn remove_local(path: &Path, kind: &str) -> Result<(), String> {
+    if kind == "scratch" {
+        let removed =
+            if path.is_dir() && !path.is_symlink() { fs::remove_dir_all(path) } else { fs::remove_file(path) };
+        return removed.map_err(|error| format!("{}: {error}", path.display()));
+    }
+    backup::remove_orphan(path).map_err(|error| error.with_inline_hints())
+}
+
+/// Returns the total size of the files under a path. Unreadable entries count as zero.
+fn size_of(path: &Path) -> Bytes {
+    let mut total = 0u64;
+    let mut pending: Vec<PathBuf> = vec![path.to_owned()];
+    while let Some(path) = pending.pop() {
+        match fs::symlink_metadata(&path) {
+            Ok(meta) if meta.is_dir() => {
+                pending.extend(fs::read_dir(&path).into_iter().flatten().flatten().map(|entry| entry.path()));
+            }
+            Ok(meta) => total = total.saturating_add(meta.len()),
+            Err(_) => {}
+        }
+    }
+    Bytes(total)
+}

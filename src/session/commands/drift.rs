@@ -1,0 +1,323 @@
+//! Read-only observations for `status` and `drift`.
+
+use std::time::Duration;
+
+use time::OffsetDateTime;
+
+use crate::artifact::{Platform, in_cache};
+use crate::backup::log::LogError;
+use crate::drift::status::{self, Status};
+use crate::drift::{self, Check, Drift, LastRun, Memory, NewestBackup, RunOutcome};
+use crate::facts::inventory::Inventory;
+use crate::facts::survey::Survey;
+use crate::health::causes::{Cause, crash_loop};
+use crate::health::cluster::is_without_data;
+use crate::journal::{Ending, Entry, stop_signal};
+use crate::observe::{Purpose, auth};
+use crate::plan::declared_releases;
+use crate::plan::model::{Plan, ReleasePin};
+use crate::session::base::context::Session;
+use crate::session::base::error::SessionError;
+use crate::session::base::locks::run_under_way;
+use crate::session::observation::observe::{Scope, run_on_hosts};
+use crate::session::planning::releases::pin;
+use crate::session::stored::records::changing_runs;
+use crate::spec::capabilities::MemberAccess;
+use crate::spec::model::{Connection, Toggle};
+use crate::state::StoredRun;
+use crate::units::{Fix, Hinted, MemberName, Problem, Span, Timestamp, whole_second};
+
+/// Long enough for an election, or a member's shutdown, to finish.
+pub(in crate::session) const RECHECK_DELAY: Duration = Duration::from_secs(2);
+
+/// How long `status` waits for etcd to respond.
+const STATUS_TIMEOUT: Span = Span::from_secs(2);
+
+/// How much an observation reads.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Depth {
+    Health,
+    /// Also the backups, and the users and certificates if the spec declares them.
+    Spec,
+}
+
+struct Found {
+    started_at: Timestamp,
+    inventory: Inventory,
+    certificates: Option<Result<crate::diff::certificates::Observed, String>>,
+}
+
+/// Returns what has gone wrong, without the hints.
+pub(in crate::session) fn reason(error: SessionError) -> String {
+    match error {
+        SessionError::Refused(refusals) => {
+            refusals.into_iter().map(|refusal| refusal.seen).collect::<Vec<_>>().join("; ")
+        }
+        error => error.problem().observed,
+    }
+}
+
+impl Session {
+    /// Shortens the timeout for unresponsive members, for commands that should return quickly.
+    #[must_use]
+    pub fn with_short_timeout(self) -> Self {
+        Self { etcd_timeout: STATUS_TIMEOUT, ..self }
+    }
+
+    /// Describes the timeouts of an observation, for a progress message.
+    pub fn describe_timeouts(&self) -> String {
+        let connect = self.cluster.members.iter().filter_map(|member| match &member.connection {
+            Connection::Ssh(ssh) => Some(ssh.connect_timeout),
+            Connection::Local { .. } => None,
+        });
+        match connect.max() {
+            Some(connect) => {
+                format!("up to {connect} for an unresponsive host, {} for a member", self.etcd_timeout)
+            }
+            None => format!("up to {} for an unresponsive member", self.etcd_timeout),
+        }
+    }
+
+    /// Returns the status of each member.
+    pub async fn status(&self) -> Result<Status, SessionError> {
+        let mut found = self.observe_health(Depth::Health).await?;
+        let is_transient = self.diagnose(&found.inventory).iter().any(Cause::may_be_transient);
+        if is_transient || !crash_loop::unsettled(&found.inventory).is_empty() {
+            found = self.observe_until_settled(found, Depth::Health).await?;
+        }
+        let inventory = found.inventory;
+        let status = self.status_of(&inventory);
+        if status.no_host_reached() { Err(self.nothing_observed_error(&inventory)) } else { Ok(status) }
+    }
+
+    pub(in crate::session) fn status_of(&self, inventory: &Inventory) -> Status {
+        let knowledge = &self.modules.knowledge;
+        let now = OffsetDateTime::now_utc();
+        let mut status = status::with_baseline(
+            &self.cluster,
+            &self.drift,
+            inventory,
+            knowledge,
+            self.baseline(),
+            self.run_history(inventory),
+            now,
+        );
+        // A user who cannot read the state can still check the cluster.
+        status.under_way = run_under_way(&self.state).unwrap_or_default().or_else(|| run_on_hosts(inventory));
+        status.holds.extend(self.stored_holds().unwrap_or_default());
+        status
+    }
+
+    /// Observes again, and a few more times while a member may be between two crashes.
+    async fn observe_until_settled(&self, mut earlier: Found, depth: Depth) -> Result<Found, SessionError> {
+        for delay in [RECHECK_DELAY, crash_loop::DELAY, crash_loop::DELAY] {
+            tokio::time::sleep(delay).await;
+            let mut later = self.observe_health(depth).await?;
+            let is_settled = crash_loop::settle(&earlier.inventory, &mut later.inventory);
+            earlier = later;
+            if is_settled {
+                break;
+            }
+        }
+        Ok(earlier)
+    }
+
+    async fn observe_health(&self, depth: Depth) -> Result<Found, SessionError> {
+        let started_at = Timestamp::now();
+        let mut live = self.observe_in(Purpose::Check, Scope::Present, Toggle::Off).await?;
+        if depth == Depth::Spec {
+            Box::pin(self.consult_backups(&mut live)).await;
+        }
+        Box::pin(self.look_for_forks(&mut live)).await;
+        if drift::compares_hashes(&self.drift, &live.observation.inventory) {
+            live.observation.compare_hashes(&self.modules.knowledge).await;
+        }
+        if depth == Depth::Spec && self.cluster.auth.is_some() {
+            auth::look_up(&self.cluster, &mut live.observation).await;
+        }
+        let certificates = match depth {
+            Depth::Spec => self.observe_certificates(&live, &[]).await.map_err(reason).transpose(),
+            Depth::Health => None,
+        };
+        let mut inventory = live.observation.inventory.clone();
+        live.close().await;
+        if !self.cluster.absent.is_empty() && is_without_data(&Survey::from_inventory(&inventory)) {
+            inventory.running_absent = self.running_absent_members().await?;
+        }
+        Ok(Found { started_at, inventory, certificates })
+    }
+
+    async fn running_absent_members(&self) -> Result<Vec<MemberName>, SessionError> {
+        let live = self.observe_in(Purpose::Check, Scope::Membership, Toggle::Off).await?;
+        let survey = Survey::from_inventory(&live.observation.inventory);
+        let running = survey.members.iter().filter(|member| member.has_process() && self.is_absent(&member.view.name));
+        let names = running.map(|member| member.view.name.clone()).collect();
+        live.close().await;
+        Ok(names)
+    }
+
+    /// Checks for drift and health problems. Nothing is downloaded: binaries are compared only with cached releases. A
+    /// finding that may be transient, or a hash that a compaction has spoiled, is reported only if it persists in a second check.
+    pub async fn drift(&self) -> Result<Drift, SessionError> {
+        let found = self.observe_health(Depth::Spec).await?;
+        let drift = self.drift_of(&found).await?;
+        let lacks_hash =
+            drift.is_none() && drift.unknown().all(|result| result.check == Check::DataEqual) && !drift.is_clear();
+        if !lacks_hash && !drift.findings.iter().any(|finding| finding.check.may_be_transient()) {
+            return Ok(drift);
+        }
+        self.drift_of(&self.observe_until_settled(found, Depth::Spec).await?).await
+    }
+
+    async fn drift_of(&self, Found { started_at, inventory, certificates }: &Found) -> Result<Drift, SessionError> {
+        let releases = self.releases_in_cache(inventory).await?;
+        let owed = self.owed().map_err(reason).transpose();
+        let memory = self.load_memory(inventory);
+        if let Err(error) = self.track_dispute(inventory) {
+            tracing::debug!(%error, "cannot record how the members differ");
+        }
+        let input = drift::Input {
+            cluster: &self.cluster,
+            policy: &self.drift,
+            inventory,
+            knowledge: &self.modules.knowledge,
+            releases: &releases,
+            memory: &memory,
+            now: OffsetDateTime::now_utc(),
+        };
+        let mut drift = drift::find_with(
+            &input,
+            &drift::Extras {
+                certificates: certificates.as_ref(),
+                owed,
+                history: self.run_history(inventory),
+                restore: Some(self.restore_outlook(inventory)),
+            },
+        );
+        drift.under_way = drift.under_way.or_else(|| run_on_hosts(inventory));
+        if let Some(run) = &drift.under_way {
+            drift.mute(&self.scope_of_run(run, inventory, *started_at));
+        }
+        if drift.no_host_reached() && inventory.members.iter().all(|view| view.pod.is_none()) {
+            return Err(self.nothing_observed_error(inventory));
+        }
+        Ok(drift)
+    }
+
+    /// Observes for an import, with the users and roles if authentication is enabled.
+    pub(in crate::session) async fn observe_once(
+        &self,
+        purpose: Purpose,
+        hashes: Toggle,
+    ) -> Result<Inventory, SessionError> {
+        let mut live = self.observe_in(purpose, Scope::Present, hashes).await?;
+        if live
+            .observation
+            .inventory
+            .members
+            .iter()
+            .any(|view| view.etcd.known().is_some_and(|etcd| etcd.auth_enabled == Some(true)))
+        {
+            auth::look_up(&self.cluster, &mut live.observation).await;
+        }
+        let inventory = live.observation.inventory.clone();
+        live.close().await;
+        // The next draft may lead to another cluster.
+        self.forget_identity();
+        Ok(inventory)
+    }
+
+    pub(in crate::session) fn nothing_observed_error(&self, inventory: &Inventory) -> SessionError {
+        // Strip each member's hints, because the error gives one hint for all of them.
+        let why = inventory.members.iter().filter_map(|view| Some(format!("{}: {}", view.name, view.host.why()?)));
+        let error = |why| SessionError::NothingSeen { cluster: self.cluster.name.clone(), why };
+        if self.cluster.runtime.has_hosts() {
+            return error(why.collect());
+        }
+        let mut advice = Survey::from_inventory(inventory).failure_hints();
+        if self.cluster.runtime.best_access() == MemberAccess::EtcdApi {
+            advice.push("check that the members run, and that their client URLs can be reached".to_owned());
+        }
+        let causes: Vec<_> = why.map(|seen| Problem::observed(seen).fixes(advice.clone())).collect();
+        SessionError::from_causes(&causes, error)
+    }
+
+    async fn releases_in_cache(&self, inventory: &Inventory) -> Result<Vec<ReleasePin>, SessionError> {
+        let cache = self.state.cache_dir();
+        let mut found = Vec::new();
+        for (version, arch) in declared_releases(&self.cluster, inventory) {
+            let release = in_cache(&self.cluster.releases, &version, &Platform::linux(&arch), &cache).await;
+            found.extend(release.as_ref().map(pin));
+        }
+        Ok(found)
+    }
+
+    fn load_memory(&self, inventory: &Inventory) -> Memory {
+        let newest_backup = newest_backup(inventory);
+        // First, because only the next read reports a store that has gone away.
+        let as_left = self.baseline();
+        let last_run = self.last_changing_run().map_err(|error| error.explain().seen);
+        // A store that has just failed is not waited for again.
+        let log = match &newest_backup {
+            Ok(_) => self.change_log().restorable().map_err(|error| error.problem()),
+            Err(error) => Err(error.clone()),
+        };
+        let backup_hints = log.as_ref().err().map(|error| Fix::texts(&error.fixes)).unwrap_or_default();
+        let newest_backup = newest_backup.map_err(|error| error.observed);
+        let (log_until, log_damage) = match log {
+            Err(error) => (Some(Err(error.observed)), None),
+            Ok(log) if log.catalog.is_empty() => (None, None),
+            Ok(log) => {
+                let until = log.until().map(Timestamp::to_utc).ok_or_else(|| LogError::NoLog.to_string());
+                (Some(until), Some(log.damage(Timestamp::now())))
+            }
+        };
+        Memory { last_run, newest_backup, backup_hints, log_until, log_damage, as_left }
+    }
+
+    /// An unreadable run counts, because it could belong to this cluster and could have changed it.
+    fn last_changing_run(&self) -> Result<Option<LastRun>, SessionError> {
+        let under_way = run_under_way(&self.state)?;
+        let newest = changing_runs(&self.state, &self.cluster.name)?.next();
+        Ok(newest.map(|(id, run)| {
+            let outcome = match run {
+                Ok(run) => match outcome(&run, under_way.as_deref() == Some(id.as_str())) {
+                    RunOutcome::UnderWay => RunOutcome::UnderWay,
+                    // Routine work changes nothing that a person would have to accept. The ledger has what it has left.
+                    _ if run.plan.as_ref().is_ok_and(is_routine) => RunOutcome::Succeeded,
+                    outcome => outcome,
+                },
+                Err(error) => RunOutcome::Unreadable { reason: SessionError::from(error).explain().seen },
+            };
+            LastRun { id, outcome }
+        }))
+    }
+}
+
+/// Returns the cluster's own newest backup. The observation must have been compared with the backups.
+pub(in crate::session) fn newest_backup(inventory: &Inventory) -> Result<Option<NewestBackup>, Problem> {
+    let Some(found) = &inventory.identity else { return Ok(None) };
+    if let Some(Err(error)) = &found.backups {
+        return Err(error.clone());
+    }
+    let newest = found.own_backups().next_back();
+    Ok(newest
+        .map(|backup| NewestBackup { id: backup.id.clone(), taken_at: whole_second(&backup.taken_at.to_string()) }))
+}
+
+fn is_routine(plan: &Plan) -> bool {
+    plan.is_unattended && !plan.kind.changes_members()
+}
+
+fn outcome(run: &StoredRun, is_under_way: bool) -> RunOutcome {
+    match run.journal.lines.last().map(|line| &line.entry) {
+        Some(Entry::RunEnded { ending }) => match ending {
+            Ending::Succeeded | Ending::WindowClosed { .. } | Ending::Postponed { .. } => RunOutcome::Succeeded,
+            Ending::Held { .. } => RunOutcome::Held,
+            Ending::Interrupted { signal } => RunOutcome::Interrupted { signal: signal.clone() },
+            Ending::Failed { reason, .. } => RunOutcome::Failed { reason: reason.clone() },
+        },
+        _ if is_under_way => RunOutcome::UnderWay,
+        _ => RunOutcome::Died { after_signal: stop_signal(&run.journal.lines).map(str::to_owned) },
+    }
+}

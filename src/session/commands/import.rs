@@ -1,0 +1,215 @@
+//! Imports an undeclared cluster by observing its hosts through successive drafts of a spec.
+
+use std::path::Path;
+
+use crate::drift::Baseline;
+use crate::erased::Order as _;
+use crate::facts::inventory::Inventory;
+use crate::health::causes::Cause;
+use crate::import::external::{Attempt, Entry, choose_entries, may_fall_back, newest_version};
+use crate::import::fallback::{Direct, Fallback, Rejection};
+use crate::import::{ImportError, ImportRequest, Target, draft, missing_permissions, write_spec};
+use crate::observe::Purpose;
+use crate::session::base::context::Session;
+use crate::session::base::error::SessionError;
+use crate::spec::Inputs;
+use crate::spec::model::Toggle;
+use crate::units::Version;
+
+/// Each round of discovery takes one observation for the units and one for the names. A cluster that is down may need a
+/// round for its `initial-cluster`, and another for its real member list.
+const MAX_OBSERVATIONS: usize = 8;
+
+/// The maximum number of member directories to inspect.
+const MAX_MEMBER_DIRS: usize = 100;
+
+/// The file with a member's arguments, which identifies a directory of the process runtime.
+const ARGS: &str = "args";
+
+/// A generated spec, and the result of planning it.
+pub struct Imported {
+    pub text: String,
+    pub version: Version,
+    /// The members' names.
+    pub members: Vec<String>,
+    /// What a plan reports other than "no changes", and rights that the account lacks.
+    pub problems: Vec<String>,
+    /// What is wrong with the cluster.
+    pub causes: Vec<Cause>,
+    /// The initial drift baseline, to be saved in the spec's state.
+    pub as_left: Option<Baseline>,
+    /// Why the runtime is "external", if it is.
+    pub note: Option<String>,
+}
+
+/// Observes the cluster and generates a spec for it. Writes only to its own temporary directory.
+pub async fn import(request: &ImportRequest, inputs: &Inputs) -> Result<Imported, SessionError> {
+    adopt(request, inputs, &mut None).await
+}
+
+/// Like [`import`], but writes a spec with runtime "external" if the members cannot be adopted.
+pub(crate) async fn import_any(
+    request: &ImportRequest,
+    direct: &Direct,
+    inputs: &Inputs,
+) -> Result<Imported, SessionError> {
+    if direct.is_wanted {
+        return try_each(Fallback::new(request, direct, None, None), inputs).await;
+    }
+    let mut observed = None;
+    let adopted = adopt(request, inputs, &mut observed).await;
+    match (adopted, observed) {
+        (Err(error), Some(inventory)) if may_fall_back(request, &inventory) => {
+            let fallback = Fallback::new(request, direct, Some(rejection_in(error)?), Some(&inventory));
+            try_each(fallback, inputs).await
+        }
+        (adopted, _) => adopted,
+    }
+}
+
+async fn try_each(fallback: Fallback, inputs: &Inputs) -> Result<Imported, SessionError> {
+    let mut rejections = Vec::new();
+    for attempt in &fallback.attempts {
+        match external(attempt, inputs).await {
+            Ok(imported) => return Ok(imported),
+            Err(error) => rejections.push(rejection_in(error)?),
+        }
+    }
+    let Rejection { reasons, hints } = fallback.give_up(rejections);
+    let error = SessionError::Import(ImportError(reasons));
+    Err(if hints.is_empty() {
+        error
+    } else {
+        SessionError::WithHints { typed: Default::default(), error: Box::new(error), hints }
+    })
+}
+
+/// Returns what stands in the way of an import. Any other error is passed on.
+fn rejection_in(error: SessionError) -> Result<Rejection, SessionError> {
+    match error {
+        SessionError::Import(error) => Ok(Rejection { reasons: error.0, hints: Vec::new() }),
+        SessionError::WithHints { error, hints, .. } if matches!(*error, SessionError::Import(_)) => {
+            Ok(Rejection { hints, ..rejection_in(*error)? })
+        }
+        other => Err(other),
+    }
+}
+
+async fn external(attempt: &Attempt, inputs: &Inputs) -> Result<Imported, SessionError> {
+    let scratch = tempfile::tempdir().map_err(|reason| SessionError::Scratch { reason })?;
+    let observe = async |entries: &[Entry]| {
+        let session = open(scratch.path(), &attempt.spec(&Version::new(0, 0, 0), entries, None), inputs)?;
+        session.observe_once(Purpose::Check, Toggle::Off).await
+    };
+    let seeds = observe(&attempt.seeds()).await?;
+    let choices = attempt.members(&seeds)?;
+    let first_choices: Vec<Entry> = choices.iter().map(|[advertised, _]| advertised.clone()).collect();
+    let advertised = observe(&first_choices).await?;
+    let entries = choose_entries(choices, &advertised);
+    let is_unchanged = entries.iter().zip(&first_choices).all(|(one, other)| one.url == other.url);
+    let members = if is_unchanged { advertised.clone() } else { observe(&entries).await? };
+    let endpoint = attempt.endpoint(&seeds, &advertised, &members);
+    let version = newest_version(&seeds, &members);
+    let text = attempt.spec(&version, if endpoint.is_some() { &first_choices } else { &entries }, endpoint.as_ref());
+    let inventory = open(scratch.path(), &text, inputs)?.observe_once(Purpose::Check, Toggle::Off).await?;
+    let state = scratch.path().join("state").display().to_string();
+    let imported = plan_generated_spec(scratch.path(), inputs, &state, text, &inventory).await?;
+    Ok(Imported { note: Some(attempt.reason.clone()), ..imported })
+}
+
+/// Leaves its last observation in `observed`.
+async fn adopt(
+    request: &ImportRequest,
+    inputs: &Inputs,
+    observed: &mut Option<Inventory>,
+) -> Result<Imported, SessionError> {
+    let scratch = tempfile::tempdir().map_err(|reason| SessionError::Scratch { reason })?;
+    let mut request = request.clone();
+    if request.targets.is_empty()
+        && let Some(dir) = request.run_by.members_dir()
+    {
+        request.targets = members_in_dir(Path::new(dir))?;
+    }
+    let state = scratch.path().join("state").display().to_string();
+    let given = request.targets.len();
+    for _ in 0..MAX_OBSERVATIONS {
+        let session = open(scratch.path(), &draft(&request, &state), inputs)?;
+        let inventory = &*observed.insert(session.observe_once(Purpose::Plan, Toggle::Off).await?);
+        if let Some(next) = request.refined(inventory, given)? {
+            request = next;
+            continue;
+        }
+        let text = write_spec(&request, inventory, &session.modules.knowledge)?;
+        let mut imported = plan_generated_spec(scratch.path(), inputs, &state, text, inventory).await?;
+        imported.problems.extend(missing_permissions(inventory));
+        return Ok(imported);
+    }
+    Err(ImportError(vec![format!("the member list is still changing after {MAX_OBSERVATIONS} observations")]).into())
+}
+
+/// Diagnoses the cluster if it is broken. Otherwise plans the generated spec, and collects any problems.
+pub(in crate::session) async fn plan_generated_spec(
+    scratch: &Path,
+    inputs: &Inputs,
+    state: &str,
+    text: String,
+    inventory: &Inventory,
+) -> Result<Imported, SessionError> {
+    let text = crate::import::with_pin(crate::import::with_auth(text, inventory), inventory);
+    let text_with_state = format!("{text}\nquorate {{\n  state \"local\" {{ path = \"{state}\" }}\n}}\n");
+    let session = open(scratch, &text_with_state, inputs)?;
+    let causes = if session.diagnose(inventory).is_empty() { Vec::new() } else { session.status().await?.causes };
+    let problems = match causes.is_empty() {
+        true => plan_problems(&session).await?,
+        false => causes.iter().map(|cause| cause.summary.clone()).collect(),
+    };
+    let members = session.cluster.members.iter().map(|member| member.name.to_string()).collect();
+    let as_left = session.baseline();
+    Ok(Imported { text, version: session.cluster.version.clone(), members, problems, causes, as_left, note: None })
+}
+
+async fn plan_problems(session: &Session) -> Result<Vec<String>, SessionError> {
+    match session.plan(&|_| ()).await {
+        Ok(planned) => {
+            let has_changes = !planned.plan.is_empty();
+            planned.live.close().await;
+            Ok(Vec::from_iter(has_changes.then(|| "the plan has changes".to_owned())))
+        }
+        Err(SessionError::Refused(refusals)) => Ok(refusals
+            .into_iter()
+            .map(|refusal| format!("{}: {}. To fix it: {}", refusal.rule, refusal.seen, refusal.fix))
+            .collect()),
+        Err(error) => Err(error),
+    }
+}
+
+pub(in crate::session) fn open(scratch: &Path, text: &str, inputs: &Inputs) -> Result<Session, SessionError> {
+    std::fs::write(scratch.join("cluster.hcl"), text).map_err(|reason| SessionError::Scratch { reason })?;
+    let opened = Session::open(scratch, inputs, None).map(|session| Session { may_start_pods: false, ..session });
+    opened.map_err(|error| match error {
+        // The user never sees this temporary file, so report the problems without their locations.
+        SessionError::Spec(diagnostics) => {
+            let each = diagnostics.0.into_iter().map(|one| format!("{}: {}", one.summary, one.detail));
+            ImportError(each.collect()).into()
+        }
+        error => error,
+    })
+}
+
+/// Lists the members in a directory of the process runtime.
+fn members_in_dir(dir: &Path) -> Result<Vec<Target>, SessionError> {
+    let unreadable = |error: std::io::Error| ImportError(vec![format!("{}: {error}", dir.display())]);
+    let mut names = Vec::new();
+    for entry in std::fs::read_dir(dir).map_err(unreadable)?.take(MAX_MEMBER_DIRS) {
+        let entry = entry.map_err(unreadable)?;
+        let name = entry.file_name().to_str().and_then(|name| name.parse().ok());
+        if entry.path().join(ARGS).is_file() {
+            names.extend(name);
+        }
+    }
+    names.order();
+    if names.is_empty() {
+        return Err(ImportError(vec![format!("{} contains no member directories", dir.display())]).into());
+    }
+    Ok(names.into_iter().map(Target::here).collect())
+}

@@ -1,0 +1,51 @@
+//! Imports the members of a StatefulSet.
+
+use super::import::{Imported, open, plan_generated_spec};
+use crate::import::{ImportRequest, Obstacles, stateful_set};
+use crate::kubernetes::Namespace;
+use crate::observe::Purpose;
+use crate::session::base::error::SessionError;
+use crate::spec::Inputs;
+use crate::spec::model::{StatefulSet, Toggle};
+use crate::units::{Hinted, Problem};
+
+/// A StatefulSet as the command line names it.
+pub(crate) struct NamedSet {
+    pub context: Option<String>,
+    /// Defaults to that of the context.
+    pub namespace: Option<String>,
+    pub name: String,
+}
+
+pub(crate) async fn import_stateful_set(
+    request: &ImportRequest,
+    named: NamedSet,
+    inputs: &Inputs,
+) -> Result<Imported, SessionError> {
+    let obstacle = |problem: Problem| Obstacles(vec![problem]);
+    let default = Namespace::default_of(named.context).await.map_err(|error| obstacle(error.problem()))?;
+    let namespace = named.namespace.unwrap_or(default.name);
+    let mut set = StatefulSet {
+        context: default.context,
+        namespace,
+        name: named.name,
+        container: None,
+        uid: None,
+        helper_image: None,
+    };
+    let found = crate::kubernetes::PodSet::new(&set).read().await.map_err(|error| obstacle(error.problem()))?;
+    set.uid = Some(found.uid().to_owned());
+    let pods = found.pod_names();
+    if pods.is_empty() {
+        let problem = Problem::observed(format!("StatefulSet {} has no replicas", set.name)).fix("scale it up first");
+        return Err(obstacle(problem).into());
+    }
+    let scratch = tempfile::tempdir().map_err(|reason| SessionError::Scratch { reason })?;
+    let observe =
+        async |text: &str| open(scratch.path(), text, inputs)?.observe_once(Purpose::Check, Toggle::Off).await;
+    let of_pods = observe(&stateful_set::draft(request, &set, &pods)).await?;
+    let text = stateful_set::spec(request, &set, &of_pods)?;
+    let inventory = observe(&text).await?;
+    let state = scratch.path().join("state").display().to_string();
+    plan_generated_spec(scratch.path(), inputs, &state, text, &inventory).await
+}

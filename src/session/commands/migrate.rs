@@ -1,0 +1,96 @@
+//! Copies a local state and its backups to the store that the spec names.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use serde::Serialize;
+
+use crate::backup::log::ChangeLog;
+use crate::backup::{BackupError, BranchStore, Repository};
+use crate::erased::CollectMap as _;
+use crate::session::base::error::SessionError;
+use crate::session::base::locks::this_process;
+use crate::session::stored::records::{Records, stored_scope};
+use crate::spec::default_backup_dir;
+use crate::spec::model::Cluster;
+use crate::state::State;
+use crate::units::ClusterName;
+
+const COMMAND: &str = "state migrate";
+
+/// What was copied for one cluster.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct Migrated {
+    pub cluster: ClusterName,
+    pub runs: usize,
+    pub backups: usize,
+    /// The runs and backups that the store already had.
+    pub already_there: usize,
+    /// The backups that were not copied because they are damaged, each with the reason.
+    pub skipped: Vec<String>,
+}
+
+impl Records {
+    /// Copies the records in the local state `from`. Unless a cluster was selected, this includes the runs of clusters
+    /// that are no longer declared.
+    pub(crate) async fn migrate(&self, from: &Path) -> Result<Vec<Migrated>, SessionError> {
+        let local = State::at(from);
+        let _local_lock = local.lock(this_process(COMMAND, None))?;
+        let declared: BTreeMap<_, _> = self.clusters.iter().map(|cluster| (&cluster.name, cluster)).collect_map();
+        let mut runs = local.runs_by_cluster(&declared.keys().copied().cloned().collect::<Vec<_>>())?;
+        runs.retain(|name, _| self.named.as_ref().is_none_or(|named| named == name));
+        let mut all = Vec::new();
+        for (name, ids) in runs {
+            let shared = self.state.for_cluster(&name);
+            let _lock = shared.lock(this_process(COMMAND, None))?;
+            let mut migrated =
+                Migrated { cluster: name.clone(), runs: 0, backups: 0, already_there: 0, skipped: Vec::new() };
+            // The backups come first, because other commands refuse to start until the runs are there.
+            if let Some(cluster) = declared.get(&name).filter(|cluster| cluster.backup.store().is_some()) {
+                copy_backups(cluster, &local, &backup_dirs(&local, &ids), &mut migrated).await?;
+            }
+            migrated.runs = shared.copy_from(&local, &name, &ids)?;
+            migrated.already_there += ids.len() - migrated.runs;
+            all.push(migrated);
+        }
+        Ok(all)
+    }
+}
+
+/// Returns the default backup directory, and the others that these runs used.
+fn backup_dirs(local: &State, runs: &[String]) -> BTreeSet<PathBuf> {
+    let policies = runs.iter().filter_map(|id| Some(local.run(id).ok()?.plan.ok()?.declared.backup));
+    let used = policies.filter(|policy| policy.store().is_none()).map(|policy| policy.dir);
+    used.chain([default_backup_dir(local.dir())]).filter_map(|dir| dir.canonicalize().ok()).collect()
+}
+
+async fn copy_backups(
+    cluster: &Cluster,
+    local: &State,
+    dirs: &BTreeSet<PathBuf>,
+    migrated: &mut Migrated,
+) -> Result<(), BackupError> {
+    let scope = stored_scope(local, cluster);
+    let to = Repository::of(&cluster.backup);
+    for dir in dirs {
+        let from = Repository::in_dir(dir);
+        let listing = from.list()?;
+        let restoring = from.unfinished_restores(&listing.complete)?;
+        migrated.skipped.extend(listing.broken.iter().map(|broken| broken.error.to_string()));
+        for backup in listing.complete.iter().filter(|backup| scope.may_own(&backup.manifest)) {
+            match to.store(backup, &|_| ()).await {
+                Ok(stored) => {
+                    migrated.backups += 1;
+                    restoring.get(&stored.manifest.id).map_or(Ok(()), |who| to.begin_restore(&stored, who))?;
+                }
+                Err(BackupError::AlreadyThere { .. }) => migrated.already_there += 1,
+                Err(error @ BackupError::Damaged { .. }) => migrated.skipped.push(error.to_string()),
+                Err(error) => return Err(error),
+            }
+        }
+        ChangeLog::of(cluster, &scope).copy_from(cluster, dir)?;
+        BranchStore::of(cluster, &scope).copy_from(dir)?;
+    }
+    Ok(())
+}

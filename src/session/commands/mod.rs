@@ -1,0 +1,31 @@
+//! The work of each command, built from the floors below.
+
+pub(super) mod backup;
+pub(crate) mod change_log;
+pub(super) mod clean;
+pub(super) mod copy;
+pub(super) mod destroy;
+pub(super) mod doctor;
+pub(super) mod drift;
+pub(super) mod export;
+pub(crate) mod fleet;
+pub(crate) mod follow;
+pub(super) mod import;
+pub(super) mod import_stateful_set;
+pub(crate) mod maintain;
+pub(super) mod migrate;
+pub(super) mod neighbors;
+pub(crate) mod prepare_stop;
+pub(super) mod reboot;
+pub(super) mod rebuild;
+pub(super) mod recover;
+pub(crate) mod rehearse;
+pub(super) mod restore;
+pub(crate) mod restore_keys;
+pub(super) mod rollback;
+pub(super) mod salvage;
+pub(crate) mod search_changes;
+pub(super) mod sources;
+pub(crate) mod state_clusters;
+pub(super) mod stored_ids;
+pub(super) mod unlisted;

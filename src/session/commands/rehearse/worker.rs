@@ -1,0 +1,355 @@
+//! The worker is this program, started again inside the clone's namespaces. It reads one job from standard input, runs
+//! ordinary sessions on the clone, and writes its progress to standard output, as JSON lines.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::Write as _;
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::sync::{Mutex, PoisonError};
+use std::time::Instant;
+
+use serde::{Deserialize, Serialize};
+use tokio::sync::watch;
+
+use super::check::Check;
+use super::derive::Blueprint;
+use crate::erased::json;
+use crate::erased::tasks::Runtime;
+use crate::execute::event::Event;
+use crate::execute::wait::millis;
+use crate::journal::{Ending, Entry};
+use crate::plan::model::{Action, PhaseKind, Plan, StepId};
+use crate::plan::restore::Begin;
+use crate::plan::rollback::{RollbackMethod, RollbackRequest};
+use crate::runtime::member_args;
+use crate::session::base::context::Session;
+use crate::session::base::error::SessionError;
+use crate::session::commands::rollback::RollbackPlanned;
+use crate::session::commands::sources::RestoreOrigin;
+use crate::session::planning::plan::Planned;
+use crate::session::stored::rehearsals::Phase;
+use crate::spec::model::{Cluster, Password, Toggle};
+use crate::units::{ClusterId, MemberName, Version};
+
+/// Set only for a worker, by keeper.sh.
+pub(super) const WORKER_VARIABLE: &str = "QUORATE_REHEARSAL_WORKER";
+/// Ends a change that never converges. The longest upgrade path has about 15 rungs, each with up to three runs.
+const MAX_RUNS: usize = 64;
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct Job {
+    pub dir: PathBuf,
+    pub modules_dir: Option<PathBuf>,
+    pub blueprint: Blueprint,
+    pub password: Option<String>,
+    /// A backup directory or a snapshot file.
+    pub backup: String,
+    pub check: Option<Check>,
+    pub rollback: bool,
+}
+
+#[derive(Serialize, Deserialize)]
+pub(crate) enum Message {
+    Ready,
+    Started(PhaseKind),
+    /// The following events are those of this plan.
+    Running(Box<Plan>),
+    Event(Box<Event>),
+    Finished(Box<Phase>),
+    Done {
+        clone_id: Option<ClusterId>,
+    },
+}
+
+fn send(message: &Message) {
+    // Plans of the clone hold no inline secrets, so they always serialize.
+    let line = serde_json::to_string(message).unwrap_or_default();
+    // If the controller is gone, the end of standard input stops the worker.
+    let _ = writeln!(std::io::stdout().lock(), "{line}");
+}
+
+fn forward(event: Event) {
+    send(&Message::Event(Box::new(event)));
+}
+
+/// Runs as a worker until standard input closes, if the program was started as one.
+pub(crate) fn work_if_asked() -> Option<ExitCode> {
+    std::env::var_os(WORKER_VARIABLE)?;
+    send(&Message::Ready);
+    let mut line = String::new();
+    if std::io::stdin().read_line(&mut line).unwrap_or_default() == 0 {
+        return Some(ExitCode::SUCCESS);
+    }
+    let controller = std::thread::spawn(|| {
+        let _ = std::io::copy(&mut std::io::stdin(), &mut std::io::sink());
+        std::process::exit(0)
+    });
+    let runtime = Runtime::with_two_workers();
+    let (Ok(job), Ok(runtime)) = (json::from_str::<Job>(&line), runtime) else { return Some(ExitCode::FAILURE) };
+    let mut worker = Worker { job, clone_id: None, versions: BTreeMap::new() };
+    // The failed phase has been reported.
+    let _ = runtime.block_on(worker.rehearse());
+    send(&Message::Done { clone_id: worker.clone_id });
+    // The clone lives as long as the worker, until the controller has decided whether to keep it.
+    let _: Result<(), _> = controller.join();
+    Some(ExitCode::SUCCESS)
+}
+
+struct Worker {
+    job: Job,
+    clone_id: Option<ClusterId>,
+    /// The serving members, as last observed.
+    versions: BTreeMap<MemberName, Version>,
+}
+
+/// A phase failed, which ends the rehearsal.
+struct Failed;
+
+/// A phase in progress.
+struct Running {
+    phase: Phase,
+    since: Instant,
+}
+
+impl Running {
+    fn start(kind: PhaseKind) -> Self {
+        send(&Message::Started(kind));
+        let phase = Phase {
+            kind,
+            versions: BTreeMap::new(),
+            took_ms: 0,
+            failure: None,
+            skipped: None,
+            output: String::new(),
+            stall_ms: None,
+            unexpected: Vec::new(),
+        };
+        Self { phase, since: Instant::now() }
+    }
+}
+
+impl Worker {
+    async fn rehearse(&mut self) -> Result<(), Failed> {
+        let mut running = Running::start(PhaseKind::Restore);
+        let restored = self.restore(&mut running.phase).await;
+        self.finish(running, restored).await?;
+        self.check(PhaseKind::CheckBefore).await?;
+
+        let wants_pause = self.job.check.is_some() || self.job.rollback;
+        let mut paused_for = BTreeSet::new();
+        for run in 0..=MAX_RUNS {
+            let planned = match self.plan().await {
+                Ok((_, planned)) if planned.plan.is_empty() => {
+                    planned.live.close().await;
+                    if run == 0 {
+                        return self.skip(PhaseKind::Apply, "the clone already matches the spec".to_owned()).await;
+                    }
+                    break;
+                }
+                planned => planned,
+            };
+            let mut running = Running::start(PhaseKind::Apply);
+            let mut pause_after = None;
+            let mut result = Ok(());
+            match planned {
+                Err(error) => result = Err(error),
+                Ok(_) if run == MAX_RUNS => {
+                    running.phase.failure = Some(format!("the clone still differs from the spec after {run} runs"));
+                }
+                Ok((session, planned)) => {
+                    let others = version_steps(&planned.plan).len().saturating_sub(1);
+                    if wants_pause && others > 0 && paused_for.insert(planned.plan.summary.to.clone()) {
+                        pause_after = Some(others);
+                    }
+                    result = execute(&session, planned, pause_after, &mut running.phase).await;
+                }
+            }
+            self.finish(running, result).await?;
+            if pause_after.is_some() {
+                self.check(PhaseKind::CheckMixed).await?;
+                self.roll_back().await?;
+            }
+        }
+        self.check(PhaseKind::CheckAfter).await?;
+        if paused_for.is_empty() { self.roll_back().await } else { Ok(()) }
+    }
+
+    fn open(&self, cluster: &Cluster) -> Result<Session, SessionError> {
+        let mut cluster = cluster.clone();
+        if let Some((login, password)) = cluster.client.login.as_mut().zip(self.job.password.clone()) {
+            login.password = Password::Inline(password);
+        }
+        Session::private(cluster, &self.job.dir.join("state"), self.job.modules_dir.as_deref())
+    }
+
+    fn open_locked(&self, cluster: &Cluster) -> Result<Session, SessionError> {
+        let mut session = self.open(cluster)?;
+        session.lock_for_run("rehearse")?;
+        Ok(session)
+    }
+
+    async fn plan(&self) -> Result<(Session, Planned), SessionError> {
+        let session = self.open_locked(&self.job.blueprint.after)?;
+        let planned = session.plan(&|_| {}).await?;
+        Ok((session, planned))
+    }
+
+    async fn restore(&self, phase: &mut Phase) -> Result<(), SessionError> {
+        let session = self.open_locked(&self.job.blueprint.before)?;
+        // The clone has no clients, and must keep the history of the original.
+        let source = RestoreOrigin::Backup(self.job.backup.clone());
+        let mut planned = session.plan_restore_with_bump(&source, Begin::Anew, Some(0), &|_| {}).await?;
+        // A spec has the same options for all members, but live members may differ.
+        for step in planned.plan.rungs.iter_mut().flat_map(|rung| &mut rung.steps) {
+            if let Action::CreateMember(create) = &mut step.action
+                && let Some(options) = self.job.blueprint.options.get(&create.member)
+            {
+                create.spec.settings.clone_from(&options.arguments);
+                create.spec.environment.extend(options.environment.clone());
+                create.args = member_args(&create.spec).map_err(crate::execute::ExecuteError::from)?;
+            }
+        }
+        execute(&session, planned, None, phase).await
+    }
+
+    /// Rolls back as `quorate rollback` would, with the rollback points if there is no lossless way.
+    async fn roll_back(&mut self) -> Result<(), Failed> {
+        if !self.job.rollback {
+            return Ok(());
+        }
+        let mut running = Running::start(PhaseKind::Rollback);
+        let phase = &mut running.phase;
+        let result = async {
+            for by in [RollbackMethod::Swap, RollbackMethod::Points] {
+                let session = self.open_locked(&self.job.blueprint.after)?;
+                match session.plan_rollback(&RollbackRequest { to: None, by }, &|_| {}).await? {
+                    RollbackPlanned::Plan(planned) => return execute(&session, *planned, None, phase).await,
+                    RollbackPlanned::Nothing { why } => {
+                        phase.skipped = Some(why);
+                        return Ok(());
+                    }
+                    RollbackPlanned::Choices(_) => {}
+                }
+            }
+            phase.failure = Some("only a downgrade or a restore can undo this change".to_owned());
+            Ok::<_, SessionError>(())
+        }
+        .await;
+        let skipped = running.phase.skipped.is_some();
+        self.finish(running, result).await?;
+        if skipped { Ok(()) } else { self.check(PhaseKind::CheckRolledBack).await }
+    }
+
+    async fn check(&mut self, kind: PhaseKind) -> Result<(), Failed> {
+        let Some((check, name)) = self.job.check.as_ref().zip(kind.check_name()) else { return Ok(()) };
+        let mut running = Running::start(kind);
+        let clone = self.serving();
+        match check.run(&clone, self.job.password.as_deref(), name, &self.job.dir).await {
+            Ok(result) => (running.phase.failure, running.phase.output) = result,
+            Err(error) => running.phase.failure = Some(format!("cannot run the check: {error}")),
+        }
+        self.finish(running, Ok(())).await
+    }
+
+    async fn skip(&mut self, kind: PhaseKind, why: String) -> Result<(), Failed> {
+        let mut running = Running::start(kind);
+        running.phase.skipped = Some(why);
+        self.finish(running, Ok(())).await
+    }
+
+    /// Returns the clone with the members that serve, and the version that its clients were written for.
+    fn serving(&self) -> Cluster {
+        let mut clone = self.job.blueprint.after.with_absent();
+        clone.members.retain(|member| self.versions.contains_key(&member.name));
+        clone.version = self.job.blueprint.before.version.clone();
+        clone
+    }
+
+    async fn observe(&mut self) -> Result<(), SessionError> {
+        self.versions.clear();
+        let live = self.open(&self.job.blueprint.after.with_absent())?.observe(Toggle::Off).await?;
+        for view in &live.observation.inventory.members {
+            let Some(etcd) = view.etcd.known() else { continue };
+            self.versions.insert(view.name.clone(), etcd.server_version.clone());
+            self.clone_id = Some(etcd.cluster_id);
+        }
+        live.close().await;
+        // For the `run` script of a clone that is kept.
+        let lines =
+            super::check::variables(&self.serving()).into_iter().map(|(name, value)| format!("{name}={value}\n"));
+        Ok(crate::state::write_private(&self.job.dir.join("variables"), lines.collect::<String>().as_bytes())?)
+    }
+
+    async fn finish(&mut self, running: Running, mut result: Result<(), SessionError>) -> Result<(), Failed> {
+        let Running { mut phase, since } = running;
+        phase.took_ms = millis(since.elapsed());
+        if phase.kind.check_name().is_none() {
+            result = result.and(self.observe().await);
+        }
+        phase.versions.clone_from(&self.versions);
+        phase.failure = phase.failure.or(result.err().map(describe));
+        let failed = phase.failure.is_some();
+        send(&Message::Finished(Box::new(phase)));
+        if failed { Err(Failed) } else { Ok(()) }
+    }
+}
+
+/// Leaves out the hints, because their commands would act on the live cluster.
+fn describe(error: SessionError) -> String {
+    let SessionError::Refused(refusals) = error else { return error.explain().seen };
+    let reasons: BTreeSet<String> = refusals.iter().map(|one| format!("{} ({})", one.seen, one.rule)).collect();
+    format!("the plan was refused: {}", Vec::from_iter(reasons).join("; "))
+}
+
+/// Returns the steps that change a member's version.
+fn version_steps(plan: &Plan) -> Vec<StepId> {
+    let changes =
+        plan.steps().filter(|step| matches!(&step.action, Action::Member(action) if action.from != action.to));
+    changes.map(|step| step.id).collect()
+}
+
+/// Executes a plan, and stops once `pause_after` members have changed their version.
+async fn execute(
+    session: &Session,
+    Planned { plan, live }: Planned,
+    pause_after: Option<usize>,
+    phase: &mut Phase,
+) -> Result<(), SessionError> {
+    send(&Message::Running(Box::new(plan.clone())));
+    let (pause, stop) = watch::channel(None);
+    let steps = version_steps(&plan);
+    let progress = Mutex::new((0_usize, &mut *phase));
+    let events = |event: Event| {
+        let mut progress = progress.lock().unwrap_or_else(PoisonError::into_inner);
+        let (changed, phase) = &mut *progress;
+        match &event {
+            Event::UnexpectedLog(lines) => phase.unexpected.push(lines.clone()),
+            Event::Journal(line) => match &line.entry {
+                Entry::StepDone { step, .. } if steps.contains(step) => {
+                    *changed += 1;
+                    if Some(*changed) == pause_after {
+                        pause.send_replace(Some("pause".to_owned()));
+                    }
+                }
+                Entry::Availability { step: None, answers } => phase.stall_ms = Some(answers.cluster.stall_ms),
+                // The phase reports the outcome, and the pause is no interruption.
+                Entry::StopRequested { .. } | Entry::RunEnded { .. } => return,
+                _ => {}
+            },
+            _ => {}
+        }
+        forward(event);
+    };
+    let ran = session.execute(&plan, &live, stop, &events).await;
+    live.close().await;
+    if let Ending::Failed { reason, step, .. } = ran?.ending {
+        phase.failure = Some(reason);
+        if let Some(Action::Member(action)) = step.and_then(|step| plan.step(step)).map(|step| &step.action)
+            && let dir = crate::site::layout(&session.cluster.runtime).working_dir(&action.member)
+            && let Ok(log) = std::fs::File::open(format!("{dir}/log"))
+        {
+            phase.output = super::tail(&log);
+        }
+    }
+    Ok(())
+}

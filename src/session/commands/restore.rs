@@ -1,0 +1,341 @@
+//! On-demand restores. The backup is opened and test-restored, and the restore is then planned like any other
+//! operation.
+
+use super::copy::Source;
+use super::rebuild::Rebuild;
+use super::sources::RestoreOrigin;
+use crate::backup::{self, Examined, Opened, Repository, Shrunk, Tools, TrialListens, packed_set};
+use crate::etcd::SnapshotDb;
+use crate::execute::world::RestoreWorld;
+use crate::facts::survey::Survey;
+use crate::health::cluster::is_without_data;
+use crate::journal::Ending;
+use crate::knowledge::Feature;
+use crate::observe::declared_login;
+use crate::plan::checks::external::HostCommand;
+use crate::plan::findings::Findings;
+use crate::plan::identity::{Intent, branches, check_source};
+use crate::plan::model::{CopyPlan, Kind, Plan, Proof, RestoreSource, SavedV2, SavedV3, SnapshotFile};
+use crate::plan::rebuild::{self, attempt, copy};
+use crate::plan::restore::{self, Begin, RestoreInput};
+use crate::session::base::context::{Events, Session};
+use crate::session::base::error::SessionError;
+use crate::session::change::frontend::{ApplyProgress, Completed, Frontend};
+use crate::session::observation::observe::{Live, Scope};
+use crate::session::planning::plan::Planned;
+use crate::spec::model::Verify;
+use crate::units::{ClusterName, Revision, Timestamp, Version};
+
+pub(crate) struct RestoreRequest {
+    pub source: RestoreOrigin,
+    pub begin: Begin,
+    /// Without a number, only Kubernetes data gets a bump.
+    pub bump_revision: Option<u64>,
+    /// The name of the cluster to build a separate copy of.
+    pub copy_of: Option<ClusterName>,
+}
+
+/// What both runs of a restore are planned from.
+struct OpenRestore<'a> {
+    request: &'a RestoreRequest,
+    opened: Opened,
+    source: Option<Source>,
+    started_at: Timestamp,
+}
+
+impl RestoreRequest {
+    pub fn arguments(&self) -> Vec<String> {
+        let from_scratch = (self.begin == Begin::Anew).then(|| "-from-scratch".to_owned());
+        let bump = self.bump_revision.map(|bump| format!("-bump-revision={bump}"));
+        from_scratch.into_iter().chain(bump).chain([self.source.argument()]).collect()
+    }
+}
+
+impl Session {
+    /// Opens the backup, observes the cluster, test-restores the backup with the declared version, and plans.
+    pub async fn plan_restore(
+        &self,
+        backup_ref: &str,
+        start_mode: Begin,
+        events: Events<'_>,
+    ) -> Result<Planned, SessionError> {
+        self.plan_restore_with_bump(&RestoreOrigin::Backup(backup_ref.to_owned()), start_mode, None, events).await
+    }
+
+    /// As [`Self::plan_restore`], for a restore that raises the revision. Neither installs members from the backup.
+    pub(crate) async fn plan_restore_with_bump(
+        &self,
+        source: &RestoreOrigin,
+        begin: Begin,
+        bump_revision: Option<u64>,
+        events: Events<'_>,
+    ) -> Result<Planned, SessionError> {
+        let request = RestoreRequest { source: source.clone(), begin, bump_revision, copy_of: None };
+        let restore = self.open_restore(&request, events).await?;
+        self.plan_opened(&restore, false, events).await
+    }
+
+    async fn open_restore<'a>(
+        &self,
+        request: &'a RestoreRequest,
+        events: Events<'_>,
+    ) -> Result<OpenRestore<'a>, SessionError> {
+        let started_at = Timestamp::now();
+        self.check_supports(HostCommand::Restore)?;
+        let Some(name) = &request.copy_of else {
+            let opened = Box::pin(self.open_source(&request.source, events)).await?;
+            return Ok(OpenRestore { request, opened, source: None, started_at });
+        };
+        copy::check_runtime(&self.cluster).map_err(SessionError::Refused)?;
+        let (opened, source) = Box::pin(self.open_for_copy(name, &request.source, events)).await?;
+        Ok(OpenRestore { request, opened, source: Some(source), started_at })
+    }
+
+    /// Restores the cluster after approval. Members whose hosts are empty are installed first, by a run of their own.
+    pub(crate) async fn restore<F: Frontend>(
+        &self,
+        request: &RestoreRequest,
+        frontend: &F,
+    ) -> Result<Ending, F::Error> {
+        self.forget_destroyed_copy();
+        let restore = frontend.show_slow_planning(async |events| self.open_restore(request, events).await).await?;
+        let plan = async |may_install| {
+            frontend
+                .show_slow_planning(async |events| Box::pin(self.plan_opened(&restore, may_install, events)).await)
+                .await
+        };
+        let first = plan(true).await?;
+        let installs = first.plan.kind == Kind::Install;
+        let copy = first.plan.copy.clone();
+        let ending = self.apply_once(first, frontend).await?;
+        if !installs || ending != Ending::Succeeded || frontend.is_dry_run() {
+            return Ok(ending);
+        }
+        let mut second = plan(false).await?;
+        second.plan.copy = copy;
+        // The approval of the installation does not cover the replacement of any member's data.
+        if !is_without_data(&Survey::from_inventory(&second.live.observation.inventory)) {
+            return self.apply_once(second, frontend).await;
+        }
+        frontend.report(ApplyProgress::Planned(&second.plan));
+        self.run_plan(&second.plan, second.live, Completed::default(), frontend.stop_signal()?, frontend).await
+    }
+
+    async fn plan_opened(
+        &self,
+        restore: &OpenRestore<'_>,
+        may_install: bool,
+        events: Events<'_>,
+    ) -> Result<Planned, SessionError> {
+        let request = restore.request;
+        let opened = restore.opened.clone();
+        let bump_revision = request.bump_revision;
+        let kubernetes = has_kubernetes_keys(&opened).await;
+        let mut live = self.observe_hosts(Scope::Present, crate::spec::model::Toggle::Off).await?;
+        live.intent = Intent::ReplaceData;
+        Box::pin(self.consult_backups(&mut live)).await;
+        match restore.source {
+            Some(_) => copy::check_hosts(&live.observation.inventory).map_err(SessionError::Refused)?,
+            None => Box::pin(self.check_restores_own_cluster(restore, &mut live)).await?,
+        }
+        let quota = restore::quota::smallest(&self.cluster, &live.observation.inventory, &self.modules.knowledge);
+        let fitted = backup::fit_quota(opened, quota, &self.state.scratch_dir()?).await;
+        let (opened, shrunk) = fitted.map_err(SessionError::NotRestorable)?;
+        let highest_revision = if kubernetes { self.highest_known_revision() } else { Revision(0) };
+        let source = |examined: &Examined, proof| RestoreSource {
+            bump_revision,
+            ..self.restore_source(&opened, examined, proof, kubernetes, shrunk, highest_revision)
+        };
+        let rebuild = if may_install { Box::pin(self.rebuild_for(restore, &mut live)).await? } else { None };
+        // Skip the download and the test restore if the plan would be refused for other reasons.
+        let mut examined = Examined::by_manifest(&opened.kept.manifest);
+        let mut plan = self
+            .decide_restore(&mut live, &source(&examined, Proof::Manifest), request, rebuild.as_ref(), events)
+            .await?;
+        if self.cluster.backup.verify == Verify::Restore {
+            examined = self.examine(&opened, &live).await?;
+            plan = self
+                .decide_restore(&mut live, &source(&examined, Proof::Trial), request, rebuild.as_ref(), events)
+                .await?;
+        }
+        let inventory = &live.observation.inventory;
+        match (&restore.source, inventory.own_record()) {
+            (Some(source), Some(own)) => {
+                copy::check_member_list(&plan, &source.members).map_err(SessionError::Refused)?;
+                let mut markers = inventory.members.iter().filter_map(|view| view.marker());
+                let is_resumed = markers.any(|marker| own.is_same_cluster(&marker.record));
+                let describe = |source| Box::new(CopyPlan { source, started_at: restore.started_at, is_resumed });
+                plan.copy = own.copy_of.clone().map(describe);
+            }
+            _ if !self.cluster.runtime.has_hosts() || self.own_destruction().is_some() => {}
+            _ => plan.warnings.extend(branches::warn_of_old_members(&self.cluster, inventory)),
+        }
+        if plan.copy.is_none() {
+            plan.warnings.extend(inventory.own_record().and_then(copy::warn_that_it_stays));
+        }
+        if live.evidence.chosen_branch != self.chosen_branch {
+            plan.warnings.extend(inventory.identity.as_deref().and_then(branches::warn_of_choice_by_backup));
+        }
+        live.restore =
+            Some(RestoreWorld { opened, examined, packed_dir: self.state.restores_dir(&self.cluster.name)? });
+        Ok(Planned { plan, live })
+    }
+
+    /// Refuses the backup of another cluster or branch, and a cluster that still serves elsewhere.
+    async fn check_restores_own_cluster(&self, restore: &OpenRestore<'_>, live: &mut Live) -> Result<(), SessionError> {
+        let OpenRestore { request, opened, .. } = restore;
+        let manifest = &opened.kept.manifest;
+        let is_from_own_store = !self.is_named_by_path(&request.source) && !opened.is_snapshot_file();
+        if is_from_own_store {
+            Box::pin(self.adopt_identity_of(live, manifest)).await?;
+        }
+        Box::pin(self.follow_branch_of(live, manifest)).await?;
+        if is_from_own_store {
+            self.require_own_backup(live, &opened.kept)?;
+            check_source(&live.observation.inventory, &manifest.known()).map_err(SessionError::Refused)?;
+        }
+        self.require_identity(live, live.intent)?;
+        Box::pin(self.check_not_running_elsewhere(live)).await
+    }
+
+    /// Prepares the installation on the empty hosts, and on those of an earlier attempt that has to start over.
+    async fn rebuild_for(&self, restore: &OpenRestore<'_>, live: &mut Live) -> Result<Option<Rebuild>, SessionError> {
+        let OpenRestore { request, opened, source, .. } = restore;
+        let inventory = &live.observation.inventory;
+        let moment = matches!(request.source, RestoreOrigin::Log(_)).then_some(opened.kept.manifest.id.as_str());
+        let begin = attempt::how_to_begin(&self.cluster, inventory, request.begin, moment);
+        if begin != request.begin {
+            let mut findings = Findings::default();
+            attempt::check_no_writes_are_lost(inventory, &mut findings);
+            findings.stop_if_refused().map_err(SessionError::Refused)?;
+        }
+        let owner = source.as_ref().map_or(self, |source| &source.session);
+        self.prepare_rebuild(opened, owner, begin, live).await
+    }
+
+    /// Returns the highest revision on record, for when no member can report its own. Whatever cannot be read is left out.
+    pub(in crate::session) fn highest_known_revision(&self) -> Revision {
+        let scope = self.backup_scope();
+        let logged = self.change_log().catalog().ok().and_then(|log| log.highest_revision());
+        let backups = Repository::of(&self.cluster.backup).list().map(|listing| listing.complete).unwrap_or_default();
+        let own_backups = backups.iter().filter(|kept| scope.may_own(&kept.manifest));
+        let saved = own_backups.filter_map(|kept| Some(kept.manifest.v3.as_ref()?.revision));
+        let runs =
+            crate::session::stored::records::changing_runs(&self.state, &self.cluster.name).into_iter().flatten();
+        let restored = runs.filter_map(|(_, run)| {
+            let plan = run.ok()?.plan.ok()?;
+            let backup = plan.restored_from()?;
+            Some(Revision(backup.v3.as_ref()?.revision.0.saturating_add(backup.bump_revision?)))
+        });
+        saved.chain(restored).chain(logged).max().unwrap_or_default()
+    }
+
+    async fn decide_restore(
+        &self,
+        live: &mut Live,
+        backup: &RestoreSource,
+        request: &RestoreRequest,
+        rebuild: Option<&Rebuild>,
+        events: Events<'_>,
+    ) -> Result<Plan, SessionError> {
+        let dir = self.state.restores_dir(&self.cluster.name).ok();
+        let packed =
+            |run: &str| dir.as_ref().is_some_and(|dir| packed_set::load(dir, run).is_ok_and(|set| set.is_some()));
+        let plan = self
+            .decide(live, events, |input, gathered| {
+                let from = RestoreInput { input: *input, backup, begin: request.begin, packed: &packed };
+                match rebuild {
+                    Some(Rebuild { installations, findings }) => {
+                        rebuild::decide(&from, installations, findings, &request.arguments(), gathered)
+                    }
+                    None => restore::decide(&from, gathered),
+                }
+            })
+            .await?;
+        Box::pin(self.check_ca_of_new_members(&plan, live, events)).await?;
+        Ok(plan)
+    }
+
+    async fn examine(&self, opened: &Opened, live: &Live) -> Result<Examined, SessionError> {
+        let version = &self.cluster.version;
+        let own = crate::artifact::Platform::of_controller().arch;
+        let release = live.releases.iter().find(|release| release.platform.arch == own);
+        let release = release.or(live.releases.first());
+        let Some(release) = release else { return Err(SessionError::NoTools { missing: live.missing_releases() }) };
+        let tools = Tools {
+            version,
+            host_etcdctl: None,
+            local_release_dir: &release.dir,
+            listens_on: if self.modules.knowledge.features(version).has(Feature::UnixClientSockets) {
+                TrialListens::UnixSocket
+            } else {
+                TrialListens::Loopback
+            },
+            login: declared_login(&self.cluster)
+                .or_else(|| live.observation.clients.values().find_map(|client| client.login().cloned())),
+        };
+        let examined = backup::examine(opened, &tools, &self.state.scratch_dir()?).await;
+        examined.map_err(SessionError::NotRestorable)
+    }
+
+    pub(in crate::session) fn restore_source(
+        &self,
+        opened: &Opened,
+        examined: &Examined,
+        proof: Proof,
+        kubernetes: bool,
+        shrunk: Shrunk,
+        highest_revision: Revision,
+    ) -> RestoreSource {
+        let manifest = &opened.kept.manifest;
+        let source = RestoreSource {
+            id: manifest.id.clone(),
+            path: opened.kept.path.clone(),
+            cluster: manifest.cluster.clone(),
+            cluster_id: Some(manifest.cluster_id),
+            taken_at: manifest.taken_at.clone(),
+            member: manifest.member.clone(),
+            version: manifest.server_version.clone(),
+            proof,
+            v3: opened.snapshot.as_ref().zip(examined.v3.as_ref()).map(|(file, v3)| SavedV3 {
+                size: file.size,
+                revision: v3.revision,
+                keys: v3.keys.as_ref().map(|keys| (keys.keys, keys.digest)),
+                hash_kv: v3.hash_kv,
+                alarms: v3.alarms.clone(),
+                told_down_to: v3.told_down_to,
+                kubernetes,
+                without_history: shrunk.history,
+                highest_revision,
+                without_no_space_alarm: shrunk.no_space_alarm,
+            }),
+            v2: opened.v2_archive.as_ref().map(|file| {
+                let recorded = manifest.v2.as_ref().and_then(|v2| v2.keys.clone());
+                let keys = examined.v2.as_ref().map(crate::etcd::V2Tree::digest).or(recorded);
+                SavedV2 { size: file.size, keys: keys.map(|keys| (keys.keys, keys.digest)) }
+            }),
+            snapshot_file: None,
+            bump_revision: None,
+        };
+        if !opened.is_snapshot_file() {
+            return source;
+        }
+        RestoreSource {
+            cluster: self.cluster.name.clone(),
+            cluster_id: None,
+            // Without a recorded version, the test restore shows whether the declared version can read the data.
+            version: manifest.cluster_version.clone().unwrap_or_else(|| self.cluster.version.clone()),
+            snapshot_file: Some(SnapshotFile {
+                minor: manifest.cluster_version.as_ref().map(Version::minor),
+                is_database: opened.is_database(),
+            }),
+            ..source
+        }
+    }
+}
+
+/// An unreadable database is left for the test restore to report.
+pub(in crate::session) async fn has_kubernetes_keys(opened: &Opened) -> bool {
+    let Some(snapshot) = &opened.snapshot else { return false };
+    SnapshotDb::read(&snapshot.path, SnapshotDb::has_kubernetes_keys).await.unwrap_or(false)
+}

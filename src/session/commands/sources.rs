@@ -1,0 +1,202 @@
+//! Opens what a restore or an export reads: a stored backup, a file, or a moment of the change log.
+
+use std::path::Path;
+
+use crate::backup::log::{ChangeLog, LogError, Restorable, Route, Target, parse_replayed_id};
+use crate::backup::{self, BackupError, BackupScope, Identities, Opened, Repository, StoredBackup};
+use crate::execute::event::Event;
+use crate::plan::model::StepId;
+use crate::plan::rebuild::copy;
+use crate::session::base::context::{Events, Session};
+use crate::session::base::error::SessionError;
+use crate::spec::model::StoreLocation;
+use crate::units::{Hinted, Timestamp};
+
+/// What to restore from.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum RestoreOrigin {
+    /// An ID, a path or a URL.
+    Backup(String),
+    Log(Target),
+    /// The newest intact database file of a member.
+    Hosts,
+}
+
+impl RestoreOrigin {
+    /// Returns the command-line argument that selects it.
+    pub(crate) fn argument(&self) -> String {
+        match self {
+            Self::Backup(backup) => backup.clone(),
+            Self::Log(target) => target.option(),
+            Self::Hosts => "-from-hosts".to_owned(),
+        }
+    }
+}
+
+impl Session {
+    pub(in crate::session) async fn open_source(
+        &self,
+        source: &RestoreOrigin,
+        events: Events<'_>,
+    ) -> Result<Opened, SessionError> {
+        let target = match source {
+            RestoreOrigin::Backup(backup_ref) => return self.open_backup(backup_ref, events).await,
+            RestoreOrigin::Hosts => return self.open_backup(&Box::pin(self.salvage(events)).await?, events).await,
+            RestoreOrigin::Log(target) => *target,
+        };
+        Box::pin(self.settle_backup_scope()).await?;
+        if let Some(source) = self.backup_scope().record.and_then(|own| own.copy_of)
+            && self.change_log().catalog()?.is_empty()
+        {
+            return Err(SessionError::Refused(copy::not_the_source(&source)));
+        }
+        let now = Timestamp::now();
+        // The recorder's clock may be ahead of this one, so the log is asked first.
+        let route = |log: &Restorable| match (log.route(target), target) {
+            (Err(_), Target::Time(wanted)) if wanted > now => Err(LogError::Future { wanted, now }),
+            (route, _) => route,
+        };
+        self.replay(&self.change_log(), route, events).await
+    }
+
+    /// Whether the user has named a place, and not something in the cluster's own store.
+    pub(in crate::session) fn is_named_by_path(&self, source: &RestoreOrigin) -> bool {
+        matches!(source, RestoreOrigin::Backup(backup_ref) if self.is_path(backup_ref))
+    }
+
+    fn is_path(&self, backup_ref: &str) -> bool {
+        backup_ref.contains('/')
+            || (Path::new(backup_ref).exists() && !self.cluster.backup.dir.join(backup_ref).is_dir())
+    }
+
+    /// If a base or a segment turns out to be damaged, looks for another route, such as one from an older base.
+    async fn replay(
+        &self,
+        log: &ChangeLog,
+        route: impl Fn(&Restorable) -> Result<Route, LogError>,
+        events: Events<'_>,
+    ) -> Result<Opened, SessionError> {
+        let repository = Repository::of(&self.cluster.backup);
+        let progress =
+            |done| events(Event::transfer(StepId(0), None, "replaying the change log".to_owned(), done, None, None));
+        let mut damaged_bases = Vec::<String>::new();
+        let mut damage = None::<SessionError>;
+        for _ in 0..MAX_ROUTES {
+            let mut restorable = log.restorable().map_err(SessionError::NotRestorable)?;
+            damaged_bases.iter().for_each(|id| restorable.exclude_backup(id));
+            let route = match route(&restorable) {
+                Ok(route) => route,
+                Err(error) => return Err(damage.unwrap_or(SessionError::NotRestorable(error.into()))),
+            };
+            if let Some(damage) = damage.take() {
+                let text =
+                    format!("{}; replaying from backup {} instead", damage.problem().observed, route.base.backup);
+                events(Event::Notice { text });
+            }
+            let stored = repository.get(&route.base.backup).map_err(SessionError::NotRestorable)?;
+            let identities = Identities::load(&self.identity_files).map_err(SessionError::NotRestorable)?;
+            let base = match self.fetch_with(&repository, stored.clone(), &identities, events).await {
+                Err(error) if self.note_damage(&repository, &stored, &error) => {
+                    damaged_bases.push(route.base.backup);
+                    damage = Some(error);
+                    continue;
+                }
+                base => base?,
+            };
+            match log.restore(&route, base, &identities, &self.state.scratch_dir()?, &progress).await {
+                Err(error) if !self.is_copy_source && log.note_damage(&error) => {
+                    damage = Some(SessionError::NotRestorable(error))
+                }
+                replayed => return replayed.map_err(SessionError::NotRestorable),
+            }
+        }
+        Err(damage.unwrap_or(SessionError::NotRestorable(LogError::NoLog.into())))
+    }
+
+    /// Hosts and plans name the backup of an interrupted restore by its ID. If the spec's backup directory has no such
+    /// backup, an earlier run may have recorded its path.
+    pub(in crate::session) async fn open_backup(
+        &self,
+        backup_ref: &str,
+        events: Events<'_>,
+    ) -> Result<Opened, SessionError> {
+        let repository = Repository::of(&self.cluster.backup);
+        let policy = &self.cluster.backup;
+        if self.is_path(backup_ref) {
+            return self.open_at(Path::new(backup_ref), events).await;
+        }
+        let not_there = match repository.get(backup_ref) {
+            Ok(backup) => {
+                let opened = self.fetch(&repository, backup.clone(), events).await;
+                if let Err(error) = &opened {
+                    self.note_damage(&repository, &backup, error);
+                }
+                return opened;
+            }
+            Err(error) => SessionError::NotRestorable(error),
+        };
+        if let Some(id) = parse_replayed_id(backup_ref) {
+            // The base says whose timeline it is.
+            let log = ChangeLog::of(&self.cluster, &BackupScope::by_name(&self.cluster.name));
+            return self.replay(&log, |log| log.route_from(id.base, Target::Revision(id.revision)), events).await;
+        }
+        let recorded = self.state.run_ids()?.iter().rev().find_map(|run| {
+            self.state.run_head(run).filter(|head| head.cluster == self.cluster.name && !head.kind.only_reads())?;
+            let plan = self.state.run(run).ok()?.plan.ok()?;
+            let backup = plan.restored_from().filter(|backup| backup.id == backup_ref)?;
+            let is_elsewhere = backup.path != policy.dir.join(backup_ref);
+            (is_elsewhere && (backup.path.exists() || StoreLocation::is_url(&backup.path))).then(|| backup.path.clone())
+        });
+        if let Some(path) = recorded {
+            let opened = self.open_at(&path, events).await?;
+            // A nightly job may have overwritten a snapshot file.
+            if opened.kept.manifest.id == backup_ref {
+                return Ok(opened);
+            }
+        }
+        Err(not_there)
+    }
+
+    /// Opens a backup directory, the URL of a backup, or a snapshot file.
+    async fn open_at(&self, path: &Path, events: Events<'_>) -> Result<Opened, SessionError> {
+        match Repository::locate(path, self.cluster.store_of(path)).map_err(SessionError::NotRestorable)? {
+            Some((repository, backup)) => self.fetch(&repository, backup, events).await,
+            None => backup::open_path(path, &self.state.scratch_dir()?).await.map_err(SessionError::NotRestorable),
+        }
+    }
+
+    /// Returns whether the backup is damaged, and then marks it, unless this session or account may only read.
+    fn note_damage(&self, repository: &Repository, backup: &StoredBackup, error: &SessionError) -> bool {
+        let is_damaged = matches!(error, SessionError::NotRestorable(error) if BackupError::is_damage(error));
+        if is_damaged && !self.is_copy_source {
+            let _ = repository.mark_damaged(backup);
+        }
+        is_damaged
+    }
+
+    async fn fetch(&self, from: &Repository, backup: StoredBackup, events: Events<'_>) -> Result<Opened, SessionError> {
+        let identities = match backup.manifest.encryption {
+            Some(_) => Identities::load(&self.identity_files).map_err(SessionError::NotRestorable)?,
+            None => Identities::default(),
+        };
+        self.fetch_with(from, backup, &identities, events).await
+    }
+
+    async fn fetch_with(
+        &self,
+        from: &Repository,
+        backup: StoredBackup,
+        identities: &Identities,
+        events: Events<'_>,
+    ) -> Result<Opened, SessionError> {
+        let total = Some(backup.manifest.size());
+        let progress = |done| {
+            let what = "reading the backup".to_owned();
+            events(Event::transfer(StepId(0), None, what, done, total, None));
+        };
+        from.open(backup, identities, &self.state.scratch_dir()?, &progress).await.map_err(SessionError::NotRestorable)
+    }
+}
+
+/// Each route that is given up has cost the reading of a base.
+const MAX_ROUTES: usize = 16;

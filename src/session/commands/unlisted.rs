@@ -1,0 +1,115 @@
+//! Completes a generated spec under `unlisted_members = "remove"`: waits for its new hosts, and finds the members that it has dropped.
+
+use std::time::{Duration, Instant};
+
+use crate::execute::event::Event;
+use crate::facts::inventory::{Inventory, ListedMember};
+use crate::facts::survey::Survey;
+use crate::host::sudo::is_password_rejected;
+use crate::host::{Command, Privilege};
+use crate::plan::membership::unlisted;
+use crate::plan::model::Plan;
+use crate::session::base::context::{Events, Session};
+use crate::spec::model::{Cluster, Connection, Member};
+use crate::units::ClusterId;
+
+const RETRY_DELAY: Duration = Duration::from_secs(3);
+const REPORT_INTERVAL: Duration = Duration::from_secs(30);
+
+impl Session {
+    /// Declares absent the members that the cluster has and the spec does not. A command that holds the lock first waits for the new
+    /// hosts. Whatever cannot be found out is left to the planner, which refuses a cluster with unknown members.
+    pub(crate) async fn add_unlisted_members(&mut self, events: Events<'_>) {
+        if !self.cluster.rollout.removes_unlisted || !self.cluster.runtime.has_hosts() {
+            return;
+        }
+        let declared = self.cluster.with_absent();
+        let earlier = self.earlier_members();
+        let mut inventory = self.observe_without_locks(&declared).await;
+        let list = match member_list(&inventory, None) {
+            Some(list) => list,
+            None => self.member_list_where_last_seen(&earlier).await.unwrap_or_default(),
+        };
+        let is_new = |member: &&Member| {
+            let is_serving = inventory.member(&member.name).is_some_and(|view| view.etcd.known().is_some());
+            !is_serving && !list.iter().any(|entry| unlisted::is_at_address(&self.cluster, member, entry))
+        };
+        let new: Vec<Member> = self.cluster.members.iter().filter(is_new).cloned().collect();
+        if self.lock.is_some() && !new.is_empty() {
+            self.await_hosts(new, events).await;
+            inventory = self.observe_without_locks(&declared).await;
+        }
+        let found = unlisted::find(&self.cluster, &inventory, &list, &earlier);
+        self.cluster.absent.extend(found);
+    }
+
+    /// Takes the unlisted members from a plan that was made from the same spec.
+    pub(crate) fn add_unlisted_members_of(&mut self, plan: &Plan) {
+        for mut member in plan.declared.absent.iter().filter(|member| member.unlisted.is_some()).cloned() {
+            let model = self
+                .cluster
+                .members
+                .iter()
+                .find(|model| model.name == *member.name_on_host())
+                .or(self.cluster.members.first());
+            if let (Connection::Ssh(ssh), Some(model)) = (&mut member.connection, model.and_then(Member::ssh)) {
+                ssh.become_password.clone_from(&model.become_password);
+            }
+            self.cluster.absent.push(member);
+        }
+    }
+
+    async fn member_list_where_last_seen(&self, earlier: &[Member]) -> Option<Vec<ListedMember>> {
+        let baseline = self.baseline()?;
+        let last_seen = baseline.last_seen();
+        let members = last_seen.iter().filter_map(|(name, url)| unlisted::at_url(&self.cluster, name, url, earlier));
+        let former = Cluster { members: members.collect(), absent: Vec::new(), ..self.cluster.clone() };
+        // An old address may belong to another cluster by now.
+        member_list(&self.observe_without_locks(&former).await, Some(baseline.cluster_id?))
+    }
+
+    /// A new machine may deny the login until cloud-init has installed its keys, and lack its data disk until that has finished.
+    async fn await_hosts(&self, members: Vec<Member>, events: Events<'_>) {
+        let mut waiting = Cluster { members, absent: Vec::new(), ..self.cluster.clone() };
+        let started = Instant::now();
+        let timeout = self.cluster.rollout.ready_timeout;
+        let mut next_report = Duration::ZERO;
+        while started.elapsed() < timeout.duration()
+            && !waiting.members.iter().filter_map(Member::ssh).any(is_password_rejected)
+        {
+            let mut reasons = Vec::new();
+            for (name, host) in self.connect_without_locks(&waiting).await {
+                match host {
+                    Err(unreached) => reasons.push(unreached.why),
+                    Ok(host) if is_initializing(&host).await => {
+                        reasons.push(format!("{}: cloud-init is running", host.label()))
+                    }
+                    Ok(_) => waiting.members.retain(|member| member.name != name),
+                }
+            }
+            if reasons.is_empty() {
+                return;
+            }
+            if started.elapsed() >= next_report {
+                events(Event::Notice {
+                    text: format!("waiting up to {timeout} for new hosts: {}", reasons.join("; ")),
+                });
+                next_report += REPORT_INTERVAL;
+            }
+            tokio::time::sleep(RETRY_DELAY).await;
+        }
+    }
+}
+
+async fn is_initializing(host: &crate::host::Host) -> bool {
+    let status = host.run(&Command::new("cloud-init", &["status"]).privilege(Privilege::Login)).await;
+    status.is_ok_and(|output| String::from_utf8_lossy(&output.stdout).contains("status: running"))
+}
+
+/// Returns the list of the voter that is furthest ahead, in the cluster with this ID or else in the one of most members.
+fn member_list(inventory: &Inventory, id: Option<ClusterId>) -> Option<Vec<ListedMember>> {
+    let survey = Survey::from_inventory(inventory);
+    let id = id.or(survey.cluster_id())?;
+    let voters = survey.serving().map(|(_, etcd)| etcd).filter(|etcd| etcd.cluster_id == id && !etcd.is_learner);
+    voters.max_by_key(|etcd| etcd.raft_index).map(|etcd| etcd.members.to_vec())
+}

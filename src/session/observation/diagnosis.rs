@@ -1,0 +1,89 @@
+//! Gives refused plans and failed runs the advice of the diagnosis.
+
+use time::OffsetDateTime;
+
+use super::observe::{Live, run_on_hosts};
+use crate::facts::inventory::Inventory;
+use crate::health::causes::{self, Cause, RunHistory};
+use crate::journal::Ending;
+use crate::observe::Purpose;
+use crate::plan::cures::{advise_refusals, refuse_if_partly_destroyed};
+use crate::plan::model::{Note, Plan, Refusal};
+use crate::plan::rules::PlanRule;
+use crate::session::base::context::Session;
+use crate::session::base::error::SessionError;
+use crate::session::base::locks::run_under_way;
+use crate::units::Fix;
+
+impl Session {
+    pub(in crate::session) fn diagnose(&self, inventory: &Inventory) -> Vec<Cause> {
+        let baseline = self.baseline().unwrap_or_default();
+        causes::diagnose(&causes::DiagnosisInput {
+            cluster: &self.cluster,
+            inventory: &inventory.only(|name| !self.is_absent(name)),
+            knowledge: &self.modules.knowledge,
+            last_seen: &baseline.last_seen(),
+            last_cluster_id: baseline.cluster_id,
+            history: &self.run_history(inventory),
+            now: OffsetDateTime::now_utc(),
+        })
+    }
+
+    pub(in crate::session) fn run_history(&self, inventory: &Inventory) -> RunHistory {
+        let under_way = match self.lock {
+            Some(_) => None,
+            None => run_under_way(&self.state).unwrap_or_default().or_else(|| run_on_hosts(inventory)),
+        };
+        let baseline = self.baseline().unwrap_or_default();
+        let are_all_voting =
+            inventory.members.iter().all(|view| view.etcd.known().is_some_and(|etcd| !etcd.is_learner));
+        let left = if are_all_voting { None } else { self.left_by_run() };
+        RunHistory { under_way, healthy: baseline.healthy, failed: baseline.failed, left }
+    }
+
+    /// For commands that need a healthy cluster. One that repairs it knows better what stands in its own way.
+    pub(in crate::session) fn with_diagnosis(&self, mut error: SessionError, live: &Live) -> SessionError {
+        if let SessionError::Refused(refusals) = &mut error {
+            let causes = self.diagnose(&live.observation.inventory);
+            advise_refusals(&causes, refusals);
+        }
+        error
+    }
+
+    /// For commands that repair a cluster. What an unfinished `destroy` has left is not theirs to repair.
+    pub(in crate::session) fn with_destroy_diagnosis(&self, error: SessionError, live: &Live) -> SessionError {
+        if self.begun_destruction().is_some() { self.with_diagnosis(error, live) } else { error }
+    }
+
+    pub(in crate::session) fn require_not_partly_destroyed(&self, live: &Live) -> Result<(), Vec<Refusal>> {
+        if self.begun_destruction().is_none() {
+            return Ok(());
+        }
+        refuse_if_partly_destroyed(&self.diagnose(&live.observation.inventory))
+    }
+
+    /// Only `apply` may bring such a cluster back.
+    pub(in crate::session) fn warn_if_partly_destroyed(&self, plan: &mut Plan, live: &Live) {
+        for refusal in self.require_not_partly_destroyed(live).err().into_iter().flatten() {
+            plan.warnings.push(Note::new(PlanRule::DestroyFinished, refusal.fix));
+        }
+    }
+
+    /// Observes the cluster that a failed run has left, and puts the cures of its causes before the run's own hints.
+    pub(in crate::session) async fn diagnose_failure(&self, plan: &Plan, live: &Live, ending: &mut Ending) {
+        let Ending::Failed { reason, .. } = ending else { return };
+        if !plan.kind.is_phase_of_apply() && !plan.kind.is_maintenance() {
+            return;
+        }
+        let observation = self.observe_again(Purpose::Check, &self.cluster, &live.hosts).await;
+        let mut causes = self.diagnose(&observation.inventory);
+        let situation = causes::situation(&self.cluster, &observation.inventory, &causes);
+        self.remember_failure(causes::FailedCommand { args: plan.finished_by(), reason: reason.clone(), situation });
+        causes.retain(Cause::explains_failed_run);
+        let mut fixes: Vec<Fix> = causes.iter().map(Cause::fix).collect();
+        if !causes.iter().any(Cause::needs_other_command) {
+            fixes.extend(ending.fixes());
+        }
+        ending.set_fixes(fixes);
+    }
+}

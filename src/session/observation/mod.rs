@@ -1,0 +1,9 @@
+//! Locks a cluster, connects to it, and observes and identifies it.
+
+pub(super) mod connect;
+pub(super) mod connector;
+pub(super) mod diagnosis;
+pub(crate) mod identity;
+pub(super) mod observe;
+pub(super) mod stateful_set;
+pub(super) mod tools;

@@ -1,0 +1,388 @@
+//! Connects to the hosts and observes the cluster.
+
+use std::os::unix::fs::MetadataExt as _;
+use std::path::Path;
+
+use futures_util::{StreamExt as _, TryStreamExt as _};
+use time::OffsetDateTime;
+
+use super::connect::{HostLocks, Hosts};
+use super::connector::NeedsFiles;
+use crate::artifact::{Platform, Release};
+use crate::backup::BackupError;
+use crate::backup::saved_keys::SavedKeys;
+use crate::drift::Baseline;
+use crate::erased::{Order as _, join_all};
+use crate::etcd::Record;
+use crate::execute::world::RestoreWorld;
+use crate::facts::inventory::{Device, Holds, Inventory, PlaceHere};
+use crate::facts::survey::Survey;
+use crate::health::address::Locator;
+use crate::health::cluster::is_cheap_to_hash;
+use crate::health::identity::{Evidence, moved};
+use crate::host::Host;
+use crate::observe::{
+    FileCache, Observation, ObserveOptions, Purpose, addresses, combine_observations, links, observe_member_for,
+    progress,
+};
+use crate::plan::identity::Intent;
+use crate::plan::membership;
+use crate::plan::needs::Gathered;
+use crate::session::base::context::Session;
+use crate::session::base::error::SessionError;
+use crate::spec::model::{Cluster, Connection, Toggle};
+use crate::state::{Holder, new_id};
+use crate::units::{Bytes, MemberName, Span};
+
+/// The timeouts for each round trip to a host during an observation, and for each etcd request.
+pub(in crate::session) const PROBE_DEADLINE: Span = Span::from_secs(30);
+
+/// Which members an observation covers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::session) enum Scope {
+    Present,
+    /// Also the absent members.
+    Membership,
+}
+
+/// Open connections, and the observation made over them.
+pub struct Live {
+    pub(in crate::session) hosts: Hosts,
+    pub(in crate::session) observation: Observation,
+    /// What the planner has asked for.
+    pub(in crate::session) gathered: Gathered,
+    /// What the observation was compared with.
+    pub(in crate::session) evidence: Evidence,
+    /// What the command would do, which decides how sure the cluster's identity must be.
+    pub(in crate::session) intent: Intent,
+    /// The local copies of the gathered releases.
+    pub(in crate::session) releases: Vec<Release>,
+    /// The backup to restore, if any.
+    pub(in crate::session) restore: Option<RestoreWorld>,
+    pub(in crate::session) key_writes: Option<std::sync::Arc<crate::execute::interfaces::environment::KeyWrites>>,
+    pub(in crate::session) keys_from_history: Option<FromHistory>,
+    pub(in crate::session) locks: HostLocks,
+    pub(in crate::session) scope: Scope,
+    /// What a restore writes on empty hosts first.
+    pub(in crate::session) installations: crate::facts::setup::ClusterSetup,
+    /// The other clusters on the hosts that the plan reboots, each with its locks.
+    pub(in crate::session) neighbors: Vec<OpenNeighbor>,
+}
+
+impl Live {
+    /// Returns why the releases that could not be fetched are missing.
+    pub(in crate::session) fn missing_releases(&self) -> Vec<String> {
+        self.gathered.missing.iter().map(|missing| missing.reason.clone()).collect()
+    }
+
+    /// Returns the number of round trips to each host so far, by label.
+    pub fn round_trips(&self) -> Vec<(String, u64)> {
+        let mut counts: Vec<(String, u64)> = self
+            .hosts
+            .values()
+            .filter_map(|host| host.as_ref().ok())
+            .map(|host| (host.label().to_owned(), host.round_trips()))
+            .collect();
+        counts.order();
+        counts.dedup();
+        counts
+    }
+
+    /// Releases the locks and closes all connections.
+    pub async fn close(self) {
+        for neighbor in self.neighbors {
+            Box::pin(neighbor.live.close()).await;
+        }
+        self.locks.held.release().await;
+        for host in self.hosts.into_values().flatten() {
+            host.close().await;
+        }
+    }
+}
+
+impl Session {
+    pub(in crate::session) async fn observe(&self, hashes: Toggle) -> Result<Live, SessionError> {
+        self.observe_in(Purpose::Plan, Scope::Present, hashes).await
+    }
+
+    /// Like [`Self::observe`] without hashes, for a command that does not simply change members.
+    pub(in crate::session) async fn observe_to(&self, intent: Intent) -> Result<Live, SessionError> {
+        Ok(Live { intent, ..Box::pin(self.observe(Toggle::Off)).await? })
+    }
+
+    pub(in crate::session) async fn observe_in(
+        &self,
+        purpose: Purpose,
+        scope: Scope,
+        hashes: Toggle,
+    ) -> Result<Live, SessionError> {
+        self.observe_with(NeedsFiles::No, purpose, scope, hashes).await
+    }
+
+    /// Observes for a command that stops members or reads their files.
+    pub(in crate::session) async fn observe_hosts(&self, scope: Scope, hashes: Toggle) -> Result<Live, SessionError> {
+        self.observe_with(NeedsFiles::Yes, Purpose::Plan, scope, hashes).await
+    }
+
+    pub(in crate::session) async fn observe_with(
+        &self,
+        needs_files: NeedsFiles,
+        purpose: Purpose,
+        scope: Scope,
+        hashes: Toggle,
+    ) -> Result<Live, SessionError> {
+        // Its future is too large for the stacks of all its callers.
+        Box::pin(self.connect_and_observe(needs_files, purpose, scope, hashes)).await
+    }
+
+    async fn connect_and_observe(
+        &self,
+        needs_files: NeedsFiles,
+        purpose: Purpose,
+        scope: Scope,
+        hashes: Toggle,
+    ) -> Result<Live, SessionError> {
+        let cluster = if scope == Scope::Membership { self.cluster.with_absent() } else { self.cluster.clone() };
+        let seen_files = FileCache::read(&self.state.seen_files());
+        let nonce = new_id();
+        // Hashing a large database stalls its writes. Only a command that holds the lock is about to change something anyway.
+        let hashes_if_cheap = hashes == Toggle::On && self.lock.is_none();
+        let hashes = if hashes_if_cheap { Toggle::Off } else { hashes };
+        let options = || self.observe_options(&seen_files, &nonce, hashes);
+        let earlier = self.baseline();
+        let last_seen = earlier.as_ref().map(Baseline::last_seen).unwrap_or_default();
+        let peers = links::expected_peers(&self.cluster, &last_seen);
+        tracing::debug!("connecting to the hosts and observing each one");
+        let observe_on = async |connection: &Connection, host: &Host| {
+            let host = Ok(host.clone());
+            let options = options();
+            let on_host = cluster.members.iter().filter(|member| member.connection == *connection);
+            join_all(on_host.map(|member| observe_member_for(purpose, &cluster, member, &host, &peers, &options))).await
+        };
+        let (hosts, locks, observations) = self.connector().connect(&cluster, needs_files, observe_on).await?;
+        let mut observations: Vec<_> = observations.into_iter().flatten().collect();
+        let options = options();
+        let is_observed = |name: &MemberName| observations.iter().any(|observed| observed.view.name == *name);
+        let remaining = cluster.members.iter().filter(|member| !is_observed(&member.name));
+        let each = remaining.filter_map(|member| {
+            Some(observe_member_for(purpose, &cluster, member, hosts.get(&member.name)?, &[], &options))
+        });
+        let later = join_all(each).await;
+        observations.extend(later);
+        let mut observation = combine_observations(&cluster, observations, &options).await;
+        if hashes_if_cheap && is_cheap_to_hash(&observation.inventory) {
+            Box::pin(observation.compare_hashes(&self.modules.knowledge)).await;
+        }
+        observation.inventory.places_here = self.local_disks();
+        tracing::debug!("observed all hosts and members");
+        self.remember_files(&seen_files, &observation);
+        observation.inventory.listed_elsewhere = moved::listed_elsewhere(&self.cluster, &observation.inventory);
+        let mut evidence = self.first_evidence(earlier.as_ref(), &observation.inventory);
+        Box::pin(self.identify(&mut observation, &mut evidence)).await;
+        self.record_if_serving(&observation.inventory);
+        self.ignore_destroyed_data(&mut observation.inventory);
+        let baseline = self.remember_new_members(&observation.inventory, &evidence);
+        if purpose == Purpose::Plan {
+            self.check_records_are_its_own(&baseline)?;
+        }
+        observation.inventory.addresses = baseline.addresses();
+        self.look_up_addresses(&mut observation.inventory, &hosts).await;
+        Box::pin(links::complete(&self.cluster, &mut observation.inventory, &hosts, &peers, &options)).await;
+        Box::pin(progress::look_up(&mut observation)).await;
+        Box::pin(super::tools::look_up(&self.cluster, &mut observation.inventory.members, &hosts)).await;
+        let gathered = Gathered { controller_arch: Platform::of_controller().arch, ..Gathered::default() };
+        Ok(Live {
+            hosts,
+            observation,
+            gathered,
+            evidence,
+            intent: Intent::Change,
+            releases: Vec::new(),
+            restore: None,
+            key_writes: None,
+            keys_from_history: None,
+            installations: Default::default(),
+            locks,
+            scope,
+            neighbors: Vec::new(),
+        })
+    }
+
+    async fn look_up_addresses(&self, inventory: &mut Inventory, hosts: &Hosts) {
+        let locator = Locator { cluster: &self.cluster, inventory };
+        let survey = Survey::from_inventory(inventory);
+        let each = survey.members.iter().filter_map(|member| {
+            let name = member.view.name.clone();
+            let mismatch = locator.mismatch(member)?;
+            let host = hosts.get(&name)?.as_ref().ok()?;
+            Some(async move { (name, addresses::on_host(host, &mismatch.live, &mismatch.declared).await) })
+        });
+        for (name, on_host) in join_all(each).await {
+            inventory.addresses.entry(name).or_default().on_host = on_host;
+        }
+    }
+
+    /// Observes the members of `cluster` that have a connection in `hosts`.
+    pub(in crate::session) async fn observe_again(
+        &self,
+        purpose: Purpose,
+        cluster: &Cluster,
+        hosts: &Hosts,
+    ) -> Observation {
+        let seen_files = FileCache::read(&self.state.seen_files());
+        let options = self.observe_options(&seen_files, &new_id(), Toggle::Off);
+        let members = cluster.members.iter().filter_map(|member| Some((member, hosts.get(&member.name)?)));
+        let each = members.map(|(member, host)| observe_member_for(purpose, cluster, member, host, &[], &options));
+        let observation = combine_observations(cluster, join_all(each).await, &options).await;
+        self.remember_files(&seen_files, &observation);
+        observation
+    }
+
+    /// Observes the empty hosts of an adopted cluster again. Which paths and certificates matter there, and how to reach
+    /// the new member, is known only once the existing members have been observed.
+    pub(in crate::session) async fn observe_new_members(&self, observation: &mut Observation, hosts: &Hosts) {
+        let seen_files = FileCache::default();
+        let options = self.observe_options(&seen_files, &new_id(), Toggle::Off);
+        let is_new = |member: &&crate::spec::model::Member| {
+            let host = observation.inventory.member(&member.name).and_then(|view| view.host.known());
+            host.is_some_and(|host| host.member.is_none())
+        };
+        let each = self.cluster.members.iter().filter(is_new).map(async |new| {
+            let cluster = membership::derived_cluster(&self.cluster, &observation.inventory, new, options.knowledge)?;
+            Some(
+                observe_member_for(
+                    Purpose::Plan,
+                    &cluster,
+                    cluster.members.first()?,
+                    hosts.get(&new.name)?,
+                    &[],
+                    &options,
+                )
+                .await,
+            )
+        });
+        let observed = join_all(each).await;
+        for member in observed.into_iter().flatten() {
+            let name = member.view.name.clone();
+            observation.clients.remove(&name);
+            observation.clients.extend(member.client.map(|client| (name.clone(), client)));
+            if let Some(view) = observation.inventory.members.iter_mut().find(|view| view.name == name) {
+                *view = member.view;
+            }
+        }
+    }
+
+    pub(in crate::session) fn is_absent(&self, name: &MemberName) -> bool {
+        self.cluster.absent.iter().any(|absent| absent.name == *name)
+    }
+
+    /// Narrows `live` to the present members.
+    pub(in crate::session) fn drop_absent(&self, live: &mut Live) {
+        live.scope = Scope::Present;
+        for absent in &self.cluster.absent {
+            live.observation.inventory.members.retain(|view| view.name != absent.name);
+            live.observation.clients.remove(&absent.name);
+            live.hosts.remove(&absent.name);
+        }
+        // A lock ends with its connection, and the run must not take that for a lost one.
+        let is_connected = |label: &str| live.hosts.values().flatten().any(|host| host.label() == label);
+        if !self.cluster.absent.is_empty() && self.connector().locks_each_host() {
+            live.locks.held.keep_hosts(is_connected);
+        }
+    }
+
+    /// Caches the file digests, so that the next observation need not read the files again.
+    fn remember_files(&self, before: &FileCache, observation: &Observation) {
+        let next = before.clone().with(&observation.seen_files);
+        if next != *before {
+            self.state.save_seen_files(&next.text());
+        }
+    }
+
+    pub(in crate::session) fn observe_options<'a>(
+        &'a self,
+        seen_files: &'a FileCache,
+        nonce: &str,
+        hashes: Toggle,
+    ) -> ObserveOptions<'a> {
+        ObserveOptions {
+            knowledge: &self.modules.knowledge,
+            seen_files,
+            now: OffsetDateTime::now_utc(),
+            nonce: nonce.to_owned(),
+            probe_deadline: PROBE_DEADLINE.duration(),
+            etcd_deadline: self.etcd_timeout.duration(),
+            hashes,
+        }
+    }
+
+    /// Returns the local directories for backups and test restores. One that cannot be checked is omitted, and any
+    /// problem appears when it is used.
+    fn local_disks(&self) -> Vec<PlaceHere> {
+        let policy = &self.cluster.backup;
+        let scratch = self.state.scratch_dir().ok();
+        let mut disks = Vec::new();
+        if policy.store().is_none() {
+            disks.extend(local_disk(Holds::Backups, &policy.dir));
+        }
+        if let Some(scratch) = scratch {
+            // A backup for a bucket or with encryption is first taken in the scratch directory.
+            if policy.store().is_some() || !policy.encrypt_to.is_empty() {
+                disks.extend(local_disk(Holds::Backups, &scratch));
+            }
+            disks.extend(local_disk(Holds::Trials, &scratch));
+        }
+        disks
+    }
+}
+
+/// The directory may not exist yet, so this uses its nearest existing ancestor.
+fn local_disk(holds: Holds, path: &Path) -> Option<PlaceHere> {
+    let existing = path.ancestors().find(|dir| dir.is_dir())?;
+    let stats = rustix::fs::statvfs(existing).ok()?;
+    let dir = existing.metadata().ok()?;
+    Some(PlaceHere {
+        holds,
+        path: path.display().to_string(),
+        free: Bytes(stats.f_bavail.saturating_mul(stats.f_frsize)),
+        device: Device(dir.dev()),
+    })
+}
+
+impl Session {
+    pub(in crate::session) async fn observe_without_locks(&self, cluster: &Cluster) -> Inventory {
+        let hosts = self.connect_without_locks(cluster).await;
+        Box::pin(self.observe_again(Purpose::Check, cluster, &hosts)).await.inventory
+    }
+}
+
+/// Returns the run that holds a host lock, such as one that uses a different state directory.
+pub(in crate::session) fn run_on_hosts(inventory: &Inventory) -> Option<String> {
+    let hosts = inventory.members.iter().filter_map(|view| view.host.known());
+    hosts.filter_map(|host| Holder::read(host.held_by.as_ref()?)?.run).next()
+}
+
+/// Another cluster, which stays locked until the reboot has ended.
+pub(in crate::session) struct OpenNeighbor {
+    pub session: Session,
+    pub live: Live,
+}
+
+/// Keys from the cluster's own history, which a compaction can remove before the restore has finished.
+pub(in crate::session) struct FromHistory {
+    pub(in crate::session) file: SavedKeys,
+    pub(in crate::session) records: Vec<Record>,
+}
+
+impl FromHistory {
+    pub(in crate::session) fn save(&self) -> Result<(), BackupError> {
+        self.file.save(self.records.clone())
+    }
+}
+
+impl Session {
+    /// Records the members' current startup options as the baseline. Returns the members whose options changed.
+    pub fn accept_baseline(&self, live: &Live) -> Vec<MemberName> {
+        self.approve(&live.observation.inventory)
+    }
+}

@@ -1,0 +1,174 @@
+//! Locks a StatefulSet, starts its helper pods, and returns its rollout to Kubernetes after a run.
+
+use std::sync::Arc;
+use std::time::Instant;
+
+use super::connect::{HostLocks, Hosts, lock_error};
+use super::connector::NeedsFiles;
+use super::observe::{Live, Scope};
+use crate::erased::{CollectMap as _, join_all};
+use crate::execute::event::Event;
+use crate::execute::locks::Locks;
+use crate::facts::inventory::{Inventory, Unobserved};
+use crate::facts::pod::PodTroubleKind;
+use crate::host::{Host, HostLock, LockError};
+use crate::kubernetes::{Helper, KubeError, Lease, LeaseOutcome, PodSet, SetPod, Strategy};
+use crate::plan::checks::runtimes::stateful_set;
+use crate::session::base::context::{Events, Session};
+use crate::session::base::error::SessionError;
+use crate::session::base::lock_wait::RETRY_DELAY;
+use crate::session::base::locks::is_here;
+use crate::spec::capabilities::MemberAccess;
+use crate::spec::model::{Cluster, Member, StatefulSet};
+use crate::state::Holder;
+use crate::units::{Hinted, Problem, quorate};
+
+pub(in crate::session) struct PodConnector<'a> {
+    pub session: &'a Session,
+    pub set: &'a StatefulSet,
+}
+
+impl PodConnector<'_> {
+    pub async fn connect(
+        &self,
+        cluster: &Cluster,
+        needs_files: NeedsFiles,
+    ) -> Result<(Hosts, HostLocks), SessionError> {
+        let Some(pods) = self.pods_that_need_helpers(needs_files).await else {
+            let locks = self.lock(MemberAccess::EtcdApi).await?;
+            return Ok((self.session.connect_without_locks(cluster).await, locks));
+        };
+        stateful_set::check_changeable(&pods).map_err(SessionError::Refused)?;
+        let locks = self.lock(MemberAccess::HelperPod).await?;
+        let hosts = self.start_helpers(cluster, &Arc::new(PodSet::new(self.set)), &pods).await?;
+        Ok((hosts, locks))
+    }
+
+    async fn pods_that_need_helpers(&self, needs_files: NeedsFiles) -> Option<Inventory> {
+        if needs_files == NeedsFiles::No {
+            return None;
+        }
+        let cluster = &self.session.cluster;
+        let pods = Box::pin(self.session.observe_without_locks(&cluster.with_absent())).await;
+        let are_needed = needs_files == NeedsFiles::Yes
+            || stateful_set::needs_helpers(cluster, &pods, &self.session.modules.knowledge);
+        are_needed.then_some(pods)
+    }
+
+    /// Takes the Lease, if this command holds the lock of the state. A command that is only a client of etcd also works for an
+    /// account that may not use Leases.
+    async fn lock(&self, access: MemberAccess) -> Result<HostLocks, SessionError> {
+        let set = self.set;
+        let Some(lock) = &self.session.lock else { return Ok(HostLocks::default()) };
+        let pods = PodSet::new(set);
+        let name = format!("quorate-{}", set.name);
+        let host = format!("{}/{}", set.namespace, set.name);
+        let path = format!("Lease {name}");
+        let has_ended = |record: &str| Holder::read(record).is_some_and(|other| is_here(&other) && !other.is_running());
+        let acquire = async || {
+            // Nothing is written to the wrong cluster.
+            pods.read().await?;
+            Lease::acquire(&pods.namespace, &name, &lock.holder.line(), has_ended).await
+        };
+        let since = Instant::now();
+        loop {
+            match acquire().await {
+                Ok(LeaseOutcome::Acquired(lease)) => {
+                    let held = Locks::new(vec![HostLock::of_lease(lease, host, path)]);
+                    return Ok(HostLocks { held, missing: Vec::new() });
+                }
+                Ok(LeaseOutcome::HeldBy(_)) if self.session.lock_wait.continues(since) => {
+                    tokio::time::sleep(RETRY_DELAY).await
+                }
+                Ok(LeaseOutcome::HeldBy(record)) => return Err(lock_error(LockError::Taken { host, path, record })),
+                Err(KubeError::Forbidden(_)) if access == MemberAccess::EtcdApi => return Ok(HostLocks::default()),
+                Err(error) if access == MemberAccess::EtcdApi => {
+                    return Ok(HostLocks { held: Locks::default(), missing: vec![error.problem()] });
+                }
+                Err(error) => return Err(failure(&error.problem())),
+            }
+        }
+    }
+
+    async fn start_helpers(
+        &self,
+        cluster: &Cluster,
+        set: &Arc<PodSet>,
+        pods: &Inventory,
+    ) -> Result<Hosts, SessionError> {
+        if self.session.lock.is_some() {
+            Helper::delete_abandoned(set).await.map_err(|error| failure(&error.problem()))?;
+        }
+        let each = cluster
+            .members
+            .iter()
+            .map(async |member| (member.name.clone(), self.start_helper(member, set, pods).await));
+        let hosts: Hosts = join_all(each).await.into_iter().collect_map();
+        match hosts.values().next() {
+            Some(Err(first)) if hosts.values().all(Result::is_err) => Err(failure(&first.problem())),
+            _ => Ok(hosts),
+        }
+    }
+
+    async fn start_helper(&self, member: &Member, set: &Arc<PodSet>, pods: &Inventory) -> Result<Host, Unobserved> {
+        let view = pods.member(&member.name);
+        let Some(pod) = view.and_then(|view| view.pod.as_ref()) else {
+            let why = view.and_then(|view| view.etcd.why()).unwrap_or_default().to_owned();
+            return Err(Unobserved { why, failure: view.map(|view| view.failure.clone()).unwrap_or_default() });
+        };
+        if let Some(trouble) = pod.trouble.as_ref().filter(|trouble| trouble.kind == PodTroubleKind::NodeLost) {
+            return Err(Unobserved::no_answer(trouble.evidence.clone()));
+        }
+        let Some(data_dir) = pod.option("data-dir") else {
+            let problem =
+                Problem::observed(format!("the definition of pod {} does not show its data directory", pod.name));
+            return Err(Unobserved::host_denied(problem.fix("set --data-dir or ETCD_DATA_DIR in the StatefulSet")));
+        };
+        match Helper::start(set.clone(), &pod.name, data_dir, self.session.lock.is_some()).await {
+            Ok(helper) => Ok(Host::of_helper(helper)),
+            // The member's own pod has no node either.
+            Err(error @ KubeError::Helper(_)) if pod.node.is_none() => Err(error.problem().into()),
+            Err(error) => Err(Unobserved::host_denied(error.problem())),
+        }
+    }
+
+    pub async fn finish_run(&self, live: &Live, has_succeeded: bool, events: Events<'_>) -> Result<(), SessionError> {
+        let Some(helper) = live.hosts.values().flatten().find_map(Host::helper) else { return Ok(()) };
+        // Another run may be at work by now.
+        if live.locks.held.is_empty() || live.locks.held.check().await.is_err() {
+            return Ok(());
+        }
+        let survey = crate::facts::survey::Survey::from_inventory(&live.observation.inventory);
+        let is_present = |name: &str| self.session.cluster.members.iter().any(|member| member.name.as_str() == name);
+        let were_absent_gone =
+            survey.agreed_list().is_some_and(|list| list.iter().all(|entry| is_present(&entry.name)));
+        let are_absent_gone = has_succeeded && (live.scope == Scope::Membership || were_absent_gone);
+        let has_left = |pod: &SetPod| {
+            let is_among = |members: &[Member]| members.iter().any(|member| StatefulSet::pod_of(member) == pod.name());
+            !is_among(&self.session.cluster.members)
+                && (pod.is_stopped() || (are_absent_gone && is_among(&self.session.cluster.absent)))
+        };
+        let notify = |text: String| events(Event::Notice { text });
+        let unfinished = format!("the StatefulSet keeps the strategy OnDelete until the next {}", quorate!("apply"));
+        match helper.set.settle(has_left).await {
+            Ok(Strategy::Restored) => {}
+            Ok(Strategy::StillOnDelete) => {
+                notify(
+                    "the StatefulSet keeps the strategy OnDelete while a pod is stopped or the pods differ".to_owned(),
+                );
+            }
+            Err(error) if has_succeeded => {
+                return Err(failure(&Problem::observed(format!("{unfinished}: {error}")).fixes(error.fixes())));
+            }
+            Err(error) => notify(format!("{unfinished}: {error}")),
+        }
+        if has_succeeded && let Err(error) = helper.set.await_readiness().await {
+            notify(format!("{error}, so its Service sends it no clients"));
+        }
+        Ok(())
+    }
+}
+
+fn failure(problem: &Problem) -> SessionError {
+    SessionError::Refused(stateful_set::inaccessible(problem.clone()))
+}

@@ -1,0 +1,108 @@
+//! Calls a planner until it has what it needs.
+
+use super::{packages, releases};
+use crate::erased::CollectMap as _;
+use crate::observe::{peer_names, v2_left, wal};
+use crate::plan::Input;
+use crate::plan::decision::Decision;
+use crate::plan::identity::Intent;
+use crate::plan::needs::{Gathered, Lookup, Need, NoPlan, PlanResult};
+use crate::session::base::context::{Events, Session};
+use crate::session::base::error::SessionError;
+use crate::session::observation::observe::{Live, PROBE_DEADLINE};
+use crate::state::new_id;
+
+impl Session {
+    /// The input of a planner, without releases and without what earlier runs have left.
+    pub(in crate::session) fn plain_input<'a>(
+        &'a self,
+        inventory: &'a crate::facts::inventory::Inventory,
+    ) -> Input<'a> {
+        Input {
+            cluster: &self.cluster,
+            state_dir: self.state.dir(),
+            modules_dir: self.modules.dir.as_deref(),
+            templates: &self.modules.templates,
+            inventory,
+            knowledge: &self.modules.knowledge,
+            releases: &[],
+            missing_releases: &[],
+            held: None,
+            creation: crate::plan::Creation::NotKnown,
+            cut_off: false,
+            until: self.until,
+        }
+    }
+
+    /// Returns the planner's decision about the declared cluster, and refuses any other. The loop ends because a planner never asks for the same thing twice.
+    pub(in crate::session) async fn decide<T: Decision>(
+        &self,
+        live: &mut Live,
+        events: Events<'_>,
+        planner: impl Fn(&Input<'_>, &Gathered) -> PlanResult<T>,
+    ) -> Result<T, SessionError> {
+        self.require_identity(live, live.intent)?;
+        let creation = self.creation();
+        let held = self.paused_at();
+        let cut_off = self.was_interrupted();
+        loop {
+            tracing::debug!("planning");
+            let input =
+                Input { held: held.as_ref(), creation, cut_off, ..self.plain_input(&live.observation.inventory) };
+            match planner(&input, &live.gathered) {
+                Ok(decision) => return decision.reviewed(&input).map_err(SessionError::Refused),
+                Err(NoPlan::Refused(refusals)) if matches!(live.intent, Intent::Recover | Intent::ReplaceData) => {
+                    return Err(self.with_destroy_diagnosis(SessionError::Refused(refusals), live));
+                }
+                Err(NoPlan::Refused(refusals)) => return Err(SessionError::Refused(refusals)),
+                Err(NoPlan::Needs(needs)) => self.gather(live, needs, events).await?,
+            }
+        }
+    }
+
+    async fn gather(&self, live: &mut Live, needs: Vec<Need>, events: Events<'_>) -> Result<(), SessionError> {
+        let mut wanted = Vec::new();
+        for need in &needs {
+            match need {
+                Need::Release(version, arch) => wanted.push((version.clone(), arch.clone())),
+                Need::Lookup(lookup) => self.look_up(live, *lookup).await,
+                Need::PastChanges(to) => live.gathered.past = self.past_changes(to.as_ref())?,
+                Need::Proof(name, proof) => {
+                    let verdict = self.prove(live, name, proof, events).await?;
+                    live.gathered.verdicts.insert(name.clone(), verdict);
+                }
+            }
+        }
+        if !wanted.is_empty() {
+            tracing::debug!("fetching the releases");
+            let (found, missing) = releases::get(self, live, wanted, events).await?;
+            live.gathered.releases.extend(found.iter().map(releases::pin));
+            live.gathered.missing.extend(missing);
+            live.releases.extend(found);
+        }
+        live.gathered.met.extend(needs);
+        Ok(())
+    }
+
+    async fn look_up(&self, live: &mut Live, lookup: Lookup) {
+        let mut hosts = live.hosts.clone();
+        hosts.retain(|name, _| !self.is_absent(name));
+        let plain = hosts
+            .iter()
+            .map(|(name, host)| (name.clone(), host.clone().map_err(|unobserved| unobserved.why)))
+            .collect_map();
+        let observation = &mut live.observation;
+        let nonce = new_id();
+        let timeout = PROBE_DEADLINE.duration();
+        let members = &mut observation.inventory.members;
+        match lookup {
+            Lookup::NewMembers => self.observe_new_members(observation, &hosts).await,
+            Lookup::PeerNames => peer_names::look_up(&self.cluster, members, &plain, (&nonce, timeout)).await,
+            Lookup::Packages => packages::look_up(&self.cluster, members, &hosts, timeout).await,
+            Lookup::V2Content => v2_left::look_up(observation, &plain, (&nonce, timeout)).await,
+            Lookup::Auth => crate::observe::auth::look_up(&self.cluster, observation).await,
+            Lookup::V2Entries => wal::look_up(observation, &hosts).await,
+            Lookup::HiddenV2Keys => v2_left::look_up_hidden(observation, &plain, (&nonce, timeout)).await,
+        }
+    }
+}

@@ -1,0 +1,236 @@
+//! Plans a change, or checks that a saved plan still matches the cluster.
+
+use crate::artifact::{Platform, warm_up};
+use crate::facts::inventory::Inventory;
+use crate::journal::Entry;
+use crate::observe::Purpose;
+use crate::plan::apply::{self, ApplyRequest, Past};
+use crate::plan::identity::{self, Intent};
+use crate::plan::maintenance::{self, Job};
+use crate::plan::model::{Action, Note, Plan};
+use crate::plan::needs::{Gathered, refused_anyway};
+use crate::plan::rules::PlanRule;
+use crate::plan::summary::pace::{self, StepTook};
+use crate::plan::{Input, basis, correct_voters, data_swap, refused_creation};
+use crate::session::base::context::{Events, Session};
+use crate::session::base::error::SessionError;
+use crate::session::observation::connector::NeedsFiles;
+use crate::session::observation::observe::{Live, Scope};
+use crate::session::stored::records::{changing_runs, has_succeeded};
+use crate::spec::model::Toggle;
+use crate::state::StoredRun;
+use crate::units::{MemberName, Version};
+
+/// The number of past runs of the same kind that are used to estimate step durations.
+const MAX_PAST_RUNS: usize = 3;
+/// The number of recent runs to search for them. It is much higher because backups are frequent.
+const MAX_RUNS_SEARCHED: usize = 50;
+
+/// A plan, with the connections and observation that it was made from.
+pub struct Planned {
+    pub plan: Plan,
+    pub live: Live,
+}
+
+impl Session {
+    /// Observes the cluster, fetches the required releases, and plans.
+    pub async fn plan(&self, events: Events<'_>) -> Result<Planned, SessionError> {
+        self.plan_apply(&[], events).await
+    }
+
+    /// Like [`Self::plan`], but also replaces these members.
+    pub(crate) async fn plan_apply(&self, replace: &[MemberName], events: Events<'_>) -> Result<Planned, SessionError> {
+        self.plan_rest(replace, Vec::new(), events).await
+    }
+
+    /// Like [`Self::plan_apply`], but keeps to the intermediate releases of a plan that was `approved`.
+    pub(in crate::session) async fn plan_rest(
+        &self,
+        replace: &[MemberName],
+        approved: Vec<Version>,
+        events: Events<'_>,
+    ) -> Result<Planned, SessionError> {
+        self.state.check_migrated(&self.cluster.name)?;
+        let needs_files = match replace {
+            _ if !self.may_start_pods => NeedsFiles::No,
+            [] => NeedsFiles::IfMembersDiffer,
+            _ => NeedsFiles::Yes,
+        };
+        // Most hosts have the controller's platform, so read its cached release while connecting.
+        let cache = self.state.cache_dir();
+        let platform = Platform::of_controller();
+        let (live, ()) = tokio::join!(
+            self.observe_with(needs_files, Purpose::Plan, Scope::Membership, self.cluster.rollout.compare_hashes),
+            warm_up(&self.cluster.releases, &self.cluster.version, &platform, &cache),
+        );
+        let mut live = live?;
+        live.gathered.approved = approved;
+        // The certificates are read from the hosts.
+        self.require_identity(&live, Intent::Change)?;
+        let history = self.membership_history();
+        let leaving = history.split_done(replace, &live.observation.inventory).left;
+        let certificates = self.observe_certificates(&live, &leaving).await?;
+        let is_partly_destroyed = self.begun_destruction().is_some();
+        let former_name = self.former_name(&live.observation.inventory);
+        let past = &Past {
+            former_name,
+            destroyed: self.own_destruction(),
+            must_exist: self.must_exist,
+            is_new_cluster: self.is_new_cluster,
+        };
+        let request =
+            ApplyRequest { replace, history: &history, is_partly_destroyed, certificates: certificates.as_ref(), past };
+        let plan = self.decide(&mut live, events, |input, gathered| apply::plan(input, &request, gathered)).await;
+        let mut plan = plan.map_err(|error| self.with_diagnosis(error, &live))?;
+        self.warn_if_partly_destroyed(&mut plan, &live);
+        self.warn_of_undone_runs(&mut plan, &live.observation.inventory);
+        self.warn_of_pending_work(&mut plan);
+        if !plan.kind.changes_members() {
+            self.drop_absent(&mut live);
+        }
+        Ok(Planned { plan: self.with_adjusted_estimates(plan), live })
+    }
+
+    /// Plans the change that a rehearsal makes. That of an external cluster is never applied, but can be rehearsed.
+    pub(crate) async fn plan_rehearsal(&self, events: Events<'_>) -> Result<Planned, SessionError> {
+        if self.cluster.runtime.has_hosts() {
+            return self.plan(events).await;
+        }
+        let mut live = self.observe(Toggle::Off).await?;
+        let plan = self.decide(&mut live, events, crate::plan::external::for_rehearsal).await;
+        Ok(Planned { plan: plan.map_err(|error| self.with_diagnosis(error, &live))?, live })
+    }
+
+    /// Observes the cluster, and plans a rolling restart or a defragmentation.
+    pub(crate) async fn plan_maintenance(&self, job: Job, events: Events<'_>) -> Result<Planned, SessionError> {
+        let needs_files = if job == Job::Restart { NeedsFiles::Yes } else { NeedsFiles::No };
+        let mut live =
+            self.observe_with(needs_files, Purpose::Plan, Scope::Present, self.cluster.rollout.compare_hashes).await?;
+        self.require_not_partly_destroyed(&live).map_err(SessionError::Refused)?;
+        let plan = self.decide(&mut live, events, |input, gathered| maintenance::decide(input, job, gathered)).await;
+        let mut plan = plan.map_err(|error| self.with_diagnosis(error, &live))?;
+        self.warn_of_pending_work(&mut plan);
+        Ok(Planned { plan: self.with_adjusted_estimates(plan), live })
+    }
+
+    /// Observes the cluster, and plans the restart of the members whose raft counts stale voters.
+    pub(crate) async fn plan_voter_correction(&self, events: Events<'_>) -> Result<Planned, SessionError> {
+        let mut live = self.observe_hosts(Scope::Present, Toggle::Off).await?;
+        let plan = self.decide(&mut live, events, correct_voters::decide).await;
+        Ok(Planned { plan: plan.map_err(|error| self.with_diagnosis(error, &live))?, live })
+    }
+
+    /// Adjusts the estimates using recent runs of the same kind. Unreadable runs are skipped.
+    pub(in crate::session) fn with_adjusted_estimates(&self, mut plan: Plan) -> Plan {
+        // The pace of these runs says nothing about the version changes that they forecast.
+        if plan.is_empty()
+            || plan.kind.changes_members()
+            || (plan.kind.is_phase_of_apply() && plan.kind.is_maintenance())
+        {
+            return plan;
+        }
+        let ids = self.state.run_ids().unwrap_or_default();
+        let runs = ids.iter().rev().take(MAX_RUNS_SEARCHED).filter_map(|id| self.state.run(id).ok());
+        let is_similar = |past: &Plan| past.cluster == plan.cluster && past.kind == plan.kind;
+        let similar = runs.filter(|run| run.plan.as_ref().is_ok_and(is_similar)).take(MAX_PAST_RUNS);
+        let past: Vec<StepTook> = similar.flat_map(|run| run.steps_took()).collect();
+        pace::correct(&mut plan, &past);
+        plan
+    }
+
+    /// Refuses a plan that was made from another declaration of the cluster.
+    pub(crate) fn check_declares(&self, saved: &Plan) -> Result<(), SessionError> {
+        let declared = self.cluster.sealed();
+        if saved.declared == declared {
+            return Ok(());
+        }
+        let before = serde_json::json!(saved.declared);
+        let now = serde_json::json!(declared);
+        let all = [&before, &now].into_iter().filter_map(serde_json::Value::as_object).flat_map(serde_json::Map::keys);
+        let changed: std::collections::BTreeSet<&str> =
+            all.map(String::as_str).filter(|part| before[part] != now[part]).collect();
+        let changed = crate::spec::listed(changed);
+        Err(SessionError::Stale(vec![format!(
+            "the spec has changed since the plan was made, in the {changed} of {}",
+            saved.cluster
+        )]))
+    }
+
+    /// Observes the cluster for a saved plan, and refuses the plan if its basis has changed.
+    pub async fn reopen(&self, saved: &Plan, events: Events<'_>) -> Result<Live, SessionError> {
+        self.check_declares(saved)?;
+        let scope = if saved.kind.changes_members() { Scope::Membership } else { Scope::Present };
+        let had_hosts = saved.basis.members.values().any(|member| member.binary_path.is_some());
+        let needs_files = if had_hosts { NeedsFiles::Yes } else { NeedsFiles::No };
+        let mut live = self.observe_with(needs_files, Purpose::Plan, scope, Toggle::Off).await?;
+        if saved.kind.rolls_back() {
+            live.intent = rollback_intent(saved.steps().any(|step| matches!(step.action, Action::ReplaceData(_))));
+        }
+        self.require_identity(&live, live.intent)?;
+        if scope == Scope::Membership {
+            self.observe_new_members(&mut live.observation, &live.hosts).await;
+        }
+        let differences = changed_since(saved, &live.observation.inventory);
+        if !differences.is_empty() {
+            return Err(SessionError::Stale(differences));
+        }
+        if let Some(run) = self.applied_by(saved)? {
+            return Err(SessionError::Stale(vec![format!("run {run} has already applied this plan")]));
+        }
+        let wanted = saved.releases.iter().map(|pin| (pin.version.clone(), pin.arch.clone())).collect();
+        let changed = |input: &Input<'_>, gathered: &Gathered| {
+            // The cluster may only appear to be absent, because a disk is missing.
+            if saved.kind.creates_cluster() {
+                refused_anyway(refused_creation(input))?;
+                let is_meant = |note: &Note| note.is(PlanRule::ClusterIsNew) || note.is(PlanRule::CreatedAgain);
+                identity::check_creation(input, saved.warnings.iter().any(is_meant))?;
+            }
+            let changed = gathered.with_releases(input, &wanted, |input| basis::changed_releases(saved, input))?;
+            if changed.is_empty() {
+                // The plan may have been made on a controller of another architecture.
+                gathered.pin_test_restore_releases(input, saved.clone())?;
+            }
+            Ok(changed)
+        };
+        let changed = self.decide(&mut live, events, changed).await?;
+        if changed.is_empty() { Ok(live) } else { Err(SessionError::Stale(changed)) }
+    }
+
+    /// Returns the run that already applied this plan. The basis alone is not enough, because the cluster may be back
+    /// at the same versions with different data.
+    fn applied_by(&self, saved: &Plan) -> Result<Option<String>, SessionError> {
+        let digest = saved.digest();
+        let applied_plan = |run: &StoredRun| {
+            let started = run.journal.lines.first().map(|line| &line.entry);
+            // An earlier release or another checkout may have recorded the same plan with another digest.
+            let same = matches!(started, Some(Entry::RunStarted { plan, .. }) if *plan == digest)
+                || run.plan.as_ref().is_ok_and(|plan| {
+                    plan.basis == saved.basis && plan.kind == saved.kind && plan.summary == saved.summary
+                });
+            same && has_succeeded(run)
+        };
+        let mut runs = changing_runs(&self.state, &self.cluster.name)?;
+        Ok(runs.find_map(|(id, run)| run.ok().filter(applied_plan).map(|_| id)))
+    }
+
+    /// Returns the facts in the plan's basis that have changed, such as while the user was deciding whether to approve
+    /// it. Observes again over the open connections.
+    pub async fn changed_since(&self, plan: &Plan, live: &Live) -> Vec<String> {
+        let cluster = self.cluster.with_absent();
+        let mut observation = self.observe_again(Purpose::Plan, &cluster, &live.hosts).await;
+        if live.scope == Scope::Membership {
+            self.observe_new_members(&mut observation, &live.hosts).await;
+        }
+        changed_since(plan, &observation.inventory)
+    }
+}
+
+fn changed_since(plan: &Plan, inventory: &Inventory) -> Vec<String> {
+    let mut differences = basis::differences(&plan.basis, &basis::from_inventory(inventory));
+    differences.extend(data_swap::differs(plan, inventory));
+    differences
+}
+
+pub(in crate::session) fn rollback_intent(replaces_data: bool) -> Intent {
+    if replaces_data { Intent::ReplaceData } else { Intent::Change }
+}

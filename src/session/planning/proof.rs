@@ -1,0 +1,61 @@
+//! Tries the survivors that the planner of a recovery proposes.
+
+use crate::execute::ExecuteError;
+use crate::execute::event::Event;
+use crate::execute::world::{facts_of, site};
+use crate::host::Host;
+use crate::knowledge::fatal_message;
+use crate::observe::data_check::{self, ReadError};
+use crate::plan::model::StepId;
+use crate::plan::needs::{Proof, ProofVerdict};
+use crate::runtime::{Refusal, RuntimeError, Site, TrialOutcome, member_runtime};
+use crate::session::base::context::{Events, Session};
+use crate::session::base::error::SessionError;
+use crate::session::observation::observe::Live;
+use crate::units::MemberName;
+
+impl Session {
+    pub(in crate::session) async fn prove(
+        &self,
+        live: &Live,
+        name: &MemberName,
+        proof: &Proof,
+        events: Events<'_>,
+    ) -> Result<ProofVerdict, SessionError> {
+        let not_seen = || ExecuteError::NotSeen { member: name.clone() };
+        let (host, site) = self.host_and_site(live, name).ok_or_else(not_seen)?;
+        match proof {
+            Proof::Trial(trial) => {
+                events(Event::slow_operation(StepId(0), format!("starting a copy of the data of {name}"), None));
+                match member_runtime(host, &site).try_start(trial, self.cluster.rollout.ready_timeout.duration()).await
+                {
+                    Ok(TrialOutcome::Served) => Ok(ProofVerdict::Served),
+                    Ok(TrialOutcome::Exited { log }) => {
+                        Ok(ProofVerdict::Exited { fatal: fatal_message(&log).or(log.last().cloned()) })
+                    }
+                    Ok(TrialOutcome::TimedOut { .. }) => Ok(ProofVerdict::TimedOut),
+                    Ok(TrialOutcome::NotIsolated) | Err(RuntimeError::Refused { refusal: Refusal::NoSpace, .. }) => {
+                        Ok(ProofVerdict::NotTried)
+                    }
+                    // The member itself is at fault, as with a disk that cannot be read or written.
+                    Err(RuntimeError::Refused { seen, .. }) => Ok(ProofVerdict::Unusable { seen }),
+                    Err(error) => Err(ExecuteError::from(error).into()),
+                }
+            }
+            Proof::ReadOnly(id) => {
+                events(Event::slow_operation(StepId(0), format!("checking the data of {name}"), None));
+                let data = &facts_of(&live.observation.inventory, name).ok_or_else(not_seen)?.data_dir;
+                match data_check::find_damage(host, (data, *id), &self.state.scratch_dir()?).await {
+                    Ok(damage) => Ok(damage.map_or(ProofVerdict::Intact, ProofVerdict::Damaged)),
+                    Err(ReadError::Host(error)) => Err(ExecuteError::from(RuntimeError::from(error)).into()),
+                    Err(ReadError::Local(reason)) => Err(SessionError::Scratch { reason }),
+                }
+            }
+        }
+    }
+
+    pub(in crate::session) fn host_and_site<'l>(&self, live: &'l Live, name: &MemberName) -> Option<(&'l Host, Site)> {
+        let site = site(&self.cluster, name, facts_of(&live.observation.inventory, name)).ok()?;
+        Some((live.hosts.get(name)?.as_ref().ok()?, site))
+    }
+}

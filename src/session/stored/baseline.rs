@@ -1,0 +1,189 @@
+//! The drift baseline: the options and units that members had when the user last approved them.
+
+use std::sync::PoisonError;
+
+use super::records::changing_runs;
+use crate::drift::Baseline;
+use crate::facts::identity::IdentityRecord;
+use crate::facts::inventory::Inventory;
+use crate::health::causes::FailedCommand;
+use crate::health::identity::Evidence;
+use crate::plan::apply::FormerName;
+use crate::session::base::context::Session;
+use crate::session::base::error::SessionError;
+use crate::units::{ClusterId, ClusterName, MemberName, TypedFixes, fix, quorate};
+
+impl Session {
+    pub(in crate::session) fn approve(&self, inventory: &Inventory) -> Vec<MemberName> {
+        let before = self.baseline().unwrap_or_default();
+        let newest = changing_runs(&self.state, &self.cluster.name).ok().and_then(|mut runs| runs.next());
+        let next = before
+            .renewed(inventory, &self.modules.knowledge)
+            .with_addresses(&self.cluster, inventory)
+            .after(newest.map(|(id, _)| id));
+        let mut next = self.identified(next, inventory);
+        next.remember_healthy(inventory);
+        let changed = before.changed(&next).cloned().collect();
+        self.save_baseline(&before, &next);
+        changed
+    }
+
+    /// A member that is observed for the first time has no baseline, so its current options become one.
+    pub(in crate::session) fn remember_new_members(&self, inventory: &Inventory, evidence: &Evidence) -> Baseline {
+        let before = self.baseline().unwrap_or_default();
+        let declared = inventory
+            .only(|name| self.cluster.absent.iter().all(|absent| absent.name != *name || absent.unlisted.is_none()));
+        let next = before.with_new_members(&declared, &self.modules.knowledge).with_addresses(&self.cluster, inventory);
+        let mut next = self.identified(next, inventory);
+        let found = inventory.identity.as_deref();
+        let is_conflict = found.is_some_and(|found| found.conflict().is_some());
+        if is_conflict || (next.cluster_id.is_some() && next.claimed_id.is_some()) {
+            // The baseline is that of another cluster.
+            next = Baseline::clone(&before).claiming(next.claimed_id);
+        } else if (!evidence.is_run_under_way || !before.tracks_identity)
+            && let Some(found) = found
+        {
+            // Otherwise that run stores the record, and this write could undo its own.
+            next = next.with_identity(found);
+            next.remember_healthy(&declared);
+        }
+        self.save_baseline(&before, &next);
+        next
+    }
+
+    /// Stores what an observation has found of the cluster's identity.
+    pub(in crate::session) fn save_identity(&self, inventory: &Inventory) {
+        let Some(found) = inventory.identity.as_deref().filter(|found| found.is_confirmed()) else { return };
+        let before = self.baseline().unwrap_or_default();
+        self.save_baseline(&before, &before.clone().with_identity(found));
+    }
+
+    /// Stores this record in the place of the state's, and returns whether that has worked.
+    pub(in crate::session) fn replace_identity(&self, record: &IdentityRecord, id: ClusterId) -> bool {
+        let before = self.baseline().unwrap_or_default();
+        let mut next = before.clone().without_identity().identifying(&self.cluster, id);
+        next.identity = Some(record.clone());
+        self.save_baseline(&before, &next);
+        self.baseline()
+            .and_then(|stored| stored.identity)
+            .is_some_and(|stored| stored.history_started_at == record.history_started_at)
+    }
+
+    pub(in crate::session) fn forget_identity(&self) {
+        self.set_observed_record(None);
+        if let Some(before) = self.baseline() {
+            self.save_baseline(&before, &before.clone().without_identity());
+        }
+    }
+
+    /// Returns the name and the baseline of the observed cluster, if the state has it under a name that the spec has dropped.
+    pub(in crate::session) fn baseline_under_former_name(
+        &self,
+        inventory: &Inventory,
+    ) -> Option<(ClusterName, Baseline)> {
+        let registry = self.registry.as_ref()?;
+        let is_claimed = registry.claim(&self.cluster, agreed_id(inventory)?);
+        let name =
+            registry.claimed_by(&self.cluster.name).filter(|name| is_claimed && !registry.declared.contains(name))?;
+        let baseline = registry.baseline(&name).ok()??;
+        Some((name, baseline))
+    }
+
+    /// Records the ID that the members agree on, unless the state has it under another name.
+    fn identified(&self, baseline: Baseline, inventory: &Inventory) -> Baseline {
+        let Some(id) = agreed_id(inventory) else { return baseline };
+        let registry = if baseline.cluster_id == Some(id) { None } else { self.registry.as_ref() };
+        // A saved plan has no registry, and cannot tell that a claim has ended.
+        let is_claimed = self.registry.is_none() && baseline.claimed_id == Some(id);
+        if is_claimed || registry.is_some_and(|registry| registry.claim(&self.cluster, id)) {
+            return baseline.claiming(Some(id));
+        }
+        baseline.identifying(&self.cluster, id)
+    }
+
+    /// Returns the other name under which the state has this cluster. If no member responds, that is judged by their addresses.
+    pub(in crate::session) fn former_name(&self, inventory: &Inventory) -> Option<FormerName> {
+        let registry = self.registry.as_ref()?;
+        let name = match agreed_id(inventory) {
+            Some(_) => registry.claimed_by(&self.cluster.name)?,
+            None => registry.undeclared_at(&self.cluster)?,
+        };
+        Some(FormerName { has_served: self.state.has_served(&name), name })
+    }
+
+    /// Refuses to add records of this cluster to those of another, as after two names were swapped in the spec.
+    pub(in crate::session) fn check_records_are_its_own(&self, baseline: &Baseline) -> Result<(), SessionError> {
+        let other = self.registry.as_ref().and_then(|registry| registry.claimed_by(&self.cluster.name));
+        if baseline.cluster_id.is_none() {
+            return Ok(());
+        }
+        let Some(other) = other else { return Ok(()) };
+        let name = &self.cluster.name;
+        let error = SessionError::Cluster(format!(
+            "the members of {name} are those of the cluster that the state calls {other}, and the runs and backups of {name} \
+             are those of another cluster"
+        ));
+        let hint = fix!(
+            "give the clusters their earlier names again. Then rename one at a time to a name that is free, each \
+             with ",
+            quorate!("state", "mv", "OLD", "NEW")
+        );
+        Err(SessionError::WithHints {
+            error: Box::new(error),
+            hints: vec![hint.to_string()],
+            typed: TypedFixes(vec![hint]),
+        })
+    }
+
+    /// Records the run that is about to change the members' files, or with `None` that the store has them.
+    pub(in crate::session) fn note_setup_change(&self, run: Option<&str>) {
+        let Some(before) = self.baseline() else { return };
+        let mut next = before.clone();
+        next.setup_changed_by = run.map(str::to_owned);
+        self.save_baseline(&before, &next);
+    }
+
+    pub(in crate::session) fn remember_failure(&self, failed: FailedCommand) {
+        let Some(before) = self.baseline() else { return };
+        let mut next = before.clone();
+        next.failed = Some(failed);
+        self.save_baseline(&before, &next);
+    }
+
+    pub(in crate::session) fn baseline(&self) -> Option<Baseline> {
+        serde_json::from_slice(&self.state.baseline(&self.cluster.name)).ok()
+    }
+
+    fn save_baseline(&self, before: &Baseline, next: &Baseline) {
+        if before != next
+            && let Ok(text) = serde_json::to_vec(next)
+        {
+            self.state.save_baseline(&self.cluster.name, &text);
+        }
+    }
+}
+
+fn agreed_id(inventory: &Inventory) -> Option<ClusterId> {
+    let mut ids = inventory.members.iter().filter_map(|view| Some(view.etcd.known()?.cluster_id));
+    let first = ids.next()?;
+    ids.all(|id| id == first).then_some(first)
+}
+
+impl Session {
+    /// Returns the record from this session's latest observation, or else from the state.
+    pub(in crate::session) fn known_record(&self) -> Option<IdentityRecord> {
+        // The state is that of the copy.
+        if self.is_copy_source {
+            return self.observed_record();
+        }
+        self.observed_record().or_else(|| self.baseline()?.into_record(&self.cluster))
+    }
+
+    pub(in crate::session) fn observed_record(&self) -> Option<IdentityRecord> {
+        self.identified.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    pub(in crate::session) fn set_observed_record(&self, record: Option<IdentityRecord>) {
+        *self.identified.lock().unwrap_or_else(PoisonError::into_inner) = record;
+    }
+}
