@@ -2,8 +2,8 @@
 //! without losing quorum.
 //!
 //! The supported interface is the `quorate` command line and its JSON output. The Rust items of this crate exist for the
-//! binary and its tests. Released paths and signatures stay, but structs may gain fields, enums may gain variants, and
-//! new features add no public items.
+//! binary and its tests. Released paths and signatures stay, and the changelog lists any type that gains a field or a variant.
+//! New features add no public items.
 //!
 //! Data flow:
 //!

@@ -22,6 +22,8 @@ jobs:
         run: |
           rustup toolchain install 1.95 --profile minimal --component clippy,rustfmt
           rustup default 1.95
+      # It has its own selection of features, and the tests reuse its dependencies.
+      - run: examples/quickstart/run
       # The lab hosts are bootstrapped from Debian's archive.
       - run: sudo apt-get update && sudo apt-get install -y debian-archive-keyring
       # The tests on booted hosts need root.

@@ -23,7 +23,7 @@ mod undo;
 mod upkeep;
 
 pub(crate) use block_queue::{BlockQueue, Position, tail_digest};
-pub(crate) use catalog::{Base, Catalog, Extent, TimelineId};
+pub(crate) use catalog::{Base, Extent, TimelineId};
 pub(crate) use change_log::ChangeLog;
 pub(crate) use owners::Inherited;
 pub(crate) use replay::{LogCheck, ReplayedId, parse_replayed_id};
@@ -33,4 +33,3 @@ pub(crate) use search::{Found, Matches, Recorded, Search, SearchResult};
 pub(crate) use undo::{Accident, Undo, UndoObstacle};
 
 pub use super::log_error::LogError;
-use super::stores::folder::interface::Folder;

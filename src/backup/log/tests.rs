@@ -8,7 +8,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::catalog::Objects;
+use super::catalog::{Catalog, Objects};
 use super::change_log::ChangeLog;
 use super::owners::Inherited;
 use super::testing::{TIMELINE, transaction};
