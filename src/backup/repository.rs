@@ -4,11 +4,8 @@
 //! private scratch directory, and a restore first fetches it into one.
 
 use std::collections::BTreeMap;
-use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::error::BackupError;
 use super::formats::damage::{self, Stamp};

@@ -3,8 +3,6 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use tokio::io::AsyncWriteExt;
-
 use super::directory::PartDir;
 use super::manifest::{Manifest, StoredBackup};
 use crate::backup::error::BackupError;

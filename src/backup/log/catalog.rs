@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use crate::backup::formats::damage::{self, Stamp};
-use crate::backup::stores::folder::interface::Folder;
 use crate::erased::Order as _;
 use crate::units::{ClusterId, Revision, Timestamp};
 

@@ -52,8 +52,8 @@ pub fn with_variable(
 }
 
 pub fn arch_override(member: &SurveyedMember<'_>, arch: &str) -> Option<(SettingsFile, FileEdit)> {
-    // A unit's variables do not reach a container.
     let service = member.host()?.service()?;
+    // A unit's variables do not reach a container.
     if member.facts().is_none_or(|facts| facts.container.is_some()) {
         return None;
     }

@@ -1,7 +1,5 @@
 //! Executes a restore, and keeps its source available until it has succeeded.
 
-use futures_util::{StreamExt as _, TryStreamExt as _};
-
 use super::run::Ran;
 use crate::backup::{BackupError, Repository, StoredBackup, packed_set};
 use crate::execute::StopSignal;

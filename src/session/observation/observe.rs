@@ -3,7 +3,6 @@
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
 
-use futures_util::{StreamExt as _, TryStreamExt as _};
 use time::OffsetDateTime;
 
 use super::connect::{HostLocks, Hosts};

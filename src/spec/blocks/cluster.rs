@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use hcl_edit::structure::Block;
-
 use super::super::model::{Cluster, Connection, DriftPolicy, Member, Placement, PreReleases, ToolSettings};
 use super::super::schemes::{self, Misfit};
 use super::super::section::{sentence, wrong_type};
@@ -75,11 +73,10 @@ fn read_body(
     let via = via(section, rollout.pre_releases, cx);
     let identity = section.parsed("identity", SpecRule::Value, "Invalid identity", cx).map(|pin| pin.value);
     let errors = cx.reports.count();
-    let has_no_hosts =
-        |block: &&Block| block.labels.first().is_some_and(|kind| matches!(kind.as_str(), "external" | "statefulset"));
+
     let base = match section.block("connection", cx) {
         Some(block) => connection::read(file, block, cx),
-        None if section.blocks("runtime").iter().any(has_no_hosts) => ConnectionConfig::local(),
+        None if section.blocks("runtime").iter().any(|block| runtime::lacks_hosts(block)) => ConnectionConfig::local(),
         None => ConnectionConfig::default(),
     };
     let mut members = members(section, &base, cx);

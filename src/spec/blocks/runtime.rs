@@ -163,3 +163,8 @@ fn process(section: &Section, all_local: bool, cx: &mut Cx) -> Runtime {
     }
     Runtime::Process(Process { dir: dir.unwrap_or_default() })
 }
+
+/// Like `!has_hosts()`, by the label alone, because the default connection is chosen before this block is read.
+pub fn lacks_hosts(block: &Block) -> bool {
+    block.labels.first().is_some_and(|kind| matches!(kind.as_str(), "external" | "statefulset"))
+}
