@@ -139,12 +139,9 @@ fn warn_also(context: &Context, warnings: Vec<Diagnostic>) {
 pub(super) async fn observe<T>(context: &Context, session: &Session, task: impl AsyncFnOnce(Events<'_>) -> T) -> T {
     let reporter = context.screen.reporter(None);
     let events = |event| reporter.event(&event);
-    let mut result = None;
-    let observation = Box::pin(async { result = Some(task(&events).await) });
-    with_wait_notice(&context.screen, &reporter, session.describe_timeouts(), observation).await;
+    let result = with_wait_notice(&context.screen, &reporter, session.describe_timeouts(), task(&events)).await;
     reporter.close();
-    // `with_wait_notice` returns only after the assignment.
-    result.expect("the observation has finished")
+    result
 }
 
 /// Call this before planning what the spec declares.

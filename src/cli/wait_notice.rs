@@ -13,7 +13,19 @@ use crate::state::timestamp;
 use crate::view::{Reporter, TerminalKind};
 
 /// Awaits an observation. If it is slow, reports what it is waiting for and the timeout.
-pub async fn with_wait_notice(
+pub async fn with_wait_notice<T>(
+    screen: &Screen,
+    reporter: &Reporter,
+    timeout_text: String,
+    observation: impl Future<Output = T>,
+) -> T {
+    let mut result = None;
+    notify_if_slow(screen, reporter, timeout_text, Box::pin(async { result = Some(observation.await) })).await;
+    // That returns only after the assignment.
+    result.expect("the observation has finished")
+}
+
+async fn notify_if_slow(
     screen: &Screen,
     reporter: &Reporter,
     timeout_text: String,
