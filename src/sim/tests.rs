@@ -275,7 +275,7 @@ fn dies_at_every_instruction(work: Work, seeds: usize, is_wanted: impl Fn(&Count
     assert!(!wanted.is_empty(), "no seed of {work:?} makes the wanted changes");
     for seed in wanted {
         let at = |instruction| Trial { dies_at: Some(instruction), ..calm(seed) };
-        for instruction in Suite::current().sample(7) {
+        for instruction in Suite::current().sample(14) {
             let report = at(instruction).run();
             if let Some(broken) = report.broken {
                 let history = Trial { history: true, ..at(instruction) }.run().history.join("\n");
@@ -301,7 +301,7 @@ fn a_seed_gives_the_same_history_each_time() {
 /// A simulation that cannot detect a violation would prove nothing.
 #[test]
 fn every_mutation_is_found() {
-    for mutation in Suite::current().sample(2).map_while(|index| Mutation::ALL.get(index as usize)) {
+    for mutation in Suite::current().sample(4).map_while(|index| Mutation::ALL.get(index as usize)) {
         // One of the mutation's own invariants must be violated, whatever else it breaks.
         let is_found = |seed: &u64| {
             let trial = Trial { mutation: Some(*mutation), work: mutation.work(), ..Trial::new(*seed) };

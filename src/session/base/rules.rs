@@ -162,7 +162,7 @@ mod tests {
     #[test]
     fn every_rule_is_used_by_an_error() {
         let mut code = String::new();
-        for module_dir in ["src/session", "src/cli", "src/cli/commands", "src/cli/fleet"] {
+        for module_dir in ["src/session/base", "src/session/commands", "src/cli", "src/cli/commands", "src/cli/fleet"] {
             for entry in std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join(module_dir)).unwrap() {
                 code += &std::fs::read_to_string(entry.unwrap().path()).unwrap_or_default();
             }
