@@ -6,6 +6,7 @@
 pub(crate) mod auth;
 pub(crate) mod certificates;
 mod declared_urls;
+pub(crate) mod images;
 pub(crate) mod members;
 pub(crate) mod obsolete;
 pub(crate) mod options;
@@ -45,7 +46,7 @@ pub(crate) enum Aspect {
     Membership,
     /// A member is stopped.
     Running,
-    /// The version that a member runs.
+    /// The version that a member runs, and the repository of a pod's image.
     Version,
     /// The cluster version lags, a downgrade is enabled, or a member would start on another binary.
     UnfinishedVersion,

@@ -9,7 +9,11 @@ use crate::units::{Problem, Version};
 pub(super) fn running(cluster: &Cluster, member: &SurveyedMember<'_>) -> Judged {
     let declared = &cluster.version;
     let runs = &etcd(member)?.server_version;
-    one((runs != declared).then(|| Problem::new(declared.to_string(), runs.to_string())))
+    if runs != declared {
+        return one(Some(Problem::new(declared.to_string(), runs.to_string())));
+    }
+    let moves = super::images::wanted_instead(cluster, member.view).zip(member.view.pod.as_ref());
+    one(moves.map(|(wanted, pod)| Problem::new(wanted.join(" or "), &pod.image)))
 }
 
 /// Finds what a change of version has left undone, although every member may run the declared one.

@@ -133,6 +133,13 @@ impl Client {
         self.read(&request, &response.body, responses::version)
     }
 
+    /// Returns the words that the process was started with, which may include secrets.
+    pub(crate) async fn command_line(&self) -> Option<Vec<String>> {
+        let response = self.send_expecting_ok(&HttpRequest::get("/debug/vars")).await.ok()?;
+        let variables: serde_json::Value = serde_json::from_slice(&response.body).ok()?;
+        crate::erased::json::from_value(&variables["cmdline"]).ok()
+    }
+
     /// Queries `/health`. On many versions each call appends a raft entry (`health-proposes-entry` in the knowledge),
     /// so callers decide whether and how often to call it.
     pub async fn health(&self) -> Result<Health, EtcdError> {

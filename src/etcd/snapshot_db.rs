@@ -118,6 +118,10 @@ impl SnapshotDb {
         Ok(SnapshotRevisions { current: last_record.max(Revision(1)).max(self.compacted()?), last_record })
     }
 
+    pub(crate) fn has_authentication(&self) -> Result<bool, BoltError> {
+        Ok(self.value("auth", "authEnabled")?.is_some_and(|flag| flag[..] == [1]))
+    }
+
     /// Returns the revision of the last compaction, even if that has not finished, or 0.
     pub(super) fn compacted(&self) -> Result<Revision, BoltError> {
         COMPACTION_KEYS.iter().try_fold(Revision(0), |newest, name| match self.value("meta", name)? {

@@ -16,7 +16,7 @@ pub struct MemberPod {
     pub(crate) node: Option<String>,
     pub(crate) is_running: bool,
     pub(crate) trouble: Option<PodTrouble>,
-    /// Those that the pod's definition shows. A start script may add others.
+    /// Those that its etcd reports or, if that does not run, those of the pod's definition.
     pub(crate) options: Vec<OptionFact>,
     /// The etcd user whose password the pod has.
     pub(crate) user: Option<String>,
@@ -26,8 +26,10 @@ pub struct MemberPod {
     /// What would take its place, if the template has changed since it was created.
     pub(crate) successor: Option<Successor>,
     pub(crate) hazard: Option<PodHazard>,
-    /// Bitnami's script starts etcd in this pod, whatever the template has now.
-    pub(crate) has_start_script: bool,
+    /// The image of its next start, before admission may rewrite it.
+    pub(crate) image: String,
+    /// The options whose values at its next start are unknown.
+    pub(crate) unresolved: BTreeSet<String>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -37,6 +39,10 @@ pub(crate) struct SetFacts {
     pub pods: Vec<String>,
     pub first_ordinal: u64,
     pub is_bitnami_chart: bool,
+    /// That of the template, before any unfinished run.
+    pub original_image: String,
+    /// `None` unless the template needs Bitnami's image.
+    pub scripts: Option<ChartScripts>,
     /// A run has set its strategy to `OnDelete`.
     pub is_taken_over: bool,
     /// The options that the run has changed for only some of the pods.
@@ -59,10 +65,28 @@ pub(crate) struct Successor {
     pub options: Vec<OptionFact>,
 }
 
-/// A script that makes any stop of a pod unsafe.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct ChartScripts {
+    /// The root password is in a variable that etcd would log.
+    pub hides_password: bool,
+    /// A CronJob runs a script of the same image.
+    pub takes_snapshots: bool,
+}
+
+/// What a pod's preStop hook does.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum StopHook {
+    Harmless,
+    /// It takes the ID from a file, which a run moves aside before a stop.
+    RemovesRecordedMember,
+    RemovesMember,
+    DeletesFiles,
+}
+
+/// A script that makes a start of a pod unsafe, and that a run cannot bypass.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum PodHazard {
-    LeavesAtStop,
+    ConfigFromScript,
     RestoresAtStart,
     OwnScript,
 }
@@ -75,6 +99,7 @@ pub(crate) struct PodService {
     /// It exists, and no run has stopped it.
     pub is_enabled: bool,
     pub lacks_claims: bool,
+    pub stop_hook: StopHook,
 }
 
 /// Why a pod is not ready.
@@ -95,6 +120,8 @@ pub(crate) enum PodTroubleKind {
     ImageNotPulled,
     OutOfMemory,
     VolumeFull,
+    /// The cluster has removed its member.
+    Removed,
     CrashLoop,
     ProbeFails,
 }

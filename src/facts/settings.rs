@@ -187,6 +187,11 @@ impl FileEdit {
         (Sha256::of(after.as_bytes()) == self.after).then_some(after)
     }
 
+    /// Whether the file stands for the image of a StatefulSet's container.
+    pub(crate) fn sets_pod_image(&self) -> bool {
+        self.path.starts_with("/statefulset/") && self.path.ends_with("/image")
+    }
+
     /// Returns the edit that undoes this one.
     pub fn reversed(&self) -> Self {
         let mut offset = 0i64;

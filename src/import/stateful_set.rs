@@ -1,13 +1,20 @@
 //! Generates the spec of a StatefulSet.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::text::{client, password, quoted};
+use super::text::{client_with_local_files, password, quoted};
 use super::{ImportRequest, Obstacles};
 use crate::facts::inventory::{Inventory, MemberView};
 use crate::facts::urls::host_of;
 use crate::spec::model::StatefulSet;
 use crate::units::{Problem, Version, quorate};
+
+pub(crate) struct SetImport<'a> {
+    pub request: &'a ImportRequest,
+    pub set: &'a StatefulSet,
+    /// See [`client_with_local_files`].
+    pub local_files: BTreeMap<String, String>,
+}
 
 struct Entry {
     name: String,
@@ -15,13 +22,13 @@ struct Entry {
 }
 
 /// Returns a spec that observes the pods, whose members are not known yet.
-pub(crate) fn draft(request: &ImportRequest, set: &StatefulSet, pods: &[String]) -> String {
+pub(crate) fn draft(import: &SetImport<'_>, pods: &[String]) -> String {
     let entries: Vec<Entry> = pods.iter().map(|pod| Entry { name: pod.clone(), address: pod.clone() }).collect();
-    cluster_block(request, set, &Version::new(0, 0, 0), &entries)
+    cluster_block(import, &Version::new(0, 0, 0), &entries)
 }
 
 /// `pods` is the observation of the [`draft`].
-pub(crate) fn spec(request: &ImportRequest, set: &StatefulSet, pods: &Inventory) -> Result<String, Obstacles> {
+pub(crate) fn spec(import: &SetImport<'_>, pods: &Inventory) -> Result<String, Obstacles> {
     let answers = pods.members.iter().filter_map(|view| view.etcd.known());
     let Some(version) = answers.map(|etcd| &etcd.server_version).max() else {
         return Err(Obstacles(pods.members.iter().map(obstacle).collect()));
@@ -33,7 +40,7 @@ pub(crate) fn spec(request: &ImportRequest, set: &StatefulSet, pods: &Inventory)
         text.push_str(&format!("# Each command reads Secret {secret}, which the pods use.\n"));
     }
     text.push('\n');
-    text.push_str(&cluster_block(request, set, version, &entries));
+    text.push_str(&cluster_block(import, version, &entries));
     Ok(crate::spec::format(&text).unwrap_or(text))
 }
 
@@ -61,7 +68,8 @@ fn entry(view: &MemberView, pods: &Inventory) -> Entry {
     Entry { name: pod.to_owned(), address: pod.to_owned() }
 }
 
-fn cluster_block(request: &ImportRequest, set: &StatefulSet, version: &Version, entries: &[Entry]) -> String {
+fn cluster_block(import: &SetImport<'_>, version: &Version, entries: &[Entry]) -> String {
+    let SetImport { request, set, local_files } = import;
     let mut out = password(request);
     out.push_str(&format!("cluster {} {{\n  version = \"{version}\"\n\n", quoted(request.cluster.as_str())));
     out.push_str("  runtime \"statefulset\" {\n");
@@ -72,7 +80,7 @@ fn cluster_block(request: &ImportRequest, set: &StatefulSet, version: &Version, 
     if let Some(url) = &request.release_url {
         out.push_str(&format!("  release {{\n    url = {}\n  }}\n\n", quoted(url).replace("$${", "${")));
     }
-    out.push_str(&client(request));
+    out.push_str(&client_with_local_files(request, local_files));
     for Entry { name, address } in entries {
         out.push_str(&format!("  member {} {{ address = {} }}\n", quoted(name), quoted(address)));
     }

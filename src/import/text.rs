@@ -1,6 +1,6 @@
 //! Renders the first spec, with comments that say where each value came from.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::access::{is_data_dir_known, missing_permissions};
 use super::draft::connection_override;
@@ -159,7 +159,15 @@ pub(super) fn password(request: &ImportRequest) -> String {
 }
 
 pub(super) fn client(request: &ImportRequest) -> String {
-    let files = request.certificates.iter().map(|(name, path)| format!("    {name} = {}\n", quoted(path)));
+    client_with_local_files(request, &BTreeMap::new())
+}
+
+/// `local` has the absolute paths of those certificates that are on this machine, by the paths in the request.
+pub(super) fn client_with_local_files(request: &ImportRequest, local: &BTreeMap<String, String>) -> String {
+    let files = request.certificates.iter().map(|(name, path)| match local.get(path) {
+        Some(absolute) => format!("    {name} = file({})\n", quoted(absolute)),
+        None => format!("    {name} = {}\n", quoted(path)),
+    });
     let user =
         request.etcd_user.iter().map(|user| format!("    user = {}\n    password = var.{PASSWORD}\n", quoted(user)));
     let lines: String = files.chain(user).collect();

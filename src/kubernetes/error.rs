@@ -11,6 +11,15 @@ pub(crate) enum KubeError {
     Login(String),
     #[error("Kubernetes denies a request: {0}")]
     Forbidden(String),
+    /// By a policy or by validation.
+    #[error("Kubernetes rejects a request: {0}")]
+    Rejected(String),
+    #[error("the namespace's quota is used up: {0}")]
+    OverQuota(String),
+    #[error("the namespace's quota has no room for the run: {why}")]
+    QuotaTooSmall { why: String, needed: String },
+    #[error("the member's node has no room for a helper pod: {0}")]
+    NodeFull(String),
     #[error("a request to Kubernetes failed: {0}")]
     Failed(String),
     #[error("a request to Kubernetes failed: {0}")]
@@ -42,6 +51,15 @@ impl Hinted for KubeError {
             Self::Forbidden(_) => {
                 "give this account the Role for reading or for changing in docs/how-to/statefulsets.md"
             }
+            Self::Rejected(_) => {
+                "meet that policy. If it is about an image, name an allowed one in a `release` block, or in \
+                 `helper_image` for the helper pods"
+            }
+            Self::OverQuota(_) => "raise the ResourceQuota",
+            Self::QuotaTooSmall { needed, .. } => {
+                return vec![Fix::from(format!("make room in the quota for {needed}"))];
+            }
+            Self::NodeFull(_) => "move another pod off that node",
             Self::NoSet { .. } => "check the name, the namespace and the context with `kubectl get statefulsets -A`",
             Self::OtherSet { .. } => {
                 "switch to the right context. Only if this StatefulSet has taken the place of the declared one, set \

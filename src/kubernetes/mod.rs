@@ -17,13 +17,15 @@ use std::time::{Duration, Instant};
 
 pub(crate) use error::KubeError;
 use futures_util::future::BoxFuture;
-pub(crate) use helper::Helper;
+pub(crate) use helper::{Helper, HelperRequest, HelperSize};
 pub(crate) use lease::{Lease, LeaseOutcome};
 pub(crate) use set::{Launch, PodSet, SetObject, SetPod, Strategy};
-use tokio::io::{ReadHalf, SimplexStream, WriteHalf};
+use tokio::io::DuplexStream;
 
 use crate::erased::tasks::Runtime;
 
+/// The name under which Kubernetes records the fields that quorate has written.
+const FIELD_MANAGER: &str = "quorate";
 const MIN_POLL_INTERVAL: Duration = Duration::from_millis(30);
 const MAX_POLL_INTERVAL: Duration = Duration::from_millis(200);
 const CLEANUP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -43,9 +45,9 @@ pub(crate) enum ContainerRun {
 }
 
 pub(crate) struct PodProcess {
-    pub stdin: WriteHalf<SimplexStream>,
-    pub stdout: ReadHalf<SimplexStream>,
-    pub stderr: ReadHalf<SimplexStream>,
+    pub stdin: DuplexStream,
+    pub stdout: DuplexStream,
+    pub stderr: DuplexStream,
     /// Dropping this closes the connection.
     pub exit_code: BoxFuture<'static, Result<i32, KubeError>>,
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use serde_json::{Value, json};
 
-use super::fields::{ConfigSource, Event, Metadata, Pod, items, text};
+use super::fields::{ConfigSource, Event, Pod, items, text};
 use super::{ContainerRun, KubeError, Namespace};
 use crate::erased::Order as _;
 
@@ -36,12 +36,14 @@ pub(super) enum Request<'a> {
         selector: &'a str,
         limit: u32,
     },
-    Create {
+    /// Replaces an object that was read, or creates a new one.
+    Write {
         object: &'a Value,
+        is_dry_run: bool,
     },
-    Replace {
-        name: &'a str,
-        object: &'a Value,
+    LogStart {
+        pod: &'a str,
+        container: &'a str,
     },
     /// A strategic merge patch of the object, or of the subresource `part`.
     Patch {
@@ -98,6 +100,11 @@ impl Namespace {
         self.request_lines(Request::Log { pod, container, run, max_lines: MAX_LOG_LINES, has_times: false }).await
     }
 
+    /// Returns the oldest lines that the kubelet still has of a running container.
+    pub async fn log_start(&self, pod: &str, container: &str) -> Result<Vec<String>, KubeError> {
+        self.request_lines(Request::LogStart { pod, container }).await
+    }
+
     /// Like [`Self::log`], with the time at the start of each line.
     pub async fn timed_log(&self, pod: &str, container: &str, max_lines: u32) -> Result<Vec<String>, KubeError> {
         self.request_lines(Request::Log { pod, container, run: ContainerRun::Current, max_lines, has_times: true })
@@ -120,13 +127,12 @@ impl Namespace {
 
     /// Replaces an object that was read, or creates a new one. It is a conflict if another writer came first.
     pub(super) async fn write(&self, kind: ObjectKind, object: &Value) -> Result<Value, KubeError> {
-        let metadata = Metadata::of(object);
-        let request = if metadata.is_stored() {
-            Request::Replace { name: metadata.name(), object }
-        } else {
-            Request::Create { object }
-        };
-        self.request_json(kind, request).await
+        self.request_json(kind, Request::Write { object, is_dry_run: false }).await
+    }
+
+    /// Asks whether admission would allow the write. It decides before the name or the version can conflict.
+    pub(super) async fn check_admission(&self, kind: ObjectKind, object: &Value) -> Result<(), KubeError> {
+        unless_overtaken(self.request(kind, Request::Write { object, is_dry_run: true }).await).map(drop)
     }
 
     pub(super) async fn patch_pod(&self, name: &str, patch: Value) -> Result<(), KubeError> {

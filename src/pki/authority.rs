@@ -280,6 +280,14 @@ fn dated(
     Ok(params)
 }
 
+/// Creates a self-signed certificate for both ends of a connection to `localhost`.
+pub(crate) fn for_local_user(user: &str) -> Result<KeyAndCertificate, PkiError> {
+    let key = KeyPair::generate()?;
+    let mut params = named(user);
+    params.subject_alt_names = vec![rcgen::SanType::DnsName("localhost".try_into()?)];
+    Ok(KeyAndCertificate { certificate: params.self_signed(&key)?.pem(), key: key.serialize_pem() })
+}
+
 /// Creates a self-signed CA with an ECDSA P-256 key.
 pub(crate) fn new_ca(name: &str, validity: Duration, now: OffsetDateTime) -> Result<KeyAndCertificate, PkiError> {
     let key = KeyPair::generate()?;

@@ -276,6 +276,10 @@ impl Plan {
         self.rungs.iter().flat_map(|rung| &rung.steps)
     }
 
+    pub(crate) fn steps_of_all_stages(&self) -> impl Iterator<Item = &Step> {
+        self.steps().chain(self.later.iter().flat_map(|later| &later.rung.steps))
+    }
+
     pub fn step(&self, id: StepId) -> Option<&Step> {
         self.steps().find(|step| step.id == id)
     }

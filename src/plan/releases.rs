@@ -95,7 +95,7 @@ pub(in crate::plan) fn why_missing(input: &Input<'_>, version: &Version, arch: &
 /// Returns the releases that the plan's test restores need on a controller of architecture `arch`, and that it has not
 /// pinned yet.
 pub(crate) fn test_restore_releases(plan: &Plan, arch: &str) -> BTreeSet<(Version, String)> {
-    let steps = plan.steps().chain(plan.later.iter().flat_map(|later| &later.rung.steps));
+    let steps = plan.steps_of_all_stages();
     let tools = steps.filter_map(|step| match &step.action {
         Action::Backup(backup) if backup.verify == Verify::Restore => Some(&backup.tools),
         _ => None,

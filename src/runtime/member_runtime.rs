@@ -57,6 +57,16 @@ pub(crate) trait MemberRuntime: Send + Sync {
         Box::pin(async move { Ok(()) })
     }
 
+    /// Whether a script would delete the member's data and add it again, once it has been removed from the cluster.
+    fn rejoins_by_itself(&self) -> HostCall<'_, bool> {
+        Box::pin(async move { Ok(false) })
+    }
+
+    /// Whether a name resolves in the network of the member's container. `None` if that cannot be tried.
+    fn resolves<'a>(&'a self, _name: &'a str) -> HostCall<'a, Option<bool>> {
+        Box::pin(async move { Ok(None) })
+    }
+
     /// The paths that [`Self::retire`] may move aside besides the data.
     fn own_files(&self) -> Vec<String> {
         Vec::new()

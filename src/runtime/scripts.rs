@@ -103,6 +103,8 @@ scripts! {
     CHECK_SPACE = "check the disk", ["check-space.sh"];
     RECORD_EDIT = "record the edit", ["lib-data-swap.sh", "record-edit.sh"];
     DIGEST_IN_HELPER = "identify the binary", ["../../observe/probe/image.sh", "digest-in-helper.sh"];
+    DISARM_CHART = "disarm the scripts of the chart", ["disarm-chart.sh"];
+    RESOLVE_IN_POD = "look up a name", ["resolve-in-pod.sh"];
     START_IN_HELPER = "forced start", ["../../observe/probe/image.sh", "lib-data-swap.sh", "start-in-helper.sh"];
     PULL_IMAGE = "pull the image", ["../../observe/probe/image.sh", "lib-image.sh", "pull-image.sh"];
     UNPACK_IMAGE = "check the image", ["../../observe/probe/image.sh", "lib-image.sh", "unpack-image.sh"];

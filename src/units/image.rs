@@ -44,6 +44,23 @@ pub fn repository(image: &str) -> &str {
     tag(image).map_or(name, |tag| &name[..name.len() - tag.len() - 1])
 }
 
+/// Splits the repository. A name without a registry is on Docker Hub.
+pub(crate) fn registry_and_path(image: &str) -> (&str, &str) {
+    match repository(image).split_once('/') {
+        Some((registry, path)) if registry.contains(['.', ':']) || registry == "localhost" => (registry, path),
+        _ => ("docker.io", repository(image)),
+    }
+}
+
+pub(crate) fn has_same_repository(one: &str, other: &str) -> bool {
+    registry_and_path(one) == registry_and_path(other)
+}
+
+/// Whether `new` may lack the scripts that `old` has. A wrong yes does no harm, because etcd also runs without them.
+pub(crate) fn leaves_bitnami_scripts(old: &str, new: &str) -> bool {
+    !has_same_repository(old, new) && !["bitnami", "milvusdb"].iter().any(|maker| new.contains(maker))
+}
+
 /// The etcd version that the tag names.
 pub fn version(image: &str) -> Option<Version> {
     VERSION.find(tag(image)?)?.as_str().parse().ok()
@@ -57,6 +74,26 @@ pub fn retagged(image: &str, version: &Version) -> Vec<String> {
     let is_later_build = suffix.strip_prefix('-').and_then(|build| build.parse::<u32>().ok()).is_some_and(|n| n > 0);
     let suffixes = is_later_build.then_some("-0").into_iter().chain([suffix]);
     suffixes.map(|suffix| format!("{}:{prefix}{version}{suffix}", repository(image))).collect()
+}
+
+/// The names to try if those of [`retagged`] do not exist. Revisions such as `-r3` differ between versions, and 3.7 has no tag
+/// for each architecture.
+pub(crate) fn other_tags(image: &str, version: &Version) -> Vec<String> {
+    let tag = tag(image).unwrap_or_default();
+    let tags = match VERSION.find(tag) {
+        None => vec![version.to_string(), format!("v{version}")],
+        Some(old) => {
+            let plain = format!("{}{version}", &tag[..old.start()]);
+            match tag[old.end()..].rsplit_once('-') {
+                Some((system, last)) if last.starts_with('r') => {
+                    vec![plain.clone(), format!("{plain}{system}-r0"), format!("{plain}{system}-r1")]
+                }
+                Some((_, last)) if last.parse::<u32>().is_err() => vec![plain],
+                _ => Vec::new(),
+            }
+        }
+    };
+    tags.iter().map(|tag| format!("{}:{tag}", repository(image))).collect()
 }
 
 /// The words of a file that could be an image's name, outside comments.
@@ -106,6 +143,15 @@ mod tests {
         assert_eq!(new("k8s.io/etcd:3.5.21-1"), ["k8s.io/etcd:3.6.4-0", "k8s.io/etcd:3.6.4-1"]);
         assert_eq!(new("quay.io/coreos/etcd:v3.5.21-arm64@sha256:00"), ["quay.io/coreos/etcd:v3.6.4-arm64"]);
         assert!(new("10.0.0.1:5000/etcd").is_empty() && new("etcd:latest").is_empty());
+    }
+
+    #[test]
+    fn a_suffix_that_the_new_version_may_lack_has_alternatives() {
+        let others = |image| other_tags(image, &Version::new(3, 7, 1));
+        assert_eq!(others("e:v3.6.4-arm64"), ["e:v3.7.1"]);
+        assert_eq!(others("e:3.6.4-debian-12-r3"), ["e:3.7.1", "e:3.7.1-debian-12-r0", "e:3.7.1-debian-12-r1"]);
+        assert_eq!(others("e:latest"), ["e:3.7.1", "e:v3.7.1"]);
+        assert!(others("e:3.6.4-0").is_empty());
     }
 
     #[test]

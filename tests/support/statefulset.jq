@@ -1,5 +1,5 @@
-# A StatefulSet $name of three members of $version, which speak $scheme, with its Service and five volumes.
-def host(pod): "\(pod).\($name).default.svc.cluster.local";
+# A StatefulSet $name of three members of $version, which speak $scheme, with its Service.
+def host(pod): "\(pod).\($name).\($namespace).svc.cluster.local";
 def pods: range(3) | "\($name)-\(.)";
 
 def container: {
@@ -38,14 +38,6 @@ def service: {
   spec: {clusterIP: "None", publishNotReadyAddresses: true, selector: {app: $name}, ports: [{port: 2380}]}
 };
 
-def volume: {
-  apiVersion: "v1", kind: "PersistentVolume", metadata: {name: .},
-  spec: {
-    accessModes: ["ReadWriteOnce"], capacity: {storage: "200Mi"}, hostPath: {path: "/volumes/\(.)"},
-    claimRef: {namespace: "default", name: "data-\(.)"}
-  }
-};
-
 def with_tls: .spec.template.spec |= (
   .volumes = [{name: "tls", secret: {secretName: "kv-tls"}}]
   | .containers[0].volumeMounts += [{name: "tls", mountPath: "/tls/"}]
@@ -58,5 +50,5 @@ def with_tls: .spec.template.spec |= (
 
 {
   apiVersion: "v1", kind: "List",
-  items: [(stateful_set | if $scheme == "https" then with_tls else . end), service, (range(5) | "\($name)-\(.)" | volume)]
+  items: [(stateful_set | if $scheme == "https" then with_tls else . end), service]
 }

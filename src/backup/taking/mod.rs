@@ -3,6 +3,7 @@
 pub(super) mod network;
 pub(super) mod relay;
 pub(super) mod request;
+mod root_login;
 pub(super) mod take;
 pub(super) mod test_restore;
 pub(super) mod v2;

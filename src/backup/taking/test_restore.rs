@@ -14,8 +14,8 @@ use tokio::process::{Child, Command};
 use tokio::time::Instant;
 
 use super::network::{Network, PATH};
-use super::relay;
 use super::request::{Tools, TrialListens};
+use super::{relay, root_login};
 use crate::backup::error::BackupError;
 use crate::etcd::{Client, Dialer, Endpoint, EtcdError, Login, quote_untrusted};
 use crate::host::ByteStream;
@@ -226,10 +226,12 @@ impl TestRestore {
         size: Bytes,
         start: Start<'_>,
     ) -> Result<Self, BackupError> {
+        let by_certificate =
+            start == Start::Plain && release.login.is_none() && root_login::is_needed(data_dir, &release.version).await;
         let mut attempt = 0;
         loop {
             attempt += 1;
-            let mut copy = Self::launch(release, data_dir, size, start)?;
+            let mut copy = Self::launch(release, data_dir, size, start, by_certificate)?;
             match copy.await_ready(release, size, start).await {
                 Ok(()) => return Ok(copy),
                 Err(BackupError::TrialStart { log, .. })
@@ -240,7 +242,13 @@ impl TestRestore {
         }
     }
 
-    fn launch(release: &Release, data_dir: &Path, size: Bytes, start: Start<'_>) -> Result<Self, BackupError> {
+    fn launch(
+        release: &Release,
+        data_dir: &Path,
+        size: Bytes,
+        start: Start<'_>,
+        by_certificate: bool,
+    ) -> Result<Self, BackupError> {
         let network = start.network();
         // Do not use the backup directory, because the length of a socket path is limited.
         let socket_dir = tempfile::Builder::new()
@@ -252,6 +260,7 @@ impl TestRestore {
         let log = socket_dir.path().join("log");
         let log_file = std::fs::File::create(&log).map_err(file_error)?;
         let addresses = Addresses::pick(release, socket_dir.path(), network).map_err(file_error)?;
+        let client_url = if by_certificate { addresses.client.replace("://", "s://") } else { addresses.client };
         let wrapper = [WRAPPER_HEAD, &network.preparation(), WRAPPER_SCRIPT].concat();
         let prefix = network.prefix();
         let mut words = prefix.iter().copied().chain(["/bin/sh", "-c", &wrapper, "quorate-trial"]);
@@ -263,7 +272,7 @@ impl TestRestore {
             .arg(release.dir.join("etcd"))
             .args(["--name", NAME, "--data-dir"])
             .arg(data_dir)
-            .args(["--listen-client-urls", &addresses.client, "--advertise-client-urls", "http://localhost:2379"])
+            .args(["--listen-client-urls", &client_url, "--advertise-client-urls", "http://localhost:2379"])
             .args(["--listen-peer-urls", &addresses.peer, "--initial-advertise-peer-urls", PEER_URL])
             .args(["--initial-cluster", INITIAL_CLUSTER]);
         if matches!(start, Start::ForceNewCluster { .. }) {
@@ -275,6 +284,10 @@ impl TestRestore {
         }
         if network.relay().is_some() {
             command.env(relay::ADDRESS, ISOLATED_CLIENT);
+        }
+        let mut tls = None;
+        if by_certificate {
+            tls = Some(root_login::set_up(&mut command, socket_dir.path()).map_err(file_error)?);
         }
         block_outgoing_connections(&mut command);
         // The gateway is not needed, and 3.4.45 panics if its gateway cannot reach it on a socket.
@@ -290,7 +303,7 @@ impl TestRestore {
         let client = Client::new(Endpoint {
             label: format!("the restored copy under etcd {}", release.version),
             dial: addresses.dialer,
-            tls: None,
+            tls,
             http: Vec::new(),
             login: release.login.clone(),
             deadline: deadline_for(size),

@@ -753,7 +753,7 @@ catalogue! {
         "That runtime stops and starts members through their units.",
         "Declare a different runtime.";
     TrialLetIn: "trial-let-in", plan Check,
-        "If authentication is enabled, a test restore needs a user and a password in the spec.",
+        "If authentication is enabled, a test restore of v2 keys needs a user and a password in the spec.",
         "The restored copy has the cluster's users, but quorate connects to it without TLS and so cannot authenticate \
          by certificate.",
         "Set `user` and `password` in the `client` block, or verify = \"hash\" in the `backup` block.";
@@ -885,7 +885,7 @@ catalogue! {
         "No operation is planned in which an image's start script could delete data or change the member list.",
         "With peers, Bitnami's script starts a temporary etcd, and deletes the data directory if the peers reject it or, \
          from 3.6 on, if it logs a fatal error.",
-        "Have the containers run etcd itself, or make the change by hand.";
+        "Have the containers run etcd itself. In a StatefulSet, quorate does that by itself where it can.";
     ContainerReplaceable: "container-replaceable", plan Check,
         "Quorate must be able to change the member's image alone, and a new container must get the mounts of the old one.",
         "Quorate changes the version by replacing that name, and the unit or Compose then creates a new container.",

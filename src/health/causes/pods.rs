@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{Cause, CauseKind, Cure, CureStep, DiagnosisInput, HostAction, names};
+use crate::facts::inventory::ListedMember;
 use crate::facts::pod::{MemberPod, PodTroubleKind as Trouble};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::pods::crowded_node;
@@ -27,7 +28,11 @@ pub(super) fn causes(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Vec<Cau
             continue;
         }
         let troubled = Troubled { member: &member.view.name, pod, evidence: &trouble.evidence };
-        by_kind.entry(trouble.kind).or_default().push(troubled);
+        let kind = match trouble.kind {
+            Trouble::CrashLoop | Trouble::ProbeFails if is_unlisted(member, pod, survey) => Trouble::Removed,
+            other => other,
+        };
+        by_kind.entry(kind).or_default().push(troubled);
     }
     if !has_quorum && by_kind.len() > 1 {
         by_kind.remove(&Trouble::ProbeFails);
@@ -43,12 +48,26 @@ pub(super) fn causes(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Vec<Cau
             .evidence(
                 crowded.map(|node| format!("quorum depends on node {}, which has {}", node.name, names(&node.members))),
             );
-        let mut cause = cause.cure(Cure::of([step])).affecting_others(!has_quorum);
+        let mut cause = cause.affecting_others(!has_quorum);
+        // Nothing in the pod can be corrected for a removed member.
+        if trouble != Trouble::Removed || repair.is_none() {
+            cause.cures.push(Cure::of([step]));
+        }
         cause.cures.extend(repair);
         causes.push(cause);
     }
     causes.extend(inaccessible(survey));
     causes
+}
+
+/// A member that was added, but has not started, is listed only by its URL.
+fn is_unlisted(member: &SurveyedMember<'_>, pod: &MemberPod, survey: &Survey<'_>) -> bool {
+    let Some(list) = survey.agreed_list() else { return false };
+    let own_urls = pod.option("initial-advertise-peer-urls").unwrap_or_default();
+    let is_own = |entry: &ListedMember| {
+        entry.name == member.view.name.as_str() || entry.peer_urls.iter().any(|url| own_urls.contains(url))
+    };
+    member.etcd().is_none() && !list.iter().any(is_own)
 }
 
 /// Whether the members are in a StatefulSet that quorate may change.
@@ -60,8 +79,15 @@ pub(crate) fn is_changeable(inventory: &crate::facts::inventory::Inventory) -> b
 
 fn repair(trouble: Trouble, members: &[MemberName], has_quorum: bool) -> Option<Cure> {
     let cure = match trouble {
+        Trouble::Removed if has_quorum => {
+            return Some(
+                Cure::of([CureStep::apply(members)]).when("unless that was intended (then set state = \"absent\")"),
+            );
+        }
         Trouble::CrashLoop if has_quorum => Cure::of([CureStep::apply(members)]),
-        Trouble::CrashLoop => Cure::of([CureStep::recover([])]).risk("writes that only those members had are lost"),
+        Trouble::CrashLoop | Trouble::Removed => {
+            Cure::of([CureStep::recover([])]).risk("writes that only those members had are lost")
+        }
         _ => return None,
     };
     Some(cure.when("if the data is lost or damaged, or the cluster rejects it"))
@@ -91,6 +117,7 @@ fn kind_of(trouble: Trouble) -> CauseKind {
         Trouble::ImageNotPulled => CauseKind::ImageNotPulled,
         Trouble::OutOfMemory => CauseKind::OutOfMemory,
         Trouble::VolumeFull => CauseKind::DiskFull,
+        Trouble::Removed => CauseKind::Removed,
         Trouble::CrashLoop => CauseKind::CrashLoop,
         Trouble::ProbeFails => CauseKind::ProbeFails,
     }
@@ -116,6 +143,7 @@ fn advice(trouble: Trouble, set: &StatefulSet, pod: &MemberPod) -> String {
         Trouble::ImageNotPulled => "make the image available, or correct its name or its pull secret".to_owned(),
         Trouble::OutOfMemory => format!("raise the memory limit of container {} in the StatefulSet", pod.container),
         Trouble::VolumeFull => format!("expand the claim of its volume, which {describe} names. Delete no file in it"),
+        Trouble::Removed => "have the operator add it again, with an empty volume".to_owned(),
         Trouble::CrashLoop => format!(
             "correct what `{kubectl} logs --previous {} -c {}` reports. Keep its volume, because an empty member \
              cannot rejoin under its old ID",

@@ -24,6 +24,10 @@ impl From<kube::Error> for KubeError {
     fn from(error: kube::Error) -> Self {
         match error {
             kube::Error::Api(status) if StatusCode::UNAUTHORIZED == status.code => Self::Login(status.message),
+            kube::Error::Api(status) if status.message.contains("exceeded quota") => Self::OverQuota(status.message),
+            kube::Error::Api(status) if is_from_admission(status.code, &status.message) => {
+                Self::Rejected(status.message)
+            }
             kube::Error::Api(status) if StatusCode::FORBIDDEN == status.code => Self::Forbidden(status.message),
             kube::Error::Api(status) if StatusCode::CONFLICT == status.code || StatusCode::NOT_FOUND == status.code => {
                 Self::Conflict(status.message)
@@ -46,6 +50,15 @@ impl From<kube::Error> for KubeError {
             }
         }
     }
+}
+
+/// Admission uses several codes, including that of a missing permission.
+fn is_from_admission(code: u16, message: &str) -> bool {
+    if StatusCode::FORBIDDEN == code {
+        let lacks_permission = message.contains("User \"") && message.contains(" cannot ");
+        return (message.contains("is forbidden") || message.contains("denied")) && !lacks_permission;
+    }
+    StatusCode::UNPROCESSABLE_ENTITY == code || message.contains("denied the request")
 }
 
 fn is_disconnection(error: &(dyn Error + 'static)) -> bool {

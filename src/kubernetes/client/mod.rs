@@ -1,43 +1,30 @@
 //! The connection to the API server, made with `kube`.
 
 mod errors;
-mod exec;
 mod login;
 mod retry;
+mod streams;
 
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use k8s_openapi::api::core::v1::Pod;
-use kube::Api;
 use kube::api::{DeleteParams, GetParams, ListParams, LogParams, Patch, PatchParams, PostParams, Preconditions};
 use login::shared_client;
 use retry::send;
-use tokio::io::DuplexStream;
 use tokio::sync::oneshot;
 
+use super::fields::Metadata;
 use super::objects::{ObjectKind, Request};
-use super::{ContainerRun, KubeError, Namespace, Wait, background};
+use super::{ContainerRun, FIELD_MANAGER, KubeError, Namespace, Wait, background};
 
-const FIELD_MANAGER: &str = "quorate";
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 const MAX_LOG_BYTES: i64 = 1 << 20;
+const MAX_LOG_START_BYTES: i64 = 32 << 10;
 
 impl Namespace {
     pub async fn default_of(context: Option<String>) -> Result<Self, KubeError> {
         let name = shared_client(context.clone()).await?.default_namespace().to_owned();
         Ok(Self { context, name })
-    }
-
-    /// Connects to a port on the pod's loopback address. If nothing listens there, the stream ends at once.
-    pub async fn forward(&self, pod: &str, port: u16) -> Result<DuplexStream, KubeError> {
-        let api = self.pods().await?;
-        let pod = pod.to_owned();
-        send(move || async move {
-            let stream = api.portforward(&pod, &[port]).await?.take_stream(port);
-            stream.ok_or_else(|| KubeError::Failed(format!("port {port} was not forwarded")))
-        })
-        .await
     }
 
     /// Returns the body of the response.
@@ -63,17 +50,12 @@ impl Namespace {
         };
         kube::core::Request::new(format!("/{group}/v1/namespaces/{}/{plural}", self.name))
     }
-
-    async fn pods(&self) -> Result<Api<Pod>, KubeError> {
-        Ok(Api::namespaced(shared_client(self.context.clone()).await?, &self.name))
-    }
 }
 
 fn to_http(
     collection: &kube::core::Request,
     request: Request<'_>,
 ) -> Result<http::Request<Vec<u8>>, kube::core::request::Error> {
-    let post_params = PostParams { field_manager: Some(FIELD_MANAGER.to_owned()), ..PostParams::default() };
     let patch_params = PatchParams::apply(FIELD_MANAGER);
     match request {
         Request::Get { name } => collection.get(name, &GetParams::default()),
@@ -81,8 +63,24 @@ fn to_http(
         Request::ListByFields { selector, limit } => {
             collection.list(&ListParams::default().fields(selector).limit(limit))
         }
-        Request::Create { object } => collection.create(&post_params, object.to_string().into()),
-        Request::Replace { name, object } => collection.replace(name, &post_params, object.to_string().into()),
+        Request::Write { object, is_dry_run } => {
+            let params = PostParams { field_manager: Some(FIELD_MANAGER.to_owned()), dry_run: is_dry_run };
+            let metadata = Metadata::of(object);
+            let body = object.to_string().into();
+            if metadata.is_stored() {
+                collection.replace(metadata.name(), &params, body)
+            } else {
+                collection.create(&params, body)
+            }
+        }
+        Request::LogStart { pod, container } => {
+            let params = LogParams {
+                container: Some(container.to_owned()),
+                limit_bytes: Some(MAX_LOG_START_BYTES),
+                ..LogParams::default()
+            };
+            collection.logs(pod, &params)
+        }
         Request::Patch { name, part: None, patch } => collection.patch(name, &patch_params, &Patch::Strategic(patch)),
         Request::Patch { name, part: Some(part), patch } => {
             collection.patch_subresource(part, name, &patch_params, &Patch::Strategic(patch))

@@ -98,6 +98,10 @@ impl Variable {
         text(&self.0["name"])
     }
 
+    pub fn rename(&mut self, name: &str) {
+        self.0["name"] = json!(name);
+    }
+
     /// Empty if the value comes from elsewhere.
     pub fn literal(&self) -> &str {
         text(&self.0["value"])

@@ -5,6 +5,7 @@
 
 mod container;
 mod pod;
+mod references;
 mod status;
 mod volume;
 
@@ -12,6 +13,7 @@ use std::time::Duration;
 
 pub(crate) use container::{Container, ValueSource, Variable};
 pub(crate) use pod::Pod;
+pub(crate) use references::{expand, is_unresolved};
 use serde_json::Value;
 pub(crate) use status::{ContainerStatus, Event, Termination};
 pub(crate) use volume::{ConfigSource, VolumeMount};
@@ -54,6 +56,10 @@ impl<'a> Metadata<'a> {
         self.0["annotations"][key].as_str()
     }
 
+    pub fn has_finalizer(self, name: &str) -> bool {
+        items(&self.0["finalizers"]).iter().any(|finalizer| finalizer == name)
+    }
+
     pub fn controller(self) -> Option<Owner<'a>> {
         let owner = items(&self.0["ownerReferences"]).iter().find(|owner| owner["controller"] == true)?;
         Some(Owner { kind: text(&owner["kind"]), name: text(&owner["name"]) })
@@ -66,6 +72,15 @@ pub(super) fn text(value: &Value) -> &str {
 
 pub(super) fn items(value: &Value) -> &[Value] {
     value.as_array().map(Vec::as_slice).unwrap_or_default()
+}
+
+/// Sets a field of an object. Null removes it, as the API server would.
+pub(super) fn set_field(object: &mut Value, name: &str, value: Value) {
+    if !value.is_null() {
+        object[name] = value;
+    } else if let Some(fields) = object.as_object_mut() {
+        fields.remove(name);
+    }
 }
 
 /// Returns the entry of a list that has this name, or null.

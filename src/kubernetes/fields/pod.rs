@@ -50,7 +50,20 @@ impl Pod {
 
     /// Returns a field that a variable can refer to, such as `status.podIP`.
     pub fn field(&self, path: &str) -> Option<&str> {
-        self.json.pointer(&format!("/{}", path.replace('.', "/"))).map(text)
+        let value_at = |path: &str| self.json.pointer(&format!("/{}", path.replace('.', "/")));
+        match path.strip_suffix("']").and_then(|path| path.split_once("['")) {
+            // A label or an annotation that is missing is empty.
+            Some((map, key)) => Some(value_at(map).map_or("", |map| text(&map[key]))),
+            None => value_at(path)?.as_str(),
+        }
+    }
+
+    /// Returns its address, unless that is the node's. The next pod gets another one.
+    pub fn own_address(&self) -> Option<&str> {
+        if self.json["spec"]["hostNetwork"] == true {
+            return None;
+        }
+        self.field("status.podIP")
     }
 
     pub fn containers(&self) -> impl Iterator<Item = Container<'_>> {
@@ -80,7 +93,17 @@ impl Pod {
 
     /// Returns the user that the container runs as: the declared one, or that of its image.
     pub fn user_of(&self, container: &str) -> Option<u64> {
-        self.security_setting(container, "runAsUser").as_u64().or(self.status_of(container).user())
+        self.declared_user_of(container).or(self.status_of(container).user())
+    }
+
+    pub fn declared_user_of(&self, container: &str) -> Option<u64> {
+        self.security_setting(container, "runAsUser").as_u64()
+    }
+
+    /// Whether it has a setting that is meant for an image whose user is not root.
+    pub fn expects_other_user_than_root(&self, container: &str) -> bool {
+        self.security_setting(container, "runAsNonRoot") == true
+            || self.json["spec"]["securityContext"]["fsGroup"].is_u64()
     }
 
     pub fn group_of(&self, container: &str) -> Option<u64> {
@@ -128,6 +151,23 @@ impl Pod {
 
     pub fn has_failed(&self) -> bool {
         self.json["status"]["phase"] == "Failed"
+    }
+
+    /// Whether none of its containers runs, or will run again.
+    pub fn has_ended(&self) -> bool {
+        self.has_failed()
+            || self.json["status"]["phase"] == "Succeeded"
+            || (self.is_terminating() && self.node().is_none())
+    }
+
+    /// Whether only finalizers keep the object.
+    pub fn awaits_finalizers(&self) -> bool {
+        self.has_ended() && self.json["metadata"]["deletionGracePeriodSeconds"] == 0
+    }
+
+    /// Whether the kubelet has turned it away for lack of a resource.
+    pub fn exceeds_node(&self) -> bool {
+        text(&self.json["status"]["reason"]).starts_with("OutOf")
     }
 
     pub fn status_message(&self) -> Option<&str> {

@@ -1,12 +1,13 @@
 //! The manifest of a helper pod. No I/O.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use crate::kubernetes::fields::{Container, ValueSource, Variable, VolumeMount};
+use super::{Account, HelperSize};
+use crate::kubernetes::fields::{Container, ValueSource, Variable, VolumeMount, expand, is_unresolved};
 use crate::kubernetes::{SetObject, SetPod};
 use crate::units::Sha256;
 
@@ -51,6 +52,8 @@ pub(super) struct Blueprint<'a> {
     pub data_dir: &'a str,
     pub image: &'a str,
     pub holds_lock: bool,
+    pub size: HelperSize,
+    pub account: Account,
     /// The claims of a member that has never had a pod. Empty directories stand in for them.
     pub missing_claims: &'a BTreeSet<String>,
 }
@@ -80,7 +83,7 @@ impl Blueprint<'_> {
         }
         shell["volumeMounts"] = json!(all_mounts);
         let mut image = image_container(Container(&shell), self.member, &self.set.launch_of(self.member).image);
-        image["resources"] = shell["resources"].clone();
+        image["resources"] = self.size.for_idle_container(self.member.etcd());
         let mut spec = json!({
             "restartPolicy": "Never",
             "shareProcessNamespace": true,
@@ -93,7 +96,9 @@ impl Blueprint<'_> {
             "affinity": {"nodeAffinity": own["affinity"]["nodeAffinity"]},
         });
         let inherited = ["nodeName", "nodeSelector", "tolerations", "serviceAccountName", "imagePullSecrets"];
-        for field in inherited.into_iter().chain(["securityContext", "runtimeClassName", "hostUsers"]) {
+        let for_names = ["dnsPolicy", "dnsConfig", "hostAliases"];
+        for field in inherited.into_iter().chain(for_names).chain(["securityContext", "runtimeClassName", "hostUsers"])
+        {
             spec[field] = own[field].clone();
         }
         spec["securityContext"]["fsGroupChangePolicy"] = json!("OnRootMismatch");
@@ -110,6 +115,17 @@ impl Blueprint<'_> {
         json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec})
     }
 
+    /// Returns a helper without the member's volumes, whose image runs under its own account.
+    pub fn manifest_to_find_account(&self) -> Value {
+        let mut pod = self.manifest();
+        let spec = &mut pod["spec"];
+        spec["initContainers"] = Value::Null;
+        spec["volumes"] = json!([{"name": SCRATCH, "emptyDir": {}}]);
+        spec["containers"][0]["volumeMounts"] = json!([Mount::new(SCRATCH, "/quorate", "")]);
+        spec["containers"][1]["securityContext"] = self.member.etcd().0["securityContext"].clone();
+        pod
+    }
+
     fn volumes(&self, mounts: &[Mount]) -> Vec<Value> {
         let mut volumes = vec![json!({"name": SCRATCH, "emptyDir": {}})];
         for volume in self.member.volumes() {
@@ -122,15 +138,12 @@ impl Blueprint<'_> {
         volumes
     }
 
-    /// Returns a container that runs a script with the account and the limits of the member.
+    /// Returns a container that runs a script with the account of the member.
     fn script(&self, name: &str, script: &str, argument: &str) -> Value {
         let etcd = self.member.etcd();
         let mut security = etcd.0["securityContext"].clone();
-        security["runAsUser"] = json!(self.member.user_of(etcd.name()).unwrap_or(0));
-        security["runAsGroup"] = json!(self.member.group_of(etcd.name()).unwrap_or(0));
-        let limits = &etcd.0["resources"]["limits"];
-        // Any request would put the helper ahead of a member that has none, which then waits for the processor.
-        let requests = etcd.requests_resources().then(|| json!({"cpu": "10m", "memory": "32Mi"}));
+        security["runAsUser"] = json!(self.account.user);
+        security["runAsGroup"] = json!(self.account.group);
         json!({
             "name": name,
             "image": self.image,
@@ -138,7 +151,7 @@ impl Blueprint<'_> {
             "command": ["sh", "-c", script.replace('$', "$$"), "sh", argument],
             "env": [{"name": "QUORATE_HELPER", "value": "yes"}],
             "securityContext": security,
-            "resources": {"requests": requests, "limits": limits},
+            "resources": self.size.for_scripts(etcd),
             "terminationMessagePolicy": "FallbackToLogsOnError",
         })
     }
@@ -209,16 +222,16 @@ fn lasting_mounts(member: &SetPod) -> Vec<Mount> {
 
 /// Returns `None` if it refers to a variable whose value is not in the pod itself.
 fn resolved_sub_path(member: &SetPod, mount: VolumeMount<'_>) -> Option<String> {
-    let mut path = mount.sub_path_expression().unwrap_or(mount.sub_path()).to_owned();
-    for variable in member.etcd().launch().env.iter().rev() {
+    let Some(expression) = mount.sub_path_expression() else { return Some(mount.sub_path().to_owned()) };
+    let mut variables = BTreeMap::new();
+    for variable in &member.etcd().launch().env {
         let value = match variable.source() {
-            ValueSource::Literal("") | ValueSource::Entry { .. } | ValueSource::Other => None,
-            ValueSource::Literal(value) => Some(value),
-            ValueSource::PodField(field) => member.field(field),
+            ValueSource::Entry { .. } | ValueSource::Other => None,
+            ValueSource::Literal(value) => Some(expand(value, &variables)),
+            ValueSource::PodField(field) => member.field(field).map(str::to_owned),
         };
-        if let Some(value) = value {
-            path = path.replace(&format!("$({})", variable.name()), value);
-        }
+        variables.extend(value.map(|value| (variable.name().to_owned(), value)));
     }
-    (!path.contains("$(")).then_some(path)
+    let path = expand(expression, &variables);
+    (!is_unresolved(&path)).then_some(path)
 }

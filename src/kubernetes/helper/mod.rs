@@ -2,12 +2,16 @@
 //! and stays while the member's own pod is replaced. It keeps nothing, so another can take its place at any time.
 
 mod manifest;
+mod size;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use manifest::{Blueprint, LOCKED_LABEL, SET_LABEL, SHELL, SharedMount};
+use serde_json::Value;
+pub(crate) use size::HelperSize;
+use tokio::io::AsyncReadExt;
 use tokio::sync::Mutex;
 use tokio::task::JoinHandle;
 
@@ -21,11 +25,28 @@ const START_TIMEOUT: Duration = Duration::from_secs(180);
 const SCHEDULING_TIMEOUT: Duration = Duration::from_secs(15);
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(20);
 
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Account {
+    user: u64,
+    group: u64,
+}
+
+const NOBODY: Account = Account { user: 65534, group: 65534 };
+
+pub(crate) struct HelperRequest<'a> {
+    /// The name of the member's pod.
+    pub member: &'a str,
+    pub data_dir: &'a str,
+    pub holds_lock: bool,
+    pub size: HelperSize,
+}
+
 pub(crate) struct Helper {
     pub set: Arc<PodSet>,
     pub member: String,
     data_dir: String,
     holds_lock: bool,
+    size: HelperSize,
     /// The StatefulSet when the command began.
     first_read: SetObject,
     current: Mutex<Option<HelperPod>>,
@@ -40,11 +61,19 @@ struct HelperPod {
 }
 
 impl Helper {
-    pub async fn start(set: Arc<PodSet>, member: &str, data_dir: &str, holds_lock: bool) -> Result<Self, KubeError> {
+    pub async fn start(set: Arc<PodSet>, request: HelperRequest<'_>) -> Result<Self, KubeError> {
+        let HelperRequest { member, data_dir, holds_lock, size } = request;
         let first_read = set.read().await?;
         let member = member.to_owned();
-        let helper =
-            Self { set, member, data_dir: data_dir.to_owned(), holds_lock, first_read, current: Mutex::new(None) };
+        let helper = Self {
+            set,
+            member,
+            data_dir: data_dir.to_owned(),
+            holds_lock,
+            size,
+            first_read,
+            current: Mutex::new(None),
+        };
         helper.running_pod().await?;
         Ok(helper)
     }
@@ -81,7 +110,9 @@ impl Helper {
         let pod = self.running_pod().await?;
         let name = manifest::container_name(image);
         if !pod.has_container(&name) {
-            let container = manifest::image_container(pod.container(SHELL), &self.member_pod().await?, image);
+            let member = self.member_pod().await?;
+            self.set.check_image(&member, image).await?;
+            let container = manifest::image_container(pod.container(SHELL), &member, image);
             self.set.namespace.add_ephemeral_container(&pod, container).await?;
         }
         let pod = self.await_container(pod, &name).await.map_err(|error| match error {
@@ -108,8 +139,7 @@ impl Helper {
         {
             return Ok(pod);
         }
-        let mut new = self.create(&member).await?;
-        new.pod = self.await_container(new.pod.clone(), SHELL).await?;
+        let new = self.create(&member).await?;
         Ok(current.insert(new).pod.clone())
     }
 
@@ -117,30 +147,86 @@ impl Helper {
         if manifest::data_mount(member, &self.data_dir).is_none() {
             return Err(KubeError::NoVolume(self.data_dir.clone()));
         }
-        let namespace = self.set.namespace.clone();
+        let namespace = &self.set.namespace;
         let mut missing_claims = BTreeSet::new();
         for claim in member.claims() {
             if namespace.read(ObjectKind::Claim, claim).await?.is_none() {
                 missing_claims.insert(claim.to_owned());
             }
         }
-        let blueprint = Blueprint {
+        let mut blueprint = Blueprint {
             set: &self.first_read,
             member,
             data_dir: &self.data_dir,
             image: self.set.declared.helper_image.as_deref().unwrap_or(DEFAULT_IMAGE),
             holds_lock: self.holds_lock,
+            size: self.size,
+            account: NOBODY,
             missing_claims: &missing_claims,
         };
-        let pod = Pod::from(namespace.write(ObjectKind::Pod, &blueprint.manifest()).await?);
+        blueprint.account = self.account(&blueprint).await?;
+        let mut pod = self.start_pod(blueprint.manifest()).await?;
+        pod.lacks_claims = !missing_claims.is_empty();
+        Ok(pod)
+    }
+
+    /// Returns the account that the member runs under. Only recent nodes report that of an image.
+    async fn account(&self, blueprint: &Blueprint<'_>) -> Result<Account, KubeError> {
+        let member = blueprint.member;
+        let user = member.user_of(&member.container);
+        if user.is_none() && member.expects_other_user_than_root(&member.container) {
+            return self.set.image_account.get_or_try_init(|| self.find_image_account(blueprint)).await.copied();
+        }
+        Ok(Account { user: user.unwrap_or(0), group: member.group_of(&member.container).unwrap_or(0) })
+    }
+
+    async fn find_image_account(&self, blueprint: &Blueprint<'_>) -> Result<Account, KubeError> {
+        let helper = self.start_pod(blueprint.manifest_to_find_account()).await?;
+        let image = blueprint.set.launch_of(blueprint.member).image;
+        self.await_container(helper.pod.clone(), &manifest::container_name(&image)).await?;
+        let words = ["sh", "-c", include_str!("account.sh")].map(str::to_owned);
+        let mut process = self.set.namespace.exec(helper.pod.name(), SHELL, &words).await?;
+        let mut output = String::new();
+        // Missing output is reported below.
+        let _ = tokio::time::timeout(START_TIMEOUT, process.stdout.read_to_string(&mut output)).await;
+        let numbers: Vec<u64> = output.lines().filter_map(|line| line.parse().ok()).collect();
+        match numbers[..] {
+            [user, group] => Ok(Account { user, group }),
+            _ => Err(KubeError::Helper(format!("the user of {image} is unknown, so the pods need runAsUser"))),
+        }
+    }
+
+    async fn start_pod(&self, mut manifest: Value) -> Result<HelperPod, KubeError> {
+        let wait = Wait::up_to(size::QUOTA_DELAY);
+        let mut has_requests = true;
+        loop {
+            match self.try_start_pod(&manifest).await {
+                Err(KubeError::OverQuota(_)) if wait.pause(String::new).await.is_ok() => {}
+                Err(KubeError::NodeFull(_)) if has_requests => {
+                    size::drop_requests(&mut manifest);
+                    has_requests = false;
+                }
+                other => return other,
+            }
+        }
+    }
+
+    async fn try_start_pod(&self, manifest: &Value) -> Result<HelperPod, KubeError> {
+        let namespace = self.set.namespace.clone();
+        let pod = Pod::from(namespace.write(ObjectKind::Pod, manifest).await?);
         let heartbeat = super::background()?.spawn(keep_alive(namespace.clone(), pod.name().to_owned()));
-        Ok(HelperPod { namespace, pod, lacks_claims: !missing_claims.is_empty(), heartbeat })
+        let mut helper = HelperPod { namespace, pod, lacks_claims: false, heartbeat };
+        helper.pod = self.await_container(helper.pod.clone(), SHELL).await?;
+        Ok(helper)
     }
 
     async fn await_container(&self, mut pod: Pod, container: &str) -> Result<Pod, KubeError> {
         let namespace = &self.set.namespace;
         let wait = Wait::up_to(START_TIMEOUT);
         while !pod.status_of(container).is_running() {
+            if pod.exceeds_node() {
+                return Err(KubeError::NodeFull(pod.status_message().unwrap_or_default().to_owned()));
+            }
             if let Some(why) = pod.statuses_up_to(container).into_iter().find_map(failure_in) {
                 return Err(KubeError::Helper(why));
             }

@@ -1,32 +1,35 @@
 //! Stops and replaces single pods of a StatefulSet, and returns the rollout to Kubernetes afterwards.
 
+mod autoscalers;
+mod bitnami;
 mod launch;
 mod object;
+mod ownership;
 mod pod;
+mod recreate;
 mod settle;
+mod stop;
+mod takeover;
+mod values;
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 pub(crate) use launch::Launch;
 pub(crate) use object::SetObject;
 pub(crate) use pod::SetPod;
-use serde_json::json;
 pub(crate) use settle::Strategy;
-use tokio::sync::Mutex;
+use takeover::StartedBy;
+use tokio::sync::{Mutex, OnceCell};
 
 use super::fields::Metadata;
+use super::helper::Account;
 use super::objects::{ObjectKind, unless_overtaken};
 use super::{KubeError, Namespace, Wait};
 use crate::erased::try_join_all;
 use crate::spec::model::StatefulSet;
-use crate::units::image::STOPPED_SUFFIX;
 
 /// How long a controller or a kubelet may take to react.
 const REACTION_TIMEOUT: Duration = Duration::from_secs(60);
-/// A container that has not started after this is not about to.
-const MAX_CREATION_TIME: Duration = Duration::from_secs(15);
-/// How long the controller is given to create a pod by itself.
-const CONTROLLER_DELAY: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 pub(crate) struct PodSet {
@@ -34,12 +37,14 @@ pub(crate) struct PodSet {
     pub(super) declared: StatefulSet,
     /// Held while the template is set for one pod.
     template_lock: Mutex<()>,
+    /// The account of the image, if a helper pod has had to find it out.
+    pub(super) image_account: OnceCell<Account>,
 }
 
 impl PodSet {
     pub fn new(declared: &StatefulSet) -> Self {
         let namespace = Namespace { context: declared.context.clone(), name: declared.namespace.clone() };
-        Self { namespace, declared: declared.clone(), template_lock: Mutex::new(()) }
+        Self { namespace, declared: declared.clone(), template_lock: Mutex::new(()), image_account: OnceCell::new() }
     }
 
     pub async fn read(&self) -> Result<SetObject, KubeError> {
@@ -69,80 +74,28 @@ impl PodSet {
         self.update(&|set| set.set_launch(pod, launch.clone())).await.map(drop)
     }
 
-    /// Stops etcd's container, and keeps it stopped.
-    pub async fn stop(&self, pod: &SetPod) -> Result<(), KubeError> {
-        let set = self.update(&|set| set.set_launch(pod, set.launch_of(pod))).await?;
-        let wait = Wait::up_to(pod.grace_period() + REACTION_TIMEOUT);
-        loop {
-            let pod = self.pod(&set, pod.name()).await?;
-            let image = format!("{}{STOPPED_SUFFIX}", pod.image());
-            if pod.is_stopped() {
-                let status = pod.etcd_status();
-                // Between its attempts with the invalid name, the kubelet reports only its back-off.
-                let is_idle = status.container_id().is_none() || status.is_backing_off();
-                let is_refused = status.has_invalid_image_name() || (is_idle && wait.elapsed() > MAX_CREATION_TIME);
-                if is_refused && !pod.is_terminating() {
-                    return Ok(());
-                }
-            } else if pod.exists() {
-                let patch = json!({"spec": {"containers": [{"name": pod.container, "image": image}]}});
-                unless_overtaken(self.namespace.patch_pod(pod.name(), patch).await)?;
-            } else if set.ordinals().contains(&pod.ordinal()) {
-                // The controller could otherwise start it at any moment.
-                let stopped = pod.clone().with_launch(&Launch { image, ..set.template() });
-                unless_overtaken(self.namespace.write(ObjectKind::Pod, &stopped.json).await)?;
-            } else {
-                return Ok(());
-            }
-            wait.pause(|| format!("the kubelet has not stopped {}", pod.name())).await?;
-        }
-    }
-
     /// Whether the pod runs what its next start would.
     pub async fn runs_its_launch(&self, set: &SetObject, pod: &SetPod) -> Result<bool, KubeError> {
         if !pod.is_running() || pod.is_stopped() || pod.is_terminating() {
             return Ok(false);
         }
-        let running = self.template_of(set, pod).await?.etcd().launch();
-        Ok(running.without_bootstrap() == set.launch_of(pod).without_bootstrap())
+        let running = self.template_of(set, pod).await?.etcd().launch().without_bootstrap();
+        let launch = set.launch_of(pod);
+        let forms = [StartedBy::Run, StartedBy::Kubernetes].map(|started_by| set.template_for(&launch, started_by));
+        Ok(forms.iter().any(|template| template.etcd().launch().without_bootstrap() == running))
     }
 
-    /// Replaces the pod with one that has its launch and these bootstrap options. Scales up if that is needed.
-    pub async fn recreate(&self, name: &str, options: &[String]) -> Result<(), KubeError> {
-        let _only_one = self.template_lock.lock().await;
-        let before = self.read().await?;
-        let old = self.pod(&before, name).await?;
-        let pods = self.pods(&before).await?;
-        let launch = before.launch_of(&old);
-        let prepare = |set: &mut SetObject| {
-            set.set_template(&launch.clone().with_options(options), &pods);
-            let ordinals = set.ordinals();
-            set.set_replicas(ordinals.end.max(old.ordinal() + 1) - ordinals.start);
-        };
-        let set = self.update(&prepare).await?;
-        if old.exists() {
-            self.namespace.delete_pod(&old).await?;
-        }
-        self.await_successor(&set, &old).await?;
-        if !options.is_empty() {
-            self.update(&|set| set.set_template(&launch, &[])).await?;
-        }
-        Ok(())
-    }
-
-    async fn await_successor(&self, set: &SetObject, old: &SetPod) -> Result<(), KubeError> {
-        let wait = Wait::up_to(old.grace_period() + REACTION_TIMEOUT);
-        let mut missing_since = None;
-        loop {
-            let pod = self.pod(set, old.name()).await?;
-            if pod.exists() && pod.uid() != old.uid() {
-                return Ok(());
-            }
-            // Under OrderedReady the controller waits for the lower pods to be ready, and they may need this one for that.
-            if !pod.exists() && missing_since.get_or_insert_with(Instant::now).elapsed() > CONTROLLER_DELAY {
-                unless_overtaken(self.namespace.write(ObjectKind::Pod, &pod.json).await)?;
-            }
-            wait.pause(|| format!("pod {} has not been replaced", old.name())).await?;
+    /// Asks whether the cluster's policies allow this image for the StatefulSet, and for the pod. Changes nothing.
+    pub async fn check_image(&self, pod: &SetPod, image: &str) -> Result<(), KubeError> {
+        let mut set = self.read().await?;
+        let launch = Launch { image: image.to_owned(), ..set.launch_of(pod) };
+        set.set_launch(pod, launch.clone());
+        set.set_template(&launch, &[], StartedBy::Run);
+        self.namespace.check_admission(ObjectKind::StatefulSet, &set.json).await?;
+        match self.namespace.check_admission(ObjectKind::Pod, &set.new_pod(pod.name()).json).await {
+            // The quota is checked last, and the new pod gets the share of the old one.
+            Err(KubeError::OverQuota(_)) => Ok(()),
+            other => other,
         }
     }
 

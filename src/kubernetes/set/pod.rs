@@ -2,10 +2,15 @@
 
 use std::ops::Deref;
 
+use serde_json::Value;
+
 use super::Launch;
-use super::object::{REVISION_LABEL, write_launch};
+use super::object::REVISION_LABEL;
 use crate::kubernetes::fields::{Container, ContainerStatus, Pod};
 use crate::units::image::STOPPED_SUFFIX;
+
+/// Keeps a stopped pod from being replaced by a running one, if it is evicted or deleted.
+pub(super) const FINALIZER: &str = "quorate/stopped";
 
 /// The pod as it is or, if it does not exist, as it would be created.
 #[derive(Debug, Clone)]
@@ -50,16 +55,33 @@ impl SetPod {
 
     /// Whether a run has made the kubelet stop the member.
     pub fn is_stopped(&self) -> bool {
-        self.etcd().image().ends_with(STOPPED_SUFFIX)
+        self.etcd().image().ends_with(STOPPED_SUFFIX) || (self.has_finalizer() && self.is_terminating())
+    }
+
+    pub fn has_finalizer(&self) -> bool {
+        self.metadata().has_finalizer(FINALIZER)
     }
 
     pub fn is_running(&self) -> bool {
-        self.etcd_status().is_running()
+        self.etcd_status().is_running() && !self.has_ended()
+    }
+
+    /// Only the node controller marks a pod as not ready without giving a reason.
+    pub fn has_lost_node(&self) -> bool {
+        self.condition("Ready").is_some_and(|ready| !ready.is_met() && !ready.has_reason())
+            && self.etcd_status().is_ready()
     }
 
     pub fn with_launch(mut self, launch: &Launch) -> Self {
-        write_launch(&mut self.pod.json, &self.container, launch);
+        if let Some(container) = self.etcd_mut() {
+            launch.write_to(container);
+        }
         self
+    }
+
+    pub(super) fn etcd_mut(&mut self) -> Option<&mut Value> {
+        let containers = self.pod.json["spec"]["containers"].as_array_mut()?;
+        containers.iter_mut().find(|candidate| candidate["name"] == self.container)
     }
 
     pub(super) fn without_bootstrap(self) -> Self {
@@ -67,7 +89,8 @@ impl SetPod {
         self.with_launch(&launch)
     }
 
-    pub fn with_status_of(mut self, other: &Pod) -> Self {
+    pub fn in_place_of(mut self, other: &Pod) -> Self {
+        self.pod.json["spec"]["nodeName"] = other.json["spec"]["nodeName"].clone();
         self.pod.json["status"] = other.json["status"].clone();
         self
     }

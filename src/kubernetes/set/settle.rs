@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::object::REVISION_LABEL;
-use super::{PodSet, REACTION_TIMEOUT, SetObject, SetPod};
+use super::{PodSet, REACTION_TIMEOUT, SetObject, SetPod, StartedBy};
 use crate::kubernetes::{KubeError, Wait};
 
 /// The update strategy of a StatefulSet after a run.
@@ -24,32 +24,54 @@ impl PodSet {
             && !set.deletes_claims()
             && let Some(last) = pods.pop_if(|pod| has_left(pod))
         {
-            set = self.update(&|set| set.set_replicas(pods.len() as u64)).await?;
-            // Under OrderedReady the controller keeps it while another pod is not ready.
-            if last.exists() {
-                self.namespace.delete_pod(&last).await?;
-            }
+            set = self
+                .update(&|set| {
+                    set.keep_launches(std::slice::from_ref(&last));
+                    set.set_replicas(pods.len() as u64);
+                })
+                .await?;
         }
         if !set.is_taken_over() {
             return Ok(Strategy::Restored);
         }
+        self.delete_surplus_pods(&set).await?;
         let launch = pods.first().map_or_else(|| set.template(), |pod| set.launch_of(pod));
         let differs = |pod: &SetPod| set.launch_of(pod).without_bootstrap() != launch.without_bootstrap();
         if pods.iter().any(|pod| pod.is_stopped() || differs(pod)) {
+            self.update(&|set| set.reset_template(&pods)).await?;
             return Ok(Strategy::StillOnDelete);
         }
-        let set = self.update(&|set| set.set_template(&launch, &[])).await?;
+        let set = self.update(&|set| set.set_template(&launch, &[], StartedBy::Kubernetes)).await?;
         for pod in pods.iter().filter(|pod| pod.exists() && !set.is_current(pod)) {
             self.mark_current_if_equivalent(&set, pod).await?;
         }
-        self.update(&SetObject::hand_back).await?;
+        // A run may have been killed just before it deleted one.
+        for pod in pods.iter().filter(|pod| pod.has_finalizer()) {
+            self.remove_finalizer(pod).await?;
+        }
+        self.admit_autoscalers(&pods).await?;
+        self.update(&SetObject::restore_strategy).await?;
+        self.update(&SetObject::end_takeover).await?;
         Ok(Strategy::Restored)
     }
 
-    /// Spares a restart to a pod whose template differs only in options that etcd no longer reads.
+    /// Deletes the pods that a run has scaled away. Under OrderedReady the controller keeps them while another is not ready.
+    async fn delete_surplus_pods(&self, set: &SetObject) -> Result<(), KubeError> {
+        for name in set.surplus_pods() {
+            let pod = self.pod(set, &name).await?;
+            if pod.exists() {
+                self.namespace.delete_pod(&pod).await?;
+                self.remove_finalizer(&pod).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Spares a restart to a pod whose template differs only in options that etcd no longer reads, or in the bypass of a script.
     async fn mark_current_if_equivalent(&self, set: &SetObject, pod: &SetPod) -> Result<(), KubeError> {
         let own = self.template_of(set, pod).await?.without_bootstrap();
-        if !own.has_definition_of(&set.pod_template().without_bootstrap()) {
+        let equivalents = [set.pod_template(), set.template_for(&set.launch_of(pod), StartedBy::Run)];
+        if !equivalents.into_iter().any(|template| own.has_definition_of(&template.without_bootstrap())) {
             return Ok(());
         }
         let labels = json!({REVISION_LABEL: set.update_revision()});

@@ -1,7 +1,7 @@
 //! Finds what else acts on a StatefulSet and its members: the tool that manages it, and the scripts in its pods. No I/O.
 
 use crate::facts::inventory::StartScript;
-use crate::facts::pod::{PodHazard, SetFacts, SetManager};
+use crate::facts::pod::{ChartScripts, PodHazard, SetFacts, SetManager};
 use crate::kubernetes::{Launch, SetObject, SetPod};
 
 pub(super) fn set_facts(set: &SetObject) -> SetFacts {
@@ -9,7 +9,9 @@ pub(super) fn set_facts(set: &SetObject) -> SetFacts {
         manager: manager(set),
         pods: set.pod_names(),
         first_ordinal: set.ordinals().start,
-        is_bitnami_chart: is_bitnami(&set.template()),
+        is_bitnami_chart: set.template().is_from_bitnami_chart(),
+        original_image: set.original_image(),
+        scripts: scripts(&set.template()),
         is_taken_over: set.is_taken_over(),
         uneven_options: set.uneven_options(),
         deletes_claims: set.deletes_claims(),
@@ -33,34 +35,30 @@ fn manager(set: &SetObject) -> Option<SetManager> {
     }
 }
 
-fn is_bitnami(launch: &Launch) -> bool {
-    launch.variable("ETCD_ON_K8S").is_some() || launch.variable("BITNAMI_DEBUG").is_some()
+fn scripts(launch: &Launch) -> Option<ChartScripts> {
+    let needs_image = launch.has_bitnami_layout() && launch.command != ["etcd"];
+    needs_image.then(|| ChartScripts {
+        hides_password: launch.has_password_that_etcd_logs(),
+        takes_snapshots: is_on(launch, "ETCD_DISASTER_RECOVERY"),
+    })
 }
 
-fn is_on(launch: &Launch, variable: &str) -> bool {
+pub(super) fn is_on(launch: &Launch, variable: &str) -> bool {
     launch.variable(variable).is_some_and(|value| ["yes", "true", "1"].contains(&value.to_lowercase().as_str()))
 }
 
-/// Bitnami's image runs its script unless the container's command is etcd itself.
 pub(super) fn start_script(launch: &Launch) -> Option<StartScript> {
-    let has_script = (is_bitnami(launch) || launch.image.contains("bitnami")) && launch.arguments().is_none();
-    has_script.then(|| StartScript {
+    launch.runs_bitnami_script().then(|| StartScript {
         has_peers: launch.variable("ETCD_INITIAL_CLUSTER").is_none_or(|list| list.is_empty() || list.contains(',')),
         recovers: is_on(launch, "ETCD_DISASTER_RECOVERY"),
     })
 }
 
-pub(super) fn hazard(pod: &SetPod, next: &SetPod) -> Option<PodHazard> {
+pub(super) fn hazard(next: &SetPod) -> Option<PodHazard> {
     let is_destructive =
         |script: &str| ["member remove", "member add", "rm -r"].iter().any(|words| script.contains(words));
-    let leaves_at_stop = |pod: &SetPod| {
-        let hook = pod.etcd().pre_stop_command().join(" ");
-        is_destructive(&hook) || (hook.contains("/prestop") && !is_on(&pod.etcd().launch(), "ETCD_DISABLE_PRESTOP"))
-    };
     let launch = next.etcd().launch();
-    if leaves_at_stop(pod) || leaves_at_stop(next) {
-        Some(PodHazard::LeavesAtStop)
-    } else if start_script(&launch).is_some_and(|script| script.recovers) {
+    if start_script(&launch).is_some_and(|script| script.recovers) {
         Some(PodHazard::RestoresAtStart)
     } else {
         is_destructive(&launch.words().join(" ")).then_some(PodHazard::OwnScript)

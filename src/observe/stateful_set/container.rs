@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use super::started::Defined;
 use crate::facts::inventory::OptionFact;
 use crate::formats::config_file;
 use crate::formats::options::Sources;
 use crate::knowledge::Knowledge;
-use crate::kubernetes::fields::{ConfigSource, ValueSource, Variable};
+use crate::kubernetes::fields::{ConfigSource, ValueSource, Variable, expand};
 use crate::kubernetes::{KubeError, Namespace, SetPod};
 
 type Texts = BTreeMap<String, String>;
@@ -21,7 +22,23 @@ pub(super) struct ContainerView<'a> {
 
 impl<'a> ContainerView<'a> {
     pub async fn read(namespace: &'a Namespace, pod: &'a SetPod) -> Result<Self, KubeError> {
-        let mut view = Self { namespace, pod, variables: Texts::new(), objects: BTreeMap::new() };
+        Self::with_objects(namespace, pod, BTreeMap::new()).await
+    }
+
+    /// Does not read the same objects again.
+    pub async fn of_successor<'p>(&self, pod: &'p SetPod) -> Result<ContainerView<'p>, KubeError>
+    where
+        'a: 'p,
+    {
+        ContainerView::with_objects(self.namespace, pod, self.objects.clone()).await
+    }
+
+    async fn with_objects(
+        namespace: &'a Namespace,
+        pod: &'a SetPod,
+        objects: BTreeMap<ConfigSource, Texts>,
+    ) -> Result<Self, KubeError> {
+        let mut view = Self { namespace, pod, variables: Texts::new(), objects };
         view.variables.insert("HOSTNAME".to_owned(), pod.name().to_owned());
         for import in pod.etcd().variable_imports() {
             for (name, value) in view.texts_of(import.source).await? {
@@ -47,19 +64,19 @@ impl<'a> ContainerView<'a> {
     }
 
     /// Returns etcd's arguments and variables, without the variables of start scripts.
-    pub fn sources(&self, knowledge: &Knowledge) -> Sources {
-        let words = self.pod.etcd().launch().words();
-        let words: Vec<String> = words.iter().map(|word| expand(word, &self.variables)).collect();
+    pub fn defined(&self, knowledge: &Knowledge) -> Defined {
+        let launch = self.pod.etcd().launch();
+        let words: Vec<String> = launch.words().iter().map(|word| expand(word, &self.variables)).collect();
         let is_known = |option: &str| knowledge.flag(&option.to_ascii_lowercase().replace('_', "-")).is_some();
         let mut variables = self.variables.clone();
         variables.retain(|name, _| name == "ETCD_UNSUPPORTED_ARCH" || name.strip_prefix("ETCD_").is_some_and(is_known));
-        Sources { args: etcd_arguments(&words), environment: Vec::from_iter(variables) }
+        let args = etcd_arguments(&words, &self.variables);
+        Defined { launch, sources: Sources { args, environment: Vec::from_iter(variables) } }
     }
 
     /// Returns the options in effect. That leaves out the variables of start scripts, such as passwords, and the values
     /// that only a script can compute.
-    pub async fn options(&mut self, knowledge: &Knowledge) -> Result<Vec<OptionFact>, KubeError> {
-        let sources = self.sources(knowledge);
+    pub async fn options(&mut self, sources: &Sources, knowledge: &Knowledge) -> Result<Vec<OptionFact>, KubeError> {
         let text = match sources.config_file(None, knowledge) {
             Some(path) => self.file(&path).await?,
             None => None,
@@ -88,20 +105,22 @@ impl<'a> ContainerView<'a> {
         Ok(None)
     }
 
+    /// A value that is unknown is a reference to the variable itself. `None` is an optional entry that does not exist.
     async fn value_of(&mut self, variable: &Variable) -> Result<Option<String>, KubeError> {
+        let unknown = format!("$({})", variable.name());
         Ok(match variable.source() {
             ValueSource::Literal(value) => Some(expand(value, &self.variables)),
             // Other Secrets are not needed, so the Role need not name them.
-            ValueSource::Entry { source: ConfigSource::Secret(_), .. } if !variable.name().starts_with("ETCD") => None,
-            ValueSource::Entry { source, key } => self.texts_of(source).await?.remove(key),
-            ValueSource::PodField(path @ ("metadata.name" | "metadata.namespace")) => {
-                self.pod.field(path).map(str::to_owned)
+            ValueSource::Entry { source: ConfigSource::Secret(_), .. } if !variable.name().starts_with("ETCD") => {
+                Some(unknown)
             }
+            ValueSource::Entry { source, key } => self.texts_of(source).await?.remove(key),
             // A trial start needs some address for a pod that does not exist yet.
             ValueSource::PodField(path @ "status.podIP") => {
                 Some(self.pod.field(path).unwrap_or("127.0.0.1").to_owned())
             }
-            ValueSource::PodField(_) | ValueSource::Other => None,
+            ValueSource::PodField(path) => Some(self.pod.field(path).map_or(unknown, str::to_owned)),
+            ValueSource::Other => Some(unknown),
         })
     }
 
@@ -115,17 +134,17 @@ impl<'a> ContainerView<'a> {
     }
 }
 
-/// Replaces `$(NAME)` as the kubelet does, and `${NAME}` as a start script would.
-fn expand(text: &str, variables: &Texts) -> String {
+/// Replaces `${NAME}` as a start script would.
+fn expand_in_script(text: &str, variables: &Texts) -> String {
     let mut expanded = text.to_owned();
     for (name, value) in variables {
-        expanded = expanded.replace(&format!("$({name})"), value).replace(&format!("${{{name}}}"), value);
+        expanded = expanded.replace(&format!("${{{name}}}"), value);
     }
     expanded
 }
 
 /// Finds etcd's arguments in a command, which may be a shell with a script that ends by running etcd.
-fn etcd_arguments(command: &[String]) -> Vec<String> {
+fn etcd_arguments(command: &[String], variables: &Texts) -> Vec<String> {
     let is_etcd = |word: &str| word.rsplit('/').next() == Some("etcd");
     let is_option = |word: &str| word.starts_with('-');
     let after_etcd = |words: &[String]| {
@@ -137,7 +156,7 @@ fn etcd_arguments(command: &[String]) -> Vec<String> {
         return command.to_vec();
     }
     let in_script = || {
-        let script = command.join("\n").replace("\\\n", " ").replace(['"', '\''], "");
+        let script = expand_in_script(&command.join("\n"), variables).replace("\\\n", " ").replace(['"', '\''], "");
         script.lines().rev().find_map(|line| after_etcd(&Vec::from_iter(line.split_whitespace().map(str::to_owned))))
     };
     after_etcd(command).or_else(|| in_script().map(without_computed)).unwrap_or_default()
@@ -162,7 +181,7 @@ mod tests {
             &["sh", "-ec", "etcd --version\nexec etcd --data-dir /var/lib/etcd \\\n  --name=\"${POD}\"\n"],
         ] {
             let words: Vec<String> = command.iter().map(|word| expand(word, &variables)).collect();
-            assert_eq!(etcd_arguments(&words), ["--data-dir", "/var/lib/etcd", "--name=kv-0"]);
+            assert_eq!(etcd_arguments(&words, &variables), ["--data-dir", "/var/lib/etcd", "--name=kv-0"]);
         }
     }
 }

@@ -1,8 +1,8 @@
 //! Observes the host of a member of a StatefulSet. Its helper pod shows the volumes and the images, and the API server the
 //! process.
 
-use super::container::ContainerView;
-use super::{Found, Observer, chart, files};
+use super::options::Starts;
+use super::{Found, Observer, chart, files, hook};
 use crate::facts::inventory::{ContainerFacts, Engine, EtcdProcess, HostFacts, Mount, Unobserved};
 use crate::facts::pod::{MemberPod, POD_PID, PodService, PodTroubleKind};
 use crate::facts::settings::SettingsKind;
@@ -22,30 +22,33 @@ impl Observer<'_> {
         host: &Host,
         helper: &Helper,
         found: &Found,
+        starts: Starts,
         pod: &MemberPod,
     ) -> Result<HostFacts, Unobserved> {
         let knowledge = self.options.knowledge;
         let runtime = &self.cluster.runtime;
         let declared = Declared { member: self.member, runtime, knowledge, settings: &self.cluster.settings };
-        let setup = self.setup(helper, found).await?;
+        let setup = self.setup(helper, found, starts);
         let mut output = self.probe(host, helper, found, &setup, &declared).await?;
         container::record_binary(&mut output, &setup);
         let mut facts = facts::host_facts(&output, &setup, &declared, self.options.now);
         facts.hostname.clone_from(&pod.name);
         facts.machine_id = None;
         facts.unprivileged = false;
-        facts.launch.start_script = chart::start_script(&found.launch);
+        facts.launch.start_script = chart::start_script(&found.next_pod().etcd().launch());
         facts.launch.in_set = Some(PodService {
             pod: pod.name.clone(),
             set_id: Sha256::of(found.set.uid().as_bytes()),
             is_enabled: found.pod.exists() && !found.pod.is_stopped(),
             lacks_claims: helper.lacks_claims().await,
+            stop_hook: hook::observe(host, &found.pod, self.options.probe_deadline).await?,
         });
         if !pod.is_running
             && let Some(trouble) = pod.trouble.as_ref()
         {
             facts.ended = Some(trouble.evidence.clone());
-            if matches!(trouble.kind, PodTroubleKind::CrashLoop | PodTroubleKind::VolumeFull) {
+            if matches!(trouble.kind, PodTroubleKind::CrashLoop | PodTroubleKind::Removed | PodTroubleKind::VolumeFull)
+            {
                 let log = self.pods.namespace.log(&pod.name, &pod.container, ContainerRun::Current).await;
                 facts.crash = knowledge.crash(&log.unwrap_or_default());
             }
@@ -76,9 +79,7 @@ impl Observer<'_> {
         Ok(facts)
     }
 
-    async fn setup(&self, helper: &Helper, found: &Found) -> Result<Setup, KubeError> {
-        let namespace = &self.pods.namespace;
-        let knowledge = self.options.knowledge;
+    fn setup(&self, helper: &Helper, found: &Found, starts: Starts) -> Setup {
         let mounts = helper.mounts(&found.pod).into_iter();
         let container = ContainerFacts {
             engine: Engine::Kubelet,
@@ -91,16 +92,16 @@ impl Observer<'_> {
             project: None,
             env_file: None,
         };
-        let next = Some(ContainerView::read(namespace, &found.next_pod()).await?.sources(knowledge));
+        let next = Some(starts.next);
         let working_dir = found.pod.etcd().working_dir().unwrap_or("/").to_owned();
         let definition = Definition { file: self.set.path_of("image"), container, next, working_dir, runs_image: None };
         let mut setup = container::setup(definition, None);
         setup.started_by_wrapper = found.launch.arguments().is_none() && !found.launch.words().is_empty();
         if found.pod.is_running() {
             setup.pid = Some(POD_PID);
-            setup.sources = Some(ContainerView::read(namespace, &found.pod).await?.sources(knowledge));
+            setup.sources = Some(starts.running);
         }
-        Ok(setup)
+        setup
     }
 
     async fn probe(

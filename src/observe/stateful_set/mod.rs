@@ -4,17 +4,21 @@ mod chart;
 mod container;
 mod credentials;
 pub(crate) mod files;
+mod hook;
 mod host;
+mod options;
+mod started;
 mod trouble;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use container::ContainerView;
+use started::StartReport;
 
 use crate::etcd::{Client, Dialer, Endpoint};
 use crate::facts::inventory::{EtcdFacts, Failure, FailureKind, MemberView, Observed, Unobserved};
-use crate::facts::pod::{MemberPod, PodTrouble, PodTroubleKind, Successor};
+use crate::facts::pod::{MemberPod, PodTrouble, PodTroubleKind};
 use crate::host::{ByteStream, Host};
 use crate::kubernetes::{KubeError, Launch, Namespace, PodSet, SetObject, SetPod, Wait};
 use crate::observe::endpoint::not_asked;
@@ -74,7 +78,7 @@ struct Found {
 impl Found {
     /// Returns the pod of the next start. It keeps the present address, which options may refer to.
     fn next_pod(&self) -> SetPod {
-        self.set.new_pod(self.pod.name()).with_launch(&self.launch).with_status_of(&self.pod)
+        self.set.next_pod(self.pod.name(), &self.launch).in_place_of(&self.pod)
     }
 }
 
@@ -87,9 +91,10 @@ impl Observer<'_> {
         host: &Result<Host, Unobserved>,
     ) -> Result<Client, Unobserved> {
         let found = self.find(access == MemberAccess::HelperPod && host.is_ok()).await?;
-        let pod = view.pod.insert(Box::new(self.pod_facts(&found).await?));
+        let pod = view.pod.insert(Box::new(self.pod_facts(&found).await));
         let mut container = ContainerView::read(&self.pods.namespace, &found.pod).await?;
-        pod.options = container.options(self.options.knowledge).await?;
+        let mut report = self.start_report(&found.pod).await;
+        let mut starts = self.record_options(&found, &mut container, &report, pod).await?;
         let host = host.as_ref().map_err(Unobserved::clone)?;
         let why_down = if pod.is_running { None } else { pod.trouble.as_ref() };
         let why_down = why_down.map(|trouble| Unobserved::no_answer(trouble.evidence.clone()));
@@ -101,14 +106,20 @@ impl Observer<'_> {
         let endpoint = self.endpoint(&mut container, pod).await?;
         pod.user = endpoint.login.as_ref().map(|login| login.user.clone());
         pod.secrets = container.secrets_read();
-        if let Some(helper) = host.helper() {
-            view.host = Observed::Known(Box::pin(self.host_facts(host, helper, &found, pod)).await?);
-        }
         let client = Client::new(endpoint);
         let answer = match why_down {
             Some(why) => Err(why),
             None => self.query(client.clone(), pod).await,
         };
+        if let Ok((client, _)) = &answer
+            && report.command_line.is_none()
+        {
+            report.command_line = client.command_line().await;
+            starts = self.record_options(&found, &mut container, &report, pod).await?;
+        }
+        if let Some(helper) = host.helper() {
+            view.host = Observed::Known(Box::pin(self.host_facts(host, helper, &found, starts, pod)).await?);
+        }
         match answer {
             Ok((client, facts)) => {
                 view.etcd = Observed::Known(facts);
@@ -129,8 +140,8 @@ impl Observer<'_> {
             let set = self.pods.read().await?;
             let pod = self.pods.pod(&set, StatefulSet::pod_of(self.member)).await?;
             let is_in_transition = match pod.is_stopped() {
-                _ if pod.is_terminating() => true,
-                true => pod.is_running(),
+                true => pod.is_running() || (pod.is_terminating() && !pod.has_finalizer()),
+                false if pod.is_terminating() => true,
                 false => set.is_taken_over() && pod.exists() && !pod.is_ready() && pod.age() < TRANSITION_TIMEOUT,
             };
             if !is_for_change || !is_in_transition || wait.pause(String::new).await.is_err() {
@@ -139,7 +150,20 @@ impl Observer<'_> {
         }
     }
 
-    async fn pod_facts(&self, found: &Found) -> Result<MemberPod, KubeError> {
+    async fn start_report(&self, pod: &SetPod) -> StartReport {
+        // The log of a pod whose node is lost would take long to fail.
+        if !pod.is_running() || pod.has_lost_node() {
+            return StartReport::default();
+        }
+        let log =
+            tokio::time::timeout(self.options.etcd_deadline, self.pods.namespace.log_start(pod.name(), &pod.container));
+        match log.await {
+            Ok(Ok(lines)) => StartReport::from_log(&lines),
+            _ => StartReport::default(),
+        }
+    }
+
+    async fn pod_facts(&self, found: &Found) -> MemberPod {
         let Found { set, pod, .. } = found;
         let namespace = &self.pods.namespace;
         let knowledge = self.options.knowledge;
@@ -149,24 +173,17 @@ impl Observer<'_> {
                 Some(PodTrouble { kind: PodTroubleKind::Missing, evidence: self.why_missing(set, pod.name()).await })
             }
         };
-        let next = found.next_pod();
-        let mut successor = None;
-        if !set.is_current(pod) {
-            let options = ContainerView::read(namespace, &next).await?.options(knowledge).await?;
-            successor = Some(Successor { image: next.image().to_owned(), options });
-        }
-        Ok(MemberPod {
+        MemberPod {
             name: pod.name().to_owned(),
             container: pod.container.clone(),
             node: pod.node().map(str::to_owned),
             is_running: pod.is_running(),
             trouble,
             set: chart::set_facts(set),
-            successor,
-            hazard: chart::hazard(pod, &next),
-            has_start_script: chart::start_script(&pod.etcd().launch()).is_some(),
+            image: found.launch.image.clone(),
+            hazard: chart::hazard(&found.next_pod()),
             ..MemberPod::default()
-        })
+        }
     }
 
     async fn query(&self, client: Client, pod: &MemberPod) -> Result<(Client, EtcdFacts), Unobserved> {

@@ -53,11 +53,10 @@ struct Reports<'a> {
 impl Reports<'_> {
     fn explain(&self, knowledge: &Knowledge) -> PodTrouble {
         let unmet = |name| self.pod.condition(name).filter(|condition| !condition.is_met());
-        // Only the node controller marks a pod as not ready without giving a reason.
-        if unmet("Ready").is_some_and(|ready| !ready.has_reason()) && self.pod.etcd_status().is_ready() {
+        if self.pod.has_lost_node() {
             return trouble(Kind::NodeLost, "its node has stopped reporting");
         }
-        if self.pod.is_terminating() {
+        if self.pod.is_terminating() && !self.pod.has_finalizer() {
             return trouble(Kind::Terminating, "its pod is being deleted");
         }
         if self.pod.is_stopped() {
@@ -88,7 +87,11 @@ impl Reports<'_> {
         if was_stopped && let Some(probe) = self.failed_probes().rfind(|message| !message.starts_with("Readiness")) {
             return trouble(Kind::ProbeFails, &format!("the kubelet restarts it: {probe}"));
         }
-        let kind = if knowledge.crash(self.log) == Some(Crash::DiskFull) { Kind::VolumeFull } else { Kind::CrashLoop };
+        let kind = match knowledge.crash(self.log) {
+            Some(Crash::DiskFull) => Kind::VolumeFull,
+            Some(Crash::Removed) => Kind::Removed,
+            _ => Kind::CrashLoop,
+        };
         let words = fatal.as_deref().or(exit.message()).or(self.log.last().map(String::as_str));
         let words = words.map(|words| format!(", after logging: {words}")).unwrap_or_default();
         trouble(kind, &format!("it exited with status {}{words}", exit.exit_code()))

@@ -53,17 +53,18 @@ pub fn check_v2_has_host(survey: &Survey<'_>, findings: &mut Findings) {
     }
 }
 
-/// Checks that the test restore can authenticate. The restored copy has the live cluster's users but no TLS, so
-/// certificate authentication does not work.
+/// Checks that the test restore can authenticate. The restored copy has the live cluster's users, and that of a v2
+/// backup has no TLS.
 pub fn check_test_restore_auth(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
+    let has_v2_keys = survey.serving().any(|(_, etcd)| etcd.v2_keys.is_some_and(|keys| keys > 0));
     let by_certificate = cluster.client.login.is_none()
         && !survey.serving().any(|(view, _)| view.pod.as_ref().is_some_and(|pod| pod.user.is_some()))
         && survey.serving().any(|(_, etcd)| etcd.auth_enabled == Some(true) && etcd.denied.is_none());
     match cluster.backup.verify {
-        Verify::Restore if by_certificate => findings.rule(PlanRule::TrialLetIn).refuse(
+        Verify::Restore if by_certificate && has_v2_keys => findings.rule(PlanRule::TrialLetIn).refuse(
             Problem::observed(
-                "authentication is enabled and the spec sets no `user`, but the test restore cannot authenticate \
-                 by certificate",
+                "authentication is enabled and the spec sets no `user`, but the test restore of v2 keys cannot \
+                 authenticate by certificate",
             )
             .expected("quorate must be able to read the restored copy's keys to compare them")
             .fix(

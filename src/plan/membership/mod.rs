@@ -90,6 +90,9 @@ pub(super) fn plan_changes(
 ) -> Result<Plan, Vec<Refusal>> {
     let mut findings = Findings::default();
     crate::plan::checks::runtimes::check_start_scripts(&Survey::from_inventory(input.inventory), false, &mut findings);
+    for change in changes.joining() {
+        crate::plan::checks::runtimes::check_resolved(change.member.view, &mut findings);
+    }
     findings.stop_if_refused()?;
     let projection::KeptMembers { cluster: kept_cluster, inventory: kept_inventory } = projection::kept(input, changes);
     let kept = Survey::from_inventory(&kept_inventory);

@@ -48,6 +48,12 @@ impl MemberAction {
         self.from == self.to && self.binary.old_sha256.is_none() && starts && has_another_reason
     }
 
+    /// Returns the image that a pod gets without a change of its version.
+    pub(crate) fn new_image(&self) -> Option<&str> {
+        let edit = self.settings.as_ref()?.files.iter().find(|edit| edit.sets_pod_image())?;
+        Some(edit.hunks.first()?.new.first()?)
+    }
+
     pub(crate) fn reboot(&self) -> Option<&super::Reboot> {
         self.operations.iter().find_map(|operation| match operation {
             Operation::Reboot(reboot) => Some(reboot),

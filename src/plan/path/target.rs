@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::diff::images::wanted_instead;
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::knowledge::{Flaw, Knowledge, ReleaseStatus, Rung};
 use crate::plan::findings::Findings;
@@ -97,11 +98,13 @@ pub fn is_ahead(running: &Version, leg: &Version, goal: &Version) -> bool {
     running.minor() > leg.minor() && running <= goal && leg < goal
 }
 
-/// Returns the members whose options differ from the spec, if the spec allows quorate to rewrite them.
+/// Returns the members whose options differ from the spec, if the spec allows quorate to rewrite them, and those that
+/// move to another image.
 fn to_restart(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge) -> BTreeSet<MemberName> {
     let may_rewrite = cluster.rollout.settings == SettingsPolicy::Rewrite;
     let differs = |member: &&SurveyedMember<'_>| {
-        may_rewrite && member.facts().is_some_and(|facts| settings::differ(cluster, facts, knowledge))
+        let has_other_options = member.facts().is_some_and(|facts| settings::differ(cluster, facts, knowledge));
+        (may_rewrite && has_other_options) || wanted_instead(cluster, member.view).is_some()
     };
     survey.members.iter().filter(differs).map(|member| member.view.name.clone()).collect()
 }

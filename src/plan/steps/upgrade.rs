@@ -19,7 +19,7 @@ use crate::plan::releases::release_size;
 use crate::plan::steps::{backup, bring_up, defrag, readd, rolling, settle};
 use crate::plan::summary::clients;
 use crate::plan::transition::{Transition, needs_change};
-use crate::plan::{estimate, layout, releases, transition};
+use crate::plan::{estimate, images, layout, releases, transition};
 use crate::spec::model::{Cluster, Toggle};
 use crate::units::{MemberName, RaftIndex, Sha256, Span, Version};
 
@@ -266,9 +266,8 @@ fn member_step(from: &StepInputs<'_>, member: &SurveyedMember<'_>, is_first: boo
     let (Some(facts), Some(host)) = (member.facts(), member.host()) else {
         return;
     };
-    let Some(new) = from.releases.get(&host.arch).and_then(|pin| pin.binaries.get("etcd")) else {
-        return;
-    };
+    let Some(pin) = from.releases.get(&host.arch) else { return };
+    let Some(new) = pin.binaries.get("etcd") else { return };
     // A restart that only changes options keeps the member's binary, even if it is a custom build.
     let current_sha256 =
         if keeps_its_binary(member, from.path) { member.running_sha256().or(facts.binary.sha256) } else { None };
@@ -295,10 +294,17 @@ fn member_step(from: &StepInputs<'_>, member: &SurveyedMember<'_>, is_first: boo
     {
         settings = settings::rebase_change(facts, &first, settings);
     }
+    let mut sha256_after = new_sha256;
+    if current == *to
+        && let Some(edit) = images::move_edit(from.cluster, member, pin)
+    {
+        settings = Some(images::with_edit(settings, edit, facts));
+        sha256_after = new.sha256;
+    }
     let operations = operations(from, facts, &current, new_sha256, settings.as_ref());
     let mut before = cluster_gates(from);
     before.extend(rolling::quorum_gate(from, &name));
-    let mut after = member_gates(from, &name, to, new_sha256);
+    let mut after = member_gates(from, &name, to, sha256_after);
     after.extend(cluster_gates(from));
     if downgrade_option(from).is_some() {
         // Older etcd panics on the leader's entry that finishes an earlier downgrade, so wait for that entry first.

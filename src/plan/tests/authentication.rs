@@ -49,8 +49,10 @@ fn rejected_login_is_not_reported_as_unresponsive() {
 
 #[test]
 fn certificate_auth_suffices_except_for_the_test_restore() {
-    assert_snapshot!(with_authentication().refused("trial-let-in"));
-    with_authentication().declared(|cluster| cluster.backup.verify = Verify::Hash).plan().unwrap();
+    with_authentication().plan().unwrap();
+    let with_v2_keys = with_authentication().every_etcd(|etcd| etcd.v2_keys = Some(1));
+    assert_snapshot!(with_v2_keys.clone().refused("trial-let-in"));
+    with_v2_keys.declared(|cluster| cluster.backup.verify = Verify::Hash).plan().unwrap();
 }
 
 /// The upgrade guide calls this unsupported. It is safe only if users are not changed during the upgrade.

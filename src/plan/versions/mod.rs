@@ -60,15 +60,17 @@ pub(super) fn decide(input: &Input<'_>, gathered: &Gathered) -> PlanResult<Proje
 fn plan_and_project(input: &Input<'_>) -> Result<Projected, Vec<Refusal>> {
     let PrunedSpec { cluster, obsolete } =
         obsolete::without_obsolete_settings(input.cluster, input.inventory, input.knowledge);
-    let Projected { mut plan, after } = repair::plan_with_repairs(&Input { cluster: &cluster, ..*input }, |input| {
-        match multi_version::legs(input.cluster, input.inventory, input.knowledge).as_slice() {
-            legs @ [_, _, ..] => multi_version::plan(input, multi_version::until(legs, input)),
-            _ => {
-                let plan = leg::plan_leg(input, &input.cluster.version)?;
-                Ok(Projected { plan, after: projection::after_leg(input.cluster, input.inventory, input) })
+    let Projected { mut plan, mut after } =
+        repair::plan_with_repairs(&Input { cluster: &cluster, ..*input }, |input| {
+            match multi_version::legs(input.cluster, input.inventory, input.knowledge).as_slice() {
+                legs @ [_, _, ..] => multi_version::plan(input, multi_version::until(legs, input)),
+                _ => {
+                    let plan = leg::plan_leg(input, &input.cluster.version)?;
+                    Ok(Projected { plan, after: projection::after_leg(input.cluster, input.inventory, input) })
+                }
             }
-        }
-    })?;
+        })?;
+    crate::plan::images::project_moves(&cluster, &plan, &mut after);
     if !obsolete.is_empty() {
         // A saved plan is compared with the spec as written, including obsolete options.
         plan.declared = input.cluster.sealed();

@@ -239,6 +239,11 @@ is_writable_by() { # ACCOUNT DIR
     return 1
 }
 
+# In a pod, fsGroup opens a directory of root's to the member, whose account cannot give files away and has no need to.
+set_owner() { # ARGUMENT-OF-CHOWN...
+    chown "$@" || { [ -n "${QUORATE_HELPER:-}" ] && [ "$(id -u)" != 0 ]; }
+}
+
 give_to() { # ACCOUNT PATH
     chown -- "$1:$(id -g -- "$1")" "$2"
 }

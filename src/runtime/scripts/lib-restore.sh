@@ -71,7 +71,7 @@ put() { # DIR REFERENCE USER
         owner=$(stat -c %u:%g -- "$real")
     fi
     if [ -n "$owner" ] && [ "$(stat -c %u:%g -- "$1")" != "$owner" ]; then
-        output=$(chown -R -- "$owner" "$1" 2>&1) || refuse_failed "changing the owner of $1 to $owner" "$output"
+        output=$(set_owner -R -- "$owner" "$1" 2>&1) || refuse_failed "changing the owner of $1 to $owner" "$output"
     fi
     output=$(chmod -- "$mode" "$1" 2>&1) || refuse_failed "setting the mode of $1" "$output"
     if [ -d "$2" ] && command -v selinuxenabled >/dev/null 2>&1 && selinuxenabled; then

@@ -17,7 +17,7 @@ move_aside() { # PATH
 empty_directory() { # PATH
     [ -d "$1" ] && [ -n "$(ls -A -- "$1")" ] && [ "$(ls -A -- "$1")" != fixtures ] || return 0
     move_aside "$1"
-    output=$({ mkdir -- "$1" && chown --reference="$aside" -- "$1" && chmod --reference="$aside" -- "$1"; } 2>&1) ||
+    output=$({ mkdir -- "$1" && set_owner --reference="$aside" -- "$1" && chmod --reference="$aside" -- "$1"; } 2>&1) ||
         refuse_failed "creating $1" "$output"
     # The certificates of auto-tls are all that a run knows the member by.
     [ ! -d "$aside/fixtures" ] || output=$(cp -a -- "$aside/fixtures" "$1/" 2>&1) || refuse_failed "copying $aside/fixtures" "$output"

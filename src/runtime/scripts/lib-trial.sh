@@ -37,7 +37,7 @@ make_trial_dir() { # DATA WAL COPY ACCOUNT
 }
 
 mkdir_like() { # MODEL DIR
-    mkdir -- "$2" && chown -- "$(stat -L -c %u:%g -- "$1")" "$2" && chmod -- "$(stat -L -c %a -- "$1")" "$2"
+    mkdir -- "$2" && set_owner -- "$(stat -L -c %u:%g -- "$1")" "$2" && chmod -- "$(stat -L -c %a -- "$1")" "$2"
 }
 
 # Links are followed, or the trial would write to the originals.

@@ -40,7 +40,7 @@ stage() {
     model=$unit
     [ -d "$model" ] || model=$unit.quorate-replaced-$id
     rm -rf -- "$part"
-    output=$({ mkdir -- "$part" && chown --reference="$model" -- "$part" && chmod --reference="$model" -- "$part"; } 2>&1) || {
+    output=$({ mkdir -- "$part" && set_owner --reference="$model" -- "$part" && chmod --reference="$model" -- "$part"; } 2>&1) || {
         rm -rf -- "$part"
         refuse_failed "creating $part" "$output"
     }

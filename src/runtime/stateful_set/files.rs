@@ -31,7 +31,8 @@ impl Orchestrator for Helper {
             let failed = |error| host.kubernetes_error(&error);
             let pod = self.member_pod().await.map_err(failed)?;
             let launch = self.set.read().await.map_err(failed)?.launch_of(&pod);
-            let text = text_of(&launch, edit.kind);
+            let kind = if edit.sets_pod_image() { SettingsKind::Manifest } else { edit.kind };
+            let text = text_of(&launch, kind);
             if Sha256::of(text.as_bytes()) == edit.after {
                 return Ok(SettingsState::Already);
             }
@@ -47,7 +48,7 @@ impl Orchestrator for Helper {
             if !installs {
                 return Ok(SettingsState::Ready);
             }
-            self.set.set_launch(&pod, &with_text(launch, edit.kind, &edited)).await.map_err(failed)?;
+            self.set.set_launch(&pod, &with_text(launch, kind, &edited)).await.map_err(failed)?;
             Ok(SettingsState::Changed)
         })
     }

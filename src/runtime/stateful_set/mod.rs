@@ -45,6 +45,19 @@ impl SetMember<'_> {
         self.helper.member_pod().await.map_err(|error| self.error(error))
     }
 
+    /// A start needs this too, because a restore carries the files over to the new data.
+    async fn disarm_scripts(&self) -> Result<(), RuntimeError> {
+        if self.pod().await?.etcd().launch().has_bitnami_layout() {
+            run_script(self.installer.host, scripts::DISARM_CHART, &[&self.site.data_dir], MARGIN).await?;
+        }
+        Ok(())
+    }
+
+    async fn start_disarmed(&self, options: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
+        self.disarm_scripts().await?;
+        self.start_pod(options, watch).await.map_err(|error| self.error(error))
+    }
+
     async fn start_pod(&self, options: &[String], watch: Duration) -> Result<StartOutcome, KubeError> {
         let set = &self.helper.set;
         let pod = self.helper.member_pod().await?;
@@ -183,6 +196,7 @@ impl MemberRuntime for SetMember<'_> {
                 let args = [&self.site.data_dir, self.site.wal_dir.as_deref().unwrap_or_default(), room.word()];
                 run_script(self.installer.host, scripts::CHECK_SPACE, &args, MARGIN).await?;
             }
+            self.disarm_scripts().await?;
             let since = Instant::now();
             self.helper.set.stop(&pod).await.map_err(|error| self.error(error))?;
             let exit = last_exit(&self.pod().await?);
@@ -194,12 +208,12 @@ impl MemberRuntime for SetMember<'_> {
     }
 
     fn start(&self, watch: Duration) -> HostCall<'_, StartOutcome> {
-        Box::pin(async move { self.start_pod(&[], watch).await.map_err(|error| self.error(error)) })
+        Box::pin(self.start_disarmed(&[], watch))
     }
 
     /// The options stay in this pod, where etcd no longer reads them. A learner may fail its probe, so that is not awaited.
     fn start_joining<'a>(&'a self, more: &'a [String], _watch: Duration) -> HostCall<'a, StartOutcome> {
-        Box::pin(async move { self.start_pod(more, Duration::ZERO).await.map_err(|error| self.error(error)) })
+        Box::pin(self.start_disarmed(more, Duration::ZERO))
     }
 
     /// The kubelet would repeat these arguments at every restart of a pod. So this start is made in the helper, with `more` as
@@ -224,6 +238,21 @@ impl MemberRuntime for SetMember<'_> {
         })
     }
 
+    fn rejoins_by_itself(&self) -> HostCall<'_, bool> {
+        Box::pin(async move { Ok(self.pod().await?.etcd().launch().runs_bitnami_script()) })
+    }
+
+    fn resolves<'a>(&'a self, name: &'a str) -> HostCall<'a, Option<bool>> {
+        Box::pin(async move {
+            let response = run_script(self.installer.host, scripts::RESOLVE_IN_POD, &[name], MARGIN).await?;
+            Ok(match response.require("name")? {
+                "found" => Some(true),
+                "missing" => Some(false),
+                _ => None,
+            })
+        })
+    }
+
     fn end_joining(&self) -> HostCall<'_, ()> {
         Box::pin(async move { Ok(()) })
     }
@@ -232,7 +261,7 @@ impl MemberRuntime for SetMember<'_> {
         Box::pin(async move { Ok(()) })
     }
 
-    /// The cursor is the kubelet's time of a line. Those sort as text.
+    /// The cursor is the kubelet's time of a line.
     fn read_log<'a>(&'a self, cursor: &'a str, limit: u32) -> HostCall<'a, LogLines> {
         Box::pin(async move {
             let pod = self.pod().await?;
@@ -242,8 +271,8 @@ impl MemberRuntime for SetMember<'_> {
             }
             let lines = self.helper.set.namespace.timed_log(pod.name(), &pod.container, limit).await;
             for line in lines.map_err(|error| self.error(error))? {
-                if let Some((time, line)) = line.split_once("Z ").filter(|(time, _)| *time > cursor) {
-                    read.cursor = LogCursor(time.to_owned());
+                if let Some((time, line)) = split_time(&line).filter(|(time, _)| time.as_str() > cursor) {
+                    read.cursor = LogCursor(time);
                     read.lines.push(sanitize(line));
                 }
             }
@@ -291,4 +320,22 @@ fn last_exit(pod: &SetPod) -> Option<Exit> {
         return Some(Exit::OutOfMemory);
     }
     Some(Exit::Code(i32::try_from(exit.exit_code()).ok()?))
+}
+
+/// The kubelet gives a line the node's local time. This returns it in UTC, in a form that sorts as text.
+fn split_time(line: &str) -> Option<(String, &str)> {
+    let (time, rest) = line.split_once(' ')?;
+    Some((format!("{:.9}", time.parse::<jiff::Timestamp>().ok()?), rest))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_time_of_a_log_line_does_not_depend_on_the_zone_of_the_node() {
+        for line in ["2026-03-01T08:00:00.5+08:00 at 1Z ready", "2026-03-01T00:00:00.500000000Z at 1Z ready"] {
+            assert_eq!(split_time(line), Some(("2026-03-01T00:00:00.500000000Z".to_owned(), "at 1Z ready")));
+        }
+    }
 }

@@ -1,5 +1,7 @@
 //! Imports the members of a StatefulSet.
 
+use std::collections::BTreeMap;
+
 use super::import::{Imported, open, plan_generated_spec};
 use crate::import::{ImportRequest, Obstacles, stateful_set};
 use crate::kubernetes::Namespace;
@@ -43,9 +45,23 @@ pub(crate) async fn import_stateful_set(
     let scratch = tempfile::tempdir().map_err(|reason| SessionError::Scratch { reason })?;
     let observe =
         async |text: &str| open(scratch.path(), text, inputs)?.observe_once(Purpose::Check, Toggle::Off).await;
-    let of_pods = observe(&stateful_set::draft(request, &set, &pods)).await?;
-    let text = stateful_set::spec(request, &set, &of_pods)?;
+    let import = stateful_set::SetImport { request, set: &set, local_files: local_files(request) };
+    let of_pods = observe(&stateful_set::draft(&import, &pods)).await?;
+    let text = stateful_set::spec(&import, &of_pods)?;
     let inventory = observe(&text).await?;
     let state = scratch.path().join("state").display().to_string();
     plan_generated_spec(scratch.path(), inputs, &state, text, &inventory).await
+}
+
+/// A certificate that is not on this machine is looked for in the container.
+fn local_files(request: &ImportRequest) -> BTreeMap<String, String> {
+    let mut files = BTreeMap::new();
+    for (_, path) in &request.certificates {
+        if let Ok(absolute) = std::path::absolute(path)
+            && absolute.is_file()
+        {
+            files.insert(path.clone(), absolute.display().to_string());
+        }
+    }
+    files
 }

@@ -12,7 +12,7 @@ use crate::execute::locks::Locks;
 use crate::facts::inventory::{Inventory, Unobserved};
 use crate::facts::pod::PodTroubleKind;
 use crate::host::{Host, HostLock, LockError};
-use crate::kubernetes::{Helper, KubeError, Lease, LeaseOutcome, PodSet, SetPod, Strategy};
+use crate::kubernetes::{Helper, HelperRequest, HelperSize, KubeError, Lease, LeaseOutcome, PodSet, SetPod, Strategy};
 use crate::plan::checks::runtimes::stateful_set;
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
@@ -20,7 +20,7 @@ use crate::session::base::lock_wait::RETRY_DELAY;
 use crate::session::base::locks::is_here;
 use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Cluster, Member, StatefulSet};
-use crate::state::Holder;
+use crate::state::{Holder, make_private_dir, write_private};
 use crate::units::{Hinted, Problem, quorate};
 
 pub(in crate::session) struct PodConnector<'a> {
@@ -99,10 +99,17 @@ impl PodConnector<'_> {
         if self.session.lock.is_some() {
             Helper::delete_abandoned(set).await.map_err(|error| failure(&error.problem()))?;
         }
+        let is_new = |member: &&Member| {
+            pods.stateful_set().is_some_and(|set| set.pods.iter().all(|pod| pod != StatefulSet::pod_of(member)))
+        };
+        let new_pods = self.session.cluster.members.iter().filter(is_new).count();
+        let size = HelperSize::choose(set, cluster.members.len(), new_pods)
+            .await
+            .map_err(|error| failure(&error.problem()))?;
         let each = cluster
             .members
             .iter()
-            .map(async |member| (member.name.clone(), self.start_helper(member, set, pods).await));
+            .map(async |member| (member.name.clone(), self.start_helper(member, set, pods, size).await));
         let hosts: Hosts = join_all(each).await.into_iter().collect_map();
         match hosts.values().next() {
             Some(Err(first)) if hosts.values().all(Result::is_err) => Err(failure(&first.problem())),
@@ -110,7 +117,13 @@ impl PodConnector<'_> {
         }
     }
 
-    async fn start_helper(&self, member: &Member, set: &Arc<PodSet>, pods: &Inventory) -> Result<Host, Unobserved> {
+    async fn start_helper(
+        &self,
+        member: &Member,
+        set: &Arc<PodSet>,
+        pods: &Inventory,
+        size: HelperSize,
+    ) -> Result<Host, Unobserved> {
         let view = pods.member(&member.name);
         let Some(pod) = view.and_then(|view| view.pod.as_ref()) else {
             let why = view.and_then(|view| view.etcd.why()).unwrap_or_default().to_owned();
@@ -124,8 +137,13 @@ impl PodConnector<'_> {
                 Problem::observed(format!("the definition of pod {} does not show its data directory", pod.name));
             return Err(Unobserved::host_denied(problem.fix("set --data-dir or ETCD_DATA_DIR in the StatefulSet")));
         };
-        match Helper::start(set.clone(), &pod.name, data_dir, self.session.lock.is_some()).await {
+        let request = HelperRequest { member: &pod.name, data_dir, holds_lock: self.session.lock.is_some(), size };
+        match Helper::start(set.clone(), request).await {
             Ok(helper) => Ok(Host::of_helper(helper)),
+            Err(KubeError::OverQuota(why)) => {
+                let needed = size.describe(pods.members.len(), 0);
+                Err(Unobserved::host_denied(KubeError::QuotaTooSmall { why, needed }.problem()))
+            }
             // The member's own pod has no node either.
             Err(error @ KubeError::Helper(_)) if pod.node.is_none() => Err(error.problem().into()),
             Err(error) => Err(Unobserved::host_denied(error.problem())),
@@ -133,6 +151,36 @@ impl PodConnector<'_> {
     }
 
     pub async fn finish_run(&self, live: &Live, has_succeeded: bool, events: Events<'_>) -> Result<(), SessionError> {
+        self.settle(live, has_succeeded, events).await?;
+        if has_succeeded && live.observation.inventory.stateful_set().is_some_and(|set| set.is_bitnami_chart) {
+            self.write_source_files(events).await?;
+        }
+        Ok(())
+    }
+
+    /// They follow from the StatefulSet alone, so an `apply` without changes writes them in any checkout.
+    async fn write_source_files(&self, events: Events<'_>) -> Result<(), SessionError> {
+        let set = PodSet::new(self.set).read().await.map_err(|error| failure(&error.problem()))?;
+        let dir = self.session.state.dir().join("charts").join(self.session.cluster.name.as_str());
+        let mut files = set.source_files();
+        files.retain(|file| std::fs::read_to_string(dir.join(file.name)).ok().as_ref() != Some(&file.text));
+        if files.is_empty() || set.is_taken_over() {
+            return Ok(());
+        }
+        make_private_dir(&dir)?;
+        for file in files {
+            write_private(&dir.join(file.name), file.text.as_bytes())?;
+        }
+        let text = format!(
+            "to keep this image, add a file of {} to the release: values.yaml for etcd's own chart, \
+             subchart-values.yaml if another chart includes it, or patch.yaml without Helm",
+            dir.display()
+        );
+        events(Event::Notice { text });
+        Ok(())
+    }
+
+    async fn settle(&self, live: &Live, has_succeeded: bool, events: Events<'_>) -> Result<(), SessionError> {
         let Some(helper) = live.hosts.values().flatten().find_map(Host::helper) else { return Ok(()) };
         // Another run may be at work by now.
         if live.locks.held.is_empty() || live.locks.held.check().await.is_err() {

@@ -62,7 +62,7 @@ pub(in crate::session) async fn get(
         }
     }
     if reasons.is_empty() {
-        reasons.push("the tag of the members' image has no version, so the new tag is unknown".to_owned());
+        reasons.push("the members' image is unknown".to_owned());
     }
     Some(Err(format!("no image of etcd {version} can be used: {}", reasons.join("; "))))
 }

@@ -244,10 +244,22 @@ fn write_options<'a>(page: &mut Page, indent: usize, steps: impl Iterator<Item =
     for (member, change) in steps.iter().filter_map(|step| step.action.peer_url_change()) {
         write_attribute(page, indent, "~", "peer URL", &format!("of {member}: {}", membership::url_change(change)));
     }
+    let new_image = steps.iter().find_map(|step| match &step.action {
+        Action::Member(action) => action.new_image(),
+        _ => None,
+    });
+    if let Some(image) = new_image {
+        write_attribute(page, indent, "~", "image", image);
+    }
     let mut blocks: Vec<(Vec<String>, BTreeSet<MemberName>)> = Vec::new();
     for step in steps {
         let Some((member, change)) = step.action.subject().zip(settings_of(&step.action)) else { continue };
-        let lines = changed_options(change);
+        let mut change = change.clone();
+        change.files.retain(|edit| !edit.sets_pod_image());
+        if change.files.is_empty() {
+            continue;
+        }
+        let lines = changed_options(&change);
         match blocks.iter_mut().find(|(other, _)| *other == lines) {
             Some((_, members)) => members.extend([member.clone()]),
             None => blocks.push((lines, BTreeSet::from([member.clone()]))),

@@ -2,6 +2,7 @@
 //! and its result is read from the member list, because etcd may apply a request that it reports as failed.
 
 mod join;
+mod leave;
 pub(super) mod peer_urls;
 pub(in crate::execute) mod readd;
 mod recover;
@@ -56,10 +57,7 @@ pub(super) async fn perform(
         (Op::TransferLeadership, MembershipChange::Remove { transferee: Some(to), .. }) => {
             task.transfer_leadership(to, observer).await
         }
-        (Op::Remove, MembershipChange::Remove { id, .. }) => {
-            task.remove(*id, &step.before, observer).await?;
-            Ok(done(Detail::LeftCluster { id: *id }))
-        }
+        (Op::Remove, MembershipChange::Remove { id, .. }) => task.leave(*id, observer).await,
         (Op::Retire, MembershipChange::Retire(retirement)) => {
             let rejoins = performer.plan.adds(task.name);
             let aside = task.retire(retirement, rejoins, observer).await?;

@@ -21,8 +21,9 @@ const BYPASS_SCRIPT: &str = "have the containers run etcd itself, one at a time:
                              --data-dir=/bitnami/etcd/data`, set both client URL variables, and remove ETCD_DATA_DIR";
 
 /// etcd would log the password, as it does every variable that it does not know.
-const BYPASS_SCRIPT_IN_CHART: &str = "have the pods run etcd itself: in the chart's values, set command to \
-     [env, -u, ETCD_ROOT_PASSWORD, etcd], and updateStrategy to {type: OnDelete, rollingUpdate: null} so that no pod restarts yet";
+pub(super) const BYPASS_SCRIPT_IN_CHART: &str = "have the pods run etcd itself: in the chart's values, set command to \
+     [env, -u, ETCD_ROOT_PASSWORD, etcd], and updateStrategy to {type: OnDelete, rollingUpdate: null} so that no pod restarts yet. \
+     Put the options that only the script sets, such as --config-file, in args";
 
 impl RuntimePlanner for Container {
     fn service_definition(&self, spec: &CreateSpec) -> Result<Option<String>, SiteError> {
@@ -128,7 +129,7 @@ pub(in crate::plan) fn check_untried_starts(plan: &Plan, inventory: &Inventory) 
         member.host().and_then(|host| host.launch.start_script).is_some_and(|script| script.has_peers)
     };
     let is_endangered = |member: &&SurveyedMember<'_>| {
-        let mut steps = plan.steps().chain(plan.later.iter().flat_map(|later| &later.rung.steps));
+        let mut steps = plan.steps_of_all_stages();
         steps.any(|step| match &step.action {
             Action::Member(action) if action.member == member.view.name => {
                 let is_untried = action.from != action.to || action.settings.is_some();

@@ -7,6 +7,7 @@ pub(in crate::plan) mod static_pod;
 mod systemd;
 
 pub(in crate::plan) use container::{check_start_scripts, check_untried_starts, refuse_launch_problem};
+pub(in crate::plan) use stateful_set::check_resolved;
 
 use crate::facts::inventory::{HostFacts, Inventory};
 use crate::facts::survey::SurveyedMember;

@@ -1,13 +1,13 @@
 //! Plans for members that the kubelet runs as static pods.
 
 use super::RuntimePlanner;
+use crate::diff::images::declared_images;
 use crate::facts::inventory::{HostFacts, MemberFacts, PodFacts};
 use crate::facts::settings::SettingsKind;
 use crate::facts::survey::{MemberState, SurveyedMember};
 use crate::health::traces;
 use crate::knowledge::Knowledge;
 use crate::plan::findings::Findings;
-use crate::plan::images::declared_images;
 use crate::plan::preparation::settings;
 use crate::plan::rules::PlanRule;
 use crate::settings::{RequiredOptions, adapted_probes, rewrite};

@@ -59,6 +59,8 @@ fn headline(plan: &Plan, action: &MemberAction) -> String {
         format!("{}: {role}, on {}", action.member, action.to)
     } else if action.reboot().is_some() {
         format!("{}: {role}, reboot its host", action.member)
+    } else if let Some(image) = action.new_image() {
+        format!("{}: {role}, restart on {image}", action.member)
     } else if action.keeps_its_binary() {
         let with = if action.settings.is_some() { " with new options" } else { "" };
         format!("{}: {role}, restart on {}{with}", action.member, action.to)

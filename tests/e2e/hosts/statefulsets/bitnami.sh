@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# Changes a StatefulSet with the layout of Bitnami's chart: options in variables, no command, a user without a name, and a
-# read-only root. The manifest and the image are stand-ins. The image's script only records that it has run, where the real one
-# may delete the data and change the member list.
+# Repairs and upgrades a Helm release with the traits of Bitnami's charts, and then moves it to an image without a shell.
+# tests/charts/run does that with the real charts.
 # suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
@@ -11,65 +10,75 @@
 . "$TESTS/support/containers.sh"
 # shellcheck source=tests/support/statefulset.sh
 . "$TESTS/support/statefulset.sh"
+# shellcheck source=tests/support/charts.sh
+. "$TESTS/support/charts.sh"
 
-patch_container() { kubectl patch statefulset kv -p "$(jq -cn "{spec: {template: {spec: {containers: [{name: \"etcd\", $1}]}}}}")"; }
-script_starts() { on_host h1 'cat /volumes/kv-*/script-starts' | wc -l; }
-assert_refused() {
-  run_expect 1 quorate "${@:2}" -auto-approve
-  assert_contains "$ERR" start-script
-  assert_contains "$ERR" "$1"
-}
+script_starts() { on_host h1 "cat /volumes/$SET-*/script-starts" | wc -l; }
 
-printf '%s\n' '#!/usr/local/bin/sh' 'echo >>/bitnami/etcd/script-starts' 'exec etcd' >"$WORK/entrypoint.sh"
-for version in 3.5.33 3.5.37; do
-  "$TESTS/fixtures/make-image" "$WORK/$version.tar" "10.77.0.1:5000/bitnami/etcd:$version-debian-12-r0" "$WORK/entrypoint.sh" \
-    /bin/sh /usr/bin/env "$("$TESTS/fixtures/get" $version)"/etcd*
-done
-start_kubernetes "$WORK"/3.5.{33,37}.tar
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33 3.5.37
+start_kubernetes 3.6.18
 allow_changes
-create_statefulset kv http "$WITH_PASSWORD"' | .metadata.annotations["meta.helm.sh/release-name"] = "kv"
-  | pod.securityContext.fsGroup = 1001
-  | etcd |= (
-    .image = "10.77.0.1:5000/bitnami/etcd:3.5.33-debian-12-r0"
-    | .args[1] = "--data-dir=/bitnami/etcd/data"
-    | .env += [.args[] | capture("--(?<name>[^=]*)=(?<value>.*)") | .name |= "ETCD_" + (ascii_upcase | gsub("-"; "_"))]
-    | .env += [{name: "ETCD_ON_K8S", value: "yes"}]
-    | del(.command, .args)
-    | .volumeMounts[0].mountPath = "/bitnami/etcd"
-    | .securityContext = {runAsUser: 1001, runAsGroup: 1001, runAsNonRoot: true, readOnlyRootFilesystem: true,
-        allowPrivilegeEscalation: false, capabilities: {drop: ["ALL"]}, seccompProfile: {type: "RuntimeDefault"}})'
-# The helper pods must pass wherever the members do.
-kubectl label namespace default pod-security.kubernetes.io/enforce=restricted
-enable_login
-import_statefulset kv
+install_own_chart app 3.5.33
+load_own_image 3.5.37 r0
+import_statefulset app
 write_to_pods start_writer load
 
-log "a patch release and a setting, under the script"
-declare_version 3.5.37
-add_to_cluster 'settings = { snapshot-count = 5000 }'
-run_expect 0 quorate apply -auto-approve
-assert_contains "$OUT" "set image.tag to 3.5.37-debian-12-r0"
-assert_contains "$OUT" "add ETCD_SNAPSHOT_COUNT=5000"
-assert_settled 3 3.5.37
-assert_contains "$(kubectl logs kv-0)" '"snapshot-count":5000'
+log "a member that the hook has removed"
+kubectl delete pod app-2
+wait_for_cause removed app-2 app-2
+template=$(set_field .spec.template)
+run_expect 0 quorate apply -replace=app-2 -auto-approve
+assert_settled 3 3.5.33
 
-log "what the scripts would endanger is refused"
+log "a healthy member is replaced, and its script does not run"
 starts=$(script_starts)
-STRATEGY=OnDelete
-kubectl patch statefulset kv -p '{"spec": {"updateStrategy": {"type": "OnDelete", "rollingUpdate": null}}}'
-assert_refused "[env, -u, ETCD_ROOT_PASSWORD, etcd]" apply -replace=kv-1
-assert_refused "Bitnami's script" restore "$(quorate backup list -json | jq -r '.backups[-1].id')"
-patch_container 'lifecycle: {preStop: {exec: {command: ["/opt/bitnami/scripts/etcd/prestop.sh"]}}}'
-assert_refused removeMemberOnContainerTermination restart
-patch_container 'lifecycle: null, env: [{name: "ETCD_DISASTER_RECOVERY", value: "yes"}]'
-assert_refused disasterRecovery restart
-
-log "the advice leads to a replacement"
-patch_container 'command: ["env", "-u", "ETCD_ROOT_PASSWORD", "etcd"]'
-assert_refused "still has Bitnami's script" apply -replace=kv-1
-run_expect 0 quorate restart -auto-approve
-run_expect 0 quorate apply -replace=kv-1 -auto-approve
-assert_settled 3 3.5.37
+run_expect 0 quorate apply -replace=app-1 -auto-approve
 assert_eq "$(script_starts)" "$starts" "starts by the script"
-assert_not_contains "$(kubectl logs kv-1)" hush
+assert_eq "$(set_field .spec.template)" "$template" "the template"
+assert_not_contains "$(kubectl logs app-1)" hush
+
+log "an upgrade to a tag with another revision, which Helm then follows"
+upgrade_as_named 3.5.37
+stop_writer load
+
+log "a restore"
+restore_under_load 3.5.37
+write_to_pods start_writer load
+
+log "a move is killed, and reverted"
+template=$(set_field .spec.template)
+declare_image "$UPSTREAM:\${version}-0"
+kill_at "$(entry_of outcome start)" 0 apply
+assert_contains "$(pod_images)" "$UPSTREAM"
+declare_no_image
+run_expect 0 quorate apply -auto-approve
+assert_settled 3 3.5.37
+assert_eq "$(set_field .spec.template)" "$template" "the template"
+
+log "a move to an image in which etcd does not start is rolled back"
+mkdir "$WORK/nothing"
+"$TESTS/fixtures/add-layer" "$("$TESTS/fixtures/image" 3.5.37)" "$WORK/broken.tar" 10.77.0.1:5000/broken:3.5.37 "$WORK/nothing" \
+  '{"Env": ["PATH=/usr/local/bin", "ETCD_LOG_OUTPUTS=/missing/log"]}'
+"$TESTS/lab/load-image" h1 containerd "$WORK/broken.tar"
+declare_image "10.77.0.1:5000/broken:\${version}"
+run_expect 1 quorate apply -auto-approve
+assert_contains "$OUT$ERR" /missing/log
+declare_no_image
+assert_settled 3 3.5.37
+assert_eq "$(set_field .spec.template)" "$template" "the template"
+
+log "a move is killed while a member is stopped, and finished"
+helm get manifest app >"$WORK/manifest.yaml"
+declare_image "$UPSTREAM:\${version}-0"
+kill_at "$(entry_of outcome stop)" 0 apply
+declare_no_image
+leave_bitnami 3 3.5.37
+patched=$(sed -n '/^apiVersion: apps/,$p' "$WORK/manifest.yaml" | kubectl patch --local -f - -o json -p "$(<"$(written_file patch.yaml)")")
+shape='.spec.template.spec.containers[0] | [.image, .command, .lifecycle, .readinessProbe, .securityContext, ([.env[].name] | sort)]'
+assert_eq "$(jq -c "$shape" <<<"$patched")" "$(set_field "$shape")" "the patched manifest"
+
+log "the values follow a later upgrade"
+declare_version 3.6.18
+run_expect 0 quorate apply -auto-approve
+keep_with_helm 3 3.6.18 values.yaml
 stop_writer load

@@ -236,8 +236,7 @@ COMMANDS
   refused 3.3.27 let-in 'denied to user "root"' 'the member uses the common name of the client certificate, "etcd-client"'
   ctl_each 3.2.32 <<<"user grant-role etcd-client root"
   declare_client "${client[@]}"
-  refused 3.3.27 trial-let-in 'verify = "hash"'
-  QUORATE_VAR_verify='hash' apply 3.3.27
+  apply 3.3.27
   ctl_each 3.3.27 <<<"user revoke-role etcd-client root"
   QUORATE_VAR_verify='hash' refused 3.4.23 let-in 'whose certificate names "etcd-client"'
   declare_client "${client[@]}" 'user = "root"' "password = var.password"

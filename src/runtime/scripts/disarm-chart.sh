@@ -1,0 +1,9 @@
+# Moves aside the files by which Bitnami's older scripts act. With member_id, the preStop hook removes the member, and a start fails
+# once the ID has changed. After a removal in member_removal.log, a start deletes the data. Argument: DATA.
+main() {
+    for file in "$1/member_id" "${1%/*}/member_removal.log"; do
+        [ -f "$file" ] || continue
+        output=$(mv -f -- "$file" "$file.before-quorate" 2>&1) || refuse_failed "moving $file aside" "$output"
+    done
+    finish ok
+}

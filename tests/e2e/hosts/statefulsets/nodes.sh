@@ -1,0 +1,69 @@
+#!/usr/bin/env bash
+# A StatefulSet like that of etcd.io's guide, on three nodes: its URLs come from an annotation, and its data and WAL are at the
+# root of a volume. Its pods are not root, and are evicted in the middle of a run.
+# suite: sampled
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/containers.sh
+. "$TESTS/support/containers.sh"
+# shellcheck source=tests/support/statefulset.sh
+. "$TESTS/support/statefulset.sh"
+# shellcheck source=tests/support/charts.sh
+. "$TESTS/support/charts.sh"
+
+NODES=3 VOLUME_TYPE=local
+pods_with() { kubectl get pods -l app=wide -o json | jq -r ".items[] | select($1).metadata.name"; }
+set_domain() { kubectl patch statefulset wide -p "{\"spec\": {\"template\": {\"metadata\": {\"annotations\": {\"example.org/domain\": \"$1\"}}}}}"; }
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
+start_kubernetes 3.6.18
+allow_changes
+domain=wide.$NAMESPACE.svc.cluster.local STRATEGY=OnDelete
+create_statefulset wide http ".spec.template.metadata.annotations[\"example.org/domain\"] = \"$domain\"
+  | etcd.env += [{name: \"DOMAIN\", valueFrom: {fieldRef: {fieldPath: \"metadata.annotations['example.org/domain']\"}}}]
+  | etcd.args |= map(split(\"$domain\") | join(\"\$(DOMAIN)\"))"'
+  | etcd.args[1] = "--data-dir=/data" | etcd.args += ["--wal-dir=/data/wal"] | .spec.updateStrategy.type = "OnDelete"
+  | pod.securityContext = {runAsUser: 1001, fsGroup: 1001}
+  | pod.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution = [
+      {labelSelector: .spec.selector, topologyKey: "kubernetes.io/hostname"}]'
+import_statefulset wide
+write_to_pods start_writer load
+
+log "a member is not removed if it would return under a name that does not resolve"
+ids=$(member_ids)
+set_domain nowhere.cluster.local
+run_expect 1 quorate apply -replace=wide-1 -auto-approve
+assert_contains "$OUT$ERR" wide-1.nowhere
+assert_eq "$(member_ids)" "$ids" "the members"
+set_domain "$domain"
+run_expect 0 quorate apply -replace=wide-1 -auto-approve
+assert_settled 3 3.5.37
+
+log "an evicted pod that a run has stopped stays stopped"
+declare_version 3.6.18
+kill_at "$(entry_of outcome stop)" 0 apply
+assert_eq "$(pods_with '.metadata.annotations["karpenter.sh/do-not-disrupt"] == "true"' | wc -l)" 3 "pods that autoscalers leave alone"
+stopped=$(pods_with '.spec.containers[0].image | test("stopped")')
+uid=$(pod_uids "$stopped")
+kubectl delete pod "$stopped" --wait=false
+sleep 10
+assert_eq "$(pod_uids "$stopped")" "$uid" "the stopped pod"
+
+log "an evicted pod that the run has not reached keeps its version"
+in_background apply -auto-approve
+journal_reaches "$RUN" 2 "$(entry_of intent swap-binary)"
+kill "$RUN"
+wait "$RUN" || true
+last=$(pods_with '.spec.containers[0].image | test("3.5.37")')
+kubectl delete pod "$last"
+wait_for 60 "$last is back" version_of_pod "$last"
+assert_eq "$(version_of_pod "$last")" 3.5.37 "the version of the evicted pod"
+run_expect 0 quorate apply -auto-approve
+assert_settled 3 3.6.18
+stop_writer load
+
+log "a recovery and a restore, in directories that belong to root"
+recover_from_last_pod 3.6.18 member/snap/db
+restore_under_load 3.6.18

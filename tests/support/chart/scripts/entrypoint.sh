@@ -1,0 +1,6 @@
+#!/bin/sh
+# Records each start, because the real script may change the member list at any of them.
+echo >>/bitnami/etcd/script-starts
+! grep -qs removed /bitnami/etcd/member_removal.log || rm -r "$ETCD_DATA_DIR"
+[ "$(wc -l </bitnami/etcd/script-starts)" != 1 ] || touch /bitnami/etcd/is-new
+exec env -u ETCD_ROOT_PASSWORD ETCD_AUTO_TLS=false etcd
