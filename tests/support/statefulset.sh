@@ -191,6 +191,7 @@ declare_pod_absent() { sed -i "s/member \"$1\" {\(.*\)}/member \"$1\" {\n\1\nsta
 import_statefulset() {
   SPEC=$WORK/$1
   mkdir "$SPEC"
+  kubectl patch role quorate-changes --type=json -p "[{\"op\": \"add\", \"path\": \"/rules/0/resourceNames/-\", \"value\": \"$1\"}]"
   run_expect 0 quorate import "-namespace=$NAMESPACE" "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz" "${@:2}" "statefulset/$1"
   run_expect 0 quorate plan -detailed-exitcode
   sed -i 's|runtime "statefulset" {|&\n    helper_image = "10.77.0.1:5000/debian:slim"|' "$SPEC/cluster.hcl"

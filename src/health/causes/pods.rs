@@ -27,11 +27,13 @@ pub(super) fn causes(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Vec<Cau
         if trouble.kind == Trouble::ProbeFails && member.etcd().is_some_and(|etcd| etcd.unhealthy.is_some()) {
             continue;
         }
-        let troubled = Troubled { member: &member.view.name, pod, evidence: &trouble.evidence };
-        let kind = match trouble.kind {
-            Trouble::CrashLoop | Trouble::ProbeFails if is_unlisted(member, pod, survey) => Trouble::Removed,
-            other => other,
+        let (kind, evidence) = match trouble.kind {
+            Trouble::CrashLoop | Trouble::ProbeFails | Trouble::Removed if is_unlisted(member, pod, survey) => {
+                (Trouble::Removed, "the member list does not have it")
+            }
+            other => (other, trouble.evidence.as_str()),
         };
+        let troubled = Troubled { member: &member.view.name, pod, evidence };
         by_kind.entry(kind).or_default().push(troubled);
     }
     if !has_quorum && by_kind.len() > 1 {

@@ -85,6 +85,13 @@ impl PodSet {
         Ok(forms.iter().any(|template| template.etcd().launch().without_bootstrap() == running))
     }
 
+    /// Asks whether this account and the cluster's policies allow a run to replace a pod. Changes nothing.
+    pub async fn check_takeover(&self) -> Result<(), KubeError> {
+        let set = self.read().await?;
+        let first = self.pod(&set, &format!("{}-{}", set.name(), set.ordinals().start)).await?;
+        self.check_image(&first, &set.launch_of(&first).image).await
+    }
+
     /// Asks whether the cluster's policies allow this image for the StatefulSet, and for the pod. Changes nothing.
     pub async fn check_image(&self, pod: &SetPod, image: &str) -> Result<(), KubeError> {
         let mut set = self.read().await?;

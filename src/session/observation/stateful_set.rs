@@ -99,6 +99,7 @@ impl PodConnector<'_> {
         if self.session.lock.is_some() {
             Helper::delete_abandoned(set).await.map_err(|error| failure(&error.problem()))?;
         }
+        set.check_takeover().await.map_err(|error| failure(&error.problem()))?;
         let is_new = |member: &&Member| {
             pods.stateful_set().is_some_and(|set| set.pods.iter().all(|pod| pod != StatefulSet::pod_of(member)))
         };

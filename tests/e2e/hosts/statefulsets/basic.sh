@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Imports a StatefulSet with TLS and a password, reads it and upgrades it, with only the Roles of the manual.
+# Imports a StatefulSet with TLS and a password, reads it and upgrades it, with only the Roles of the manual. Also moves a
+# chart's one member off Bitnami's image.
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
@@ -11,12 +12,24 @@
 . "$TESTS/support/follow.sh"
 # shellcheck source=tests/support/statefulset.sh
 . "$TESTS/support/statefulset.sh"
+# shellcheck source=tests/support/charts.sh
+. "$TESTS/support/charts.sh"
 
 ctl() { pod_etcdctl kv-0 "$@"; }
 head_revision() { ctl get x -w json | jq .header.revision; }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
 start_kubernetes 3.6.18
+
+log "a release leaves Bitnami's image"
+allow_changes
+install_own_chart solo 3.5.37 --set replicaCount=1
+import_statefulset solo
+allow_downtime
+leave_bitnami 1 3.5.37
+assert_contains "$(helm template solo "$CHART" -f "$(written_file values.yaml)")" "image: $UPSTREAM:3.5.37-0"
+kubectl delete statefulset/solo secret/kv-password rolebinding/quorate-changes
+
 create_statefulset kv https "$WITH_PASSWORD"
 enable_login
 ctl put /app/config original
