@@ -45,7 +45,7 @@ load_own_image() {
   load_script_image "bitnami/etcd:$1-debian-12-$2" "$1" "$WORK/root"
 }
 
-member_ids() { pod_etcdctl "$SET-0" member list | cut -d, -f1,3 | xargs; }
+member_ids() { pod_etcdctl "$SET-0" --endpoints="$(pod_url "$SET-1")" member list | cut -d, -f1,3 | xargs; }
 pod_images() { kubectl get pods -l statefulset.kubernetes.io/pod-name -o json | jq -r --arg set "$SET" \
   '[.items[] | select(.metadata.generateName // .metadata.name | startswith($set)).spec.containers[0].image] | unique[]' | xargs; }
 declare_image() { add_to_cluster "release { image = \"$1\" }"; }
