@@ -57,3 +57,10 @@ pub(super) fn advise(found: Vec<Unadvised>, causes: &[Cause], inventory: &Invent
     };
     found.into_iter().map(advise).collect()
 }
+
+/// Returns findings that do not count as drift.
+pub(super) fn as_advice(input: &super::Input<'_>, check: Check, problems: Vec<crate::units::Problem>) -> Vec<Finding> {
+    let mut adviser = super::judge::Judge::new(input.policy);
+    adviser.record(check, None, Ok(problems));
+    advise(adviser.finish().1, &[], input.inventory)
+}

@@ -296,6 +296,9 @@ pub fn find(input: &Input<'_>) -> Drift {
     find_with(input, &Extras::default())
 }
 
+/// Plans the suggested commands, which takes more of the state than a check does.
+pub(crate) type ReviseAdvice<'a> = &'a dyn Fn(&mut [Cause]);
+
 /// What only some callers observe. Each is either its value, or why it could not be read.
 #[derive(Default)]
 pub(crate) struct Extras<'a> {
@@ -304,6 +307,7 @@ pub(crate) struct Extras<'a> {
     /// `None` if the cluster has never had hooks or maintenance.
     pub owed: Option<Result<Vec<Owed>, String>>,
     pub history: RunHistory,
+    pub revise_advice: Option<ReviseAdvice<'a>>,
     pub restore: Option<Result<RestoreOutlook, NotMade>>,
 }
 
@@ -349,13 +353,15 @@ pub(crate) fn find_with(input: &Input<'_>, extras: &Extras<'_>) -> Drift {
         }
         blockers.report(&survey, member, &mut judge);
     }
-    let advice =
+    let mut advice =
         extras.restore.as_ref().map(|outlook| restorable::check(input, outlook, &mut judge)).unwrap_or_default();
+    let outdated = crate::health::exposure::outdated_facts(&survey, input.knowledge, input.now);
+    advice.extend(fixes::as_advice(input, Check::ReleaseExposure, Vec::from_iter(outdated)));
     let (checks, found) = judge.finish();
     let last_seen = input.memory.as_left.as_ref().map(Baseline::last_seen).unwrap_or_default();
     let Input { cluster, inventory, knowledge, now, .. } = *input;
     let last_cluster_id = input.memory.as_left.as_ref().and_then(|baseline| baseline.cluster_id);
-    let causes = causes::diagnose(&causes::DiagnosisInput {
+    let mut causes = causes::diagnose(&causes::DiagnosisInput {
         cluster,
         inventory,
         knowledge,
@@ -364,6 +370,9 @@ pub(crate) fn find_with(input: &Input<'_>, extras: &Extras<'_>) -> Drift {
         history: &extras.history,
         now,
     });
+    if let Some(revise) = extras.revise_advice {
+        revise(&mut causes);
+    }
     let mut findings = fixes::advise(found, &causes, inventory);
     let causes = causes_of(&findings, causes);
     // Critical findings come first. Otherwise the order of the checks is kept.

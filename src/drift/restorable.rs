@@ -30,7 +30,5 @@ pub(super) fn check(
     } else {
         advice.extend(judged.unwrap_or_default());
     }
-    let mut adviser = Judge::new(input.policy);
-    adviser.record(Check::RestorePossible, None, Ok(advice));
-    fixes::advise(adviser.finish().1, &[], input.inventory)
+    fixes::as_advice(input, Check::RestorePossible, advice)
 }

@@ -10,7 +10,7 @@ use crate::facts::identity::CopySource;
 use crate::facts::inventory::{EtcdFacts, Inventory};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::health::catalogue::Nature;
-use crate::health::causes::{Cause, RunHistory};
+use crate::health::causes::Cause;
 use crate::health::{capacity, links, replication};
 use crate::knowledge::Knowledge;
 use crate::spec::capabilities::MemberAccess;
@@ -161,7 +161,7 @@ impl Status {
 /// Builds the status from one observation.
 pub fn from_inventory(cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge, now: OffsetDateTime) -> Status {
     let policy = DriftPolicy { compare_small: Toggle::Off, ..DriftPolicy::default() };
-    with_baseline(cluster, &policy, inventory, knowledge, None, RunHistory::default(), now)
+    with_baseline(cluster, &policy, inventory, knowledge, None, &drift::Extras::default(), now)
 }
 
 /// The baseline tells where the members were before. `policy` says whether hashes are expected, and which checks may be
@@ -172,7 +172,7 @@ pub(crate) fn with_baseline(
     inventory: &Inventory,
     knowledge: &Knowledge,
     as_left: Option<Baseline>,
-    history: RunHistory,
+    extras: &drift::Extras<'_>,
     now: OffsetDateTime,
 ) -> Status {
     let survey = Survey::from_inventory(inventory);
@@ -192,8 +192,7 @@ pub(crate) fn with_baseline(
         as_left,
     };
     let input = drift::Input { cluster, policy: &policy, inventory, knowledge, releases: &[], memory: &memory, now };
-    let Drift { findings: mut wrong, causes, checks, .. } =
-        drift::find_with(&input, &drift::Extras { history, ..Default::default() });
+    let Drift { findings: mut wrong, causes, checks, .. } = drift::find_with(&input, extras);
     // The health of an undeclared member is unknown, so a cluster with one cannot be called healthy.
     let affects_health = |check: Check| check.nature() == Nature::Unhealthy || check == Check::MemberDeclared;
     wrong.retain(|finding| affects_health(finding.check));
@@ -285,7 +284,8 @@ fn health_problem(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Option<St
         }
         MemberState::Silent { why, .. } => Some(why.to_owned()),
         MemberState::Serving { etcd, .. } => {
-            let reported = etcd.unhealthy.as_ref().map(|reported| format!("it reports {reported}"));
+            let subject = if etcd.has_timed_out() { "its health check" } else { "it reports" };
+            let reported = etcd.unhealthy.as_ref().map(|reported| format!("{subject} {reported}"));
             let shortfall = replication::replicates(survey, member).ok().and_then(|mut problems| problems.pop());
             let reported = reported.or(shortfall.map(|problem| problem.observed));
             let both: Vec<String> = describe_other_cluster(survey, etcd).into_iter().chain(reported).collect();

@@ -18,6 +18,7 @@ pub(crate) mod raft;
 pub(crate) mod service;
 pub mod settings;
 pub(crate) mod setup;
+pub(crate) mod surroundings;
 pub(crate) mod survey;
 pub(crate) mod swap_markers;
 pub(crate) mod tls_files;

@@ -216,8 +216,12 @@ pub(crate) fn healthy(member: &SurveyedMember<'_>) -> Judged {
     if !etcd.alarms.is_empty() {
         return one(None);
     }
-    one(etcd.unhealthy.as_ref().map(|reason| {
-        Problem::new("the member is healthy", format!("{} reports that it is unhealthy: {reason}", member.view.name))
-            .fix("check its log, and fix the cause")
-    }))
+    let fix = if etcd.has_timed_out() {
+        "check its log, and the load of its host, the network and this machine"
+    } else {
+        "check its log, and fix the cause"
+    };
+    one(etcd
+        .describe_ill_health()
+        .map(|complaint| Problem::new("the member is healthy", format!("{} {complaint}", member.view.name)).fix(fix)))
 }

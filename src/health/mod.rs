@@ -22,5 +22,6 @@ pub(crate) mod raft_voters;
 pub(crate) mod replication;
 pub(crate) mod traces;
 mod verdict;
+pub(crate) mod volume;
 
 pub(crate) use verdict::{Judged, NotMade, one};

@@ -74,6 +74,9 @@ fn tls_hint(request: &ImportRequest) -> &'static str {
 
 /// Whether the data directory was read from the member, and not derived from its unit or from a default.
 pub(super) fn is_data_dir_known(facts: &MemberFacts) -> bool {
+    if facts.data_dir.path_without_volume().is_some() {
+        return false;
+    }
     // An account that cannot read the environment of a process cannot read its working directory either.
     let is_absolute = facts.option("data-dir").is_some_and(|option| option.value.starts_with('/'));
     !facts.environment_unread || (is_absolute && !facts.is_guessed("data-dir"))

@@ -58,11 +58,15 @@ impl Attempt {
                 format!("{name} runs etcd, and rewrites its configuration"),
             )
         };
-        let default = if request.certificates.is_empty() { "http://127.0.0.1:2379" } else { "https://127.0.0.1:2379" };
+        let mut certificates = request.certificates.clone();
+        if certificates.is_empty() {
+            certificates.extend(host.into_iter().flat_map(|host| host.vitals.tls_files_of_process.clone()));
+        }
+        let default = if certificates.is_empty() { "http://127.0.0.1:2379" } else { "https://127.0.0.1:2379" };
         let url = listens.unwrap_or(default).replace("0.0.0.0", "127.0.0.1");
         let distributions = if request.certificates.is_empty() { DISTRIBUTIONS.iter() } else { [].iter() };
         let distributions = distributions.map(of_distribution);
-        distributions.chain([attempt(request.certificates.clone(), &url, None, reason.to_owned())]).collect()
+        distributions.chain([attempt(certificates, &url, None, reason.to_owned())]).collect()
     }
 
     /// Whether it tries the files of k3s or RKE2, which most hosts do not have.
@@ -98,7 +102,8 @@ impl Attempt {
                     .and_then(|etcd| etcd.denied.as_deref())
                     .or(view.etcd.why())
                     .unwrap_or("it is a learner");
-                crate::units::Problem::observed(seen)
+                // The name is a placeholder, which the URL follows.
+                crate::units::Problem::observed(seen.replace(&format!("{} (", view.name), "etcd ("))
                     .fix("check the URL, and pass the -cacert, -cert, -key and -etcd-user that the members require")
             };
             return Err(Obstacles(seeds.members.iter().map(reason).collect()));

@@ -135,6 +135,10 @@ fn version(request: &ImportRequest, inventory: &Inventory) -> Result<(Version, O
     let obstacles = views.filter(|(view, target)| versions.is_empty() || !is_importable(view, *target, request));
     let obstacles = obstacles.map(|(view, target)| {
         let cause = runner::explain_no_member(view, target, request);
+        // Until its name is known, it has a placeholder. The cause names its host.
+        if target.is_some_and(|target| target.name.is_none()) {
+            return cause;
+        }
         Problem { observed: format!("{}: {cause}", view.name), ..cause }
     });
     match (versions.last(), obstacles.collect::<Vec<_>>()) {

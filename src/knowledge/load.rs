@@ -38,6 +38,7 @@ struct Draft {
     stops: Vec<StopTimeout>,
     settles: Vec<SettleRule>,
     notes: Vec<Fact>,
+    without_snap_files: Vec<super::Versions>,
     /// Maps each fact's name to the place where it is defined.
     names: BTreeMap<String, String>,
     problems: Vec<Problem>,
@@ -105,6 +106,14 @@ impl Draft {
             }
             "stop_bound" => self.stops.push(read_with(StopTimeout::read, reader, &mut facts, |x| one(&x.fact))?),
             "settle" => self.settles.push(read_with(SettleRule::read, reader, &mut facts, |x| one(&x.fact))?),
+            // It is not a `feature`, because the exported list of those cannot grow.
+            "without_snap_files" => {
+                let fact = reader.fact()?;
+                self.without_snap_files.push(reader.required("in")?);
+                reader.finish()?;
+                facts.push(fact.clone());
+                self.notes.push(fact);
+            }
             "note" => {
                 let fact = reader.fact()?;
                 reader.finish()?;
@@ -295,6 +304,7 @@ impl Draft {
             backups: self.backups,
             restores: self.restores,
             notes: self.notes,
+            without_snap_files: self.without_snap_files,
         })
     }
 }

@@ -79,6 +79,7 @@ pub struct Knowledge {
     restores: Vec<RestoreRule>,
     timing: Timing,
     notes: Vec<Fact>,
+    without_snap_files: Vec<Versions>,
 }
 
 impl Knowledge {
@@ -154,6 +155,20 @@ impl Knowledge {
     /// Returns the minor versions that still get fixes, lowest first.
     pub(crate) fn supported_lines(&self) -> impl Iterator<Item = &Line> {
         self.lines.iter().filter(|line| line.support == Support::Supported)
+    }
+
+    /// The date of the newest release that the facts list.
+    pub(crate) fn date(&self) -> Option<&str> {
+        self.supported_lines().filter_map(|line| line.released.as_deref()).max()
+    }
+
+    pub(crate) fn newest_release_date(&self) -> Option<time::Date> {
+        time::Date::parse(self.date()?, time::macros::format_description!("[year]-[month]-[day]")).ok()
+    }
+
+    /// Whether the version saves each raft snapshot as a `.snap` file. Otherwise any such file is a leftover.
+    pub(crate) fn writes_snap_files(&self, version: &Version) -> bool {
+        !self.without_snap_files.iter().any(|versions| versions.contains(version))
     }
 
     pub fn release_status(&self, version: &Version) -> ReleaseStatus<'_> {

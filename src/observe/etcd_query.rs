@@ -427,22 +427,30 @@ async fn when<T>(wanted: Toggle, request: impl Future<Output = T>) -> Option<T> 
 /// The reasons why a member does not count as healthy. A failed read is one of them, so that it is not mistaken for an
 /// empty result.
 #[derive(Default)]
-struct HealthProblems(Vec<String>);
+struct HealthProblems {
+    messages: Vec<String>,
+    timeouts: usize,
+}
 
 impl HealthProblems {
     fn health(&mut self, health: Option<Result<Health, EtcdError>>) {
         match health {
             None | Some(Ok(Health::Healthy)) => {}
-            Some(Ok(Health::Unhealthy { said: message })) => self.0.push(message),
-            Some(Err(error)) => self.0.push(error_message(&error)),
+            Some(Ok(Health::Unhealthy { said: message })) => self.messages.push(message),
+            Some(Err(error)) => self.record_error(error_message(&error), &error),
         }
+    }
+
+    fn record_error(&mut self, message: String, error: &EtcdError) {
+        self.messages.push(message);
+        self.timeouts += usize::from(matches!(error, EtcdError::Deadline { .. } | EtcdError::NoQuorum { .. }));
     }
 
     fn ok_or_record<T>(&mut self, what: &str, answer: Option<Result<T, EtcdError>>) -> Option<T> {
         match answer? {
             Ok(value) => Some(value),
             Err(error) => {
-                self.0.push(format!("{what}: {}", error_message(&error)));
+                self.record_error(format!("{what}: {}", error_message(&error)), &error);
                 None
             }
         }
@@ -465,7 +473,8 @@ impl HealthProblems {
     }
 
     fn into_message(self) -> Option<String> {
-        (!self.0.is_empty()).then(|| self.0.join("; "))
+        let prefix = if self.timeouts == self.messages.len() { EtcdFacts::TIMED_OUT } else { "" };
+        (!self.messages.is_empty()).then(|| format!("{prefix}{}", self.messages.join("; ")))
     }
 }
 

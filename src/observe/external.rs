@@ -76,6 +76,7 @@ async fn connect(
 
 /// A member with `listen-client-http-urls`, as under k3s, serves only gRPC at its client URL.
 pub(super) async fn query(client: Client, options: &ObserveOptions<'_>) -> Result<(Client, EtcdFacts), Unobserved> {
+    let since = std::time::Instant::now();
     let (http, grpc) = tokio::join!(client.version(), client.status());
     let client = match (http, grpc) {
         (Ok(_), _) => client,
@@ -83,7 +84,9 @@ pub(super) async fn query(client: Client, options: &ObserveOptions<'_>) -> Resul
         (Err(_), Err(error)) => return Err(error.into()),
     };
     let depth = Depth { health: Toggle::On, contents: Toggle::On };
-    let mut facts = etcd_query::query_member(&client, None, depth, options.knowledge).await?;
+    let ask = |client: Client| async move { etcd_query::query_member(&client, None, depth, options.knowledge).await };
+    let (client, facts) = Box::pin(super::patience::query(client, since.elapsed(), ask)).await;
+    let mut facts = facts?;
     // A load balancer may have sent that request to another member.
     facts.metrics.take_if(|metrics| metrics.active_peers.keys().any(|id| *id != facts.member_id));
     Ok((client, facts))

@@ -28,7 +28,7 @@ use crate::units::{Bytes, ClusterId, MemberId, MemberName, RaftIndex, Sha256, Ve
 /// Builds the facts of one host.
 pub fn host_facts(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>, now: OffsetDateTime) -> HostFacts {
     let mut notes = setup.notes.clone();
-    let facts = match member_facts(output, setup, declared, now) {
+    let mut facts = match member_facts(output, setup, declared, now) {
         Some(Ok(facts)) => Some(facts),
         Some(Err(why)) => {
             notes.push(why);
@@ -36,6 +36,14 @@ pub fn host_facts(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>, 
         }
         None => None,
     };
+    let version = facts.as_ref().and_then(|facts| facts.binary.version.as_ref());
+    let lacks_snap_files = version.is_some_and(|version| !declared.knowledge.writes_snap_files(version));
+    if let Some(facts) = &mut facts {
+        if lacks_snap_files {
+            ignore_snap_files(&mut facts.data_dir);
+        }
+        notes.extend(note_of_other_name(facts, declared));
+    }
     let declared_dir = declared_data_dir(declared.member, declared.runtime);
     let certificates_in = |option: &str| {
         let path = &facts.as_ref()?.certificates.iter().find(|certificate| certificate.option == option)?.path;
@@ -52,6 +60,9 @@ pub fn host_facts(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>, 
         pause: output.pause.clone(),
         peer_authorities: certificates_in("peer-trusted-ca-file").unwrap_or_default(),
         log: silent::recent_log(output, declared.knowledge),
+        lacks_snap_files,
+        surroundings: super::surroundings::read(&output.profile, setup.pid),
+        tls_files_of_process: if facts.is_none() { tls_files_of_process(output, declared) } else { Vec::new() },
         ..Vitals::default()
     };
     if let Some(facts) = &facts {
@@ -160,6 +171,33 @@ fn kept_as(output: &ProbeOutput) -> BTreeMap<Version, Sha256> {
     output.kept_as.iter().filter_map(entry).collect_map()
 }
 
+fn note_of_other_name(facts: &MemberFacts, declared: &Declared<'_>) -> Option<String> {
+    let own =
+        facts.option("name").map(|option| option.value.as_str()).filter(|name| !name.is_empty()).unwrap_or("default");
+    let declared = declared.member.name.as_str();
+    (own != declared).then(|| format!("the member's name is {own:?}, but the spec calls it {declared:?}"))
+}
+
+fn ignore_snap_files(data: &mut DataDirFacts) {
+    /// The database of a member that has never had a leader is no larger.
+    const MAX_EMPTY_DATABASE: Bytes = Bytes(32 * 1024);
+    data.newest_snap = None;
+    data.log_size = None;
+    // Restored data has a blank log too, until its first start.
+    data.is_blank &= data.db_size.is_none_or(|size| size <= MAX_EMPTY_DATABASE);
+}
+
+fn tls_files_of_process(output: &ProbeOutput, declared: &Declared<'_>) -> Vec<(&'static str, String)> {
+    let Some(process) = output.processes.first() else { return Vec::new() };
+    let mut setup = Setup::default();
+    super::member::apply_process(&mut setup, process);
+    let resolved = setup.sources.as_ref().and_then(|sources| resolve(output, &setup, sources, declared.knowledge).ok());
+    let path = |option| Some(setup.host_path(resolved.as_ref()?.value(option)?));
+    let files =
+        [("ca", path("trusted-ca-file").or(path("cert-file"))), ("cert", path("cert-file")), ("key", path("key-file"))];
+    files.into_iter().filter_map(|(name, path)| Some((name, path?))).collect()
+}
+
 fn member_facts(
     output: &ProbeOutput,
     setup: &Setup,
@@ -174,9 +212,13 @@ fn member_facts(
         Err(why) => return Some(Err(why)),
     };
     let data_dir = resolved.data_dir(&setup.base);
-    if setup.container.as_ref().is_some_and(|container| container.facts.host_path(&data_dir).is_none()) {
+    // While the member runs, such data can be read through its process.
+    let is_on_no_volume =
+        setup.container.as_ref().is_some_and(|container| container.facts.host_path(&data_dir).is_none());
+    if is_on_no_volume && setup.pid.is_none() {
         return Some(Err(format!(
-            "the data directory {data_dir} is not on a volume of the host, so a restart would lose it"
+            "the data directory {data_dir} is not on a volume of the host. Save it with `docker cp` or `podman cp` \
+             before the stopped container is removed or created again"
         )));
     }
     let data_dir = setup.host_path(&data_dir);

@@ -142,20 +142,12 @@ impl Resolved {
 
 /// Finds the member in the probe's output.
 pub fn find(output: &ProbeOutput, declared: &Declared<'_>) -> Setup {
-    let member = declared.member;
     let mut setup = observer(declared.runtime).find_member(output);
     for program in &output.lacks {
         setup.notes.push(format!("`{program}` is not installed, so some facts cannot be observed"));
     }
     if output.more_processes {
         setup.notes.push("more than 64 processes look like etcd; the rest were not inspected".to_owned());
-    }
-    let name = setup.sources.as_ref().and_then(|sources| {
-        let resolved = resolve(output, &setup, sources, declared.knowledge).ok()?;
-        Some(resolved.value("name").unwrap_or("default").to_owned())
-    });
-    if let Some(name) = name.filter(|name| name != member.name.as_str()) {
-        setup.notes.push(format!("the member's name is {name:?}, but the spec calls it {:?}", member.name.as_str()));
     }
     setup
 }

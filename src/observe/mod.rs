@@ -29,6 +29,7 @@ pub(crate) mod fuzzing;
 pub(crate) mod links;
 mod member;
 mod observation;
+mod patience;
 pub mod peer_names;
 mod probe;
 mod probe_output;
@@ -41,6 +42,7 @@ mod silent;
 pub(crate) mod snap_file;
 mod specifiers;
 pub(crate) mod stateful_set;
+mod surroundings;
 #[cfg(test)]
 mod tests;
 pub mod v2_left;

@@ -213,6 +213,7 @@ pub(crate) async fn observe_member_for(
     };
 
     let peers = links::remote_peers(cluster, member, peers);
+    let since = std::time::Instant::now();
     let mut observed_host = match observe_host(purpose, cluster, member, host, &peers, options).await {
         Ok(observed_host) => observed_host,
         Err(error) => return unknown(host.label().to_owned(), error),
@@ -220,8 +221,10 @@ pub(crate) async fn observe_member_for(
     tracing::debug!(member = %member.name, "probed the host");
     let (client, etcd) = match &observed_host.endpoint {
         Ok(endpoint) => {
-            let client = Client::new(endpoint.clone());
-            let etcd = observe_etcd(&client, &observed_host, member, options).await;
+            let probe_time = if suspended(&observed_host.facts).is_some() { Duration::ZERO } else { since.elapsed() };
+            let on_host = &observed_host;
+            let ask = |client: Client| async move { observe_etcd(&client, on_host, member, options).await };
+            let (client, etcd) = Box::pin(super::patience::query(Client::new(endpoint.clone()), probe_time, ask)).await;
             tracing::debug!(member = %member.name, "queried etcd");
             (Some(client), etcd)
         }

@@ -28,6 +28,8 @@ pub const SCRIPT: &str = concat!(
     include_str!("probe/data.sh"),
     include_str!("probe/files.sh"),
     include_str!("probe/exit.sh"),
+    include_str!("probe/runner.sh"),
+    include_str!("probe/inherited.sh"),
     include_str!("probe/links.sh"),
     include_str!("probe/silent.sh"),
     include_str!("probe/profile.sh"),

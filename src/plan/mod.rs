@@ -5,6 +5,7 @@
 //! are made here and none in [`crate::execute`]. Each step has a reason, each gate states what it waits for, and each
 //! refusal gives the observation, the rule and the fix.
 
+pub(crate) mod advice;
 pub(crate) mod apply;
 pub(crate) mod auth;
 pub(crate) mod backup;

@@ -143,23 +143,19 @@ pub fn version_json() -> Value {
         version: env!("CARGO_PKG_VERSION"),
         plan_format: PLAN_FORMAT,
         etcd_releases: knowledge.as_ref().map(latest_releases),
-        etcd_facts_date: knowledge.as_ref().and_then(facts_date),
+        etcd_facts_date: knowledge.as_ref().and_then(Knowledge::date),
     }
     .to_value()
 }
 
 /// Says how recent the facts about etcd are.
 pub(crate) fn facts_text(knowledge: &Knowledge) -> String {
-    let date = facts_date(knowledge).unwrap_or("an unknown date");
+    let date = knowledge.date().unwrap_or("an unknown date");
     format!("etcd facts of {date}, up to {}\n", latest_releases(knowledge).join(", "))
 }
 
 fn latest_releases(knowledge: &Knowledge) -> Vec<String> {
     knowledge.supported_lines().map(|line| line.latest.to_string()).collect()
-}
-
-fn facts_date(knowledge: &Knowledge) -> Option<&str> {
-    knowledge.supported_lines().filter_map(|line| line.released.as_deref()).max()
 }
 
 #[cfg(test)]

@@ -4,7 +4,7 @@
 
 # Including `import`, and not counting `status`.
 MAX_COMMANDS=3
-MAX_STATUS_LINES=25
+MAX_STATUS_LINES=28
 
 # Half of the cases name one host, and let `import` find the others. That is a broken one, if it can show its options.
 hosts_to_import() {

@@ -77,10 +77,10 @@ flag "enable-log-rotation" {
 
 flag "max-snapshots" {
   type       = "uint"
-  in         = "all"
-  deprecated = "3.6+"
+  in         = "2.0..3.7"
+  deprecated = "3.6..3.7"
   default    = "5"
-  advice     = "3.8 removes this option."
+  advice     = "3.8 writes no snapshot files, and removes this option after its first alpha (etcd#22306)."
 }
 
 flag "max-wals" {

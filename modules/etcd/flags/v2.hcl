@@ -84,11 +84,11 @@ flag "proxy-write-timeout" {
 
 flag "v2-deprecation" {
   type       = "value"
-  in         = "3.5+"
-  deprecated = "3.6+"
+  in         = "3.5..3.7"
+  deprecated = "3.6..3.7"
   defaults = {
-    "3.5"  = "not-yet"
-    "3.6+" = "write-only"
+    "3.5"      = "not-yet"
+    "3.6..3.7" = "write-only"
   }
-  advice = "3.6 and 3.7 ignore its value, except for write-only-skip-check (3.6.13+)."
+  advice = "3.6 and 3.7 ignore its value, except for write-only-skip-check (3.6.13+). 3.8 removes it after its first alpha (etcd#22306)."
 }

@@ -13,7 +13,7 @@ minor "3.8" {
 }
 
 rung "3.7" "3.8" {
-  what    = "From 3.7 to 3.8: 3.8 has only pre-releases and no upgrade guide yet. These facts come from reading and running 3.8.0-alpha.0."
+  what    = "From 3.7 to 3.8: 3.8 has only pre-releases and no upgrade guide yet. These facts come from running 3.8.0-alpha.0, and from reading etcd's main branch at c34dc7ee0."
   sources = ["code v3.8.0-alpha.0:server/storage/schema/schema.go", "observed 3.7.1, 3.8.0-alpha.0"]
 
   change "alpha-without-fixes-of-3.7.1" {
@@ -41,6 +41,12 @@ rung "3.7" "3.8" {
     means = "downgrade-api"
     what  = "Validate and enable the downgrade, and wait until the cluster version and every member's storage version are 3.7. Then switch the members to the 3.7 binary one at a time, the leader last."
   }
+}
+
+without_snap_files "no-snap-files" {
+  in      = "3.8+"
+  what    = "After its first alpha, 3.8 records a raft snapshot only in the WAL. It neither writes, reads nor purges .snap files."
+  sources = ["issue #22263", "issue #22271"]
 }
 
 restore "v3-restore-3.8" {

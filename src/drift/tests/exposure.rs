@@ -2,7 +2,8 @@
 
 use super::scenario;
 use crate::drift::Check;
-use crate::health::exposure::{ApplicableFlaw, Exposure};
+use crate::facts::survey::Survey;
+use crate::health::exposure::{ApplicableFlaw, Exposure, outdated_facts};
 use crate::knowledge::FlawKind;
 use crate::plan::tests::builders::*;
 use crate::spec::model::ExposurePolicy;
@@ -60,4 +61,22 @@ fn a_flaw_that_no_patch_fixes_is_named_but_is_no_drift() {
     let named: Vec<_> = unfixed.iter().map(|one| (one.flaw.name.as_str(), one.fixed_in)).collect();
     assert_eq!(named, [("txn-reads-compacted", Some(version("3.7.0").minor()))]);
     assert!(exposure(healthy("3.7.5")).unfixed.is_empty());
+}
+
+#[test]
+fn a_release_that_the_facts_lack_is_advice() {
+    let unknown = scenario(healthy("3.6.99")).policy(|policy| policy.releases = ExposurePolicy::Warn);
+    unknown.assert_findings(&[]);
+    assert!(unknown.drift().advice[0].found.contains("3.6.99"));
+    assert!(scenario(healthy("3.6.18")).drift().advice.is_empty());
+}
+
+#[test]
+fn facts_are_outdated_after_six_months() {
+    let situation = healthy("3.6.18");
+    let survey = Survey::from_inventory(&situation.inventory);
+    let released = KNOWLEDGE.newest_release_date().unwrap().midnight().assume_utc();
+    let after = |days| outdated_facts(&survey, &KNOWLEDGE, released + time::Duration::days(days));
+    assert!(after(180).is_none());
+    assert!(after(190).is_some());
 }

@@ -276,10 +276,10 @@ fn all_serve(observation: &GateObservation, judgement: &mut Judgement) {
 fn check_health(observation: &GateObservation, is_tolerated: impl Fn(&Alarm) -> bool, judgement: &mut Judgement) {
     blame_unresponsive(observation, judgement);
     for (name, facts) in observation.responding() {
-        if let Some(reason) = facts.unhealthy.as_ref()
+        if let Some(complaint) = facts.describe_ill_health()
             && !facts.alarms.iter().any(&is_tolerated)
         {
-            judgement.blame(name, format!("{name} reports that it is unhealthy: {reason}"));
+            judgement.blame(name, format!("{name} {complaint}"));
         }
         for alarm in facts.alarms.iter().filter(|alarm| !is_tolerated(alarm)) {
             // Every member lists all of the cluster's alarms, so blame only the member that the alarm is about.
@@ -418,10 +418,10 @@ fn serving(observation: &GateObservation, members: &[MemberName], judgement: &mu
             blame_unresponsive_member(observation, name, judgement);
             continue;
         };
-        if let Some(reason) = facts.unhealthy.as_ref()
+        if let Some(complaint) = facts.describe_ill_health()
             && !is_healthy(facts, true)
         {
-            judgement.blame(name, format!("{name} reports that it is unhealthy: {reason}"));
+            judgement.blame(name, format!("{name} {complaint}"));
         }
         match facts.leader.and_then(|leader| observation.name_of(leader)) {
             Some(leader) if members.contains(leader) => {
@@ -462,10 +462,10 @@ fn voters(
             (alarm.kind == Alarm::CORRUPT && corrupt.contains(&alarm.member))
                 || (alarm.kind == Alarm::NO_SPACE && no_space)
         };
-        let problem = if let Some(reason) = facts.unhealthy.as_ref()
+        let problem = if let Some(complaint) = facts.describe_ill_health()
             && !facts.alarms.iter().any(is_allowed)
         {
-            format!("reports that it is unhealthy: {reason}")
+            complaint
         } else if let Some(alarm) = facts.alarms.iter().find(|alarm| !is_allowed(alarm)) {
             format!("reports the alarm {}", alarm.kind)
         } else if facts.leader.is_none() || facts.leader != leader {

@@ -118,6 +118,11 @@ pub struct DataDirFacts {
 }
 
 impl DataDirFacts {
+    /// Returns its path in the container, if it is on no volume. The host then reaches it only through the process.
+    pub(crate) fn path_without_volume(&self) -> Option<&str> {
+        Some(self.path.strip_prefix("/proc/")?.split_once("/root")?.1)
+    }
+
     /// Returns the members in the newest raft snapshot, if raft has other ones there than the member list.
     pub(crate) fn stale_snapshot(&self) -> Option<&RaftMembers> {
         self.snapshot_members.as_ref()?.known().map(Arc::as_ref).filter(|members| members.are_stale())

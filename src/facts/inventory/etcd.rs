@@ -134,3 +134,21 @@ impl Serialize for ListedMembers {
         self.0.as_slice().serialize(serializer)
     }
 }
+
+impl EtcdFacts {
+    /// Begins `unhealthy` if quorate has only stopped waiting. This type is exported, so it cannot get a field for that.
+    pub(crate) const TIMED_OUT: &str = "timed out: ";
+
+    pub(crate) fn has_timed_out(&self) -> bool {
+        self.unhealthy.as_ref().is_some_and(|reason| reason.starts_with(Self::TIMED_OUT))
+    }
+
+    /// Completes a sentence that begins with the member's name.
+    pub(crate) fn describe_ill_health(&self) -> Option<String> {
+        let reason = self.unhealthy.as_ref()?;
+        Some(match reason.strip_prefix(Self::TIMED_OUT) {
+            Some(requests) => format!("has not answered its health check in time: {requests}"),
+            None => format!("reports that it is unhealthy: {reason}"),
+        })
+    }
+}

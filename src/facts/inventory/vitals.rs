@@ -41,6 +41,11 @@ pub(crate) struct Vitals {
     /// Their paths, even if they were not read.
     pub environment_files: Vec<String>,
     pub is_wal_dir_mount_point: bool,
+    /// Its version keeps no `.snap` files, so their absence says nothing.
+    pub lacks_snap_files: bool,
+    pub surroundings: crate::facts::surroundings::Surroundings,
+    /// The CA, certificate and key of an etcd that is not the member, by their names in the `client` block.
+    pub tls_files_of_process: Vec<(&'static str, String)>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

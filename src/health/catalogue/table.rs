@@ -331,7 +331,8 @@ catalogue! {
     NextStart: "next-start", plan Check, drift Warning Undeclared,
         "A member's configuration for its next start should match its running configuration.",
         "If its unit, environment, arguments or config file changed after it started, the upgrade's restart would \
-         apply that change too.",
+         apply that change too. So would a variable or a limit that it inherits from its host. A new proxy between the \
+         members is refused.",
         "Restart the member first, revert the change, or confirm that it is intended.";
     CertificateReadable: "certificate-readable", plan Check, drift Critical Unhealthy,
         "A member's account must be able to read its certificates and keys, and each key must match its certificate.",

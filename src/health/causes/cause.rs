@@ -92,6 +92,7 @@ macro_rules! kinds {
 // Members that are down are reported in this order: those that only have to be started come first.
 kinds! {
     Stopped: Down, "NAMES is stopped", "NAMES are stopped";
+    RunnerFails: Down, "the program that should start NAMES does not", "the programs that should start NAMES do not";
     StartTimedOut: Down, "systemd gave up on the start of NAMES", "systemd gave up on the start of NAMES";
     Suspended: Down, "the process of NAMES is suspended", "the processes of NAMES are suspended";
     DiskUnmounted: Down, "the data disk of NAMES is not mounted", "the data disks of NAMES are not mounted";

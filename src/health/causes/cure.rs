@@ -1,6 +1,6 @@
 //! What a user can do about a cause: commands, edits of the spec, and actions on hosts.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -35,6 +35,9 @@ pub(crate) struct CureStep {
     /// What a command is for, if its name does not say. `text` ends with it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub purpose: Option<String>,
+    /// `text` with its commands set apart, if it has any.
+    #[serde(skip)]
+    pub typed: Option<Fix>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -68,6 +71,10 @@ impl Cure {
         Self { risk: Some(risk.into()), ..self }
     }
 
+    pub fn removes_members(&self) -> bool {
+        self.steps.iter().any(|step| matches!(step.action, CureAction::Edit { edit: SpecEdit::SetState, .. }))
+    }
+
     pub fn fix(&self) -> Fix {
         let mut fix = self.when.as_ref().map(|when| fix!("{when}, ")).unwrap_or_default();
         fix.push(Fix::join(self.steps.iter().map(CureStep::fix), ", then "));
@@ -88,10 +95,14 @@ impl CureStep {
             command: Some(command.line),
             note: command.note,
             purpose: None,
+            typed: None,
         }
     }
 
     fn fix(&self) -> Fix {
+        if let Some(fix) = &self.typed {
+            return fix.clone();
+        }
         let text = self.text.clone();
         match &self.action {
             CureAction::Edit { edit, .. } => FixStep::Edit { edit: *edit, text }.into(),
@@ -123,7 +134,7 @@ impl CureStep {
     }
 
     fn new(action: CureAction, text: String) -> Self {
-        Self { action, text, command: None, note: None, purpose: None }
+        Self { action, text, command: None, note: None, purpose: None, typed: None }
     }
 
     pub fn on_hosts<'a>(
@@ -132,6 +143,20 @@ impl CureStep {
         text: impl Into<String>,
     ) -> Self {
         Self::new(CureAction::Host { action, members: members.into_iter().cloned().collect() }, text.into())
+    }
+
+    pub fn precondition<'a>(members: impl IntoIterator<Item = &'a MemberName>, fix: Fix) -> Self {
+        let step = Self::on_hosts(HostAction::MeetPrecondition, BTreeSet::from_iter(members), fix.to_string());
+        Self { typed: Some(fix), ..step }
+    }
+
+    pub fn set_absent(member: &MemberName) -> Self {
+        Self::edit(
+            SpecEdit::SetState,
+            Some(member),
+            &[("state", "absent")],
+            format!("set state = \"absent\" for {member}"),
+        )
     }
 
     pub fn edit(edit: SpecEdit, member: Option<&MemberName>, attributes: &[(&str, &str)], text: String) -> Self {

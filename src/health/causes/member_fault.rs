@@ -95,6 +95,9 @@ pub(super) fn of<'a>(
         }
     };
     let (kind, repair) = refine(input, survey, member, kind, evidence.as_deref().unwrap_or_default());
+    if let Some(fault) = super::runner::fault(member, kind) {
+        return Some(fault);
+    }
     let elsewhere = super::identity::entry_elsewhere(input, survey, name);
     let evidence = match elsewhere.map(|entry| format!("the member list has it at {}", entry.peer_urls.join(", "))) {
         Some(elsewhere) => Some([elsewhere].into_iter().chain(evidence).collect::<Vec<_>>().join("; ")),

@@ -21,6 +21,8 @@ mod outage;
 mod pods;
 mod repair;
 mod replication;
+mod runner;
+mod shared;
 mod silence;
 mod symptom;
 #[cfg(test)]
@@ -71,6 +73,7 @@ fn add_differences(input: &DiagnosisInput<'_>, causes: &mut [Cause]) {
             let deviations = comparison::deviations(input, &survey, member);
             cause.differences.extend(deviations.iter().map(|deviation| format!("{}: {deviation}", member.view.name)));
         }
+        shared::explain(input, &survey, cause);
     }
 }
 
@@ -106,7 +109,9 @@ fn find_causes(input: &DiagnosisInput<'_>) -> Vec<Cause> {
 }
 
 fn faults(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Vec<Cause> {
-    if let Some(cause) = data::nowhere(input, survey).or_else(|| data::outvoted(input, survey)) {
+    // An engine that is down hides the data of its containers.
+    let may_hide_data = survey.members.iter().any(|member| member.facts().is_none() && runner::of(member).is_some());
+    if !may_hide_data && let Some(cause) = data::nowhere(input, survey).or_else(|| data::outvoted(input, survey)) {
         return vec![cause];
     }
     if let Some(cause) = identity::outdated_spec(input, survey) {

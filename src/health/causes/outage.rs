@@ -129,7 +129,9 @@ impl<'a> Outage<'a> {
             Outlook::Lost | Outlook::New if self.quorum == Quorum::Lost => {
                 vec![if kind == CauseKind::DataMissing { self.recovery_unless_unmounted() } else { self.recovery() }]
             }
-            Outlook::Lost | Outlook::New => vec![self.replacement(kind, group)],
+            Outlook::Lost | Outlook::New => {
+                [self.replacement(kind, group)].into_iter().chain(self.removal(kind, &members)).collect()
+            }
             Outlook::Running | Outlook::Startable => self.for_start(kind, group, &members),
         };
         let evidence = group.iter().filter_map(|it| Some(format!("{}: {}", it.member, it.evidence.as_ref()?)));
@@ -219,6 +221,23 @@ impl<'a> Outage<'a> {
         }
     }
 
+    /// The alternative to a replacement, for members that the cluster still counts.
+    fn removal(&self, kind: CauseKind, members: &[MemberName]) -> Option<Cure> {
+        let is_listed = |name: &MemberName| self.list.into_iter().flatten().any(|entry| entry.name == name.as_str());
+        if self.quorum != Quorum::Held || !members.iter().all(is_listed) {
+            return None;
+        }
+        let apply = CureStep::apply(self.with(Outlook::Lost).filter(|name| !members.contains(name)));
+        let cure = Cure::of(members.iter().map(CureStep::set_absent).chain([apply]));
+        let purpose = format!("to do without {}", names(members));
+        Some(match kind {
+            CauseKind::MemberMissing | CauseKind::ForeignData => {
+                cure.when(format!("{purpose}, if the address in the spec is right"))
+            }
+            _ => cure.when(purpose),
+        })
+    }
+
     fn reach(&self, members: &[MemberName]) -> CureStep {
         // Hosts that fail together have much the same hints.
         let hints = self.survey.failure_hints_of(&members[..1]);
@@ -242,16 +261,14 @@ impl<'a> Outage<'a> {
         let replace = Cure::of(members.iter().map(new_address).chain([replace]));
         if self.list.is_none() || members.iter().any(|name| entry(name).is_some()) {
             let later = if self.quorum == Quorum::Held { "" } else { " and the others are up" };
-            return vec![reach, replace.when(format!("if the {hosts} cannot come back{later}"))];
+            let mut cures = vec![reach, replace.when(format!("if the {hosts} cannot come back{later}"))];
+            cures.extend(self.removal(CauseKind::HostUnreachable, members));
+            return cures;
         }
         // After a recovery, the old hosts have the old cluster's data.
-        let absent = |name: &MemberName| {
-            let text = format!("set state = \"absent\" for {name}");
-            CureStep::edit(SpecEdit::SetState, Some(name), &[("state", "absent")], text)
-        };
         vec![
             replace.when(format!("to add {them} to the cluster")),
-            Cure::of(members.iter().map(absent)).when(format!("to do without {them}")),
+            Cure::of(members.iter().map(CureStep::set_absent)).when(format!("to do without {them}")),
         ]
     }
 

@@ -24,11 +24,11 @@ pub(super) struct Repair {
 }
 
 impl Repair {
-    fn new(action: HostAction, text: impl Into<String>) -> Self {
+    pub fn new(action: HostAction, text: impl Into<String>) -> Self {
         Self { action, text: text.into(), command: None }
     }
 
-    fn with_command(self, words: &[&str]) -> Self {
+    pub fn with_command(self, words: &[&str]) -> Self {
         let words: Vec<String> = words.iter().map(|word| (*word).to_owned()).collect();
         Self { command: Some(shell_words(&words)), ..self }
     }

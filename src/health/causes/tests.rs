@@ -1,7 +1,9 @@
 //! The cause and the cure of each way in which a cluster breaks.
 
 mod access;
+mod planned;
 mod silence;
+mod surroundings;
 mod unlisted;
 mod votes;
 
@@ -22,6 +24,8 @@ use crate::units::{Bytes, Histogram, MemberId, Revision};
 use crate::view::{Style, status_text};
 
 pub(crate) const NOW: OffsetDateTime = datetime!(2026-01-02 03:04:05 UTC);
+
+const REPLACE_OR_REMOVE: &str = "apply -replace=m1 | SetState, apply";
 
 fn cluster() -> Situation {
     healthy("3.5.37")
@@ -99,7 +103,7 @@ fn assert_causes(situation: &Situation, expected: &[(Kind, &str)]) -> Status {
     let found: Vec<(Kind, &str)> = found.iter().map(|(kind, cures)| (*kind, cures.as_str())).collect();
     assert_eq!(found, expected, "{text}");
     assert!(status.wrong.iter().all(|finding| finding.cause(&status.causes).is_some()), "{text}");
-    assert!(expected.len() > 1 || text.lines().count() <= 25, "{text}");
+    assert!(expected.len() > 1 || text.lines().count() <= 28, "{text}");
     status
 }
 
@@ -111,9 +115,9 @@ fn a_healthy_cluster_has_no_cause() {
 #[test]
 fn one_member_that_is_down() {
     for (crash, kind, cure) in [
-        (Crash::DatabaseDamaged, Kind::DatabaseDamaged, "apply -replace=m1"),
-        (Crash::WalDamaged, Kind::WalDamaged, "apply -replace=m1"),
-        (Crash::DataDiffers, Kind::DataDiffers, "apply -replace=m1"),
+        (Crash::DatabaseDamaged, Kind::DatabaseDamaged, REPLACE_OR_REMOVE),
+        (Crash::WalDamaged, Kind::WalDamaged, REPLACE_OR_REMOVE),
+        (Crash::DataDiffers, Kind::DataDiffers, REPLACE_OR_REMOVE),
         (Crash::DiskFull, Kind::DiskFull, "FreeDiskSpace, apply"),
         (Crash::DiskFailing, Kind::DiskFailing, "RepairDisk, apply | apply -replace=m1"),
         (Crash::PortInUse, Kind::PortInUse, "FreePort, apply"),
@@ -127,19 +131,19 @@ fn one_member_that_is_down() {
         (Crash::Other, Kind::Crashed, "ReadLog, apply"),
         (Crash::TooManyThreads, Kind::TooManyThreads, "RaiseLimit, apply"),
         (Crash::FileTooLarge, Kind::FileSizeLimited, "RaiseLimit, apply"),
-        (Crash::Removed, Kind::Removed, "apply -replace=m1"),
+        (Crash::Removed, Kind::Removed, REPLACE_OR_REMOVE),
         (Crash::StartTimedOut, Kind::StartTimedOut, "RaiseLimit, apply"),
     ] {
         assert_causes(&cluster().crashing("m1", crash), &[(kind, cure)]);
     }
     assert_causes(&cluster().down("m1"), &[(Kind::Stopped, "apply")]);
-    assert_causes(&cluster().emptied("m1"), &[(Kind::DataMissing, "apply -replace=m1")]);
+    assert_causes(&cluster().emptied("m1"), &[(Kind::DataMissing, REPLACE_OR_REMOVE)]);
     assert_causes(&cluster().silent("m1"), &[(Kind::Unresponsive, "Restart")]);
     let suspended = cluster().silent("m1").host("m1", |host| host.processes[0].suspended = true);
     assert_causes(&suspended, &[(Kind::Suspended, "Continue")]);
     let unmounted = cluster().emptied("m1").facts("m1", |facts| facts.data_dir.unmounted = Some("/var/lib".to_owned()));
     assert_causes(&unmounted, &[(Kind::DiskUnmounted, "MountDisk, apply | apply -replace=m1")]);
-    let lost_host = [(Kind::HostUnreachable, "MakeReachable | SetAddress, apply -replace=m1")];
+    let lost_host = [(Kind::HostUnreachable, "MakeReachable | SetAddress, apply -replace=m1 | SetState, apply")];
     assert_causes(&cluster().unreachable("m1"), &lost_host);
 }
 

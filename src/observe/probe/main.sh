@@ -177,10 +177,12 @@ main() {
         [ "$mode" != container ] || report_exited_processes
         [ -z "$silent" ] || report_silent
         [ -z "$elections" ] || report_elections
+        [ -n "$brief" ] || report_inherited
         # Starting a member for the first time requires knowing which ports are in use.
         [ -n "$running" ] || {
             report_listening
             report_exit
+            report_runner
             case $mode:$nl$unit_state in systemd:*"${nl}LoadState=not-found$nl"*) report_member_traces ;; esac
         }
     fi

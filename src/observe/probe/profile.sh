@@ -6,16 +6,18 @@ report_kernel() {
 }
 
 # Any variable may hold a secret, so only those that are known to steer Go, the network or the loader leave the host.
+steering='^(GO(GC|MAXPROCS|MEMLIMIT|DEBUG)|(HTTPS?|NO|ALL)_PROXY|SSL_CERT_(FILE|DIR)|LD_PRELOAD|TZ|TMPDIR)='
+
 report_surroundings() { # PID
     awk -F '  +' -v pid="$1" '/^Max (cpu time|file size|data size|open files|locked memory|address space)/ {
         print "@profile limit", pid, substr($1, 5) "=" $2 }' "/proc/$1/limits" 2>/dev/null
     [ -r "/proc/$1/environ" ] || return 0
     emit profile environment "$1"
-    tr '\n\0' ' \n' 2>/dev/null <"/proc/$1/environ" | awk -v pid="$1" '
-        toupper($0) ~ /^(GO(GC|MAXPROCS|MEMLIMIT|DEBUG)|(HTTPS?|NO|ALL)_PROXY|SSL_CERT_(FILE|DIR)|LD_PRELOAD|TZ|TMPDIR)=/ {
+    tr '\n\0' ' \n' 2>/dev/null <"/proc/$1/environ" | awk -v pid="$1" -v steering="$steering" '
+        toupper($0) ~ steering {
             sub(/=.*@/, "=")
             sub(/[?#].*/, "")
-            print "@profile environment", pid, substr($0, 1, 300)
+            print "@profile environment", pid, substr($0, 1, 4000)
         }'
 }
 

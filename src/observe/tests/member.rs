@@ -146,6 +146,16 @@ fn a_running_member_with_arguments() {
 }
 
 #[test]
+fn a_snap_file_is_only_a_leftover_from_3_8_on() {
+    for (version, counts) in [("3.7.5", true), ("3.8.0", false)] {
+        let probe = ProbeBuilder::host().unit(STOPPED).exec(&["/usr/bin/etcd", "--name=m1", "--data-dir=/data"]);
+        let (facts, _) = probe.etcd("/usr/bin/etcd", "1:7", version).data("/data").facts(&systemd());
+        assert_eq!(facts.vitals.lacks_snap_files, !counts);
+        assert_eq!(facts.member.unwrap().data_dir.newest_snap.is_some(), counts);
+    }
+}
+
+#[test]
 fn a_stopped_member_is_read_from_its_unit_and_environment_file() {
     let show = format!("{STOPPED}EnvironmentFiles=/etc/default/etcd (ignore_errors=yes)\n");
     let probe =

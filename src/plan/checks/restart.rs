@@ -3,6 +3,7 @@
 use crate::facts::inventory::{DeniedFile, MemberFacts, OptionFact, Permission};
 use crate::facts::settings::SettingsKind;
 use crate::facts::survey::SurveyedMember;
+use crate::health::volume::missing_volume;
 use crate::plan::findings::Findings;
 use crate::plan::rules::PlanRule;
 use crate::units::Problem;
@@ -10,12 +11,43 @@ use crate::units::Problem;
 /// Checks a member that will be stopped and started.
 pub fn check(member: &SurveyedMember<'_>, findings: &mut Findings) {
     let Some(facts) = member.facts() else { return };
+    check_volume(member, findings);
+    check_inheritance(member, findings);
     for file in &facts.restart.denied {
         refuse_denied(member, file, findings);
     }
     match data_dir_change_in_options(facts).or_else(|| data_dir_change_in_config_file(facts)) {
         Some(seen) => refuse_data_dir_change(member, &seen, findings),
         None => warn_pending_changes(member, facts, findings),
+    }
+}
+
+pub(in crate::plan) fn check_volume(member: &SurveyedMember<'_>, findings: &mut Findings) {
+    if let Some(problem) = missing_volume(member.view) {
+        findings.rule(PlanRule::ContainerReplaceable).member(member.view).refuse(problem);
+    }
+}
+
+/// Compares what the next start gets from its host with what the process has.
+fn check_inheritance(member: &SurveyedMember<'_>, findings: &mut Findings) {
+    let (Some(host), Some(etcd)) = (member.host(), member.etcd()) else { return };
+    let surroundings = &host.vitals.surroundings;
+    if surroundings.inherited.is_empty() {
+        return;
+    }
+    let changes = crate::spec::listed(surroundings.inherited.iter().map(String::as_str));
+    let observed = format!("its next start gets {changes}, which the running process does not have");
+    let mut peer_urls =
+        etcd.members.iter().filter(|entry| entry.id != etcd.member_id).flat_map(|entry| &entry.peer_urls);
+    match peer_urls.find(|url| surroundings.next_proxies.divert(url) && !surroundings.proxies.divert(url)) {
+        Some(url) => findings.rule(PlanRule::NextStart).member(member.view).refuse(
+            Problem::new(
+                "a restarted member must reach its peers",
+                format!("{observed}. It would connect to {url} through that proxy"),
+            )
+            .fix("add the addresses of all members to NO_PROXY there, or remove the proxy"),
+        ),
+        None => findings.rule(PlanRule::NextStart).member(member.view).warn(observed),
     }
 }
 

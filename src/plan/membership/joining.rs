@@ -311,6 +311,7 @@ fn with_own_unit(
     }
     first_start.extend([format!("--initial-cluster={}", all.join(",")), "--initial-cluster-state=existing".to_owned()]);
     check_no_secret(change, &first_start, findings);
+    crate::plan::checks::restart::check_volume(&change.member, findings);
     safe_start::check_force_new_cluster(&change.member, findings);
     check_certificate_files(change.member.view, &facts.certificates, "correct the file on its host", findings);
     let inventory = input.inventory.only(|other| other == name);

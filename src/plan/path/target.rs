@@ -170,14 +170,21 @@ pub fn known_release(cluster: &Cluster, knowledge: &Knowledge, findings: &mut Fi
             ),
             None,
         ),
-        ReleaseStatus::PreRelease { latest } => {
-            let seen = match version.pre_release() {
-                Some(_) => format!("the spec declares {version}, which is a pre-release"),
-                None => format!(
-                    "the spec declares {version}, but only pre-releases of {} are known ({latest})",
-                    version.minor()
-                ),
-            };
+        ReleaseStatus::PreRelease { latest } if version.pre_release().is_none() => {
+            let seen = format!("the spec declares {version}, but quorate's facts about it come from {latest}");
+            match cluster.rollout.pre_releases {
+                PreReleases::Allow => {
+                    findings.rule(PlanRule::ReleaseKnown).warn(format!("{seen}, so read its upgrade guide"))
+                }
+                PreReleases::Refuse => {
+                    let fix = "update quorate. To rely on these facts instead, read etcd's upgrade guide, and set \
+                               pre_releases = \"allow\" in the rollout block";
+                    refuse(seen, fix.to_owned(), None);
+                }
+            }
+        }
+        ReleaseStatus::PreRelease { .. } => {
+            let seen = format!("the spec declares {version}, which is a pre-release");
             match cluster.rollout.pre_releases {
                 PreReleases::Allow => {
                     let text = format!("{seen}; the final release may not be able to read its data");

@@ -58,9 +58,9 @@ fn a_pre_release_that_the_spec_allows() {
     let plan = allowed.plan().unwrap();
     assert_eq!(plan.rungs[0].to, crate::units::Minor::new(3, 8));
     assert!(plan.warnings.iter().any(|note| note.rule == "release-known"), "{:?}", plan.warnings);
-    // A minor version that has only pre-releases accepts no other version.
+    // The facts of a pre-release may not hold for the final one.
     let release = healthy("3.7.5").to("3.8.0").refused("release-known");
-    assert!(release.contains("only pre-releases of 3.8 are known (3.8.0-alpha.0)"), "{release}");
+    assert!(release.contains("update quorate") && !release.contains("declare a final"), "{release}");
 }
 
 #[test]

@@ -81,6 +81,7 @@ impl Dispute {
         let is_recent = |facts: &MemberFacts| {
             facts.data_dir.newest_snap.as_ref().is_some_and(|snapshot| snapshot.index >= self.raft_index)
         };
-        now.snapshots > 0 || member.facts().is_none_or(is_recent)
+        let leaves_no_trace = member.host().is_some_and(|host| host.vitals.lacks_snap_files);
+        now.snapshots > 0 || leaves_no_trace || member.facts().is_none_or(is_recent)
     }
 }

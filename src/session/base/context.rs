@@ -1,6 +1,7 @@
 //! The session of one cluster: its spec, its state, and the knowledge.
 
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, OnceLock};
 
 use super::backups_by_name;
@@ -38,6 +39,8 @@ pub struct Session {
     pub(in crate::session) registry: Option<Arc<Registry>>,
     /// How long an observation waits for etcd to respond.
     pub(in crate::session) etcd_timeout: Span,
+    /// The last observation may have timed out only because this machine or the network is slow.
+    pub(in crate::session) is_rechecking: AtomicBool,
     /// The minor version at which a multi-version upgrade stops.
     pub(in crate::session) until: Option<Minor>,
     /// Shared by the sessions of one sweep.
@@ -110,6 +113,7 @@ impl Session {
             lock_wait: LockWait::default(),
             registry: None,
             etcd_timeout: ETCD_DEADLINE,
+            is_rechecking: AtomicBool::new(false),
             until: None,
             backups_by_name: None,
             identified: Mutex::default(),

@@ -1,5 +1,6 @@
 //! Read-only observations for `status` and `drift`.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use time::OffsetDateTime;
@@ -45,6 +46,8 @@ struct Found {
     started_at: Timestamp,
     inventory: Inventory,
     certificates: Option<Result<crate::diff::certificates::Observed, String>>,
+    /// With the empty hosts as a plan observes them, if a member is down.
+    for_plans: Option<Inventory>,
 }
 
 /// Returns what has gone wrong, without the hints.
@@ -85,12 +88,20 @@ impl Session {
         if is_transient || !crash_loop::unsettled(&found.inventory).is_empty() {
             found = self.observe_until_settled(found, Depth::Health).await?;
         }
-        let inventory = found.inventory;
-        let status = self.status_of(&inventory);
-        if status.no_host_reached() { Err(self.nothing_observed_error(&inventory)) } else { Ok(status) }
+        let status = self.status_with(&found.inventory, &|causes| self.revise_advice_on(&found, causes));
+        if status.no_host_reached() { Err(self.nothing_observed_error(&found.inventory)) } else { Ok(status) }
+    }
+
+    fn revise_advice_on(&self, found: &Found, causes: &mut [Cause]) {
+        let certificates = found.certificates.as_ref().and_then(|observed| observed.as_ref().ok());
+        self.revise_advice(found.for_plans.as_ref().unwrap_or(&found.inventory), certificates, causes);
     }
 
     pub(in crate::session) fn status_of(&self, inventory: &Inventory) -> Status {
+        self.status_with(inventory, &|causes| self.revise_advice(inventory, None, causes))
+    }
+
+    fn status_with(&self, inventory: &Inventory, revise: drift::ReviseAdvice<'_>) -> Status {
         let knowledge = &self.modules.knowledge;
         let now = OffsetDateTime::now_utc();
         let mut status = status::with_baseline(
@@ -99,7 +110,7 @@ impl Session {
             inventory,
             knowledge,
             self.baseline(),
-            self.run_history(inventory),
+            &drift::Extras { history: self.run_history(inventory), revise_advice: Some(revise), ..Default::default() },
             now,
         );
         // A user who cannot read the state can still check the cluster.
@@ -108,11 +119,14 @@ impl Session {
         status
     }
 
-    /// Observes again, and a few more times while a member may be between two crashes.
+    /// Observes again with more patience, and a few more times while a member may be between two crashes.
     async fn observe_until_settled(&self, mut earlier: Found, depth: Depth) -> Result<Found, SessionError> {
         for delay in [RECHECK_DELAY, crash_loop::DELAY, crash_loop::DELAY] {
             tokio::time::sleep(delay).await;
-            let mut later = self.observe_health(depth).await?;
+            self.is_rechecking.store(true, Ordering::Relaxed);
+            let later = self.observe_health(depth).await;
+            self.is_rechecking.store(false, Ordering::Relaxed);
+            let mut later = later?;
             let is_settled = crash_loop::settle(&earlier.inventory, &mut later.inventory);
             earlier = later;
             if is_settled {
@@ -135,16 +149,22 @@ impl Session {
         if depth == Depth::Spec && self.cluster.auth.is_some() {
             auth::look_up(&self.cluster, &mut live.observation).await;
         }
-        let certificates = match depth {
-            Depth::Spec => self.observe_certificates(&live, &[]).await.map_err(reason).transpose(),
-            Depth::Health => None,
-        };
         let mut inventory = live.observation.inventory.clone();
+        let has_member_down = inventory.members.iter().any(|view| view.etcd.known().is_none());
+        let mut certificates = None;
+        if depth == Depth::Spec || has_member_down {
+            certificates = self.observe_certificates(&live, &[]).await.map_err(reason).transpose();
+        }
+        let mut for_plans = None;
+        if has_member_down {
+            Box::pin(self.observe_new_members(&mut live.observation, &live.hosts)).await;
+            for_plans = Some(live.observation.inventory.clone());
+        }
         live.close().await;
         if !self.cluster.absent.is_empty() && is_without_data(&Survey::from_inventory(&inventory)) {
             inventory.running_absent = self.running_absent_members().await?;
         }
-        Ok(Found { started_at, inventory, certificates })
+        Ok(Found { started_at, inventory, certificates, for_plans })
     }
 
     async fn running_absent_members(&self) -> Result<Vec<MemberName>, SessionError> {
@@ -169,7 +189,8 @@ impl Session {
         self.drift_of(&self.observe_until_settled(found, Depth::Spec).await?).await
     }
 
-    async fn drift_of(&self, Found { started_at, inventory, certificates }: &Found) -> Result<Drift, SessionError> {
+    async fn drift_of(&self, found: &Found) -> Result<Drift, SessionError> {
+        let Found { started_at, inventory, certificates, .. } = found;
         let releases = self.releases_in_cache(inventory).await?;
         let owed = self.owed().map_err(reason).transpose();
         let memory = self.load_memory(inventory);
@@ -192,6 +213,7 @@ impl Session {
                 owed,
                 history: self.run_history(inventory),
                 restore: Some(self.restore_outlook(inventory)),
+                revise_advice: Some(&|causes| self.revise_advice_on(found, causes)),
             },
         );
         drift.under_way = drift.under_way.or_else(|| run_on_hosts(inventory));

@@ -2,10 +2,12 @@
 
 use std::path::Path;
 
+use crate::diff::{Diff, Difference};
 use crate::drift::Baseline;
 use crate::erased::Order as _;
 use crate::facts::inventory::Inventory;
 use crate::health::causes::Cause;
+use crate::health::volume::missing_volume;
 use crate::import::external::{Attempt, Entry, choose_entries, may_fall_back, newest_version};
 use crate::import::fallback::{Direct, Fallback, Rejection};
 use crate::import::{ImportError, ImportRequest, Target, draft, missing_permissions, write_spec};
@@ -141,6 +143,11 @@ async fn adopt(
         }
         let text = write_spec(&request, inventory, &session.modules.knowledge)?;
         let mut imported = plan_generated_spec(scratch.path(), inputs, &state, text, inventory).await?;
+        let at_risk = inventory.members.iter().filter_map(missing_volume);
+        let advice = at_risk.map(|problem| format!("{}: {}", problem.observed, problem.own_fix().unwrap_or_default()));
+        // The problems begin with the summaries of the causes.
+        let position = imported.causes.len();
+        imported.problems.splice(position..position, advice);
         imported.problems.extend(missing_permissions(inventory));
         return Ok(imported);
     }
@@ -171,9 +178,13 @@ pub(in crate::session) async fn plan_generated_spec(
 async fn plan_problems(session: &Session) -> Result<Vec<String>, SessionError> {
     match session.plan(&|_| ()).await {
         Ok(planned) => {
-            let has_changes = !planned.plan.is_empty();
+            let changes = if planned.plan.is_empty() {
+                None
+            } else {
+                Some(describe_changes(session, &planned.live.observation.inventory))
+            };
             planned.live.close().await;
-            Ok(Vec::from_iter(has_changes.then(|| "the plan has changes".to_owned())))
+            Ok(Vec::from_iter(changes))
         }
         Err(SessionError::Refused(refusals)) => Ok(refusals
             .into_iter()
@@ -181,6 +192,19 @@ async fn plan_problems(session: &Session) -> Result<Vec<String>, SessionError> {
             .collect()),
         Err(error) => Err(error),
     }
+}
+
+fn describe_changes(session: &Session, inventory: &Inventory) -> String {
+    let diff = Diff::between(&session.plain_input(inventory).for_diff(None));
+    let describe = |Difference { member, problem, .. }: Difference<'_>| {
+        let subject = member.map(|name| format!(" on {name}")).unwrap_or_default();
+        format!("{}{subject}, instead of {}", problem.observed, problem.expected)
+    };
+    let differences: Vec<String> = diff.differences().map(describe).collect();
+    if differences.is_empty() {
+        return "the plan finishes an interrupted run".to_owned();
+    }
+    format!("the plan has changes, because it finds {}", differences.join("; "))
 }
 
 pub(in crate::session) fn open(scratch: &Path, text: &str, inputs: &Inputs) -> Result<Session, SessionError> {

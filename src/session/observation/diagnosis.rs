@@ -79,6 +79,7 @@ impl Session {
         let mut causes = self.diagnose(&observation.inventory);
         let situation = causes::situation(&self.cluster, &observation.inventory, &causes);
         self.remember_failure(causes::FailedCommand { args: plan.finished_by(), reason: reason.clone(), situation });
+        self.revise_advice(&observation.inventory, None, &mut causes);
         causes.retain(Cause::explains_failed_run);
         let mut fixes: Vec<Fix> = causes.iter().map(Cause::fix).collect();
         if !causes.iter().any(Cause::needs_other_command) {

@@ -1,5 +1,6 @@
 //! Locks a cluster, connects to it, and observes and identifies it.
 
+mod advice;
 pub(super) mod connect;
 pub(super) mod connector;
 pub(super) mod diagnosis;

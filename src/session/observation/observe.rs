@@ -2,6 +2,7 @@
 
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
+use std::sync::atomic::Ordering;
 
 use time::OffsetDateTime;
 
@@ -310,7 +311,8 @@ impl Session {
             now: OffsetDateTime::now_utc(),
             nonce: nonce.to_owned(),
             probe_deadline: PROBE_DEADLINE.duration(),
-            etcd_deadline: self.etcd_timeout.duration(),
+            etcd_deadline: self.etcd_timeout.duration()
+                * if self.is_rechecking.load(Ordering::Relaxed) { 2 } else { 1 },
             hashes,
         }
     }

@@ -13,27 +13,6 @@ use crate::session::observation::observe::{Live, PROBE_DEADLINE};
 use crate::state::new_id;
 
 impl Session {
-    /// The input of a planner, without releases and without what earlier runs have left.
-    pub(in crate::session) fn plain_input<'a>(
-        &'a self,
-        inventory: &'a crate::facts::inventory::Inventory,
-    ) -> Input<'a> {
-        Input {
-            cluster: &self.cluster,
-            state_dir: self.state.dir(),
-            modules_dir: self.modules.dir.as_deref(),
-            templates: &self.modules.templates,
-            inventory,
-            knowledge: &self.modules.knowledge,
-            releases: &[],
-            missing_releases: &[],
-            held: None,
-            creation: crate::plan::Creation::NotKnown,
-            cut_off: false,
-            until: self.until,
-        }
-    }
-
     /// Returns the planner's decision about the declared cluster, and refuses any other. The loop ends because a planner never asks for the same thing twice.
     pub(in crate::session) async fn decide<T: Decision>(
         &self,

@@ -49,4 +49,8 @@ pub(crate) enum HostAction {
     UseOwnTool,
     /// Remove what another cluster has left on the host.
     RemoveMember,
+    /// Do what the refusal of the next command would ask for. That may also be a change of the spec.
+    MeetPrecondition,
+    /// Repair what starts the member, such as the kubelet or Docker.
+    RepairRunner,
 }

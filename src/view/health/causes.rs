@@ -21,7 +21,10 @@ pub(in crate::view) fn write_causes(page: &mut Page, causes: &[Cause], verbose: 
         for cause in group {
             page.hanging(0, Tone::Bad, "Cause:", &format!("{}.", cause.summary));
             for evidence in cause.evidence.iter().take(if verbose { usize::MAX } else { MAX_EVIDENCE }) {
-                let end = if !verbose && !cause.kind.is_unexplained() {
+                let end = if !verbose
+                    && !cause.kind.is_unexplained()
+                    && cause.kind != crate::health::causes::CauseKind::RunnerFails
+                {
                     evidence.char_indices().nth(MAX_EVIDENCE_LENGTH)
                 } else {
                     None

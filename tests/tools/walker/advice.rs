@@ -57,12 +57,16 @@ impl Walk<'_> {
             Some(0) => std::thread::sleep(std::time::Duration::from_secs(3)),
             Some(2) if plan.json()["changes"] == true => drop(self.change(&["apply"], None)?),
             Some(2) => self.follow_fixes(items(&plan.json()["plan"]["warnings"]))?,
+            _ if cure.is_some() => {
+                return Err(FailureKind::UselessAdvice.because("the suggested apply is refused".to_owned()));
+            }
             _ => self.follow_refusal(&plan.json())?,
         }
         Ok(false)
     }
 
-    /// A command of the cure may be refused for what the spec declares, which then has to be settled first.
+    /// A cure that begins with a command has been planned, unless that needs a backup. After another step, the command may
+    /// still be refused for what the spec declares.
     fn take_cure(&mut self, cure: &Value) -> Checked {
         let mut newest: Option<(SystemTime, String)> = None;
         for step in items(&cure["steps"]) {
@@ -77,6 +81,9 @@ impl Walk<'_> {
                     }
                     let ran = self.change(&args, None)?;
                     if !ran.succeeded() && ran.says("Refused") {
+                        if *step == cure["steps"][0] && args[0] != "restore" {
+                            return Err(cannot_follow(step));
+                        }
                         let options = args.iter().copied().filter(|arg| arg.starts_with("-replace"));
                         let plan =
                             self.quorate.run(&["plan", "-json"].into_iter().chain(options).collect::<Vec<_>>())?;
@@ -93,6 +100,7 @@ impl Walk<'_> {
                     }
                 }
                 "edit" => self.take_edit(step)?,
+                _ if step["action"] == "meet-precondition" => return self.follow_fixes([step].into_iter()),
                 _ => self.act_on_hosts(step)?,
             }
         }

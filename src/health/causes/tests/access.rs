@@ -61,7 +61,7 @@ fn an_ssh_timeout_is_judged_by_what_the_other_hosts_reach() {
     assert_causes(&reached, &[(Kind::HostInaccessible, "MakeReachable")]);
     // The metrics still show a connection to a host that has lost its power.
     let gone = timed_out().dialed("m2", "m1", DialOutcome::TimedOut);
-    assert_causes(&gone, &[(Kind::HostUnreachable, "MakeReachable | SetAddress, apply -replace=m1")]);
+    assert_causes(&gone, &[(Kind::HostUnreachable, "MakeReachable | SetAddress, apply -replace=m1 | SetState, apply")]);
 }
 
 #[test]

@@ -23,7 +23,16 @@ impl Situation {
 }
 
 fn causes_after(history: RunHistory, now: &Situation) -> Vec<Cause> {
-    with_baseline(&now.cluster, &Default::default(), &now.inventory, &KNOWLEDGE, None, history, NOW).causes
+    with_baseline(
+        &now.cluster,
+        &Default::default(),
+        &now.inventory,
+        &KNOWLEDGE,
+        None,
+        &crate::drift::Extras { history, ..Default::default() },
+        NOW,
+    )
+    .causes
 }
 
 #[test]
@@ -82,9 +91,9 @@ fn a_failed_command_is_suggested_again_only_after_a_change() {
     let situation = situation(&broken.cluster, &broken.inventory, &status(&broken).causes);
     let failed = FailedCommand { args: quorate!("apply", "-replace=m1").args, reason: "busy".to_owned(), situation };
     let history = RunHistory { failed: Some(failed), ..RunHistory::default() };
-    assert_eq!(cures(&causes_after(history.clone(), &broken)[0]), "ReadLog, apply -replace=m1");
+    assert_eq!(cures(&causes_after(history.clone(), &broken)[0]), "ReadLog, apply -replace=m1 | SetState, apply");
     let changed = broken.differing(Facet::Kernel, "release", "6.1", "6.1");
-    assert_eq!(cures(&causes_after(history, &changed)[0]), "apply -replace=m1");
+    assert_eq!(cures(&causes_after(history, &changed)[0]), REPLACE_OR_REMOVE);
 }
 
 #[test]

@@ -1,0 +1,80 @@
+//! What starts a member, and what it passes on to the process.
+
+use hyper_util::client::proxy::matcher::Matcher;
+
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Surroundings {
+    /// Only looked up while the member does not run.
+    pub runner_fault: Option<RunnerFault>,
+    /// The variables and limits that the next start would get and the process lacks, each with its source. Only looked up for a plan.
+    pub inherited: Vec<String>,
+    pub proxies: Proxies,
+    pub next_proxies: Proxies,
+}
+
+/// Why the kubelet, a container engine or systemd does not start the member.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct RunnerFault {
+    pub unit: String,
+    pub state: RunnerState,
+    /// In that program's words.
+    pub error: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum RunnerState {
+    Failed,
+    Stopped,
+    Masked,
+    /// It works, but cannot start this member.
+    Refusing,
+}
+
+/// The variables by which Go chooses a proxy. etcd also uses it between members.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Proxies {
+    for_http: bool,
+    for_https: bool,
+    exceptions: String,
+}
+
+impl Proxies {
+    pub fn set(&mut self, name: &str, value: &str) {
+        match name.to_ascii_uppercase().as_str() {
+            "HTTP_PROXY" => self.for_http = !value.is_empty(),
+            "HTTPS_PROXY" => self.for_https = !value.is_empty(),
+            "NO_PROXY" => value.clone_into(&mut self.exceptions),
+            _ => {}
+        }
+    }
+
+    pub fn divert(&self, url: &str) -> bool {
+        let Ok(uri) = url.parse::<http::Uri>() else { return false };
+        let has_proxy = if uri.scheme_str() == Some("https") { self.for_https } else { self.for_http };
+        if !has_proxy || self.exceptions.trim() == "*" {
+            return false;
+        }
+        // Go also allows a port and `*.`, and always exempts the loopback addresses.
+        let port = format!(":{}", uri.port_u16().unwrap_or_default());
+        let exceptions = format!("{},localhost,127.0.0.0/8,::1", self.exceptions.replace("*.", ".").replace(&port, ""));
+        Matcher::builder().all("http://proxy.invalid").no(exceptions).build().intercept(&uri).is_some()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_proxy_applies_to_its_scheme_unless_the_peer_is_exempt() {
+        let mut proxies = Proxies::default();
+        proxies.set("https_proxy", "proxy:3128");
+        proxies.set("NO_PROXY", "10.1.0.0/16,*.example,10.2.0.1:2380");
+        assert!(proxies.divert("https://10.2.0.2:2380"));
+        for direct in
+            ["http://10.2.0.2", "https://10.1.2.3", "https://a.example", "https://10.2.0.1", "https://127.0.0.2"]
+        {
+            assert!(!proxies.divert(&format!("{direct}:2380")), "{direct}");
+        }
+    }
+}

@@ -1,0 +1,35 @@
+//! Advice is planned before it is given.
+
+use super::*;
+use crate::plan::Input;
+use crate::plan::advice::AdvicePlanner;
+use crate::plan::apply::{ApplyRequest, Past};
+
+fn planned_cause(situation: &Situation) -> Cause {
+    let mut causes = status(situation).causes;
+    situation.with_input(|input| {
+        let history = &Default::default();
+        let apply = ApplyRequest {
+            replace: &[],
+            history,
+            is_partly_destroyed: false,
+            certificates: None,
+            past: &Past::default(),
+        };
+        AdvicePlanner { input: Input { releases: &[], ..*input }, apply, forced: None }.revise(&mut causes);
+    });
+    causes.remove(0)
+}
+
+#[test]
+fn a_command_that_has_a_plan_is_offered_as_it_is() {
+    assert_eq!(cures(&planned_cause(&cluster().down("m1"))), "apply");
+    assert_eq!(cures(&planned_cause(&cluster().emptied("m1"))), REPLACE_OR_REMOVE);
+}
+
+#[test]
+fn the_fix_of_a_refusal_comes_before_the_command() {
+    let cause = planned_cause(&cluster().option("m1", "force-new-cluster", "true").emptied("m1"));
+    assert_eq!(cures(&cause), "MeetPrecondition, apply -replace=m1 | SetState, apply");
+    assert!(cause.cures[0].steps[0].text.contains("force-new-cluster"), "{cause:?}");
+}

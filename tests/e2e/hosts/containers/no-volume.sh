@@ -1,0 +1,30 @@
+#!/usr/bin/env bash
+# A member whose data is on no volume is imported and backed up, but never restarted.
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/containers.sh
+. "$TESTS/support/containers.sh"
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
+start_lab 1 --containers
+lab_install containers 3.5.37 bare-docker
+image=$(on_host h1 "docker inspect --format '{{.Config.Image}}' etcd")
+on_host h1 "docker rm -f etcd && docker run -d --name etcd --network host $image /usr/local/bin/etcd --name h1 --data-dir /inside \
+  --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls $ENDPOINTS"
+wait_for 60 "the member serves" lab_etcdctl put kept value
+pids=$(etcd_pids)
+
+SPEC=$WORK/spec
+mkdir "$SPEC"
+run_expect 2 quorate import "-ssh-config=$LAB_DIR/ssh_config" h1
+assert_contains "$OUT$ERR" "docker cp"
+run_expect 0 quorate backup
+run_expect 0 grep -rq kept "$SPEC/.quorate/backups"
+
+grep -q 'rollout {' "$SPEC/cluster.hcl" || add_to_cluster 'rollout {\n  }'
+allow_downtime
+run_expect 1 quorate restart -auto-approve
+assert_contains "$OUT$ERR" container-replaceable
+assert_eq "$(etcd_pids)" "$pids" "the process"

@@ -1,0 +1,41 @@
+#!/usr/bin/env bash
+# A healthy cluster with TLS and passwords has no drift behind a round trip of 300 ms, or if the controller is starved.
+# suite: sampled
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/containers.sh
+. "$TESTS/support/containers.sh"
+
+runs=3
+[[ -z ${QUORATE_TEST_EXHAUSTIVE:-} ]] || runs=30
+
+start_lab 3 --tls
+lab_etcd 3.5.37 --tls
+export QUORATE_VAR_etcd_password=pw-0b7e
+lab_etcdctl user add "root:$QUORATE_VAR_etcd_password"
+lab_etcdctl user grant-role root root
+lab_etcdctl auth enable
+import_lab slow -etcd-user=root
+
+# The controller runs for a tenth of the time.
+starved_drift() {
+  local pid
+  "${IN_NET[@]}" "$QUORATE" "-chdir=$SPEC" drift &
+  pid=$!
+  while kill -STOP "$pid" 2>/dev/null; do
+    sleep 0.45
+    kill -CONT "$pid" 2>/dev/null || break
+    sleep 0.05
+  done
+  wait "$pid"
+}
+
+log "a starved controller"
+for _ in $(seq "$runs"); do run_expect 0 starved_drift; done
+
+log "a slow link"
+echo "  ProxyCommand $TESTS/tools/slow-link %h %p 150 0" >>"$LAB_DIR/ssh_config"
+assert_contains "$(ssh -G -F "$LAB_DIR/ssh_config" h1)" slow-link
+for _ in $(seq "$runs"); do run_expect 0 quorate drift; done

@@ -1,0 +1,48 @@
+#!/usr/bin/env bash
+# What a restart would inherit from systemd is found before the first stop, and a failing unit below a member is named.
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/containers.sh
+. "$TESTS/support/containers.sh"
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
+start_lab 3
+lab_etcd 3.5.37
+use_lab_spec below adopt 'release = "3.5.37"' 'soak = "0s"'
+lab_etcdctl put kept value
+first_cause() { json "$WORK/OUT" ".status.causes[0] | $1"; }
+
+log "a proxy that the members would inherit"
+pids=$(each_lab_host on_host_first 'pgrep -x etcd')
+each_lab_host on_host_first 'systemctl set-environment HTTP_PROXY=http://user:hush@127.0.0.1:9'
+run_expect 1 quorate restart -auto-approve
+assert_contains "$OUT$ERR" next-start
+assert_contains "$OUT$ERR" NO_PROXY
+assert_not_contains "$OUT$ERR" hush
+assert_eq "$(each_lab_host on_host_first 'pgrep -x etcd')" "$pids" "the processes"
+each_lab_host on_host_first 'systemctl set-environment NO_PROXY=10.77.0.0/24'
+
+log "a unit that the member requires"
+on_host h3 "cd /etc/systemd/system && mkdir -p $UNIT.d &&
+  printf '[Service]\nType=oneshot\nRemainAfterExit=yes\nExecStart=/bin/ls /etc/disk.key\n' >unlock.service &&
+  printf '[Unit]\nRequires=unlock.service\nAfter=unlock.service\n' >$UNIT.d/unlock.conf &&
+  systemctl daemon-reload && systemctl stop $UNIT && ! systemctl start $UNIT"
+run_expect 2 quorate status -json
+assert_eq "$(first_cause .kind)" runner-fails "the cause"
+assert_contains "$(first_cause '.evidence[0]')" "unlock.service fails"
+on_host h3 'touch /etc/disk.key && systemctl start unlock'
+apply_spec
+lab_etcdctl endpoint health
+
+rest_only_in_full_suite
+
+log "all members have restarted with the proxy"
+each_lab_host on_host_first "systemctl unset-environment NO_PROXY && systemctl stop $UNIT"
+each_lab_host on_host_first "systemctl --no-block start $UNIT"
+run_expect 2 quorate status -json
+assert_contains "$(first_cause '.cures[0].steps[0].text')" NO_PROXY
+each_lab_host on_host_first "systemctl unset-environment HTTP_PROXY && systemctl --no-block restart $UNIT"
+wait_for 60 "the members serve" lab_etcdctl endpoint health
+assert_contains "$(lab_etcdctl get kept)" value
