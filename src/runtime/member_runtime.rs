@@ -57,6 +57,11 @@ pub(crate) trait MemberRuntime: Send + Sync {
         Box::pin(async move { Ok(()) })
     }
 
+    /// Keeps the image's scripts from removing the member at a stop, and from deleting its data at a start.
+    fn disarm_scripts(&self) -> HostCall<'_, ()> {
+        Box::pin(async move { Ok(()) })
+    }
+
     /// Whether a script would delete the member's data and add it again, once it has been removed from the cluster.
     fn rejoins_by_itself(&self) -> HostCall<'_, bool> {
         Box::pin(async move { Ok(false) })

@@ -192,8 +192,8 @@ import_statefulset() {
   SPEC=$WORK/$1
   mkdir "$SPEC"
   kubectl patch role quorate-changes --type=json -p "[{\"op\": \"add\", \"path\": \"/rules/0/resourceNames/-\", \"value\": \"$1\"}]"
-  run_expect 0 quorate import "-namespace=$NAMESPACE" "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz" "${@:2}" "statefulset/$1"
-  run_expect 0 quorate plan -detailed-exitcode
+  run_expect "${IMPORT_STATUS:-0}" quorate import "-namespace=$NAMESPACE" "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz" "${@:2}" "statefulset/$1"
+  [[ -n ${IMPORT_STATUS:-} ]] || run_expect 0 quorate plan -detailed-exitcode
   sed -i 's|runtime "statefulset" {|&\n    helper_image = "10.77.0.1:5000/debian:slim"|' "$SPEC/cluster.hcl"
   add_to_cluster 'rollout {\n    settings = "rewrite"\n    soak = "0s"\n  }'
 }

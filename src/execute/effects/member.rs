@@ -213,6 +213,18 @@ fn transferee(
     candidate.ok_or_else(|| ExecuteError::NoHeir { member: member.clone() })
 }
 
+/// A member may be evicted before its turn, and its hook must not remove it then either.
+async fn disarm_scripts_of_all(performer: &Performer<'_>) -> Result<(), ExecuteError> {
+    for step in performer.plan.steps() {
+        if let Action::Member(action) = &step.action
+            && let Ok(member) = performer.world.member(&action.member)
+        {
+            member.runtime.disarm_scripts().await?;
+        }
+    }
+    Ok(())
+}
+
 /// Stops a member with SIGTERM, after closing quorate's own connections to it.
 pub(in crate::execute) async fn stop_member(
     performer: &mut Performer<'_>,
@@ -233,6 +245,9 @@ pub(in crate::execute) async fn stop_member(
     }
     if let Some(refused) = refuse_if_reverted(&performer.swapped, &action.member, |member| observer.version(member)) {
         return Ok(refused);
+    }
+    if performer.stopped_at.is_empty() {
+        disarm_scripts_of_all(performer).await?;
     }
     let away = member.disconnect().await;
     observer.forget(&action.member);

@@ -18,6 +18,7 @@
 #           dial=HOST PORT: a peer port to connect to, from the network of the process network-of=PID if that is given
 #           silent=PID: the member's process, which does not respond
 #           store, running: in a helper pod, report STORE too, and take the member for running
+#           unready: like running, but its container may have no etcd
 #           brief: skips what only a plan needs to know about a running member's data, so that none of it is read
 #
 # The response is a series of records. Each starts with a line of @, a key and words. The lines after it are its body:

@@ -147,6 +147,7 @@ main() {
             brief) brief=yes ;;
             store) with_store=yes ;;
             running) running=elsewhere$nl ;;
+            unready) running=unready$nl ;;
             dial=?*) dials=$dials${item#*=}$nl ;;
             network-of=?*) network_of=${item#*=} ;;
             silent=?*) silent=${item#*=} ;;

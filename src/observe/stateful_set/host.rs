@@ -127,7 +127,10 @@ impl Observer<'_> {
         }
         let request = ProbeRequest::for_member(self.member, declared.runtime, Purpose::Plan);
         let mut items = vec!["store".to_owned()];
-        items.extend(found.pod.is_running().then(|| "running".to_owned()));
+        if found.pod.is_running() {
+            // The container may still be in a script, and then only the WAL tells whose data it has.
+            items.push(if found.pod.is_ready() { "running" } else { "unready" }.to_owned());
+        }
         let options = self.options;
         let mut output = probe::run(host, &request, &paths, &items, &options.nonce, options.probe_deadline).await?;
         // A config file names further paths.

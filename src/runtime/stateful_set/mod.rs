@@ -45,14 +45,7 @@ impl SetMember<'_> {
         self.helper.member_pod().await.map_err(|error| self.error(error))
     }
 
-    /// A start needs this too, because a restore carries the files over to the new data.
-    async fn disarm_scripts(&self) -> Result<(), RuntimeError> {
-        if self.pod().await?.etcd().launch().has_bitnami_layout() {
-            run_script(self.installer.host, scripts::DISARM_CHART, &[&self.site.data_dir], MARGIN).await?;
-        }
-        Ok(())
-    }
-
+    /// A restore carries the scripts' files over to the new data.
     async fn start_disarmed(&self, options: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
         self.disarm_scripts().await?;
         self.start_pod(options, watch).await.map_err(|error| self.error(error))
@@ -235,6 +228,15 @@ impl MemberRuntime for SetMember<'_> {
                 }));
             }
             self.start(Duration::ZERO).await
+        })
+    }
+
+    fn disarm_scripts(&self) -> HostCall<'_, ()> {
+        Box::pin(async move {
+            if self.pod().await?.etcd().launch().has_bitnami_layout() {
+                run_script(self.installer.host, scripts::DISARM_CHART, &[&self.site.data_dir], MARGIN).await?;
+            }
+            Ok(())
         })
     }
 

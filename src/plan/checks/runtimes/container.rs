@@ -23,7 +23,8 @@ const BYPASS_SCRIPT: &str = "have the containers run etcd itself, one at a time:
 /// etcd would log the password, as it does every variable that it does not know.
 pub(super) const BYPASS_SCRIPT_IN_CHART: &str = "have the pods run etcd itself: in the chart's values, set command to \
      [env, -u, ETCD_ROOT_PASSWORD, etcd], and updateStrategy to {type: OnDelete, rollingUpdate: null} so that no pod restarts yet. \
-     Put the options that only the script sets, such as --config-file, in args";
+     Put the options that only the script sets in args, such as --config-file for a mounted file. Rename any \
+     ETCD_CFG_ variable to that of its option, such as ETCD_SNAPSHOT_COUNT";
 
 impl RuntimePlanner for Container {
     fn service_definition(&self, spec: &CreateSpec) -> Result<Option<String>, SiteError> {

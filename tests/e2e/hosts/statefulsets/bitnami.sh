@@ -20,11 +20,13 @@ start_kubernetes 3.6.18
 allow_changes
 install_own_chart app 3.5.33
 load_own_image 3.5.37 r0
-import_statefulset app
 write_to_pods start_writer load
 
-log "a member that the hook has removed"
+log "a member that the hook has removed before the import, and whose script hangs"
+on_host h1 touch /volumes/app-2/waits
 kubectl delete pod app-2
+wait_for 90 "its container runs" kubectl exec app-2 -- rm /bitnami/etcd/waits
+IMPORT_STATUS=2 import_statefulset app
 wait_for_cause removed app-2 app-2
 template=$(set_field .spec.template)
 run_expect 0 quorate apply -replace=app-2 -auto-approve

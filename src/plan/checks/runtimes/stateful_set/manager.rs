@@ -103,10 +103,11 @@ pub(super) fn leaves_scripts(plan: &Plan, cluster: &Cluster, inventory: &Invento
 fn warn_of_leaving(scripts: ChartScripts, findings: &mut Findings) {
     let mut text =
         "the members leave Bitnami's scripts: etcd becomes the command, and the probes ask it directly. From then \
-                    on, resize the cluster only with quorate"
+                    on, resize the cluster only with quorate. If the values have global.imageRegistry, the new image must be in that \
+                    registry"
             .to_owned();
     if scripts.takes_snapshots {
-        text.push_str(". The chart's snapshots need the scripts, so schedule backups instead");
+        text.push_str(". The chart's snapshots need the scripts, so turn off disasterRecovery and schedule backups");
     }
     if scripts.hides_password {
         text.push_str(
