@@ -6,6 +6,8 @@ use hyper_util::client::proxy::matcher::Matcher;
 pub(crate) struct Surroundings {
     /// Only looked up while the member does not run.
     pub runner_fault: Option<RunnerFault>,
+    /// Directories with member data, beside or inside the member's empty one.
+    pub data_nearby: Vec<String>,
     /// The variables and limits that the next start would get and the process lacks, each with its source. Only looked up for a plan.
     pub inherited: Vec<String>,
     pub proxies: Proxies,
@@ -28,6 +30,14 @@ pub(crate) enum RunnerState {
     Masked,
     /// It works, but cannot start this member.
     Refusing,
+    /// It runs, and systemd never runs it together with the member.
+    Conflicting,
+}
+
+impl RunnerFault {
+    pub fn is_mount(&self) -> bool {
+        self.unit.ends_with(".mount")
+    }
 }
 
 /// The variables by which Go chooses a proxy. etcd also uses it between members.

@@ -9,6 +9,8 @@ use super::cluster::{require_all_visible, require_serving_member};
 use super::{Judged, NotMade};
 use crate::facts::inventory::{Dial, DialOutcome, EtcdFacts, NO_HOST_ACCESS};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::facts::url_list;
+use crate::facts::urls::host_of;
 use crate::spec::capabilities::MemberAccess;
 use crate::units::{MemberName, Problem};
 
@@ -88,6 +90,21 @@ fn failed_dial<'a>(from: &SurveyedMember<'a>, to: &SurveyedMember<'_>) -> Option
         return None;
     }
     own().next()
+}
+
+/// Whether a name in the URL of either end does not resolve at the other.
+pub(crate) fn has_unresolved_name(survey: &Survey<'_>, [one, other]: Link<'_>) -> bool {
+    let outcome = |from, to| Some(failed_dial(survey.member(from)?, survey.member(to)?)?.outcome);
+    [outcome(one, other), outcome(other, one)].contains(&Some(DialOutcome::Unresolved))
+}
+
+/// Whether the member's process listens for peers only on its own host, and has therefore refused another.
+pub(crate) fn listens_only_locally(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> bool {
+    let Some(facts) = member.facts().filter(|facts| !facts.environment_unread) else { return false };
+    let mut failed = survey.members.iter().filter_map(|from| failed_dial(from, member));
+    let is_local = |url: &String| host_of(url).is_some_and(url_list::is_loopback);
+    failed.any(|dial| dial.outcome == DialOutcome::Refused)
+        && url_list::urls(facts, url_list::LISTEN_PEER).iter().all(is_local)
 }
 
 /// Returns whether any other host could connect to the member's peer port, or `None` if none has tried.

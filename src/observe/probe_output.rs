@@ -376,6 +376,7 @@ impl ProbeOutput {
                     "refused" => DialOutcome::Refused,
                     "timed-out" => DialOutcome::TimedOut,
                     "unreachable" => DialOutcome::Unreachable,
+                    "unresolved" => DialOutcome::Unresolved,
                     _ => DialOutcome::NotTried,
                 };
                 self.dialed.insert(rest.to_owned(), outcome);

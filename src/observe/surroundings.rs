@@ -7,6 +7,8 @@ pub(super) fn read(records: &[String], pid: Option<u32>) -> Surroundings {
     let mut found = Surroundings::default();
     let Some(pid) = pid else {
         found.runner_fault = records.iter().find_map(|record| runner_fault(record.strip_prefix("runner ")?));
+        let nearby = records.iter().filter_map(|record| record.strip_prefix("data-nearby "));
+        found.data_nearby = nearby.map(|path| sanitize(path.as_bytes())).collect();
         return found;
     };
     let of_kind = |kind: &str| {
@@ -32,6 +34,7 @@ fn runner_fault(record: &str) -> Option<RunnerFault> {
         "failed" => RunnerState::Failed,
         "stopped" => RunnerState::Stopped,
         "masked" => RunnerState::Masked,
+        "conflicting" => RunnerState::Conflicting,
         _ => RunnerState::Refusing,
     };
     let unit = sanitize(parts.next()?.as_bytes());

@@ -64,12 +64,15 @@ impl AdvicePlanner<'_> {
                     refusals.retain(|refusal| !is_symptom(refusal, &diagnosis));
                 }
                 let is_alternative_removal = rank > 0 && cure.removes_members();
+                // Quorate creates no cluster from members that another tool has set up.
+                let is_impossible_creation = cause.kind == CauseKind::NotCreated
+                    && refusals.iter().any(|refusal| refusal.is(PlanRule::MemberHasData));
                 if refusals.is_empty() {
                     // A host that has been wiped is usually set up again by another tool, which needs the old entry gone.
                     let is_better =
                         is_first_refused && is_alternative_removal && cause.kind == CauseKind::MemberMissing;
                     cause.cures.insert(if is_better { 0 } else { cause.cures.len() }, cure);
-                } else if !is_alternative_removal {
+                } else if !is_alternative_removal && !is_impossible_creation {
                     is_first_refused |= rank == 0;
                     cure.steps.splice(..0, preconditions(&refusals));
                     cause.cures.push(cure);

@@ -95,6 +95,10 @@ impl Again {
 
     /// Adds this command's options to a step that runs quorate.
     pub(crate) fn complete_step(&self, step: &mut CureStep) {
+        if let Some(fix) = step.typed.take().map(|fix| self.complete(fix)) {
+            step.text = fix.to_string();
+            step.typed = Some(fix);
+        }
         let CureAction::Command { args } = &step.action else { return };
         let line = shell_words(&[self.parts().0, args, &self.spec_options()].concat());
         let completed =

@@ -60,15 +60,15 @@ pub(crate) enum DialOutcome {
     Reached,
     Refused,
     TimedOut,
-    /// There is no route, or the name does not resolve.
     Unreachable,
+    Unresolved,
     /// The host has no program to connect with, or cannot connect from the network of the member's container.
     NotTried,
 }
 
 impl DialOutcome {
     pub fn has_failed(self) -> bool {
-        matches!(self, Self::Refused | Self::TimedOut | Self::Unreachable)
+        matches!(self, Self::Refused | Self::TimedOut | Self::Unreachable | Self::Unresolved)
     }
 }
 
@@ -78,7 +78,8 @@ impl fmt::Display for DialOutcome {
             Self::Reached => "connected",
             Self::Refused => "connection refused",
             Self::TimedOut => "no response",
-            Self::Unreachable => "no route, or an unknown name",
+            Self::Unreachable => "no route",
+            Self::Unresolved => "the name does not resolve",
             Self::NotTried => "not tried",
         })
     }

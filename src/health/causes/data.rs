@@ -20,8 +20,24 @@ pub(super) fn restore() -> Cure {
     Cure::of(steps).risk("Writes after that backup are lost.")
 }
 
-/// Every host was reached, and none has data.
+/// Every host was reached, and none has data where its member looks for it.
 pub(super) fn nowhere(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<Cause> {
+    let mut cause = explain_empty_hosts(input, survey)?;
+    let nearby = survey.members.iter().filter(|member| member.facts().is_some()).filter_map(|member| {
+        let path = member.host()?.vitals.surroundings.data_nearby.first()?;
+        Some((&member.view.name, format!("{}: there is member data in {path}", member.view.name)))
+    });
+    let (members, evidence): (Vec<_>, Vec<_>) = nearby.unzip();
+    if !members.is_empty() {
+        let step =
+            CureStep::on_hosts(HostAction::FixOptions, members, "correct data-dir there, and data_dir in the spec");
+        cause.cures.insert(0, Cure::of([step, CureStep::apply([])]).when("if that is this cluster's current data"));
+        cause.evidence.extend(evidence);
+    }
+    Some(cause)
+}
+
+fn explain_empty_hosts(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let is_empty = |member: &SurveyedMember<'_>| match member.status {
         MemberState::Absent { host } => conflicts(input.cluster, host).is_empty(),
         MemberState::NeverStarted { facts } => {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Cause, Cure, CureAction, CureStep, DiagnosisInput, HostAction};
+use super::{Cause, CauseKind, Cure, CureAction, CureStep, DiagnosisInput, HostAction};
 use crate::facts::profile::Profile;
 use crate::units::{Invocation, MemberName, Sha256, quorate};
 
@@ -57,9 +57,17 @@ pub(super) fn avoid_repetition(input: &DiagnosisInput<'_>, causes: &mut [Cause])
         return;
     }
     let repeated = CureAction::Command { args: failed.args.clone() };
+    let plain_apply = CureStep::apply([]).action;
+    let was_apply = failed.args.first().is_some_and(|command| command == "apply");
     for cause in causes {
+        // A replacement that has failed after the removal goes on without its option.
+        let continues = was_apply && cause.kind == CauseKind::NotAdded;
         for cure in &mut cause.cures {
-            if cure.steps.first().is_some_and(|step| step.action == repeated) {
+            if cure
+                .steps
+                .first()
+                .is_some_and(|step| step.action == repeated || (continues && step.action == plain_apply))
+            {
                 let text = format!("remove what made the last attempt fail ({})", failed.reason);
                 cure.steps.insert(0, CureStep::on_hosts(HostAction::ReadLog, &cause.members, text));
             }

@@ -109,8 +109,7 @@ fn find_causes(input: &DiagnosisInput<'_>) -> Vec<Cause> {
 }
 
 fn faults(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Vec<Cause> {
-    // An engine that is down hides the data of its containers.
-    let may_hide_data = survey.members.iter().any(|member| member.facts().is_none() && runner::of(member).is_some());
+    let may_hide_data = survey.members.iter().any(runner::may_hide_data);
     if !may_hide_data && let Some(cause) = data::nowhere(input, survey).or_else(|| data::outvoted(input, survey)) {
         return vec![cause];
     }

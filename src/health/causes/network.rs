@@ -117,13 +117,31 @@ pub(super) fn broken_links(survey: &Survey<'_>) -> Vec<Cause> {
         let mut ends: Vec<MemberName> = own.iter().flatten().copied().cloned().collect();
         ends.order();
         ends.dedup();
-        let text = format!("check the routes, firewalls and peer certificates between {}", names(&ends));
+        let is_deaf =
+            |name: &&MemberName| survey.member(name).is_some_and(|member| links::listens_only_locally(survey, member));
+        if let Some(name) = ends.iter().find(is_deaf) {
+            causes.push(local_listener(name));
+            continue;
+        }
+        let text = if own.iter().all(|link| links::has_unresolved_name(survey, *link)) {
+            format!("make those names resolve on {}, in DNS or /etc/hosts", names(&ends))
+        } else {
+            format!("check the routes, firewalls and peer certificates between {}", names(&ends))
+        };
         let cure = Cure::of([CureStep::on_hosts(HostAction::RepairNetwork, &ends, text)]);
         let evidence = own.iter().flat_map(|link| links::evidence(survey, *link));
         let members = if own.len() == 1 { ends } else { vec![culprit.clone()] };
         causes.push(Cause::new(CauseKind::LinkBroken, members).evidence(evidence).cure(cure).affecting_others(true));
     }
     causes
+}
+
+fn local_listener(name: &MemberName) -> Cause {
+    let text = format!("on {name}, make sure that listen-peer-urls has the host's address, and restart etcd");
+    Cause::new(CauseKind::LinkBroken, vec![name.clone()])
+        .evidence([format!("the process of {name} listens for peers only on localhost")])
+        .cure(Cure::of([CureStep::on_hosts(HostAction::FixOptions, [name], text)]))
+        .affecting_others(true)
 }
 
 pub(super) fn repeated_elections(survey: &Survey<'_>, now: OffsetDateTime) -> Option<Cause> {

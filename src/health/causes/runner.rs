@@ -10,14 +10,22 @@ pub(super) fn of<'a>(member: &SurveyedMember<'a>) -> Option<&'a RunnerFault> {
     member.host()?.vitals.surroundings.runner_fault.as_ref()
 }
 
-/// `kind` is what the member alone suggests. An engine that is down hides its containers and images.
+/// An engine that is down hides its containers, and a disk that is not mounted hides its files.
+pub(super) fn may_hide_data(member: &SurveyedMember<'_>) -> bool {
+    of(member).is_some_and(|runner| runner.is_mount() || member.facts().is_none())
+}
+
+/// `kind` is what the member alone suggests.
 pub(super) fn fault<'a>(member: &SurveyedMember<'a>, kind: CauseKind) -> Option<MemberFault<'a>> {
-    let RunnerFault { unit, state, error } = of(member)?;
+    let runner = of(member)?;
+    let RunnerFault { unit, state, error } = runner;
     let has_image = member.facts().is_some_and(|facts| facts.container.is_some());
     let is_explained = match kind {
         CauseKind::Stopped | CauseKind::MemberMissing => true,
         CauseKind::BinaryUnfit => has_image,
         CauseKind::Crashed => *state != RunnerState::Refusing,
+        CauseKind::PortInUse => *state == RunnerState::Conflicting,
+        CauseKind::DataMissing | CauseKind::WalDamaged => runner.is_mount(),
         _ => false,
     };
     if !is_explained {
@@ -29,6 +37,10 @@ pub(super) fn fault<'a>(member: &SurveyedMember<'a>, kind: CauseKind) -> Option<
             ("is stopped", repair(format!("start {unit}")).with_command(&["systemctl", "start", unit]))
         }
         RunnerState::Masked => ("is masked", repair(format!("unmask and start {unit}"))),
+        RunnerState::Conflicting => (
+            "conflicts with its unit, and runs",
+            repair(format!("stop and mask {unit}, unless that has become the member's unit")),
+        ),
         RunnerState::Failed => {
             ("fails", repair(format!("correct what {unit} reports (`journalctl -u {unit}`), and start it")))
         }

@@ -188,6 +188,16 @@ report_unmounted() { # PATH
     [ -z "$place" ] || emit unmounted "$place"
 }
 
+# Reports member data beside or inside a directory that has none, because a mistyped path is more common than lost data.
+report_data_nearby() { # PATH
+    set +f
+    for file in "${1%/*}"/*/member/wal "$1"/*/member/wal; do
+        case $file in *.quorate* | "$1/member/wal") continue ;; esac
+        [ ! -d "$file" ] || emit profile data-nearby "${file%/member/wal}"
+    done
+    set -f
+}
+
 # Uses the mount table, because a bind mount can have the same device as its parent directory.
 is_mount_point() { # PATH, with links resolved
     WANTED=$1 awk '{ gsub(/\\040/, " ", $5) } $5 == ENVIRON["WANTED"] { found = 1; exit } END { exit !found }' /proc/self/mountinfo 2>/dev/null
@@ -228,6 +238,7 @@ report_data() {
     nearest "$1/member/wal"
     [ ! -d "$near" ] || [ -x "$near" ] || emit hidden
     [ -n "$has_log" ] || report_unmounted "$1/member/wal"
+    [ -n "$has_log" ] || report_data_nearby "$1"
     [ -d "$1" ] || return 0
     directory=${directory#*|}
     emit folder "${directory%%|*}"
@@ -263,6 +274,8 @@ report_data() {
         report_contents "$1"
         report_blank_log "$1"
     fi
-    [ -n "$running" ] || is_used_by_container "$1" || report_log_head "$1"
+    case $running in
+        '' | unready*) is_used_by_container "$1" || report_log_head "$1" ;;
+    esac
     measured=$measured$1$nl
 }

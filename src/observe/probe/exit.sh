@@ -24,7 +24,8 @@ report_exit_reason() { # FALLBACK; yes uses the last line if none matches
         /data-dir used by this member must be removed/ { message = ""; kept = 0; keep(); is_removed = 1 }
         is_removed { next }
         /"level":"(fatal|panic)"|^[-0-9]+ [0-9:.]+ C \||^panic: |^fatal error: |^\[signal |no space left|failed to create new OS thread|pthread_create failed|^etcd: |flag provided/ ||
-        /^invalid value |"msg":"failed to verify flags"|error verifying flags|cannot be downgraded/ {
+        /^invalid value |"msg":"failed to verify flags"|error verifying flags|cannot be downgraded/ ||
+        /docker: Error response from daemon|^Error: .*(OCI|runtime)/ {
             if (!at || NR > at + 3) { message = ""; kept = 0 }
             keep()
             at = NR

@@ -14,6 +14,7 @@ report_dial() { # HOST PORT
             0:*) outcome=reached ;;
             124:* | 143:*) outcome=timed-out ;;
             *'Connection refused'*) outcome=refused ;;
+            *'not known'* | *'name resolution'* | *'No address'* | *'does not resolve'*) outcome=unresolved ;;
             # This bash was built without network redirections, or the account may not connect.
             *'No such file'* | *'Permission denied'*) ;;
             *) outcome=unreachable ;;
@@ -26,7 +27,7 @@ report_dial() { # HOST PORT
             *:*[1-9]*) outcome=reached ;;
             28:*) outcome=timed-out ;;
             7:*) outcome=refused ;;
-            6:*) outcome=unreachable ;;
+            6:*) outcome=unresolved ;;
         esac
     fi
     emit dialed "$outcome" "$peer_host" "$peer_port"

@@ -10,7 +10,7 @@ last_error_of() { # UNIT
             if (is_new) error = ""
             is_new = 0
             last = $0
-            if (tolower($0) ~ /error|fail|fatal|unable|cannot|invalid/) error = $0
+            if (tolower($0) ~ /error|fail|fatal|unable|cannot|invalid|^mount: /) error = $0
         }
         END { print substr(error != "" ? error : last != "" ? last : of_systemd, 1, 1000) }'
 }
@@ -53,7 +53,17 @@ report_kubelet() {
 
 report_unit_and_requirements() {
     for unit in $(systemctl show -p Requires -p Requisite -p BindsTo -- "$name" 2>/dev/null | tr '= ' '\n' | grep -E '[.](service|mount)$'); do
-        ! report_if_failing "$unit" never || return 0
+        # systemd would start a stopped one by itself, but until then a disk hides its data.
+        case $unit in *.mount) when_stopped='*' ;; *) when_stopped=never ;; esac
+        ! report_if_failing "$unit" "$when_stopped" || return 0
+    done
+    for unit in $(systemctl show -p Conflicts -p ConflictedBy -- "$name" 2>/dev/null | tr '= ' '\n' | grep '[.]service$'); do
+        case $(systemctl is-active -- "$unit") in
+            active | activating)
+                emit profile runner conflicting "$unit"
+                return 0
+                ;;
+        esac
     done
     state=$nl$(systemctl show -p Result -p ExecStartPre -p ConditionResult -p ConditionTimestampMonotonic -- "$name" 2>/dev/null)$nl
     case $state in

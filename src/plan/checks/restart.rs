@@ -2,6 +2,7 @@
 
 use crate::facts::inventory::{DeniedFile, MemberFacts, OptionFact, Permission};
 use crate::facts::settings::SettingsKind;
+use crate::facts::surroundings::RunnerState;
 use crate::facts::survey::SurveyedMember;
 use crate::health::volume::missing_volume;
 use crate::plan::findings::Findings;
@@ -26,6 +27,20 @@ pub(in crate::plan) fn check_volume(member: &SurveyedMember<'_>, findings: &mut 
     if let Some(problem) = missing_volume(member.view) {
         findings.rule(PlanRule::ContainerReplaceable).member(member.view).refuse(problem);
     }
+}
+
+/// A replacement must not remove a member that nothing could start again.
+pub(in crate::plan) fn check_runner(member: &SurveyedMember<'_>, findings: &mut Findings) {
+    let Some(runner) = member.host().and_then(|host| host.vitals.surroundings.runner_fault.as_ref()) else { return };
+    if !runner.is_mount() && !matches!(runner.state, RunnerState::Failed | RunnerState::Masked) {
+        return;
+    }
+    let unit = &runner.unit;
+    findings.rule(PlanRule::MemberCanJoin).member(member.view).refuse(
+        Problem::observed(format!("it needs {unit}, which is not active"))
+            .expected("a member must be able to start before the member list changes")
+            .fix(format!("correct what {unit} reports (`journalctl -u {unit}`), and start it")),
+    );
 }
 
 /// Compares what the next start gets from its host with what the process has.

@@ -13,6 +13,7 @@ use crate::facts::urls::address_of;
 use crate::health::traces;
 use crate::knowledge::Knowledge;
 use crate::plan::checks::hosts::check_certificate_files;
+use crate::plan::checks::restart;
 use crate::plan::checks::{disk_space, peer_tls, safe_start};
 use crate::plan::create;
 use crate::plan::findings::Findings;
@@ -311,7 +312,8 @@ fn with_own_unit(
     }
     first_start.extend([format!("--initial-cluster={}", all.join(",")), "--initial-cluster-state=existing".to_owned()]);
     check_no_secret(change, &first_start, findings);
-    crate::plan::checks::restart::check_volume(&change.member, findings);
+    restart::check_volume(&change.member, findings);
+    restart::check_runner(&change.member, findings);
     safe_start::check_force_new_cluster(&change.member, findings);
     check_certificate_files(change.member.view, &facts.certificates, "correct the file on its host", findings);
     let inventory = input.inventory.only(|other| other == name);

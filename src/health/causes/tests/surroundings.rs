@@ -1,6 +1,7 @@
 //! Causes below etcd, and causes that all members share.
 
 use super::*;
+use crate::facts::inventory::{Dial, DialOutcome};
 use crate::facts::surroundings::{RunnerFault, RunnerState};
 
 fn with_failed_runner(situation: Situation) -> Situation {
@@ -26,4 +27,33 @@ fn a_proxy_on_all_members_explains_a_missing_leader() {
     let names_proxy = |situation: &Situation| status(situation).causes[0].cures[0].steps[0].text.contains("NO_PROXY");
     assert!(names_proxy(&proxied));
     assert!(!names_proxy(&proxied.every_host(|host| host.vitals.surroundings.proxies.set("NO_PROXY", "10.0.0.0/8"))));
+}
+
+#[test]
+fn data_behind_a_failed_mount_is_not_lost() {
+    let mount = RunnerFault { unit: "data.mount".to_owned(), state: RunnerState::Failed, error: None };
+    for size in [1, 3] {
+        let situation = with_members("3.5.37", size)
+            .emptied("m1")
+            .host("m1", |host| host.vitals.surroundings.runner_fault = Some(mount.clone()));
+        assert_causes(&situation, &[(Kind::RunnerFails, "RepairRunner, apply")]);
+    }
+}
+
+#[test]
+fn data_beside_an_empty_directory_comes_before_a_restore() {
+    let empty = with_members("3.5.37", 1).emptied("m1");
+    let situation = empty.host("m1", |host| host.vitals.surroundings.data_nearby.push("/var/lib/prod".to_owned()));
+    assert!(cures(&status(&situation).causes[0]).starts_with("FixOptions, apply |"));
+}
+
+#[test]
+fn a_failed_dial_is_explained_by_a_name_or_a_listener() {
+    for (outcome, advice) in [(DialOutcome::Unresolved, "/etc/hosts"), (DialOutcome::Refused, "listen-peer-urls")] {
+        let dial = Dial { to: "m3".parse().unwrap(), url: "http://m3:2380".to_owned(), outcome };
+        let situation = cluster()
+            .host("m1", |host| host.vitals.dials.push(dial))
+            .facts("m3", |facts| facts.options.retain(|option| option.name != "listen-peer-urls"));
+        assert!(status(&situation).causes[0].fix().to_string().contains(advice), "{outcome}");
+    }
 }

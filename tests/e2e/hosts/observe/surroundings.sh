@@ -32,11 +32,20 @@ on_host h3 "cd /etc/systemd/system && mkdir -p $UNIT.d &&
 run_expect 2 quorate status -json
 assert_eq "$(first_cause .kind)" runner-fails "the cause"
 assert_contains "$(first_cause '.evidence[0]')" "unlock.service fails"
+run_expect 1 quorate plan -replace=h3
+assert_contains "$OUT$ERR" unlock.service
 on_host h3 'touch /etc/disk.key && systemctl start unlock'
 apply_spec
 lab_etcdctl endpoint health
 
 rest_only_in_full_suite
+
+log "a unit that conflicts with the member's"
+on_host h3 "systemd-run --unit rival -p Conflicts=$UNIT -p After=$UNIT sleep infinity"
+run_expect 2 quorate status -json
+assert_contains "$(first_cause '.evidence[0]')" "rival.service conflicts"
+on_host h3 systemctl stop rival
+apply_spec
 
 log "all members have restarted with the proxy"
 each_lab_host on_host_first "systemctl unset-environment NO_PROXY && systemctl stop $UNIT"
