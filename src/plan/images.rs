@@ -5,7 +5,6 @@ use crate::facts::inventory::{Inventory, MemberFacts, MemberView};
 use crate::facts::settings::{FileEdit, SettingsChange, SettingsFile, SettingsKind};
 use crate::facts::survey::SurveyedMember;
 use crate::plan::model::{Action, Plan, ReleasePin};
-use crate::plan::preparation::settings::at_start;
 use crate::spec::model::Cluster;
 use crate::units::{Version, image};
 
@@ -64,7 +63,7 @@ pub(in crate::plan) fn with_edit(
     edit: FileEdit,
     facts: &MemberFacts,
 ) -> SettingsChange {
-    let args = at_start(facts).args.clone();
+    let args = facts.next_start.as_ref().map_or(&facts.args, |next| &next.args).clone();
     let mut change = change.unwrap_or(SettingsChange { files: Vec::new(), args_before: args.clone(), args });
     change.files.push(edit);
     change

@@ -135,7 +135,7 @@ pod_etcdctl() {
   "${WITH_POD_NAMES[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints="$(pod_url "$1")" "${patience[@]}" \
     "${SET_TLS[@]}" "${SET_LOGIN[@]}" "${@:2}"
 }
-pod_url() { echo "$SCHEME://$1.${SERVICE:-$SET}.$NAMESPACE.svc.cluster.local:${2:-2379}"; }
+pod_url() { echo "$SCHEME://$1.${SET_SERVICE:-$SET}.$NAMESPACE.svc.cluster.local:${2:-2379}"; }
 
 # write_to_pods start_writer|launch_writer NAME [OPTION...]
 write_to_pods() {

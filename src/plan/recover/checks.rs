@@ -7,6 +7,7 @@ use super::RecoveryRequest;
 use super::survivor::Survivor;
 use crate::erased::CollectMap as _;
 use crate::facts::inventory::{EtcdFacts, FailureKind};
+use crate::facts::pod::PodTroubleKind;
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::facts::urls::host_of;
 use crate::health::capacity::DISK_HEADROOM;
@@ -198,6 +199,11 @@ fn refuse_hidden_quorum(doubts: &[(&String, Doubt)], voters: &Voters, fix: Fix, 
     );
 }
 
+fn crashes_in_its_pod(member: &SurveyedMember<'_>) -> bool {
+    let trouble = member.view.pod.as_ref().and_then(|pod| pod.trouble.as_ref());
+    trouble.is_some_and(|trouble| trouble.kind == PodTroubleKind::CrashLoop)
+}
+
 /// Why a voter may be part of a quorum.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Doubt {
@@ -216,6 +222,8 @@ impl Doubt {
         match member.status {
             MemberState::HostUnknown { .. } => Some(Self::Unreachable),
             MemberState::Absent { .. } => is_elsewhere.then_some(Self::Moved),
+            // A script may keep a container running for minutes between two crashes of etcd.
+            MemberState::Silent { kind, .. } if kind.is_unresponsive() && crashes_in_its_pod(member) => None,
             MemberState::Silent { .. } => Some(Self::Running),
             MemberState::Serving { etcd, .. } => etcd.leader.map(|_| Self::Running),
             MemberState::NeverStarted { .. } | MemberState::Stopped { .. } => None,
