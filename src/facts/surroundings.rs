@@ -6,12 +6,19 @@ use hyper_util::client::proxy::matcher::Matcher;
 pub(crate) struct Surroundings {
     /// Only looked up while the member does not run.
     pub runner_fault: Option<RunnerFault>,
-    /// Directories with member data, beside or inside the member's empty one.
-    pub data_nearby: Vec<String>,
+    /// Directories with member data, beside or inside the member's empty one. The newest comes first.
+    pub data_nearby: Vec<NearbyData>,
     /// The variables and limits that the next start would get and the process lacks, each with its source. Only looked up for a plan.
     pub inherited: Vec<String>,
     pub proxies: Proxies,
     pub next_proxies: Proxies,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct NearbyData {
+    /// The date and time of its WAL, in UTC.
+    pub written: String,
+    pub path: String,
 }
 
 /// Why the kubelet, a container engine or systemd does not start the member.

@@ -67,10 +67,14 @@ pub(crate) fn is_without_data(survey: &Survey<'_>) -> bool {
     !survey.members.is_empty() && survey.members.iter().all(|member| has_data(member) == Some(false))
 }
 
-/// Returns `None` if the member's host is unreachable.
+/// Returns `None` if the member's data directory cannot be read.
 fn has_data(member: &SurveyedMember<'_>) -> Option<bool> {
+    let runner_fault = member.host().and_then(|host| host.vitals.surroundings.runner_fault.as_ref());
     match member.status {
         MemberState::HostUnknown { .. } => None,
+        MemberState::Absent { .. } if runner_fault.is_some() => None,
+        MemberState::NeverStarted { .. } if runner_fault.is_some_and(|runner| runner.is_mount()) => None,
+        MemberState::Absent { host } if host.vitals.data_in_stopped_container.is_some() => None,
         MemberState::Absent { host } => Some(host.data_without_member.as_ref().is_some_and(|data| data.has_member)),
         MemberState::NeverStarted { .. } => Some(false),
         MemberState::Stopped { .. } | MemberState::Silent { .. } | MemberState::Serving { .. } => Some(true),
@@ -82,7 +86,7 @@ pub(crate) fn created(inventory: &Inventory, survey: &Survey<'_>) -> Judged {
         return Ok(Vec::new());
     }
     if !is_without_data(survey) {
-        return Err(NotMade::unknown("some hosts are unreachable"));
+        return Err(NotMade::unknown("the data of some members cannot be read"));
     }
     let installed = survey.members.iter().filter(|member| member.facts().is_some()).count();
     let observed = match installed {

@@ -61,8 +61,17 @@ pub(crate) fn describe_missing_member(cluster: &Cluster, host: &HostFacts) -> St
     seen
 }
 
-/// Returns the hint for a static pod that has its data but no manifest, as after it was stopped by hand.
-pub(crate) fn moved_manifest_hint(host: &HostFacts) -> Option<String> {
+/// Returns the hint for a member that only looks absent since its stop.
+pub(crate) fn hidden_member_hint(host: &HostFacts) -> Option<String> {
+    let Some(path) = &host.vitals.data_in_stopped_container else { return moved_manifest_hint(host) };
+    Some(format!(
+        "if its container still exists, keep it: start it again, or copy {path} out with `docker cp` and mount the copy. \
+         Otherwise mount a volume there, and restore a backup"
+    ))
+}
+
+/// For a static pod that has its data but no manifest.
+fn moved_manifest_hint(host: &HostFacts) -> Option<String> {
     let pod = host.pod.as_ref().filter(|pod| pod.sha256.is_none() && !host.unprivileged)?;
     host.data_without_member.as_ref().filter(|data| data.has_member)?;
     let (folder, file) = pod.manifest.rsplit_once('/')?;
@@ -77,7 +86,7 @@ pub(crate) fn moved_manifest_hint(host: &HostFacts) -> Option<String> {
 pub(crate) fn unreadable_member_hint(host: &HostFacts) -> Option<String> {
     let runs = host.member.is_none() && host.processes.iter().any(|process| process.is_declared_member);
     let fix = if host.unprivileged { BECOME_ROOT } else { "fix the member's configuration as reported above" };
-    runs.then(|| format!("{fix}, then plan again")).or_else(|| moved_manifest_hint(host))
+    runs.then(|| format!("{fix}, then plan again")).or_else(|| hidden_member_hint(host))
 }
 
 /// Like [`other_data_dir`], if the one in use has no log. A failed start leaves an empty database there.

@@ -61,6 +61,7 @@ pub fn host_facts(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>, 
         peer_authorities: certificates_in("peer-trusted-ca-file").unwrap_or_default(),
         log: silent::recent_log(output, declared.knowledge),
         lacks_snap_files,
+        data_in_stopped_container: data_in_stopped_container(output, setup, declared),
         surroundings: super::surroundings::read(&output.profile, setup.pid),
         tls_files_of_process: if facts.is_none() { tls_files_of_process(output, declared) } else { Vec::new() },
         ..Vitals::default()
@@ -198,6 +199,16 @@ fn tls_files_of_process(output: &ProbeOutput, declared: &Declared<'_>) -> Vec<(&
     files.into_iter().filter_map(|(name, path)| Some((name, path?))).collect()
 }
 
+/// While the member runs, data on no volume can be read through its process.
+fn data_in_stopped_container(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>) -> Option<String> {
+    if setup.pid.is_some() {
+        return None;
+    }
+    let container = setup.container.as_ref()?;
+    let path = resolve(output, setup, setup.sources.as_ref()?, declared.knowledge).ok()?.data_dir(&setup.base);
+    container.facts.host_path(&path).is_none().then_some(path)
+}
+
 fn member_facts(
     output: &ProbeOutput,
     setup: &Setup,
@@ -212,10 +223,7 @@ fn member_facts(
         Err(why) => return Some(Err(why)),
     };
     let data_dir = resolved.data_dir(&setup.base);
-    // While the member runs, such data can be read through its process.
-    let is_on_no_volume =
-        setup.container.as_ref().is_some_and(|container| container.facts.host_path(&data_dir).is_none());
-    if is_on_no_volume && setup.pid.is_none() {
+    if data_in_stopped_container(output, setup, declared).is_some() {
         return Some(Err(format!(
             "the data directory {data_dir} is not on a volume of the host. Save it with `docker cp` or `podman cp` \
              before the stopped container is removed or created again"

@@ -1,14 +1,22 @@
 //! Reads the records of `probe/runner.sh` and `probe/inherited.sh`.
 
-use crate::facts::surroundings::{RunnerFault, RunnerState, Surroundings};
+use crate::erased::Order as _;
+use crate::facts::surroundings::{NearbyData, RunnerFault, RunnerState, Surroundings};
 use crate::units::host_text::sanitize;
 
 pub(super) fn read(records: &[String], pid: Option<u32>) -> Surroundings {
     let mut found = Surroundings::default();
     let Some(pid) = pid else {
         found.runner_fault = records.iter().find_map(|record| runner_fault(record.strip_prefix("runner ")?));
-        let nearby = records.iter().filter_map(|record| record.strip_prefix("data-nearby "));
-        found.data_nearby = nearby.map(|path| sanitize(path.as_bytes())).collect();
+        let nearby = records.iter().filter_map(|record| record.strip_prefix("data-nearby ")?.split_once('|'));
+        found.data_nearby = nearby
+            .map(|(written, path)| NearbyData {
+                written: sanitize(written.as_bytes()),
+                path: sanitize(path.as_bytes()),
+            })
+            .collect();
+        found.data_nearby.order();
+        found.data_nearby.reverse();
         return found;
     };
     let of_kind = |kind: &str| {

@@ -2,7 +2,7 @@
 
 use crate::facts::holds::{Hold, Reservation};
 use crate::facts::survey::{Survey, SurveyedMember};
-use crate::plan::checks::{health, quorum, safe_start};
+use crate::plan::checks::{health, quorum, restart, safe_start};
 use crate::plan::data_swap;
 use crate::plan::findings::Findings;
 use crate::plan::input::Input;
@@ -49,6 +49,9 @@ pub(crate) fn decide(input: &Input<'_>, name: &MemberName) -> Result<StopConditi
     health::check(cluster, &survey, knowledge, &mut findings);
     health::check_links(&survey, &mut findings);
     safe_start::check(&survey, &mut findings);
+    if let Some(member) = survey.member(name) {
+        restart::check_volume(member, &mut findings);
+    }
     let others: Vec<_> = survey.members.iter().filter(|member| member.view.name != *name).collect();
     for other in others.iter().filter(|other| other.etcd().is_none()) {
         findings.rule(PlanRule::MembersHealthy).member(other.view).refuse(

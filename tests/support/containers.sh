@@ -22,7 +22,7 @@ starts_from_import() {
 }
 
 # add_to_cluster LINE: adds a line at the end of the cluster block.
-add_to_cluster() { sed -i "0,/^}/s|^}|  $1\n}|" "$SPEC/cluster.hcl"; }
+add_to_cluster() { sed -i "/^cluster /,/^}/s|^}|  $1\n}|" "$SPEC/cluster.hcl"; }
 
 allow_downtime() { sed -i 's/^  rollout {$/&\n    allow_downtime = true/' "$SPEC/cluster.hcl"; }
 declare_version() { sed -i "s/^\( *version *= *\)\"[^\"]*\"/\1\"$1\"/" "$SPEC/cluster.hcl"; }

@@ -43,6 +43,8 @@ pub(crate) struct Vitals {
     pub is_wal_dir_mount_point: bool,
     /// Its version keeps no `.snap` files, so their absence says nothing.
     pub lacks_snap_files: bool,
+    /// The data directory in a container that is not running, if it is on no volume.
+    pub data_in_stopped_container: Option<String>,
     pub surroundings: crate::facts::surroundings::Surroundings,
     /// The CA, certificate and key of an etcd that is not the member, by their names in the `client` block.
     pub tls_files_of_process: Vec<(&'static str, String)>,

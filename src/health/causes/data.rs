@@ -24,14 +24,19 @@ pub(super) fn restore() -> Cure {
 pub(super) fn nowhere(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let mut cause = explain_empty_hosts(input, survey)?;
     let nearby = survey.members.iter().filter(|member| member.facts().is_some()).filter_map(|member| {
-        let path = member.host()?.vitals.surroundings.data_nearby.first()?;
-        Some((&member.view.name, format!("{}: there is member data in {path}", member.view.name)))
+        let name = &member.view.name;
+        let nearby = member.host()?.vitals.surroundings.data_nearby.iter();
+        let places: Vec<String> = nearby.map(|data| format!("{} (written {} UTC)", data.path, data.written)).collect();
+        (!places.is_empty()).then(|| (name, format!("{name}: there is member data in {}", places.join(", "))))
     });
     let (members, evidence): (Vec<_>, Vec<_>) = nearby.unzip();
     if !members.is_empty() {
         let step =
             CureStep::on_hosts(HostAction::FixOptions, members, "correct data-dir there, and data_dir in the spec");
-        cause.cures.insert(0, Cure::of([step, CureStep::apply([])]).when("if that is this cluster's current data"));
+        let cure = Cure::of([step, CureStep::apply([])])
+            .when(format!("{UNLESS_UNMOUNTED}, if that data was written until this cluster stopped"))
+            .risk("An older copy lacks the later writes.");
+        cause.cures.insert(0, cure);
         cause.evidence.extend(evidence);
     }
     Some(cause)

@@ -163,7 +163,7 @@ pub(super) fn lost_data(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Opti
     };
     let id = survey.cluster_id().unwrap_or(loss.cluster_id);
     let accept = Cure::of([accept(id)])
-        .when("if the cluster was emptied or rebuilt on purpose")
+        .when("if the cluster was emptied or rebuilt on purpose, or has its data again")
         .risk("Retention may then remove the backups that have the old data.");
     let cures = recover_from_stopped(survey).into_iter().chain([restore, accept]).collect();
     Some(Cause { cures, ..Cause::new(CauseKind::DataLost, Vec::new()).evidence([describe_loss(recorded, loss)]) })

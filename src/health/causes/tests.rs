@@ -341,7 +341,7 @@ fn the_cluster_on_record_is_not_outvoted() {
         });
         (super::names(&causes[0].members), cures(&causes[0]))
     };
-    assert_eq!(blamed(None), ("m1".to_owned(), "Stop, apply -replace=m1".to_owned()));
+    assert_eq!(blamed(None), ("m1".to_owned(), "Stop, apply -replace=m1 | SetState, apply".to_owned()));
     assert_eq!(blamed(Some(recorded)), ("m2 and m3".to_owned(), "Stop | Stop, apply -replace=m1".to_owned()));
 }
 

@@ -89,8 +89,11 @@ fn the_parser_agrees(text: &str) {
         BTreeSet::new(),
         "the data lists these as options of {text}, but it rejects them"
     );
+    // The facts follow etcd's main branch, which has removed these since.
+    let is_removed_later = |name: &str| text == "3.8.0-alpha.0" && ["max-snapshots", "v2-deprecation"].contains(&name);
     let wrongly_absent: Vec<_> = absent
         .iter()
+        .filter(|name| !is_removed_later(name))
         .filter(|name| !parse_error(&etcd, &[format!("--{name}=1")]).is_some_and(|complaint| is_unknown(&complaint)))
         .collect();
     assert_eq!(
@@ -101,6 +104,7 @@ fn the_parser_agrees(text: &str) {
     // The help of 3.7.1 lists two options that it no longer accepts.
     let missing_from_data: Vec<_> = options_in_help(&etcd)
         .into_iter()
+        .filter(|name| !is_removed_later(name))
         .filter(|name| !["h", "help", "version"].contains(&name.as_str()))
         .filter(|name| matches!(knowledge.flag_state(name, &version), FlagState::Absent { .. } | FlagState::Unknown))
         .filter(|name| !parse_error(&etcd, &[format!("--{name}=1")]).is_some_and(|complaint| is_unknown(&complaint)))

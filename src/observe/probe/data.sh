@@ -193,7 +193,8 @@ report_data_nearby() { # PATH
     set +f
     for file in "${1%/*}"/*/member/wal "$1"/*/member/wal; do
         case $file in *.quorate* | "$1/member/wal") continue ;; esac
-        [ ! -d "$file" ] || emit profile data-nearby "${file%/member/wal}"
+        written=$(TZ=UTC stat -c %y "$file"/*.wal 2>/dev/null | sort | tail -n 1)
+        [ -z "$written" ] || emit profile data-nearby "${written%%.*}|${file%/member/wal}"
     done
     set -f
 }

@@ -23,9 +23,11 @@ report_exit_reason() { # FALLBACK; yes uses the last line if none matches
         /"msg":"(Running: |starting an etcd server)"| etcd Version: / { message = ""; at = 0; is_removed = 0 }
         /data-dir used by this member must be removed/ { message = ""; kept = 0; keep(); is_removed = 1 }
         is_removed { next }
+        { is_of_engine = /docker: Error response from daemon|^Error: .*(OCI|runtime)/ }
+        # Its reason comes last, where a message would be cut.
+        is_of_engine && length($0) > 180 { $0 = substr($0, 1, 36) "..." substr($0, length($0) - 140) }
         /"level":"(fatal|panic)"|^[-0-9]+ [0-9:.]+ C \||^panic: |^fatal error: |^\[signal |no space left|failed to create new OS thread|pthread_create failed|^etcd: |flag provided/ ||
-        /^invalid value |"msg":"failed to verify flags"|error verifying flags|cannot be downgraded/ ||
-        /docker: Error response from daemon|^Error: .*(OCI|runtime)/ {
+        /^invalid value |"msg":"failed to verify flags"|error verifying flags|cannot be downgraded/ || is_of_engine {
             if (!at || NR > at + 3) { message = ""; kept = 0 }
             keep()
             at = NR

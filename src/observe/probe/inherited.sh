@@ -1,11 +1,20 @@
 # Reports the variables and limits that a restart would give a running member, and that it does not have now.
 
+# A value goes on after a backslash, or while a quote is open.
+print_variables_of_file() { # FILE
+    awk '
+        text == "" && /^[ \t]*[#;]/ { next }
+        { text = text $0 }
+        sub(/\\\r?$/, "", text) || text ~ /^[^=]*=("[^"]*|\047[^\047]*)$/ { next }
+        { print FILENAME "|" text; text = "" }' "$1"
+}
+
 # Prints lines of SOURCE|NAME=VALUE. A later one overrides an earlier one.
 print_variables_of_unit() {
     systemctl show-environment | sed "s/^/systemd's own environment|/"
-    printf '%s\n' "$environment" | tr ' ' '\n' | sed 's/^/its unit|/'
+    printf '%s\n' "$environment" | grep -oE '"[^"]*"|[^ ]+' | sed 's/^/its unit|/'
     for item in $wanted; do
-        case $item in env=*) awk '{ print FILENAME "|" $0 }' "${item#env=}" ;; esac
+        case $item in env=*) print_variables_of_file "${item#env=}" ;; esac
     done
     systemctl show -p UnsetEnvironment -- "$name" | tr '= ' '\n' | sed 's/.*/its unit|&=/'
 } 2>/dev/null
@@ -22,7 +31,7 @@ report_new_variables() { # PID
     { tr '\n\0' ' \n' <"/proc/$1/environ" | sed 's/^/|/' && cat; } 2>/dev/null | awk -F '|' -v pid="$1" -v steering="$steering" '
         {
             text = substr($0, length($1) + 2)
-            gsub(/[$]\047|["\047\r]|^ +| +$/, "", text)
+            gsub(/[$]\047|["\047\r\t ]/, "", text)
             key = text
             sub(/=.*/, "", key)
             if ($1 == "") running[key] = text
@@ -32,6 +41,8 @@ report_new_variables() { # PID
             for (key in next_start) {
                 text = next_start[key]
                 if (text == ((key in running) ? running[key] : key "=")) continue
+                # Old versions of systemd do not quote a list with spaces, so only its start is known.
+                if (text ~ /,$/ && index(running[key], text) == 1) continue
                 if (key ~ /^ETCD_/ && source[key] ~ /^systemd/) text = key
                 else if (toupper(text) !~ steering) continue
                 sub(/=.*@/, "=", text)

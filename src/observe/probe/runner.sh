@@ -22,7 +22,7 @@ report_if_failing() { # UNIT WHEN-STOPPED
         *=not-found"$nl"*) return 1 ;;
         *"${nl}LoadState=masked"*) emit profile runner masked "$1" ;;
         *"${nl}ActiveState=failed"* | *"${nl}SubState=auto-restart"*) emit profile runner failed "$1" "$(last_error_of "$1")" ;;
-        *"${nl}ActiveState=inactive"*"${nl}UnitFileState="$2"$nl"*) emit profile runner stopped "$1" ;;
+        *"${nl}ActiveState=inactive"*${nl}UnitFileState=$2$nl*) emit profile runner stopped "$1" ;;
         *"${nl}NRestarts="[1-9]*)
             # It may be between two crashes.
             runner_pid=${state#*"${nl}MainPID="}

@@ -40,7 +40,7 @@ pub(super) fn to_create(input: &Input<'_>, survey: &Survey<'_>, findings: &mut F
                     };
                     findings.rule(PlanRule::MemberFound).member(member.view).refuse(
                         Problem::observed(seen).expected("a restored member must exist, or have an empty host").fix(
-                            traces::moved_manifest_hint(host).unwrap_or_else(|| {
+                            traces::hidden_member_hint(host).unwrap_or_else(|| {
                                 "correct the address or the `runtime` block. Remove these only if no other cluster uses them".to_owned()
                             }),
                         ),

@@ -42,7 +42,7 @@ fn each_repeated_warning_is_a_cause() {
         (
             "E | rafthttp: request sent was ignored (cluster ID mismatch".to_owned(),
             Kind::ForeignData,
-            "Stop, apply -replace=m1",
+            "Stop, apply -replace=m1 | SetState, apply",
         ),
         (prober("http: server gave HTTP response to HTTPS client"), Kind::PeerSchemeDiffers, "FixOptions"),
         (prober("remote error: tls: bad certificate"), Kind::PeerCertificateRejected, "FixCertificates"),

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::facts::inventory::{Dial, DialOutcome};
-use crate::facts::surroundings::{RunnerFault, RunnerState};
+use crate::facts::surroundings::{NearbyData, RunnerFault, RunnerState};
 
 fn with_failed_runner(situation: Situation) -> Situation {
     let fault = RunnerFault {
@@ -42,8 +42,9 @@ fn data_behind_a_failed_mount_is_not_lost() {
 
 #[test]
 fn data_beside_an_empty_directory_comes_before_a_restore() {
+    let nearby = NearbyData { written: "2026-01-01 10:00:00".to_owned(), path: "/var/lib/prod".to_owned() };
     let empty = with_members("3.5.37", 1).emptied("m1");
-    let situation = empty.host("m1", |host| host.vitals.surroundings.data_nearby.push("/var/lib/prod".to_owned()));
+    let situation = empty.host("m1", |host| host.vitals.surroundings.data_nearby.push(nearby));
     assert!(cures(&status(&situation).causes[0]).starts_with("FixOptions, apply |"));
 }
 

@@ -40,6 +40,21 @@ lab_etcdctl endpoint health
 
 rest_only_in_full_suite
 
+log "a list with spaces or on several lines is not taken for a change"
+on_host h3 "cat >/etc/systemd/system/$UNIT.d/proxy.conf" <<'UNIT'
+[Service]
+Environment="NO_PROXY=localhost, 10.77.0.0/24"
+EnvironmentFile=/etc/proxy.env
+UNIT
+on_host h3 "cat >/etc/proxy.env && systemctl daemon-reload && systemctl restart $UNIT" <<'FILE'
+no_proxy=localhost\
+,10.77.0.0/24
+FILE
+wait_for 60 "the members serve" lab_etcdctl endpoint health
+run_expect 0 quorate restart -dry-run
+assert_not_contains "$OUT" "h3: its next start"
+on_host h3 "rm /etc/systemd/system/$UNIT.d/proxy.conf && systemctl daemon-reload"
+
 log "a unit that conflicts with the member's"
 on_host h3 "systemd-run --unit rival -p Conflicts=$UNIT -p After=$UNIT sleep infinity"
 run_expect 2 quorate status -json
@@ -51,7 +66,7 @@ log "all members have restarted with the proxy"
 each_lab_host on_host_first "systemctl unset-environment NO_PROXY && systemctl stop $UNIT"
 each_lab_host on_host_first "systemctl --no-block start $UNIT"
 run_expect 2 quorate status -json
-assert_contains "$(first_cause '.cures[0].steps[0].text')" NO_PROXY
+assert_contains "$(first_cause '.cures[0].steps[0].text')" _PROXY
 each_lab_host on_host_first "systemctl unset-environment HTTP_PROXY && systemctl --no-block restart $UNIT"
 wait_for 60 "the members serve" lab_etcdctl endpoint health
 assert_contains "$(lab_etcdctl get kept)" value

@@ -174,7 +174,7 @@ run_elsewhere static-pods containers rebuild
 # local/stores/basic.sh
 run_elsewhere shared-state backups#encrypt-backups
 # hosts/statefulsets/basic.sh
-run_elsewhere statefulsets
+run_elsewhere statefulsets leave-bitnami
 # local/external/basic.sh imports by URL, and hosts/observe/unknown-runtime.sh over SSH.
 run_elsewhere external
 # local/maintenance and hosts/maintenance
