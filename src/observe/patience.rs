@@ -23,7 +23,8 @@ pub(super) async fn query<Answer: Future<Output = Result<EtcdFacts, Unobserved>>
     let timeout = match &answer {
         _ if since.elapsed() < client.deadline() => Duration::ZERO,
         // Without a leader, no patience helps.
-        Ok(facts) if facts.has_timed_out() && facts.leader.is_some() => PATIENT_TIMEOUT.max(expected),
+        Ok(facts) if facts.leader.is_none() => Duration::ZERO,
+        Ok(facts) if facts.has_timed_out() || facts.metrics.is_none() => PATIENT_TIMEOUT.max(expected),
         // A member that is silent while its host is quick must not hold up the command.
         Err(unobserved) if unobserved.failure.kind.is_unresponsive() => expected,
         _ => Duration::ZERO,

@@ -177,13 +177,16 @@ impl Session {
     }
 
     /// Checks for drift and health problems. Nothing is downloaded: binaries are compared only with cached releases. A
-    /// finding that may be transient, or a hash that a compaction has spoiled, is reported only if it persists in a second check.
+    /// finding that may be transient, or a check that a compaction or a timeout has spoiled, is reported only if it persists in a second check.
     pub async fn drift(&self) -> Result<Drift, SessionError> {
+        let since = std::time::Instant::now();
         let found = self.observe_health(Depth::Spec).await?;
         let drift = self.drift_of(&found).await?;
+        let may_have_timed_out = drift.is_none() && !drift.is_clear() && since.elapsed() > self.etcd_timeout.duration();
         let lacks_hash =
             drift.is_none() && drift.unknown().all(|result| result.check == Check::DataEqual) && !drift.is_clear();
-        if !lacks_hash && !drift.findings.iter().any(|finding| finding.check.may_be_transient()) {
+        if !lacks_hash && !may_have_timed_out && !drift.findings.iter().any(|finding| finding.check.may_be_transient())
+        {
             return Ok(drift);
         }
         self.drift_of(&self.observe_until_settled(found, Depth::Spec).await?).await
