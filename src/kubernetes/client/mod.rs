@@ -67,7 +67,8 @@ fn to_http(
             let params = PostParams { field_manager: Some(FIELD_MANAGER.to_owned()), dry_run: is_dry_run };
             let metadata = Metadata::of(object);
             let body = object.to_string().into();
-            if metadata.is_stored() {
+            let is_stored = object["metadata"]["resourceVersion"].is_string();
+            if is_stored {
                 collection.replace(metadata.name(), &params, body)
             } else {
                 collection.create(&params, body)

@@ -43,11 +43,6 @@ impl<'a> Metadata<'a> {
         self.0["generation"].as_u64()
     }
 
-    /// Whether the object came from the API server.
-    pub fn is_stored(self) -> bool {
-        self.0["resourceVersion"].is_string()
-    }
-
     pub fn label(self, key: &str) -> Option<&'a str> {
         self.0["labels"][key].as_str()
     }
