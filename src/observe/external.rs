@@ -78,6 +78,8 @@ async fn connect(
 pub(super) async fn query(client: Client, options: &ObserveOptions<'_>) -> Result<(Client, EtcdFacts), Unobserved> {
     let since = std::time::Instant::now();
     let (http, grpc) = tokio::join!(client.version(), client.status());
+    // A member that has just reported its status is not silent, so a timeout is always worth a retry.
+    let probe_time = if grpc.is_ok() { since.elapsed().max(client.deadline()) } else { since.elapsed() };
     let client = match (http, grpc) {
         (Ok(_), _) => client,
         (Err(_), Ok(_)) => client.grpc_only(),
@@ -85,7 +87,7 @@ pub(super) async fn query(client: Client, options: &ObserveOptions<'_>) -> Resul
     };
     let depth = Depth { health: Toggle::On, contents: Toggle::On };
     let ask = |client: Client| async move { etcd_query::query_member(&client, None, depth, options.knowledge).await };
-    let (client, facts) = Box::pin(super::patience::query(client, since.elapsed(), ask)).await;
+    let (client, facts) = Box::pin(super::patience::query(client, probe_time, ask)).await;
     let mut facts = facts?;
     // A load balancer may have sent that request to another member.
     facts.metrics.take_if(|metrics| metrics.active_peers.keys().any(|id| *id != facts.member_id));

@@ -16,7 +16,7 @@ use crate::units::{MemberName, fix};
 
 /// The caller makes the first. The others can only add refusals.
 const SKIPPED_LOOKUPS: [Lookup; 3] = [Lookup::NewMembers, Lookup::PeerNames, Lookup::Packages];
-const MAX_FIXES: usize = 2;
+const MAX_PRECONDITIONS: usize = 2;
 
 pub(crate) struct AdvicePlanner<'a> {
     /// Its inventory has only the members that are declared present.
@@ -165,7 +165,7 @@ fn preconditions(refusals: &[Refusal]) -> Vec<CureStep> {
     let mut steps = Vec::new();
     let mut rules = Vec::new();
     for refusal in refusals {
-        if rules.contains(&&refusal.rule) || rules.len() == MAX_FIXES {
+        if rules.contains(&&refusal.rule) || rules.len() == MAX_PRECONDITIONS {
             continue;
         }
         rules.push(&refusal.rule);
