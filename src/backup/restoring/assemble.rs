@@ -3,12 +3,14 @@
 //! Then all are stopped, and each data directory is packed for its host. There the members find each other like any
 //! cluster that was down.
 //!
-//! Three details are not in etcd's documentation:
+//! Four details are not in etcd's documentation:
 //!
 //! - Each assembly gets a new identity (by running `etcdctl backup` on the backup), so that two clusters from one
 //!   backup do not accept each other's messages.
 //! - The WAL in the backup has no v3 entries. So the first member takes a raft snapshot and is restarted. From then on
 //!   it sends new members the snapshot, which includes the database, instead of the log.
+//! - A member may campaign before it has replayed the membership changes in its log. If its raft snapshot lists only
+//!   itself, it then leads alone. So every member takes a snapshot once all have joined.
 //! - Peer URLs are changed while the members are still connected, the leader's last. Each member must report all new
 //!   URLs before it is stopped.
 
@@ -38,12 +40,10 @@ use crate::units::{MemberId, MemberName, Revision};
 
 /// How many times the assembly is attempted if another process takes one of its ports.
 const PORT_ATTEMPTS: u32 = 3;
-/// The number of raft entries between snapshots on the first member. It is low so that a snapshot comes soon.
+/// The number of raft entries between snapshots. It is low so that a snapshot comes soon.
 const SNAPSHOT_COUNT: &str = "10";
 /// The maximum number of quorum reads, each of which appends an entry, that are made to trigger a raft snapshot.
 const MAX_READS: u32 = 400;
-/// How many raft entries members may be apart and still count as caught up.
-const MAX_LAG: u64 = 1;
 
 /// The inputs for assembling a cluster.
 pub struct Assembly<'a> {
@@ -96,6 +96,7 @@ async fn attempt_in(
         cluster.join(name).await?;
     }
     cluster.check(assembly).await?;
+    cluster.snapshot_all().await?;
     cluster.set_real_urls(assembly.members).await?;
     let data_dirs = cluster.stop_all().await?;
     let mut assembled = Vec::new();
@@ -233,6 +234,15 @@ impl Scratch<'_> {
         Err(node.error(self.release, "it took no raft snapshot"))
     }
 
+    async fn snapshot_all(&mut self) -> Result<(), BackupError> {
+        let mut nodes = std::mem::take(&mut self.nodes);
+        for node in &mut nodes {
+            self.await_raft_snapshot(node).await?;
+        }
+        self.nodes = nodes;
+        Ok(())
+    }
+
     /// Adds a member, and waits until it has caught up and all members agree on the leader.
     async fn join(&mut self, name: &MemberName) -> Result<(), BackupError> {
         let mut node = self.node(name)?;
@@ -282,27 +292,23 @@ impl Scratch<'_> {
         Ok(())
     }
 
+    /// A member that has passed its barrier has caught up.
     async fn await_agreement(&mut self) -> Result<(), BackupError> {
         let stop_all = Instant::now() + self.limit;
         let mut tick = tokio::time::interval(Duration::from_millis(50));
         loop {
             tick.tick().await;
-            let mut statuses = Vec::new();
+            let mut leaders = Vec::new();
             let mut problem = None;
             for node in &mut self.nodes {
                 node.check_running(self.release)?;
                 match node.client.v2_barrier().await.and(node.client.v2_status().await) {
-                    Ok(status) => statuses.push((status.leader, status.raft_index.0)),
+                    Ok(status) => leaders.push(status.leader),
                     Err(error) => problem = Some(error.to_string()),
                 }
             }
-            let indexes = statuses.iter().map(|(_, index)| *index);
-            let lag = indexes.clone().max().unwrap_or_default() - indexes.min().unwrap_or_default();
-            // Each barrier adds two entries that the members queried earlier had not seen.
-            let is_caught_up = lag <= MAX_LAG + 2 * self.nodes.len() as u64;
-            let one_leader =
-                statuses.iter().all(|(leader, _)| leader.is_some() && Some(leader) == statuses.first().map(|s| &s.0));
-            if statuses.len() == self.nodes.len() && is_caught_up && one_leader {
+            let one_leader = leaders.iter().all(|leader| leader.is_some() && Some(leader) == leaders.first());
+            if leaders.len() == self.nodes.len() && one_leader {
                 return Ok(());
             }
             if Instant::now() >= stop_all {
@@ -452,9 +458,10 @@ impl Node {
             .arg(&self.data_dir)
             .args(["--listen-client-urls", &client_url, "--advertise-client-urls", &client_url])
             .args(["--listen-peer-urls", &self.peer_url, "--initial-advertise-peer-urls", &self.peer_url])
-            .args(["--initial-cluster", &cluster.initial_cluster(self), "--initial-cluster-state", "existing"]);
+            .args(["--initial-cluster", &cluster.initial_cluster(self), "--initial-cluster-state", "existing"])
+            .args(["--snapshot-count", SNAPSHOT_COUNT]);
         if join == Join::ForceNewCluster {
-            command.args(["--force-new-cluster", "--snapshot-count", SNAPSHOT_COUNT]);
+            command.arg("--force-new-cluster");
         }
         block_outgoing_connections(&mut command);
         enable_v2(&mut command);
