@@ -5,8 +5,10 @@
 
 pub(crate) mod auth;
 pub(crate) mod certificates;
+pub(crate) mod data;
 mod declared_urls;
 pub(crate) mod images;
+pub(crate) mod kubeadm;
 pub(crate) mod members;
 pub(crate) mod obsolete;
 pub(crate) mod options;
@@ -66,6 +68,8 @@ pub(crate) enum Aspect {
     /// The `etcdctl` and `etcdutl` beside a member's binary.
     Tools,
     Users,
+    /// The ConfigMap from which kubeadm writes the manifests.
+    Kubeadm,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -90,13 +94,14 @@ impl Diff {
         results.insert((Aspect::Membership, None), members::compare(input, &survey));
         results.insert((Aspect::UnfinishedVersion, None), versions::unfinished(&survey));
         results.insert((Aspect::Users, None), auth::compare(&cluster, &present));
+        results.insert((Aspect::Kubeadm, None), kubeadm::compare(&cluster, &present, input.knowledge));
         let usual_tls = tls::Usage::most_common(&survey);
         for member in &survey.members {
             let mut record = |aspect, judged| results.insert((aspect, Some(member.view.name.clone())), judged);
             record(Aspect::Running, members::running(member));
             record(Aspect::Version, versions::running(&cluster, member));
             record(Aspect::Options, options::compare(&cluster, member, input.knowledge));
-            record(Aspect::DataDir, options::data_dir(&cluster, member));
+            record(Aspect::DataDir, data::compare(&cluster, member));
             record(Aspect::ListedUrls, locator.compare_listed(member));
             for change in UrlChange::ALL {
                 record(Aspect::Urls(change), change.compare(locator, member));

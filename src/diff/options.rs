@@ -1,17 +1,17 @@
-//! Compares a member's options with `settings` and `data_dir`.
+//! Compares a member's options with `settings`.
 
 use crate::facts::inventory::MemberFacts;
 use crate::facts::survey::SurveyedMember;
 use crate::health::member::facts;
-use crate::health::traces::other_data_dir;
-use crate::health::{Judged, NotMade, one};
+
+use crate::health::{Judged, NotMade};
 use crate::knowledge::Knowledge;
 use crate::settings::{is_as_declared, live};
 use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Cluster, SettingsPolicy};
 use crate::units::{Problem, fix, quorate};
 
-const ENVIRONMENT_UNREAD: &str = "quorate's account is not allowed to read the environment of the process";
+pub(super) const ENVIRONMENT_UNREAD: &str = "quorate's account is not allowed to read the environment of the process";
 
 /// Returns whether the member has another value than the declared one, under the option's name or an equivalent one.
 pub(crate) fn differs(facts: &MemberFacts, name: &str, declared: &str, knowledge: &Knowledge) -> bool {
@@ -46,12 +46,4 @@ pub(super) fn compare(cluster: &Cluster, member: &SurveyedMember<'_>, knowledge:
         return Err(NotMade::unknown(ENVIRONMENT_UNREAD));
     }
     Ok(problems)
-}
-
-pub(super) fn data_dir(cluster: &Cluster, member: &SurveyedMember<'_>) -> Judged {
-    let facts = facts(member)?;
-    if facts.is_guessed("data-dir") && facts.option("data-dir").is_none() {
-        return Err(NotMade::unknown(ENVIRONMENT_UNREAD));
-    }
-    one(other_data_dir(cluster, member).map(|wanted| Problem::new(wanted, facts.data_dir.path.as_str())))
 }

@@ -24,6 +24,7 @@ use crate::health::catalogue::{DoctorCheck, DoctorSeverity};
 use crate::health::causes::Cure;
 use crate::health::exposure::Exposure;
 use crate::knowledge::Knowledge;
+use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Cluster, DriftPolicy};
 use crate::units::MemberName;
 
@@ -121,6 +122,13 @@ pub(crate) fn examine(input: &DoctorInput<'_>, status: Status, keys: Result<Keys
     }
     findings.extend(upkeep::findings(input, &survey, usage));
     findings.extend(exposure.as_ref().and_then(|exposure| upkeep::exposure(input, exposure)));
+    if input.cluster.runtime.best_access() == MemberAccess::Host {
+        let is_about_disk =
+            |finding: &&mut DoctorFinding| matches!(finding.check, DoctorCheck::WalFsync | DoctorCheck::BackendCommit);
+        for finding in findings.iter_mut().filter(is_about_disk) {
+            finding.cures.push(Cure::move_data(&finding.members).when("once a faster disk is mounted"));
+        }
+    }
     findings.order_by_key(|finding| finding.severity);
     if !input.cluster.runtime.has_hosts() {
         unchecked.push(

@@ -33,6 +33,7 @@ pub fn nothing_owed(owed: &Result<Vec<Owed>, String>) -> Judged {
             Owed::Turn(turn) => turn.member.as_str(),
             Owed::Job { task, .. } => task.word(),
             Owed::UnreadableRun { run } => run,
+            Owed::ClientUrls { .. } => "clients",
         };
         Problem::new("every turn and every job is finished", owed.to_string()).about(subject).fix(owed.hint())
     };

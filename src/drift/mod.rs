@@ -330,6 +330,9 @@ pub(crate) fn find_with(input: &Input<'_>, extras: &Extras<'_>) -> Drift {
         judge.record(Check::NothingOwed, None, memory::nothing_owed(owed));
     }
     auth::check(input, &diff, &mut judge);
+    if input.cluster.updates_kubeadm {
+        judge.record(Check::SettingsAsDeclared, None, diff.judged(Aspect::Kubeadm, None));
+    }
     let exposure = Exposure::find(&input.cluster.version, &survey, input.knowledge);
     if input.policy.releases == ExposurePolicy::Warn || input.policy.ignore.contains(Check::ReleaseExposure.name()) {
         judge.record(Check::ReleaseExposure, None, exposure.clone().and_then(|exposure| one(exposure.problem())));

@@ -97,6 +97,9 @@ pub struct Inventory {
     /// `None` unless the users and roles were looked up.
     #[serde(skip)]
     pub(crate) auth: Option<Observed<super::auth::AuthFacts>>,
+    /// `None` unless it was looked up. The inner `None` stands for external etcd.
+    #[serde(skip)]
+    pub(crate) kubeadm: Option<Observed<Option<super::kubeadm::LocalEtcd>>>,
     /// `None` if no leader responds.
     #[serde(skip)]
     pub(crate) progress: Option<Observed<super::raft::RaftProgress>>,

@@ -3,6 +3,7 @@
 pub(crate) mod auth;
 pub(crate) mod boot;
 mod compat;
+pub(crate) mod data_move;
 pub(crate) mod data_swap;
 pub(crate) mod holds;
 pub(crate) mod identity;

@@ -5,7 +5,7 @@
 
 use serde_json::{Map, Value, json};
 
-use super::run_command::{DeclaredMount, RunCommand};
+use super::run_command::{DeclaredMount, RunCommand, RunOption};
 use crate::erased::Order as _;
 use crate::facts::inventory::{Engine, PublishedPort};
 use crate::units::is_secret;
@@ -21,6 +21,14 @@ pub(crate) fn definition_path(store: &str, engine: Engine, name: &str) -> String
 pub(crate) fn defined_by(path: &str) -> Option<(Engine, &str)> {
     let (name, word) = path.rsplit('/').next()?.strip_suffix(SUFFIX)?.rsplit_once('.')?;
     Some(([Engine::Docker, Engine::Podman].into_iter().find(|engine| engine.word() == word)?, name))
+}
+
+/// Returns the mounts in a container's file. They take the place of those that it has at the same paths.
+pub(crate) fn listed_mounts(text: &str, name: &str) -> Vec<DeclaredMount> {
+    let Ok(root) = Node::parse(text) else { return Vec::new() };
+    let volumes = root.get("services").get(name).get("volumes").items();
+    let pairs = volumes.filter_map(|volume| volume.text()?.split_once(':'));
+    pairs.map(|(source, inner)| DeclaredMount { source: source.to_owned(), inner: inner.to_owned() }).collect()
 }
 
 /// What a container is given. Whatever its image supplies is left out, so that a new image can supply its own.
@@ -67,6 +75,18 @@ pub(crate) struct Inspection {
 fn words(value: &Value) -> Vec<String> {
     let items = value.as_array().into_iter().flatten().filter_map(Value::as_str);
     items.chain(value.as_str().unwrap_or_default().split_whitespace()).map(str::to_owned).collect()
+}
+
+/// Returns podman's command with `bind` in the place of any mount at `inner`.
+fn with_volume(mut command: Vec<String>, inner: &str, bind: &str) -> Option<Vec<String>> {
+    let verb = command.iter().position(|word| word == "run" || word == "create")?;
+    "run".clone_into(&mut command[verb]);
+    let run = RunCommand::parse(&command)?;
+    let is_replaced =
+        |option: &&RunOption<'_>| option.mount().is_some_and(|mount| mount.inner.trim_end_matches('/') == inner);
+    let replaced = run.options.iter().find(is_replaced).map_or(verb + 1..verb + 1, |it| it.at..it.value_at + 1);
+    command.splice(replaced, [format!("--volume={bind}")]);
+    Some(command)
 }
 
 fn is_option(variable: &str) -> bool {
@@ -124,6 +144,40 @@ impl Inspection {
         mounts.retain(|mount| !is_anonymous(&mount.source));
         mounts.order_by(|one, other| one.inner.cmp(&other.inner));
         mounts
+    }
+
+    /// Returns a container like this one, with the [`listed_mounts`].
+    pub fn with_mounts(&self, listed: &[DeclaredMount]) -> Self {
+        let mut changed = self.clone();
+        let own = self.mounts();
+        listed.iter().filter(|mount| !own.contains(mount)).for_each(|mount| changed.set_mount(mount));
+        changed
+    }
+
+    fn set_mount(&mut self, DeclaredMount { source, inner }: &DeclaredMount) {
+        let is_inner = |path: &str| path.trim_end_matches('/') == inner;
+        let mut all = self.container["Mounts"].as_array().into_iter().flatten();
+        let mode = all.find(|mount| mount["Destination"] == *inner).and_then(|mount| mount["Mode"].as_str());
+        let bind = [source, inner, mode.filter(|mode| !mode.is_empty()).unwrap_or("z")].join(":");
+        for (pointer, key) in [("/Mounts", "Destination"), ("/HostConfig/Mounts", "Target")] {
+            if let Some(Value::Array(mounts)) = self.container.pointer_mut(pointer) {
+                mounts.retain(|mount| !mount[key].as_str().is_some_and(is_inner));
+            }
+        }
+        if let Some(Value::Array(mounts)) = self.container.get_mut("Mounts") {
+            mounts.push(json!({ "Source": source, "Destination": inner }));
+        }
+        let mut binds = words(&self.container["HostConfig"]["Binds"]);
+        binds.retain(|other| !other.split(':').nth(1).is_some_and(is_inner));
+        binds.push(bind.clone());
+        if let Some(slot) = self.container.pointer_mut("/HostConfig/Binds") {
+            *slot = json!(binds);
+        }
+        if let Some(slot) = self.container.pointer_mut("/Config/CreateCommand")
+            && let Some(command) = with_volume(words(slot), inner, &bind)
+        {
+            *slot = json!(command);
+        }
     }
 
     /// Returns `None` if the container uses the host's network.

@@ -3,7 +3,7 @@
 use crate::erased::Order as _;
 use crate::facts::inventory::Mount;
 use crate::formats::options::Sources;
-use crate::units::absolute;
+use crate::units::{Sha256, absolute};
 use crate::yaml::{self, Node, Scalar};
 
 /// The annotation by which kubeadm finds the members.
@@ -88,6 +88,19 @@ impl<'t> Manifest<'t> {
             host: absolute(mount.get("subPath").text().unwrap_or_default(), &host.text),
         };
         self.volumes().map(mount).collect()
+    }
+
+    pub fn with_mount_replaced(&self, old_inner: &str, new: &Mount) -> Option<String> {
+        let (_, inner, host) = self.volumes().find(|(_, inner, _)| absolute(&inner.text, "/") == old_inner)?;
+        Some(yaml::replace(self.text, vec![(inner, vec![new.inner.clone()]), (host, vec![new.host.clone()])]))
+    }
+
+    pub fn with_mount_added(&self, new: &Mount) -> Option<String> {
+        let name = format!("name: etcd-{}", Sha256::of(new.inner.as_bytes()).short());
+        let mount = [name.clone(), format!("mountPath: {}", serde_json::json!(new.inner))];
+        let text = yaml::prepend_item(self.text, self.container.get("volumeMounts"), &mount)?;
+        let volume = [name, "hostPath:".to_owned(), format!("  path: {}", serde_json::json!(new.host))];
+        yaml::prepend_item(&text, Node::parse(&text).ok()?.get("spec").get("volumes"), &volume)
     }
 
     /// The kubelet's checks of the container.

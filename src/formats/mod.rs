@@ -7,6 +7,7 @@ pub(crate) mod compose_image;
 pub(crate) mod config_file;
 pub(crate) mod definition;
 pub(crate) mod environment_file;
+pub(crate) mod kubeadm;
 pub(crate) mod kubernetes;
 pub(crate) mod manifest;
 pub(crate) mod options;

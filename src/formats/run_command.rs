@@ -55,6 +55,22 @@ pub(crate) struct RunOption<'a> {
     pub value_at: usize,
 }
 
+impl RunOption<'_> {
+    pub fn mount(&self) -> Option<DeclaredMount> {
+        let field = |names: &[&str]| {
+            let mut fields = self.value.split(',').filter_map(|field| field.split_once('='));
+            fields.find(|(name, _)| names.contains(name)).map(|(_, value)| value)
+        };
+        let mut parts = self.value.split(':');
+        let (source, inner) = match self.name {
+            "v" | "volume" => parts.next().zip(parts.next()).filter(|(_, inner)| inner.starts_with('/'))?,
+            "mount" => field(&["source", "src"]).zip(field(&["target", "destination", "dst", "dest"]))?,
+            _ => return None,
+        };
+        Some(DeclaredMount { source: source.to_owned(), inner: inner.to_owned() })
+    }
+}
+
 /// A mount, whose source is an absolute path or the name of a volume.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct DeclaredMount {
@@ -127,20 +143,7 @@ impl<'a> RunCommand<'a> {
     }
 
     pub fn mounts(&self) -> Vec<DeclaredMount> {
-        let volumes = self.all(&["v", "volume"]).filter_map(|option| {
-            let mut parts = option.value.split(':');
-            parts.next().zip(parts.next()).filter(|(_, inner)| inner.starts_with('/'))
-        });
-        let mounts = self.all(&["mount"]).filter_map(|option| {
-            let field = |names: &[&str]| {
-                let mut fields = option.value.split(',').filter_map(|field| field.split_once('='));
-                fields.find(|(name, _)| names.contains(name)).map(|(_, value)| value)
-            };
-            field(&["source", "src"]).zip(field(&["target", "destination", "dst", "dest"]))
-        });
-        let owned =
-            |(source, inner): (&str, &str)| DeclaredMount { source: source.to_owned(), inner: inner.to_owned() };
-        volumes.chain(mounts).map(owned).collect()
+        self.options.iter().filter_map(RunOption::mount).collect()
     }
 
     /// Returns `None` if the container uses the host's network.

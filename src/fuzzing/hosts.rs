@@ -97,6 +97,7 @@ fn decide(declared: &Cluster, facts: HostFacts, others: [HostFacts; 2]) -> Optio
         addresses: Default::default(),
         progress: None,
         running_absent: Vec::new(),
+        kubeadm: None,
         listed_elsewhere: Default::default(),
         identity: None,
         auth: None,

@@ -75,9 +75,13 @@ pub(crate) fn disk_room(member: &SurveyedMember<'_>) -> Judged {
     if data.file_system == UNKNOWN_FILE_SYSTEM {
         return Err(NotMade::unknown("its free disk space is unknown"));
     }
+    let or_move = match member.view.pod {
+        Some(_) => "",
+        None => ". To move the data to a larger disk, set the member's data_dir and apply",
+    };
     one(is_disk_full(data).then(|| {
         let observed = format!("{} free; a member whose disk is full exits and does not start again", data.free);
         Problem::new(format!("at least {DISK_HEADROOM} free on the disk of {}", data.path), observed)
-            .fix(format!("free up space on that disk, or enlarge it: {}", data.path))
+            .fix(format!("free up space on the disk of {}, or enlarge it{or_move}", data.path))
     }))
 }

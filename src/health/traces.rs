@@ -105,7 +105,7 @@ pub(crate) fn other_data_dir<'c>(cluster: &'c Cluster, member: &SurveyedMember<'
         .filter(|wanted| member.facts().is_some_and(|facts| facts.data_dir.path != *wanted))
 }
 
-fn declared_data_dir<'c>(cluster: &'c Cluster, member: &SurveyedMember<'_>) -> Option<&'c str> {
+pub(crate) fn declared_data_dir<'c>(cluster: &'c Cluster, member: &SurveyedMember<'_>) -> Option<&'c str> {
     let is_match = |declared: &&Member| declared.data_dir.is_some() && declared.name == member.view.name;
     cluster.members.iter().find(is_match)?.data_dir.as_deref()
 }

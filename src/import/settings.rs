@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::facts::data_move::{DataPart, MoveRecord};
 use crate::facts::inventory::{Inventory, MemberFacts, OptionSource};
 use crate::knowledge::Knowledge;
 use crate::plan::slips_of_settings;
@@ -28,8 +29,13 @@ pub(super) struct ImportedSettings {
 pub(super) fn select_settings(inventory: &Inventory, version: &Version, knowledge: &Knowledge) -> ImportedSettings {
     let members: Vec<&MemberFacts> =
         inventory.members.iter().filter_map(|view| view.host.known()?.member.as_ref()).collect();
+    // A WAL that quorate has moved goes back unless the spec declares it.
+    let mut hosts = inventory.members.iter().filter_map(|view| view.host.known());
+    let has_moved_wal = hosts.any(|host| MoveRecord::of(host, DataPart::Wal).is_some())
+        && members.iter().all(|facts| facts.data_dir.wal_dir.is_some());
     let is_setting = |name: &&str| {
-        knowledge.flag(name).is_some() && !spec::is_reserved_option(name) && !PER_MEMBER_OPTIONS.contains(name)
+        let is_of_cluster = !PER_MEMBER_OPTIONS.contains(name) || (has_moved_wal && *name == DataPart::Wal.option());
+        knowledge.flag(name).is_some() && !spec::is_reserved_option(name) && is_of_cluster
     };
     let options = members.iter().flat_map(|facts| &facts.options).filter(|option| option.effective);
     let names: BTreeSet<&str> = options.map(|option| option.name.as_str()).filter(is_setting).collect();

@@ -22,6 +22,8 @@ pub struct Target {
     pub tls_server_name: Option<String>,
     /// The data directory that identifies a container with no published port. Its current address replaces `address`.
     pub container_data: Option<String>,
+    /// Where the run moves that data.
+    pub moved_data: Option<String>,
 }
 
 /// The source of a PEM text.
@@ -233,6 +235,7 @@ fn dial_target(url: &Url, server_name: String) -> Target {
         port: url.port,
         tls_server_name: url.tls.then_some(server_name),
         container_data: None,
+        moved_data: None,
     }
 }
 

@@ -72,7 +72,11 @@ fn port_of(host: &Host, member: &Member, target: &Target, tls: Option<TlsAccess>
         let target = target.clone();
         Box::pin(async move {
             let address = match &target.container_data {
-                Some(data_dir) => container_address(&host, data_dir, deadline).await?,
+                Some(data_dir) => {
+                    let places: Vec<&str> =
+                        [data_dir].into_iter().chain(&target.moved_data).map(String::as_str).collect();
+                    container_address(&host, &places, deadline).await?
+                }
                 None => target.address,
             };
             host.dial(&address, target.port, deadline).await.map_err(dial_error)
@@ -97,6 +101,27 @@ pub(crate) fn redirected(
     }
     let facts = access::as_dialed(cluster, member, facts);
     let grpc = access::target(Some(&facts), &cluster.client_url(member), member, knowledge).ok()?;
+    let http = access::http_targets(Some(&facts), &cluster.settings, &grpc, member);
+    with_targets(client, host, member, &grpc, &http).filter(|new| new.label() != client.label())
+}
+
+/// Returns a client that also finds the member's container once its data is in `moved_to`, if `client` would not.
+pub(crate) fn following_data(
+    client: &Client,
+    host: &Host,
+    (cluster, member, facts): (&Cluster, &Member, &MemberFacts),
+    moved_to: &str,
+    knowledge: &Knowledge,
+) -> Option<Client> {
+    let facts = access::as_dialed(cluster, member, facts);
+    let grpc = access::target(Some(&facts), &cluster.client_url(member), member, knowledge).ok()?;
+    grpc.container_data.as_ref()?;
+    let grpc = Target { moved_data: Some(moved_to.to_owned()), ..grpc };
+    let http = access::http_targets(Some(&facts), &cluster.settings, &grpc, member);
+    with_targets(client, host, member, &grpc, &http)
+}
+
+fn with_targets(client: &Client, host: &Host, member: &Member, grpc: &Target, http: &[Target]) -> Option<Client> {
     let deadline = client.deadline();
     let port = |target: &Target| {
         let tls = match &target.tls_server_name {
@@ -105,11 +130,8 @@ pub(crate) fn redirected(
         };
         Some(port_of(host, member, target, tls, deadline))
     };
-    let HttpPort { label, dial, tls } = port(&grpc)?;
-    if label == client.label() {
-        return None;
-    }
-    let http = access::http_targets(Some(&facts), &cluster.settings, &grpc, member).iter().filter_map(port).collect();
+    let HttpPort { label, dial, tls } = port(grpc)?;
+    let http = http.iter().filter_map(port).collect();
     Some(Client::new(Endpoint { label, dial, tls, http, login: client.login().cloned(), deadline }))
 }
 
@@ -126,10 +148,10 @@ pub(super) fn dial_error(error: HostError) -> std::io::Error {
 }
 
 /// Finds the address for each new connection, because after a restart it may belong to another container.
-async fn container_address(host: &Host, data_dir: &str, deadline: Duration) -> std::io::Result<String> {
+async fn container_address(host: &Host, data_dirs: &[&str], deadline: Duration) -> std::io::Result<String> {
     let text = concat!(include_str!("probe/contained.sh"), include_str!("container-address.sh"));
     let script = Script { name: "find the container's address", text, privilege: Privilege::Elevated, deadline };
-    let output = host.script(&script, &[data_dir]).await.map_err(dial_error)?;
+    let output = host.script(&script, data_dirs).await.map_err(dial_error)?;
     let lines = String::from_utf8_lossy(&output.stdout);
     let address = lines.lines().find_map(|line| line.strip_prefix("address ")?.parse::<Ipv4Addr>().ok());
     address

@@ -51,6 +51,7 @@ pub(crate) mod wal;
 pub use access::login;
 pub(crate) use access::{as_reached, declared_login, tls_files};
 pub use compat::*;
+pub(crate) use endpoint::following_data;
 pub(crate) use endpoint::redirected;
 pub use etcd_query::{QuickOptions, quick, served_as};
 pub use file_cache::FileCache;

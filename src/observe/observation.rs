@@ -117,6 +117,7 @@ pub async fn combine_observations(
             addresses: Default::default(),
             progress: None,
             running_absent: Vec::new(),
+            kubeadm: None,
             listed_elsewhere: Default::default(),
             identity: None,
             auth: None,

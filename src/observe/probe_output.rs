@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::facts::data_move::{MOVE_RECORD_FORMAT, MoveRecord};
 use crate::facts::inventory::{Device, DialOutcome, Elsewhere, Limit};
 use crate::observe::records::Record;
 use crate::observe::runtimes::{LaunchRecords, Managed, PodRecords, Unit};
@@ -60,6 +61,7 @@ pub struct ProbeOutput {
     pub kept_as: Vec<(String, String)>,
     /// Marker files next to saved settings files, with their paths.
     pub kept_settings: Vec<(String, Vec<u8>)>,
+    pub(crate) moves: Vec<MoveRecord>,
     pub data: BTreeMap<String, DataDir>,
     pub binaries: BTreeMap<String, Binary>,
     /// Keyed by kind (`config`, `cert`, `key`, `secret`, `env`) and path.
@@ -392,6 +394,10 @@ impl ProbeOutput {
             key if key.starts_with("manifest") => self.pod.apply(record),
             key if key.starts_with("launch-") => self.launch.apply(record),
             "process-exited" => self.processes.retain(|process| first.parse() != Ok(process.pid)),
+            "move" => {
+                let parsed = serde_json::from_slice::<MoveRecord>(&record.blob).ok();
+                self.moves.extend(parsed.filter(|record| record.format == MOVE_RECORD_FORMAT));
+            }
             "more-processes" => self.more_processes = true,
             "kept-settings" => self.kept_settings.push((record.text.clone(), record.blob.clone())),
             "beside" => {

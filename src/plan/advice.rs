@@ -108,7 +108,7 @@ impl AdvicePlanner<'_> {
             return None;
         }
         // Users change last, and never hold up a repair.
-        Some(Cluster { absent: Vec::new(), auth: None, ..cluster.clone() })
+        Some(Cluster { absent: Vec::new(), auth: None, updates_kubeadm: false, ..cluster.clone() })
     }
 
     fn refusals(&self, cluster: &Cluster, command: &Command) -> Vec<Refusal> {

@@ -7,6 +7,7 @@ use crate::facts::inventory::MemberFacts;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::url_list::{self, ADVERTISE_CLIENT, ADVERTISE_PEER};
 use crate::knowledge::Knowledge;
+use crate::plan::clients::{self, ClientUrls};
 use crate::plan::findings::Findings;
 use crate::plan::input::Input;
 use crate::plan::model::{Action, Plan, Refusal};
@@ -45,7 +46,32 @@ pub(super) fn review(plan: &mut Plan, input: &Input<'_>) -> Result<(), Vec<Refus
     }
     findings.stop_if_refused()?;
     plan.warnings.extend(findings.warnings);
+    if !plan.kind.recovers() {
+        let new = client_urls_after(plan, input);
+        clients::note_change(plan, input, clients::current(input), new);
+    }
     Ok(())
+}
+
+/// Returns the client URLs that a rollback or a restore leaves.
+pub(crate) fn client_urls_after(plan: &Plan, input: &Input<'_>) -> ClientUrls {
+    let mut urls = ClientUrls::new();
+    for member in Survey::from_inventory(input.inventory).members {
+        let name = &member.view.name;
+        let Some(facts) = member.facts() else {
+            urls.extend(plan.creation_of(name).iter().flat_map(|create| create.spec.advertise_client_urls.clone()));
+            continue;
+        };
+        let restarted = plan.steps().find_map(|step| match &step.action {
+            Action::Member(action) if action.member == *name => {
+                after_change(&at_start(facts), action.settings.as_ref()?, &action.to, input.knowledge)
+            }
+            _ => None,
+        });
+        let changed = after_data_swap(plan, name, facts, input.knowledge).or(restarted);
+        urls.extend(clients::advertised(changed.as_ref().unwrap_or(facts)));
+    }
+    urls
 }
 
 /// Returns the member's facts with the options that it starts with on its new data, or `None` if the plan leaves its data.

@@ -30,7 +30,7 @@ pub(super) fn attach(plan: &mut Plan) {
 
 pub(super) fn calls(hooks: &[Hook], point: HookPoint, operation: RollingOperation) -> impl Iterator<Item = HookCall> {
     let chosen = hooks.iter().filter(move |hook| hook.point == point && hook.runs_during(operation));
-    chosen.map(move |hook| HookCall { hook: hook.clone(), operation })
+    chosen.map(move |hook| HookCall { hook: hook.clone(), operation, client_urls: None })
 }
 
 fn surround(action: &mut MemberAction, hooks: &[Hook], kind: Kind) {

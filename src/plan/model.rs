@@ -3,6 +3,7 @@
 mod action;
 mod auth;
 mod certificates;
+mod data_move;
 mod gate;
 mod keys;
 mod kind;
@@ -23,11 +24,12 @@ pub use action::{
 };
 pub use auth::AuthAction;
 pub use certificates::{CertificateAction, CertificateChange, Certification};
+pub(crate) use data_move::{DataLocation, DataMove, UnfinishedMove};
 pub use gate::Gate;
 pub(crate) use keys::{KeyCount, KeyDiff, KeyFilter, KeyRestore, KeySource, key_name};
 pub use kind::Kind;
 pub use maintenance::DefragAction;
-pub(crate) use maintenance::{HookCall, Neighbor, Reboot, StopConditions};
+pub(crate) use maintenance::{ClientUrlChange, HookCall, Neighbor, Reboot, StopConditions};
 pub use member::{HandOver, MemberAction, Operation, Role};
 pub use membership::{Joining, MembershipAction, MembershipChange, MembershipOperation, Retirement, Suspension};
 pub(crate) use rehearsal::{FailedPhase, PhaseKind, RehearsalVerdict, Unrehearsed};
@@ -108,6 +110,17 @@ pub struct Plan {
     /// The stopped members whose raft snapshot gets the listed voters before they are started.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) corrected_at_start: Vec<MemberName>,
+    /// The moves of data in all stages.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) moves: Vec<DataMove>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) unfinished_moves: Vec<UnfinishedMove>,
+    /// Set if the first stage changes the client URLs, and a hook must hear of it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) client_urls: Option<ClientUrlChange>,
+    /// The edit of `kubeadm-config`, which a `replace-tools` step without tools makes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) kubeadm_changes: Vec<crate::facts::kubeadm::KubeadmChange>,
     /// The preflight checks and their outcomes.
     pub checks: Vec<Check>,
     pub warnings: Vec<Note>,
@@ -263,7 +276,7 @@ impl Plan {
 
     /// Whether the plan only finishes turns that earlier runs have left.
     pub(crate) fn only_ends_turns(&self) -> bool {
-        self.steps().any(|step| matches!(step.action, Action::EndTurn { .. }))
+        self.client_urls.is_none() && self.steps().any(|step| matches!(step.action, Action::EndTurn { .. }))
     }
 
     /// Returns whether any step stages a release on a host.

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::facts::data_move::{TargetFacts, TargetQuery};
 use crate::facts::inventory::Damage;
 use crate::plan::input::Input;
 use crate::plan::model::{Plan, Refusal, ReleasePin};
@@ -38,6 +39,8 @@ pub(crate) enum Need {
     PastChanges(Option<Version>),
     /// A proof that this member can be the survivor of a recovery.
     Proof(MemberName, Proof),
+    /// What the host has where the member's data is to move.
+    Target(MemberName, TargetQuery),
 }
 
 /// What the planner needs to have done on a candidate's host.
@@ -84,6 +87,7 @@ pub(crate) enum Lookup {
     HiddenV2Keys,
     /// The users and roles.
     Auth,
+    KubeadmConfig,
 }
 
 /// The lookups of a plan that takes a backup.
@@ -101,6 +105,9 @@ pub(crate) struct Gathered {
     /// The releases of the approved plan, if one of its later stages is being planned.
     pub approved: Vec<Version>,
     pub past: PastChanges,
+    pub targets: BTreeMap<(MemberName, TargetQuery), TargetFacts>,
+    /// What the `client_urls` hooks have last heard, if a run owes them a call.
+    pub owed_client_urls: Option<BTreeSet<String>>,
     pub verdicts: BTreeMap<MemberName, ProofVerdict>,
 }
 

@@ -91,6 +91,7 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
         via: BTreeMap::new(),
         tools: Default::default(),
         hooks: Vec::new(),
+        updates_kubeadm: false,
         maintenance: None,
         members: names.iter().enumerate().map(member).collect(),
         runtime: Runtime::Systemd(Systemd {

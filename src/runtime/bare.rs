@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use super::Refusal;
 use super::response::sanitize;
 use crate::facts::inventory::Engine;
-use crate::formats::bare_container::{Definition, Inspection, defined_by};
+use crate::formats::bare_container::{Definition, Inspection, defined_by, listed_mounts};
 use crate::host::{Command, Host};
 use crate::runtime::response::run_script;
 use crate::runtime::service::MARGIN;
@@ -38,6 +38,8 @@ pub(super) struct Bare<'a> {
 /// A container, and what its files say.
 struct State {
     container: Inspection,
+    /// The container with the mounts of its file.
+    model: Inspection,
     wanted: Definition,
     /// Its own restart policy, which it lacks while it is disabled.
     policy: String,
@@ -111,10 +113,12 @@ impl<'a> Bare<'a> {
         let args = [self.path, container.id(), &container.definition().render(self.name)];
         let response = run_script(self.host, scripts::DEFINE_BARE, &args, MARGIN).await?;
         let text = base64::Engine::decode(&base64::engine::general_purpose::STANDARD, response.all("text").concat());
-        let wanted = text.ok().and_then(|text| Definition::parse(&String::from_utf8(text).ok()?, self.name));
+        let text = text.ok().and_then(|text| String::from_utf8(text).ok()).unwrap_or_default();
+        let model = container.with_mounts(&listed_mounts(&text, self.name));
+        let wanted = Definition::parse(&text, self.name);
         let wanted = wanted.ok_or_else(|| self.failure(&format!("{} is not valid; remove it", self.path)))?;
         let saved = response.get("policy").filter(|policy| !policy.is_empty());
-        Ok(State { policy: saved.map_or_else(|| container.restart_policy(), str::to_owned), container, wanted })
+        Ok(State { policy: saved.map_or_else(|| container.restart_policy(), str::to_owned), container, model, wanted })
     }
 
     /// Records the containers that the file stands for, and a restart policy that they may lack.
@@ -138,12 +142,13 @@ impl<'a> Bare<'a> {
         let old = &state.container;
         let is_docker = self.engine == Engine::Docker;
         let mut id = old.id().to_owned();
-        if old.definition() == *wanted && old.restart_policy() == policy {
+        let is_as_wanted = old.definition() == *wanted && old.mounts() == state.model.mounts();
+        if is_as_wanted && old.restart_policy() == policy {
             return Ok(());
         }
         self.record(&[&id], &state.policy).await?;
         // podman cannot change a restart policy before 5.1.
-        if old.definition() != *wanted || !is_docker {
+        if !is_as_wanted || !is_docker {
             id = self.replace(state, wanted, policy).await?;
         }
         if is_docker {
@@ -159,11 +164,11 @@ impl<'a> Bare<'a> {
         let kept_name = |it: &Definition| format!("{}.quorate-{}", self.name, image::tag(&it.image).unwrap_or("old"));
         let _ = self.run(&["rm", "--", &successor]).await;
         let kept = if self.engine == Engine::Docker { self.inspect(&kept_name(wanted)).await? } else { None };
-        match kept.filter(|kept| kept.definition() == *wanted && kept.runs_like(old)) {
+        match kept.filter(|kept| kept.definition() == *wanted && kept.runs_like(&state.model)) {
             Some(kept) => drop(self.run(&["rename", kept.id(), &successor]).await?),
-            None => self.create(old, wanted, (&successor, policy)).await?,
+            None => self.create(&state.model, wanted, (&successor, policy)).await?,
         }
-        let new = self.inspect(&successor).await?.filter(|new| new.mounts() == old.mounts());
+        let new = self.inspect(&successor).await?.filter(|new| new.mounts() == state.model.mounts());
         let new = new.ok_or_else(|| self.failure("the new container would not have the mounts of the old one"))?;
         self.record(&[old.id(), new.id()], &state.policy).await?;
         let previous = old.definition();

@@ -97,7 +97,7 @@ fn classify_sibling(path: &str) -> LeftoverKind {
         LeftoverKind::Note
     } else if suffix.starts_with("trial-") {
         LeftoverKind::Trial
-    } else if let Some(run) = suffix.strip_prefix("replaced-") {
+    } else if let Some(run) = suffix.strip_prefix("replaced-").or_else(|| suffix.strip_prefix("moved-")) {
         // A run that moves a directory aside more than once numbers the later ones.
         let run = run.rsplit_once('.').filter(|(_, number)| number.parse::<u32>().is_ok()).map_or(run, |(run, _)| run);
         LeftoverKind::Replaced { run: owned(run) }

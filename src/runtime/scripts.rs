@@ -39,7 +39,7 @@ scripts! {
     COMMIT_SWAP = "swap the binary", ["commit-swap.sh"];
     RESTORE_BINARY = "restore the old binary", ["rollback-binary.sh"];
     DISCARD_SWAP = "discard a prepared swap", ["discard-swap.sh"];
-    CHECK_BOOT = "check the next boot", ["lib-boot.sh", "lib-activity.sh", "check-boot.sh"];
+    CHECK_BOOT = "check the next boot", ["lib-boot.sh", "lib-activity.sh", "lib-mounts.sh", "check-boot.sh"];
     CHECK_ACTIVITY = "check what the host is doing", ["lib-activity.sh", "check-activity.sh"];
     FIND_DATA_USERS = "find the users of the data", ["lib-activity.sh", "find-data-users.sh"];
     BOOT_STATUS = "read the boot ID", ["lib-boot.sh", "boot-status.sh"];
@@ -48,8 +48,13 @@ scripts! {
     INSTALL_TOOL = "install a tool", ["lib-tools.sh", "install-tool.sh"];
     RESTORE_TOOL = "restore a tool", ["lib-tools.sh", "restore-tool.sh"];
     EDIT_SETTINGS = "change the settings", ["write-settings.sh"];
-    COPY_DATA = "copy the data directory", ["copy-data.sh"];
-    COPY_AHEAD = "copy the data ahead of the stop", ["copy-ahead.sh"];
+    COPY_DATA = "copy the data directory", ["lib-patch.sh", "copy-data.sh"];
+    COPY_AHEAD = "copy the data ahead of the stop", ["lib-patch.sh", "copy-ahead.sh"];
+    INSPECT_TARGET = "inspect the new directory", ["lib-data-swap.sh", "lib-mounts.sh", "inspect-target.sh"];
+    BEGIN_MOVE = "prepare the new directory", ["lib-data-swap.sh", "lib-label.sh", "lib-move.sh", "begin-move.sh"];
+    COPY_MOVE = "copy the data", ["lib-data-swap.sh", "lib-label.sh", "lib-patch.sh", "lib-move.sh", "copy-move.sh"];
+    FIND_NEWER_SIDE = "find the current data", ["lib-data-swap.sh", "lib-label.sh", "lib-move.sh", "find-newer-side.sh"];
+    END_MOVE = "move the old data aside", ["lib-data-swap.sh", "lib-label.sh", "lib-move.sh", "end-move.sh"];
     PRELOAD_COPY = "read the copy into memory", ["preload-copy.sh"];
     COPIED = "check the copy's progress", ["copied.sh"];
     FLUSH = "flush the copy", ["flush.sh"];

@@ -45,6 +45,11 @@ pub async fn place_settings(host: &Host, edit: &FileEdit, keep: &KeepSettings) -
     apply_edit(host, &unmasked(host, edit).await?, "place", Some(keep), None).await
 }
 
+/// Like [`place_settings`], without saving the old file.
+pub(super) async fn place_unrecorded(host: &Host, edit: &FileEdit) -> Result<(), RuntimeError> {
+    apply_edit(host, &unmasked(host, edit).await?, "place", None, None).await.map(drop)
+}
+
 /// Removes the file that [`stage_settings`] has staged.
 pub(crate) async fn discard_settings(host: &Host, edit: &FileEdit) -> Result<(), RuntimeError> {
     if edit.kind.names_image() { Ok(()) } else { apply_edit(host, edit, "discard", None, None).await.map(drop) }

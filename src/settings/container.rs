@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use crate::erased::Order as _;
 use crate::facts::settings::{SettingsFile, SettingsKind};
-use crate::formats::run_command::{RunCommand, etcd_arguments_at};
+use crate::formats::run_command::{RunCommand, RunOption, etcd_arguments_at};
 use crate::formats::shell_script;
 use crate::settings::environment::{Changes, Variable};
 use crate::settings::unit::{self, Token, is_safe};
@@ -23,7 +23,7 @@ struct Word {
 enum Form {
     /// A word of a command line. `at` includes `prefix`, the `-e ` of a variable.
     Inline { at: Range<usize>, prefix: String },
-    /// The only word of an `Environment=` line in a Quadlet file.
+    /// The only word of a line in a Quadlet file.
     Assignment { line: Range<usize> },
     /// An item of a YAML list.
     Item(Scalar),
@@ -42,13 +42,21 @@ pub struct ContainerFile<'f> {
     /// Whether more arguments can follow `command`, which is not so if they would replace the image's own command.
     takes_arguments: bool,
     variables: Vec<Word>,
+    volumes: Vec<Word>,
 }
 
 impl<'f> ContainerFile<'f> {
     /// The error explains why the file cannot be edited.
     pub fn read(file: &'f SettingsFile, service: &'f str) -> Result<Self, String> {
-        let mut read =
-            Self { file, service, command: Vec::new(), skipped: 0, takes_arguments: false, variables: Vec::new() };
+        let mut read = Self {
+            file,
+            service,
+            command: Vec::new(),
+            skipped: 0,
+            takes_arguments: false,
+            variables: Vec::new(),
+            volumes: Vec::new(),
+        };
         let text = &file.text;
         let is_read = match file.kind {
             SettingsKind::Compose => {
@@ -80,15 +88,16 @@ impl<'f> ContainerFile<'f> {
         self.command = tokens[first - 1..].iter().map(inline).collect();
         self.skipped = 1;
         self.takes_arguments = first > run.image_at + 1 || first < words.len() || run.value(&["entrypoint"]).is_some();
-        let variables = run.variables().filter(|option| option.value.contains('=')).map(|option| {
+        let word = |option: &RunOption<'_>| {
             let prefix = match option.at == option.value_at {
                 true => words[option.at][..words[option.at].len() - option.value.len()].to_owned(),
                 false => format!("{} ", words[option.at]),
             };
             let at = tokens[option.at].at.start..tokens[option.value_at].at.end;
             Word { plain: option.value.to_owned(), form: Form::Inline { at, prefix } }
-        });
-        self.variables = variables.collect();
+        };
+        self.variables = run.variables().filter(|option| option.value.contains('=')).map(word).collect();
+        self.volumes = run.all(&["v", "volume", "mount"]).map(word).collect();
         true
     }
 
@@ -102,6 +111,11 @@ impl<'f> ContainerFile<'f> {
         self.skipped = at;
         self.takes_arguments = !command.is_empty();
         self.command = command.iter().map(inline).collect();
+        for directive in directives("Volume").into_iter().chain(directives("Mount")) {
+            if let [word] = &directive.words[..] {
+                self.volumes.push(Word { plain: word.plain(), form: Form::Assignment { line: directive.whole } });
+            }
+        }
         for directive in directives("Environment") {
             match &directive.words[..] {
                 [] => self.variables.clear(),
@@ -129,6 +143,7 @@ impl<'f> ContainerFile<'f> {
         let entries = environment.entries().filter_map(|(name, value)| entry(text, name, value.scalar()?));
         let items = environment.items().filter_map(Node::scalar).filter(|it| it.text.contains('=')).map(item);
         self.variables = entries.chain(items).collect();
+        self.volumes = service.get("volumes").items().filter_map(Node::scalar).map(item).collect();
         true
     }
 
@@ -156,6 +171,15 @@ impl<'f> ContainerFile<'f> {
             None => vec![word.plain.clone()],
         });
         self.edited(|file| &file.variables, new.collect())
+    }
+
+    pub fn volumes(&self) -> Vec<String> {
+        self.volumes.iter().map(|word| word.plain.clone()).collect()
+    }
+
+    /// Returns the text in which each volume is replaced by its list.
+    pub fn with_volumes(&self, new: Vec<Vec<String>>) -> Result<String, String> {
+        self.edited(|file| &file.volumes, new)
     }
 
     /// Adds an argument after the last one.
@@ -224,8 +248,9 @@ impl Word {
                 text.replace_range(at.clone(), &words.join(&separator));
             }
             Form::Assignment { line } => {
+                let key = text[line.clone()].split('=').next().unwrap_or_default();
                 let written = |word: &String| {
-                    reused(&text[line.clone()], word).or_else(|| is_safe(word).then(|| format!("Environment={word}")))
+                    reused(&text[line.clone()], word).or_else(|| is_safe(word).then(|| format!("{key}={word}")))
                 };
                 let lines: Vec<String> = new.iter().map(written).collect::<Option<_>>().ok_or(NEEDS_QUOTES)?;
                 text.replace_range(line.start.saturating_sub(usize::from(new.is_empty()))..line.end, &lines.join("\n"));

@@ -18,6 +18,7 @@ mod drop_in;
 mod environment;
 mod from_variables;
 mod member;
+pub(crate) mod mounts;
 mod preview;
 mod probes;
 mod shell;

@@ -307,6 +307,7 @@ impl Sim {
         }
         let backups = SimBackups::new(&bridge);
         let environment = Environment {
+            moving: Default::default(),
             host_work: None,
             certificates: None,
             key_writes: None,

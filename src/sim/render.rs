@@ -205,6 +205,7 @@ impl Renderer {
             addresses: Default::default(),
             progress: None,
             running_absent: Vec::new(),
+            kubeadm: None,
             listed_elsewhere: Default::default(),
             identity: None,
             auth: None,

@@ -281,6 +281,7 @@ fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
         via: BTreeMap::new(),
         tools: Default::default(),
         hooks: Vec::new(),
+        updates_kubeadm: false,
         maintenance: None,
         members: (0..members).map(|no| declared_member(name(no), no)).collect(),
         runtime: if rng.percent(70) {

@@ -6,6 +6,7 @@ mod create_spec;
 mod layout;
 mod leftover;
 mod manifest;
+pub(crate) mod moves;
 mod trial;
 mod unit;
 

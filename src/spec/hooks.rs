@@ -33,10 +33,13 @@ pub(crate) enum HookPoint {
     AfterStart,
     /// Nothing has changed yet, and the hook may veto the job.
     BeforeJob,
+    /// The cluster's client URLs change.
+    ClientUrls,
 }
 
 impl HookPoint {
-    pub const ALL: [Self; 4] = [Self::BeforeJob, Self::BeforeStop, Self::WhileStopped, Self::AfterStart];
+    pub const ALL: [Self; 5] =
+        [Self::BeforeJob, Self::BeforeStop, Self::WhileStopped, Self::AfterStart, Self::ClientUrls];
 
     /// The label of the block.
     pub fn word(self) -> &'static str {
@@ -45,6 +48,7 @@ impl HookPoint {
             Self::BeforeStop => "before_stop",
             Self::WhileStopped => "while_stopped",
             Self::AfterStart => "after_start",
+            Self::ClientUrls => "client_urls",
         }
     }
 }

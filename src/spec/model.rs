@@ -106,6 +106,9 @@ pub struct Cluster {
     pub auth: Option<Auth>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) hooks: Vec<super::hooks::Hook>,
+    /// `apply` keeps the ConfigMap `kubeadm-config` like the members.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) updates_kubeadm: bool,
     /// If unset, `maintain` does nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) maintenance: Option<super::maintenance::Maintenance>,

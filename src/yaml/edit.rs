@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use super::Scalar;
+use super::{Node, Scalar};
 use crate::erased::Order as _;
 
 /// Replaces each scalar by its new values. Only the item of a list may get none or several. Parse the result to verify it.
@@ -45,6 +45,17 @@ pub(crate) fn replace(text: &str, mut changes: Vec<(&Scalar, Vec<String>)>) -> S
     edited
 }
 
+/// Adds an item with these lines at the start of a list. Returns `None` unless the list is written as a block.
+pub(crate) fn prepend_item(text: &str, list: &Node, item: &[String]) -> Option<String> {
+    let at = list.items().next()?.line.checked_sub(1)?;
+    let mut lines: Vec<String> = text.split('\n').map(str::to_owned).collect();
+    let (indent, _) = lines.get(at)?.split_once("- ").filter(|(indent, _)| indent.trim().is_empty())?;
+    let markers = ["- "].into_iter().chain(std::iter::repeat("  "));
+    let new: Vec<String> = markers.zip(item).map(|(marker, line)| format!("{indent}{marker}{line}")).collect();
+    lines.splice(at..at, new);
+    Some(lines.join("\n"))
+}
+
 /// Writes a value in the style of the scalar `like`, with quotes if it needs them.
 fn spell(value: &str, like: &str, is_in_flow: bool) -> String {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_=./:@+?&".contains(c) || (c == ',' && !is_in_flow);
@@ -61,7 +72,6 @@ fn spell(value: &str, like: &str, is_in_flow: bool) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::yaml::Node;
 
     fn edit(text: &str, changes: &[(usize, &[&str])]) -> String {
         let root = Node::parse(text).unwrap();

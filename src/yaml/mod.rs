@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-pub(crate) use edit::replace;
+pub(crate) use edit::{prepend_item, replace};
 use granit_parser::{Event, Parser, ScalarStyle};
 
 use crate::units::host_text::sanitize;

@@ -170,6 +170,13 @@ kind: ClusterConfiguration
 kubernetesVersion: v$fixtures_kubernetes
 imageRepository: $fixtures_registry
 ${LAB_KUBEADM_EXTRA:-}
+CONFIG
+  if [[ $2 == external ]]; then
+    printf 'etcd:\n  external:\n    endpoints: ["%s"]\n' "${LAB_ETCD_ENDPOINTS//,/\", \"}"
+    printf '    %s: /etc/kubernetes/pki/external/%s\n' caFile ca.crt certFile client.crt keyFile client.key
+    return
+  fi
+  cat <<CONFIG
 etcd:
   local:
     imageTag: $2-0

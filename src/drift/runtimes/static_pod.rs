@@ -3,7 +3,7 @@
 use crate::drift::host::require_usable_baseline;
 use crate::drift::{Check, Input, baseline};
 use crate::facts::inventory::CaKeyState;
-use crate::facts::kubeadm::KubeadmPaths;
+use crate::facts::kubeadm::{KubeadmPaths, is_stacked};
 use crate::facts::survey::SurveyedMember;
 use crate::health::member::host;
 use crate::health::{Judged, NotMade, one};
@@ -40,7 +40,7 @@ fn manifest_unchanged(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged 
         let declared = format!("{} as of {} (sha256 {})", pod.manifest, whole_second(&before.seen_at), then.short());
         let container = member.facts().and_then(|facts| facts.container.as_ref());
         let image = container.map(|container| format!(", image {}", container.image)).unwrap_or_default();
-        let cause = match pod.by_kubeadm {
+        let cause = match member.host().is_some_and(is_stacked) {
             true => "if kubeadm rewrote it, make etcd.local in the ConfigMap kubeadm-config match the spec",
             false => "find out what changed it",
         };

@@ -253,7 +253,10 @@ pub(in crate::execute) async fn stop_member(
     observer.forget(&action.member);
     performer.stopped_at.insert(action.member.clone(), performer.timestamp());
     let copies = action.operations.iter().any(|operation| matches!(operation, Operation::CopyDataDir { .. }));
-    let room = if copies && performer.copied_ahead.get(&action.member) != Some(&true) {
+    // The disk that a member leaves may be full.
+    let room = if performer.plan.moves_data() {
+        Room::Whatever
+    } else if copies && performer.copied_ahead.get(&action.member) != Some(&true) {
         Room::ForCopy
     } else {
         Room::ForStart

@@ -4,6 +4,7 @@ mod auth;
 mod compare;
 mod compare_keys;
 mod creation;
+mod data_move;
 pub(crate) mod data_swap;
 mod defrag;
 mod downgrade;
@@ -167,6 +168,7 @@ impl<'a> Performer<'a> {
     /// run.
     pub async fn clean_up(&mut self) {
         rollback_point::discard_unused(self).await;
+        data_move::discard_unused(self).await;
         for name in std::mem::take(&mut self.prepared).into_keys() {
             let Ok(member) = self.world.member(&name) else { continue };
             if let Err(error) = member.runtime.installer().discard_swap(&member.site.binary).await {
@@ -188,6 +190,11 @@ impl<'a> Performer<'a> {
         if let Effect::Operate { member, operation: Operation::Start { .. } | Operation::StartJoining { .. } } = effect
         {
             self.logs.expect(member);
+        }
+        if self.plan.moves_data()
+            && let Some(result) = data_move::perform(self, step, effect, observer).await
+        {
+            return result.unwrap_or_else(|error| EffectResult::from_error(&error, error.log()));
         }
         let result = match effect {
             Effect::Compact => defrag::compact(self, step).await,

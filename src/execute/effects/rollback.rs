@@ -82,7 +82,7 @@ async fn start_dependent_units(performer: &Performer<'_>, name: &MemberName) {
 }
 
 /// Stops a member for a rollback. Disk space is not checked, because the member only restarts with what it had before.
-async fn stop_for_rollback(performer: &Performer<'_>, name: &MemberName) -> Result<(), ExecuteError> {
+pub(super) async fn stop_for_rollback(performer: &Performer<'_>, name: &MemberName) -> Result<(), ExecuteError> {
     let member = performer.world.member(name)?;
     let away = member.disconnect().await;
     let timeout = performer.world.cluster.rollout.stop_timeout;

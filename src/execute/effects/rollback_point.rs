@@ -61,6 +61,7 @@ pub(in crate::execute) async fn copy_ahead(
 /// Brings the copy of the step's member back into memory, because minutes may have passed since it was made. Call it before the
 /// step's gates, so that their observation is still fresh at the stop.
 pub(in crate::execute) async fn preload(performer: &Performer<'_>, step: &Step) {
+    super::data_move::catch_up(performer, step).await;
     let name = step.action.disrupts().filter(|name| performer.copied_ahead.get(*name) == Some(&true));
     let Some(Ok(member)) = name.map(|name| performer.world.member(name)) else { return };
     (performer.events)(Event::slow_operation(step.id, "reading the copy of its data", Some(FLUSH_DEADLINE)));

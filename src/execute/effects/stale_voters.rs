@@ -36,6 +36,9 @@ pub(in crate::execute) async fn clear_before(
     observer: &mut Observer<'_>,
 ) -> Result<Cleared, NotCleared> {
     match &step.action {
+        Action::Member(action) if action.role == crate::plan::model::Role::Down && performer.plan.moves_data() => {
+            Ok(Cleared::NotNeeded)
+        }
         Action::Member(action) if !action.only_starts() => {
             let observation = observer.fresh(false).await;
             clear_logs(performer.world, performer.events, step.id, &observation, |name| *name == action.member).await

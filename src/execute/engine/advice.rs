@@ -125,6 +125,11 @@ impl Engine<'_> {
         let Some(Action::Member(action)) = self.plan.step(id).map(|step| &step.action) else {
             return Vec::new();
         };
+        if self.plan.move_by(action).is_some() {
+            let fix =
+                fix!("fix the cause, or declare the previous directory. Do not copy the data or edit its path by hand");
+            return vec![fix, self.rerun_hint()];
+        }
         if self.plan.declared.runtime.uses_images() {
             return manual_recovery::steps_for_image(action);
         }

@@ -187,9 +187,10 @@ impl<'p> Engine<'p> {
     }
 
     /// Returns whether the step disrupts the last observed leader, and can wait. While the leader counts stale voters, some
-    /// members cannot start.
+    /// members cannot start. The lists for the clients are made for the planned order too.
     fn disrupts_leader(&self, step: &Step) -> bool {
-        !self.plan.corrects_voters && step.action.disrupts().is_some_and(|member| self.leader.as_ref() == Some(member))
+        let has_fixed_order = self.plan.corrects_voters || self.plan.client_urls.is_some();
+        !has_fixed_order && step.action.disrupts().is_some_and(|member| self.leader.as_ref() == Some(member))
     }
 
     /// Returns the other unfinished member steps of the same rung.

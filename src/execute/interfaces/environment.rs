@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::path::{Path, PathBuf};
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -23,6 +24,7 @@ use crate::plan::model::{
     BackupAction, CertificateAction, Certification, CreateAction, HookCall, InstallAction, Neighbor, Plan, Reboot,
     ReleasePin, RestoreAction, Step, StepId,
 };
+use crate::runtime::data_move::DataMover;
 use crate::runtime::{MemberHost, MemberRuntime, Site};
 use crate::spec::model::Cluster;
 use crate::state::StateError;
@@ -33,6 +35,8 @@ pub(crate) struct Environment<'a> {
     pub cluster: &'a Cluster,
     pub knowledge: &'a Knowledge,
     pub members: BTreeMap<MemberName, MemberHandle<'a>>,
+    /// The members whose data the run moves, or whose move it finishes.
+    pub moving: BTreeMap<MemberName, MovingMember<'a>>,
     /// The unpacked releases on the controller, by version and architecture.
     pub release_dirs: &'a BTreeMap<(Version, String), PathBuf>,
     pub clock: &'a dyn Clock,
@@ -68,8 +72,41 @@ impl MemberHandle<'_> {
     }
 }
 
+pub(crate) struct MovingMember<'a> {
+    pub mover: Box<dyn DataMover>,
+    /// The member with its new paths. A container is found by those.
+    pub at_target: MemberHandle<'a>,
+    pub phase: Mutex<MovePhase>,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) enum MovePhase {
+    #[default]
+    Idle,
+    /// The target may have a copy, which the member is not set to use.
+    Copying,
+    Switched,
+}
+
+impl MovingMember<'_> {
+    pub fn phase(&self) -> MovePhase {
+        *self.phase.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub fn enter(&self, phase: MovePhase) {
+        *self.phase.lock().unwrap_or_else(PoisonError::into_inner) = phase;
+    }
+}
+
 impl<'a> Environment<'a> {
+    pub fn moving(&self, name: &MemberName) -> Result<&MovingMember<'a>, ExecuteError> {
+        self.moving.get(name).ok_or_else(|| ExecuteError::UnknownMember { member: name.clone() })
+    }
+
     pub fn member(&self, name: &MemberName) -> Result<&MemberHandle<'a>, ExecuteError> {
+        if let Some(moved) = self.moving.get(name).filter(|moving| moving.phase() == MovePhase::Switched) {
+            return Ok(&moved.at_target);
+        }
         self.members.get(name).ok_or_else(|| ExecuteError::UnknownMember { member: name.clone() })
     }
 
@@ -123,6 +160,7 @@ pub(crate) trait HostWork: Send + Sync {
     async fn run_hook(&self, turn: &Turn<'_>, call: &HookCall) -> Performed;
     async fn reboot(&self, turn: &Turn<'_>, reboot: &Reboot) -> Performed;
     async fn await_neighbors(&self, turn: &Turn<'_>, neighbors: &[Neighbor]) -> Performed;
+    async fn update_kubeadm(&self, plan: &Plan) -> Performed;
     /// Returns why the step must not go on now.
     async fn find_objection(
         &self,

@@ -18,7 +18,7 @@ use crate::spec::model::{Become, Connection};
 use crate::units::{Fix, MemberName, Problem, Span, fix, one_line, quorate};
 
 pub(super) async fn run(world: &World, turn: &Turn<'_>, call: &HookCall) -> Performed {
-    let before = match world.cluster.runtime.has_hosts() {
+    let before = match world.cluster.runtime.has_hosts() && call.client_urls.is_none() {
         false => None,
         true => Some(Before::observe(world, turn.member).await?),
     };
@@ -44,7 +44,10 @@ pub(super) async fn run(world: &World, turn: &Turn<'_>, call: &HookCall) -> Perf
 }
 
 fn subject(turn: &Turn<'_>, call: &HookCall) -> String {
-    format!("the {} hook of {}", call.hook.point.word(), turn.member)
+    match call.client_urls {
+        Some(_) => format!("the {} hook", call.hook.point.word()),
+        None => format!("the {} hook of {}", call.hook.point.word(), turn.member),
+    }
 }
 
 /// The text continues "the hook".
@@ -83,14 +86,23 @@ pub(super) async fn launch(world: &World, turn: &Turn<'_>, call: &HookCall) -> R
         }
     };
     let declared = world.cluster.members.iter().find(|member| member.name == *turn.member);
-    let variables = [
+    let mut variables = vec![
         ("QUORATE_CLUSTER", world.cluster.name.as_str()),
-        ("QUORATE_MEMBER", turn.member.as_str()),
-        ("QUORATE_ADDRESS", declared.map_or("", |member| member.address.as_str())),
-        ("QUORATE_OPERATION", call.operation.word()),
         ("QUORATE_HOOK", call.hook.point.word()),
         ("QUORATE_RUN", turn.run),
     ];
+    let joined = |urls: &BTreeSet<String>| Vec::from_iter(urls.clone()).join(",");
+    let lists = call.client_urls.as_ref().map(|change| (joined(&change.old), joined(&change.new)));
+    match &lists {
+        Some((old, new)) => {
+            variables.extend([("QUORATE_OLD_CLIENT_URLS", old.as_str()), ("QUORATE_NEW_CLIENT_URLS", new)])
+        }
+        None => variables.extend([
+            ("QUORATE_MEMBER", turn.member.as_str()),
+            ("QUORATE_ADDRESS", declared.map_or("", |member| member.address.as_str())),
+            ("QUORATE_OPERATION", call.operation.word()),
+        ]),
+    }
     let command =
         HookCommand { words: &call.hook.command, dir, variables: &variables, timeout: call.hook.timeout.duration() };
     Ok(turn.wait_for(subject(turn, call), command.timeout, hook::run(&host, &command)).await)

@@ -4,6 +4,7 @@ mod backups;
 mod certificates;
 mod hooks;
 pub(super) mod issuing;
+mod kubeadm;
 mod links;
 pub mod locks;
 mod objections;
@@ -16,6 +17,7 @@ pub(crate) mod signing;
 pub(crate) mod veto;
 pub mod world;
 
+use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::time::Duration;
 
@@ -25,10 +27,12 @@ use futures_util::future::LocalBoxFuture;
 use crate::erased::CollectMap as _;
 use crate::etcd::{Comparison, KeyDigest, PageMismatch, compare_members};
 use crate::execute::driver::{RunRecords, StopSignal, drive};
+use crate::execute::effects::member::copy_timeout;
 use crate::execute::interfaces::availability::{Answers, Stalled};
 use crate::execute::interfaces::clock::{Clock, SystemClock, millis};
 use crate::execute::interfaces::environment::{
-    AvailabilityProbe, Environment, Events, HostWork, JournalWriter, MemberHandle, Observer, Turn, TurnMoment,
+    AvailabilityProbe, Environment, Events, HostWork, JournalWriter, MemberHandle, MovingMember, Observer, Turn,
+    TurnMoment,
 };
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
@@ -38,7 +42,8 @@ use crate::facts::inventory::{EtcdFacts, HostFacts, Observed};
 use crate::journal::{Ending, Entry, Line};
 use crate::observe::{FileCache, ObserveOptions, Purpose, QuickOptions, observe_member_for, quick};
 use crate::plan::model::{HookCall, Neighbor, Plan, Reboot, Step, StepId};
-use crate::runtime::member_runtime;
+use crate::runtime::data_move::MoveSite;
+use crate::runtime::{Site, member_runtime};
 use crate::spec::model::Toggle;
 use crate::state::{JournalFile, Run, StateError, new_id};
 use crate::units::{Hinted, MemberName};
@@ -59,7 +64,8 @@ pub async fn execute(
     stop: StopSignal,
     events: &(dyn Fn(Event) + Send + Sync),
 ) -> Result<Ending, ExecuteError> {
-    let environment = environment(world);
+    let new_sites = new_sites(plan, world);
+    let environment = Environment { moving: moving(plan, world, &new_sites)?, ..environment(world) };
     let started = Entry::RunStarted {
         run: run.id.clone(),
         cluster: plan.cluster.to_string(),
@@ -85,8 +91,9 @@ fn environment(world: &World) -> Environment<'_> {
     Environment {
         cluster: &world.cluster,
         knowledge: &world.knowledge,
-        members: world.members.iter().map(|(name, member)| (name.clone(), handle(member))).collect_map(),
+        members: world.members.iter().map(|(name, member)| (name.clone(), handle(member, &member.site))).collect_map(),
         release_dirs: &world.release_dirs,
+        moving: BTreeMap::new(),
         clock: &SystemClock,
         observer: world,
         backups: world,
@@ -96,13 +103,52 @@ fn environment(world: &World) -> Environment<'_> {
     }
 }
 
-fn handle(member: &MemberWorld) -> MemberHandle<'_> {
+/// Returns where each member is once the plan has moved its data.
+fn new_sites(plan: &Plan, world: &World) -> BTreeMap<MemberName, Site> {
+    let mut sites = BTreeMap::new();
+    if !plan.moves_data() {
+        return sites;
+    }
+    for (name, member) in &world.members {
+        let mut site = member.site.clone();
+        if let Some(planned) = plan.moves_in(0).find(|planned| planned.member == *name) {
+            site.data_dir.clone_from(&planned.target.data_dir);
+            site.wal_dir.clone_from(&planned.target.wal_dir);
+        }
+        sites.insert(name.clone(), site);
+    }
+    sites
+}
+
+fn moving<'a>(
+    plan: &Plan,
+    world: &'a World,
+    sites: &'a BTreeMap<MemberName, Site>,
+) -> Result<BTreeMap<MemberName, MovingMember<'a>>, ExecuteError> {
+    let size = plan.moves_in(0).map(|planned| planned.size).chain(plan.summary.db_size).max().unwrap_or_default();
+    let mut all = BTreeMap::new();
+    for (name, site) in sites {
+        let member = world.member(name)?;
+        let runtime = world.cluster.runtime_of(name);
+        let unit = runtime.unit().map(str::to_owned);
+        let mover = Box::new(MoveSite {
+            host: member.host.clone(),
+            store: runtime.store(),
+            unit,
+            timeout: copy_timeout(size) * 2,
+        });
+        all.insert(name.clone(), MovingMember { mover, at_target: handle(member, site), phase: Default::default() });
+    }
+    Ok(all)
+}
+
+fn handle<'a>(member: &'a MemberWorld, site: &'a Site) -> MemberHandle<'a> {
     MemberHandle {
-        runtime: member_runtime(&member.host, &member.site),
+        runtime: member_runtime(&member.host, site),
         host: &member.host,
         client: &member.client,
         arch: &member.arch,
-        site: &member.site,
+        site,
         facts: member.facts.as_ref(),
         user: member.user.as_deref(),
         quiet: member.quiet.clone(),
@@ -152,6 +198,10 @@ impl HostWork for World {
 
     async fn await_neighbors(&self, turn: &Turn<'_>, neighbors: &[Neighbor]) -> Performed {
         reboot::await_neighbors(self, turn, neighbors).await
+    }
+
+    async fn update_kubeadm(&self, plan: &Plan) -> Performed {
+        kubeadm::update(self, &plan.kubeadm_changes).await
     }
 
     async fn find_objection(

@@ -41,6 +41,10 @@ pub(crate) struct Vitals {
     /// Their paths, even if they were not read.
     pub environment_files: Vec<String>,
     pub is_wal_dir_mount_point: bool,
+    /// Those of all members that share the store.
+    pub moves: Vec<crate::facts::data_move::MoveRecord>,
+    /// It is a node of kubeadm's control plane, whose static pod of etcd is therefore not external.
+    pub is_control_plane: bool,
     /// Its version keeps no `.snap` files, so their absence says nothing.
     pub lacks_snap_files: bool,
     /// The data directory in a container that is not running, if it is on no volume.

@@ -326,8 +326,10 @@ catalogue! {
         ["Revert the change, or run ", quorate!("apply"), " to accept it if it is intended."];
     DataDirAsDeclared: "data-dir-as-declared", plan Check, drift Warning Undeclared,
         "If the spec sets a member's data directory, the member must be using it.",
-        "Otherwise quorate would copy and check the wrong directory.",
-        "Correct the spec.";
+        "Otherwise quorate would copy and check the wrong directory. A target of a move that is not mounted, writable, \
+         unused and large enough could lose the member's data.",
+        ["Correct the spec, or move the data with ", quorate!("apply"), ". An adopted cluster needs settings = \
+         \"rewrite\" in the `rollout` block for that."];
     NextStart: "next-start", plan Check, drift Warning Undeclared,
         "A member's configuration for its next start should match its running configuration.",
         "If its unit, environment, arguments or config file changed after it started, the upgrade's restart would \
@@ -895,7 +897,7 @@ catalogue! {
         "A warning that kubeadm does not know of a change to etcd's manifest.",
         "`kubeadm upgrade` writes the manifest again from the ConfigMap kubeadm-config, which may bring back the old \
          image and options.",
-        "Set etcd.local.imageTag and etcd.local.extraArgs in that ConfigMap to match.";
+        "Set update_kubeadm = true in the runtime block, or make etcd.local in that ConfigMap match.";
     KubeletRunning: "kubelet-running", plan Check,
         "The kubelet must run on the host of a static pod, and the pod must not be stopping.",
         "Only the kubelet stops and starts a static pod. etcd keeps running without it, but would not follow its \
@@ -913,8 +915,8 @@ catalogue! {
     ClientUrls: "client-urls", plan Check,
         "Clients must know the endpoints that remain before a member's client URL goes away.",
         "A client that knows only removed members loses the cluster, and with it its leases and locks.",
-        "Update the clients first. If their new endpoints do not exist yet, set hold_before = \"remove\" in the \
-         `rollout` block.";
+        "Update the clients first. If their new endpoints do not exist yet, add a client_urls hook, or set hold_before \
+         = \"remove\" in the `rollout` block.";
     InitialCluster: "initial-cluster", plan Check,
         "A member's initial-cluster should list the current members once the member list has changed.",
         "etcd ignores it while the member has data. Started without data, the member could form a new, empty cluster.",
@@ -1062,11 +1064,11 @@ catalogue! {
     WalFsync: "wal-fsync", doctor Warning,
         "The p99 of each member's WAL syncs is under 10 ms. Above 500 ms, it is critical.",
         "Every write waits for this sync on a majority, and a leader that waits for it misses heartbeats.",
-        "Give the member a faster disk of its own, or move other writers off its disk.";
+        "Move the member to a faster disk of its own by setting its data_dir, or move other writers off its disk.";
     BackendCommit: "backend-commit", doctor Warning,
         "The p99 of each member's database commits is under 25 ms. Above 250 ms, it is critical.",
         "A member applies no write while it commits, so it falls behind.",
-        "Give the member a faster disk of its own, or move other writers off its disk.";
+        "Move the member to a faster disk of its own by setting its data_dir, or move other writers off its disk.";
     RoundTrip: "round-trip", doctor Warning,
         "The p99 of the round trips between two members is under 150 ms. Above 1 s, it is critical.",
         "Every write takes a round trip, and one that outlasts the election timeout starts an election.",

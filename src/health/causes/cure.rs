@@ -71,6 +71,15 @@ impl Cure {
         Self { risk: Some(risk.into()), ..self }
     }
 
+    /// The user has to choose the directory.
+    pub fn move_data(members: &[MemberName]) -> Self {
+        let edit = |name| {
+            let text = format!("set data_dir of {name} to a new directory on that disk");
+            CureStep::edit(SpecEdit::SetDataDir, Some(name), &[], text)
+        };
+        Self::of(members.iter().map(edit).chain([CureStep::apply([])]))
+    }
+
     pub fn removes_members(&self) -> bool {
         self.steps.iter().any(|step| matches!(step.action, CureAction::Edit { edit: SpecEdit::SetState, .. }))
     }

@@ -12,6 +12,7 @@ use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::links;
 use crate::health::member_list::newest;
 use crate::health::traces::is_emptied;
+use crate::spec::capabilities::MemberAccess;
 use crate::units::MemberName;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -181,6 +182,11 @@ impl<'a> Outage<'a> {
             _ => Some(CureStep::on_hosts(HostAction::Start, members, format!("start {them} by hand"))),
         };
         let mut cures = vec![Cure::of(repairs(group).chain(start))];
+        if kind == CauseKind::DiskFull
+            && self.survey.members.iter().all(|member| member.view.access() == MemberAccess::Host)
+        {
+            cures.push(Cure::move_data(members).when("to move the data to a larger disk"));
+        }
         let replace = || CureStep::apply(members.iter().chain(self.with(Outlook::Lost)));
         match (kind, self.quorum) {
             (CauseKind::DiskFailing, Quorum::Held) => {

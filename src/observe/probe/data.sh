@@ -52,6 +52,7 @@ report_points() {
         case $file in
             "$1".quorate-in-*) [ ! -d "$file" ] || emit laid-ready "${file##*.quorate-in-}" ;;
             "$1".quorate-replaced-*) emit aside "${file##*.quorate-replaced-}" ;;
+            "$1".quorate-moved-*) ;;
             *) [ ! -d "$file" ] || points=$file$nl$points ;;
         esac
     done

@@ -23,6 +23,9 @@ report_store() {
     for file in "$store"/*/etcd; do
         [ ! -f "$file" ] || staged=$staged$file$nl
     done
+    for file in "$store"/moves/*.json; do
+        [ ! -f "$file" ] || head -c "$max" "$file" 2>/dev/null | encode move
+    done
     markers='' count=0
     # In the process runtime, the file name contains the member name.
     for file in "$store"/*/settings.*.json; do

@@ -206,6 +206,7 @@ fn cluster(version: &str, members: Vec<Member>, root: &Path) -> Cluster {
         via: BTreeMap::new(),
         tools: Default::default(),
         hooks: Vec::new(),
+        updates_kubeadm: false,
         maintenance: None,
         members,
         runtime: Runtime::Process(Process { dir: root.display().to_string() }),

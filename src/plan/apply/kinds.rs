@@ -13,12 +13,13 @@ use crate::health::address::can_change_urls;
 use crate::plan::checks::runtimes::check_untried_starts;
 use crate::plan::draft::Projected;
 use crate::plan::input::Input;
-use crate::plan::model::{Action, Plan, Refusal, StageSubject, Step};
+use crate::plan::model::{Action, ClientUrlChange, Plan, Refusal, StageSubject, Step};
 use crate::plan::needs::{FOR_BACKUP, Gathered, NoPlan, PlanResult};
 use crate::plan::rollback::{self, RollbackMethod, RollbackRequest};
 use crate::plan::rules::PlanRule;
 use crate::plan::{
-    auth, certificates, external, hooks, maintenance, membership, projection, stopped, tools, urls, versions,
+    auth, certificates, clients, data_move, external, hooks, kubeadm, maintenance, membership, projection, stopped,
+    tools, urls, versions,
 };
 use crate::spec::capabilities::MemberAccess;
 use crate::units::MemberName;
@@ -29,11 +30,16 @@ pub(super) enum ChangeKind {
     ExpiredCertificates,
     /// Comes before the changes that restart members, which need all of them healthy.
     Members,
+    /// The `client_urls` hooks that an earlier stage or run owes.
+    Clients,
+    /// Comes before the changes that need disk space.
+    Data,
     Certificates,
     /// Addresses and the move to TLS, a stage at a time.
     Urls,
     /// The version and the settings, which share a rolling pass. This kind also creates the cluster.
     Versions,
+    Kubeadm,
     Users,
     /// Comes last, because nothing depends on the tools.
     Tools,
@@ -41,12 +47,15 @@ pub(super) enum ChangeKind {
     Start,
 }
 
-const ORDER: [ChangeKind; 7] = [
+const ORDER: [ChangeKind; 10] = [
     ChangeKind::ExpiredCertificates,
     ChangeKind::Members,
+    ChangeKind::Clients,
+    ChangeKind::Data,
     ChangeKind::Certificates,
     ChangeKind::Urls,
     ChangeKind::Versions,
+    ChangeKind::Kubeadm,
     ChangeKind::Users,
     ChangeKind::Tools,
 ];
@@ -59,7 +68,9 @@ impl ChangeKind {
             Aspect::Membership => matches!(self, Self::Members | Self::Versions),
             Aspect::ListedUrls | Aspect::Urls(_) => self == Self::Urls,
             Aspect::Running => matches!(self, Self::Versions | Self::Start),
-            Aspect::Version | Aspect::UnfinishedVersion | Aspect::Options | Aspect::DataDir => self == Self::Versions,
+            Aspect::Version | Aspect::UnfinishedVersion | Aspect::Options => self == Self::Versions,
+            Aspect::DataDir => matches!(self, Self::Data | Self::Versions),
+            Aspect::Kubeadm => self == Self::Kubeadm,
             Aspect::Users => self == Self::Users,
             Aspect::Tools => self == Self::Tools,
             Aspect::FixedUrls | Aspect::TlsAgreement | Aspect::UnusedAddress => false,
@@ -78,6 +89,8 @@ pub(super) struct Facts<'a> {
     pub replace: Vec<MemberName>,
     /// A stage creates the cluster as declared, which leaves only its users.
     pub is_new_cluster: bool,
+    /// What the `client_urls` hooks have yet to hear.
+    pub owed: Option<ClientUrlChange>,
 }
 
 impl<'a> Facts<'a> {
@@ -94,7 +107,12 @@ impl<'a> Facts<'a> {
     /// Returns `None` if no member responds, because nothing is then known of the cluster.
     fn with(&self, inventory: Inventory) -> Option<Self> {
         let is_known = Survey::from_inventory(&inventory).any_serving();
-        is_known.then(|| Self { inventory: Cow::Owned(inventory), replace: self.replace.clone(), ..*self })
+        is_known.then(|| Self {
+            inventory: Cow::Owned(inventory),
+            replace: self.replace.clone(),
+            owed: self.owed.clone(),
+            ..*self
+        })
     }
 }
 
@@ -117,7 +135,7 @@ impl<'a> Planned<'a> {
     fn new(kind: ChangeKind, mut plan: Plan, role: StageRole, after: Option<Facts<'a>>) -> Self {
         let is_repair = match kind {
             ChangeKind::ExpiredCertificates | ChangeKind::Start => true,
-            ChangeKind::Urls => role == StageRole::Independent,
+            ChangeKind::Urls | ChangeKind::Data => role == StageRole::Independent,
             _ => false,
         };
         // The planner of a rollback has added its hooks.
@@ -126,6 +144,19 @@ impl<'a> Planned<'a> {
         }
         let stage = Stage { plan, role };
         Self { kind, stage, after, checked: None }
+    }
+
+    fn account_for_clients(&mut self, owed: Option<&ClientUrlChange>) {
+        let plan = &mut self.stage.plan;
+        if plan.client_urls.is_none() {
+            return;
+        }
+        if let Some(owed) = owed {
+            clients::continue_from(plan, &owed.old);
+        }
+        if let Some(after) = &mut self.after {
+            after.owed = clients::owed_after(plan);
+        }
     }
 
     /// Whether the stage removes such a difference. This is all that is known if its result cannot be predicted.
@@ -172,6 +203,7 @@ impl<'a> Planner<'_, 'a> {
                 Ok(Some(planned)) if planned.stage.plan.is_empty() => checked = Some(planned.stage.plan),
                 Ok(Some(mut planned)) => {
                     check_untried_starts(&planned.stage.plan, input.inventory)?;
+                    planned.account_for_clients(self.facts.owed.as_ref());
                     // A version change that has begun is finished in any case. One that only makes way for TLS is not.
                     let is_unfinished = |refusal: &Refusal| refusal.is(PlanRule::OneRelease);
                     if postponed.is_some_and(|refusals| !refusals.iter().any(is_unfinished)) {
@@ -216,6 +248,10 @@ impl<'a> Planner<'_, 'a> {
         match kind {
             ChangeKind::Users => differs || diff.why_unknown(Aspect::Users).is_some(),
             ChangeKind::Versions => differs || self.is_unchecked,
+            ChangeKind::Kubeadm => differs || diff.why_unknown(Aspect::Kubeadm).is_some(),
+            // A failing hook must not keep a member down.
+            ChangeKind::Clients => self.facts.owed.is_some() && !self.facts.has_member_down(input),
+            ChangeKind::Data => data_move::is_due(input),
             ChangeKind::Members if input.inventory.access() == MemberAccess::EtcdApi => {
                 !self.input.cluster.absent.is_empty() && (differs || self.is_unchecked)
             }
@@ -247,6 +283,15 @@ impl<'a> Planner<'_, 'a> {
                 let Projected { plan, after } = tools::decide(input, self.gathered)?;
                 Ok(Some(Planned::new(kind, plan, StageRole::Independent, self.facts.with(after))))
             }
+            ChangeKind::Data => self.data(input).map(Some),
+            ChangeKind::Clients => {
+                let plan = self.facts.owed.clone().and_then(|owed| clients::plan(input, owed));
+                Ok(plan.map(|plan| Planned::new(kind, plan, StageRole::Independent, Some(self.facts.clone()))))
+            }
+            ChangeKind::Kubeadm => {
+                let Projected { plan, after } = kubeadm::plan(input)?;
+                Ok(Some(Planned::new(kind, plan, StageRole::Independent, self.facts.with(after))))
+            }
             ChangeKind::Start => Ok(None),
         }
     }
@@ -273,6 +318,12 @@ impl<'a> Planner<'_, 'a> {
         }
         let after = self.facts.with(after).map(|after| Facts { replace: Vec::new(), ..after });
         Ok(Some(Planned::new(ChangeKind::Members, plan, StageRole::independent_if(goes_ahead), after)))
+    }
+
+    fn data(&self, input: &Input<'_>) -> PlanResult<Planned<'a>> {
+        let Projected { plan, after } = data_move::decide(input, self.gathered)?;
+        let is_repair = plan.moves.is_empty() || self.facts.has_member_down(input);
+        Ok(Planned::new(ChangeKind::Data, plan, StageRole::independent_if(is_repair), self.facts.with(after)))
     }
 
     fn certificates(&self, kind: ChangeKind, input: &Input<'_>) -> PlanResult<Option<Planned<'a>>> {
@@ -333,6 +384,7 @@ impl<'a> Planner<'_, 'a> {
                 certificates: None,
                 replace: Vec::new(),
                 is_new_cluster: true,
+                owed: None,
             };
             return Ok(planned(plan, StageRole::Dependent, Some(after)));
         }
@@ -357,7 +409,12 @@ impl<'a> Planner<'_, 'a> {
     fn users(&self, input: &Input<'_>) -> PlanResult<Option<Planned<'a>>> {
         let Some(Projected { plan, after: users }) = auth::decide(input, self.gathered)? else { return Ok(None) };
         let inventory = Inventory { auth: Some(inventory::Observed::Known(users)), ..input.inventory.clone() };
-        let after = Facts { inventory: Cow::Owned(inventory), replace: Vec::new(), ..*self.facts };
+        let after = Facts {
+            inventory: Cow::Owned(inventory),
+            replace: Vec::new(),
+            owed: self.facts.owed.clone(),
+            ..*self.facts
+        };
         Ok(Some(Planned::new(ChangeKind::Users, plan, StageRole::Independent, Some(after))))
     }
 }
@@ -369,7 +426,7 @@ fn waits_for_version(kind: ChangeKind, refusals: &[Refusal], diff: &Diff, input:
     let mut running = input.inventory.members.iter().filter_map(|view| view.etcd.known());
     let is_too_old = has(PlanRule::SharedClientPort) || running.any(|etcd| !can_change_urls(&etcd.server_version));
     match kind {
-        ChangeKind::Certificates => has(PlanRule::OneRelease),
+        ChangeKind::Certificates | ChangeKind::Data => has(PlanRule::OneRelease),
         ChangeKind::Urls => has(PlanRule::OneRelease) || (is_too_old && diff.has(Aspect::Version)),
         _ => false,
     }

@@ -21,6 +21,7 @@ fn rule(aspect: Aspect) -> PlanRule {
         }
         Aspect::Users => PlanRule::AuthAsDeclared,
         Aspect::Tools => PlanRule::ToolsAsDeclared,
+        Aspect::Kubeadm => PlanRule::KubeadmConfig,
     }
 }
 
@@ -35,6 +36,7 @@ fn noun(aspect: Aspect) -> &'static str {
         }
         Aspect::Users => "users",
         Aspect::Tools => "tools",
+        Aspect::Kubeadm => "configuration of kubeadm",
     }
 }
 
@@ -92,9 +94,14 @@ fn warn_of_refusals(plan: &Plan, refusals: &[Refusal], findings: &mut Findings) 
         Some(StageSubject::Start) => (PlanRule::StartFirst, "only the stopped members are started"),
         Some(StageSubject::Members) => (PlanRule::MembershipFirst, "only the members change"),
         Some(StageSubject::Certificates) => (PlanRule::CertificatesManaged, "only certificates change"),
-        Some(StageSubject::Version | StageSubject::Settings | StageSubject::Users) => {
-            (PlanRule::StagesConverge, "the plan ends early")
-        }
+        Some(
+            StageSubject::Version
+            | StageSubject::Settings
+            | StageSubject::Users
+            | StageSubject::Data
+            | StageSubject::Clients
+            | StageSubject::Kubeadm,
+        ) => (PlanRule::StagesConverge, "the plan ends early"),
         _ => (PlanRule::UrlsAsDeclared, "only URLs change"),
     };
     let is_about_users = |refusal: &&Refusal| refusal.is(PlanRule::AuthAsDeclared) || refusal.is(PlanRule::AuthLockout);

@@ -16,14 +16,14 @@ use crate::plan::checks::min_members;
 use crate::plan::draft::Projected;
 use crate::plan::input::Input;
 use crate::plan::membership::{History, Replacements};
-use crate::plan::model::{Note, Plan, Refusal, StageSubject, Step};
+use crate::plan::model::{ClientUrlChange, Note, Plan, Refusal, StageSubject, Step};
 use crate::plan::needs::{Gathered, Lookup, Need, NoPlan, PlanResult};
 use crate::plan::rules::PlanRule;
-use crate::plan::{certificates, stages, urls, versions};
+use crate::plan::{certificates, clients, stages, urls, versions};
 use crate::units::{MemberName, Minor};
 
 /// Every kind of change fits twice. All the legs of an upgrade count as one.
-const MAX_STAGES: usize = 20;
+const MAX_STAGES: usize = 30;
 
 /// What the user asks for, and what is known besides the inventory.
 #[derive(Clone, Copy)]
@@ -50,6 +50,7 @@ pub(super) fn plan_and_project(
     gathered: &Gathered,
 ) -> PlanResult<Projected<Diff>> {
     gathered.require(input.cluster.auth.iter().map(|_| Need::Lookup(Lookup::Auth)))?;
+    gathered.require(input.cluster.updates_kubeadm.then_some(Need::Lookup(Lookup::KubeadmConfig)))?;
     if let Some(observed) = request.certificates {
         certificates::check_block(input.cluster, observed)?;
     }
@@ -59,6 +60,7 @@ pub(super) fn plan_and_project(
         certificates: request.certificates,
         replace: replace.clone(),
         is_new_cluster: false,
+        owed: gathered.owed_client_urls.clone().map(|old| ClientUrlChange { old, new: clients::current(input) }),
     };
     let Course { stages, remaining, end } = plan_stages(input, request, gathered, observed)?;
     let is_started_first = only_start_members(&stages);
@@ -97,6 +99,7 @@ struct Backlog {
     diff: Diff,
     /// Counted separately, because replacing a member does not change `diff`.
     replacements: usize,
+    owes_clients: bool,
 }
 
 struct Stage {
@@ -161,7 +164,8 @@ fn plan_stages(
     let mut earlier: Vec<Backlog> = Vec::new();
     for _ in 0..MAX_STAGES {
         let diff = facts.diff(input);
-        let backlog = Backlog { diff: diff.clone(), replacements: facts.replace.len() };
+        let backlog =
+            Backlog { diff: diff.clone(), replacements: facts.replace.len(), owes_clients: facts.owed.is_some() };
         check_progress(&earlier, &backlog)?;
         earlier.push(backlog);
 

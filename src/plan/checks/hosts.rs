@@ -4,7 +4,10 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::diff::data::{destination, is_movable};
+use crate::diff::may_edit;
 use crate::diff::options;
+use crate::facts::data_move::DataPart;
 use crate::facts::inventory::{CertificateFacts, MemberFacts, MemberView};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::health;
@@ -293,6 +296,9 @@ fn check_declared_options(
         let live = live(facts, name, knowledge);
         let why = not_rewritable.get(name);
         let is_location = settings::is_data_location(name);
+        if is_location && destination(cluster, member, DataPart::Wal).is_some() {
+            continue;
+        }
         if !options::differs(facts, name, declared, knowledge) || (may_change && why.is_none() && !is_location) {
             continue;
         }
@@ -327,7 +333,7 @@ fn check_declared_options(
             },
         };
         let instead = match why {
-            _ if is_location => " (move the data too; it is not moved automatically)".to_owned(),
+            _ if is_location => format!(" (move the WAL too){}", consent_to_move(cluster)),
             Some(why) => format!(" (quorate cannot change it: {why})"),
             None => "; or set settings = \"rewrite\" in the `rollout` block to have quorate set it and restart the \
                  members one at a time"
@@ -339,13 +345,22 @@ fn check_declared_options(
                 .fix(format!("{fix}{instead}")),
         );
     }
-    if let Some(wanted) = other_data_dir(cluster, member) {
+    if let Some(wanted) = other_data_dir(cluster, member)
+        && !is_movable(cluster, member)
+    {
         findings.rule(PlanRule::DataDirAsDeclared).member(member.view).refuse(
             Problem::observed(format!("{} keeps its data in {}", member.view.name, facts.data_dir.path))
                 .expected(format!("the spec sets data_dir = \"{wanted}\""))
-                .fix("correct data_dir in the spec, or remove it"),
+                .fix(format!("correct data_dir in the spec, or remove it{}", consent_to_move(cluster))),
         );
     }
+}
+
+fn consent_to_move(cluster: &Cluster) -> &'static str {
+    if may_edit(cluster) || cluster.runtime.shares_one_template() {
+        return "";
+    }
+    ". To have quorate move it, set settings = \"rewrite\" in the `rollout` block"
 }
 
 /// A member whose `data-dir` was mistyped looks as if it had lost its data.

@@ -14,6 +14,7 @@ use crate::plan::model::CreateAction;
 use crate::plan::preparation::settings::at_start;
 use crate::plan::rules::PlanRule;
 use crate::settings::{RequiredOptions, rewrite};
+use crate::site::moves::MOUNT_DROP_IN_PREFIX;
 use crate::site::{CopiedFile, CopiedService, CreateSpec};
 use crate::spec::model::{Member, Runtime};
 use crate::units::{Problem, is_secret, without_secrets};
@@ -118,7 +119,7 @@ fn copy(
     let old_dir = &facts.data_dir.path;
     let new_dir = spec.data_dir.as_ref().unwrap_or(&facts.data_dir.path);
     let mut copies = Vec::new();
-    for file in files.iter().chain(config_files) {
+    for file in files.iter().filter(|file| !file.path.contains(MOUNT_DROP_IN_PREFIX)).chain(config_files) {
         let mut text = file.text.clone();
         for edit in rewritten.change.iter().flat_map(|change| &change.files).filter(|edit| edit.path == file.path) {
             text = if edit.kind.names_image() { definition::edited(&text, edit) } else { edit.apply(&text) }

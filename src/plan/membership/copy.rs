@@ -9,6 +9,7 @@ use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::knowledge::Knowledge;
 use crate::plan::preparation::settings::at_start;
 use crate::settings::{self, RequiredOptions};
+use crate::site::moves::MOUNT_DROP_IN_PREFIX;
 use crate::site::{CopiedFile, CopiedService, CreateSpec, member_args};
 use crate::spec::model::Member;
 use crate::units::without_secrets;
@@ -207,5 +208,6 @@ fn drop_in_path(path: &str, old_unit: &str, new_unit: &str) -> Option<String> {
     let (dir, name) = path.rsplit_once('/')?;
     let owner = dir.rsplit_once('/')?.1.strip_suffix(".d")?;
     let is_own = owner == old_unit || owner.contains('@');
-    (is_own && !path.starts_with("/run/")).then(|| format!("{UNIT_DIR}/{new_unit}.d/{name}"))
+    let is_of_host = path.starts_with("/run/") || name.starts_with(MOUNT_DROP_IN_PREFIX);
+    (is_own && !is_of_host).then(|| format!("{UNIT_DIR}/{new_unit}.d/{name}"))
 }

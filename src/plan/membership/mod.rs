@@ -28,6 +28,7 @@ pub(crate) use history::{History, Replacements, RunOutcome};
 use crate::facts::inventory::{Inventory, ListedMember};
 use crate::facts::survey::Survey;
 use crate::plan::checks::{disk_space, quota, safe_start};
+use crate::plan::clients::{self as client_hooks, ClientUrls};
 use crate::plan::draft::Draft;
 use crate::plan::findings::Findings;
 use crate::plan::input::Input;
@@ -80,7 +81,7 @@ pub(super) enum Purpose<'a> {
     /// The declared version and settings follow.
     Apply,
     /// The members join a survivor, and nothing follows. `former` is the old member list, if a member reports it.
-    Recovery { former: &'a [ListedMember] },
+    Recovery { former: &'a [ListedMember], client_urls: &'a ClientUrls },
 }
 
 pub(super) fn plan_changes(
@@ -119,7 +120,11 @@ pub(super) fn plan_changes(
     disk_space::check_joins(changes.joining().map(|change| &change.member), db_size.unwrap_or_default(), &mut findings);
     findings.stop_if_refused()?;
 
-    clients::warn(&input.cluster.rollout, changes, &joiners, purpose, &mut findings);
+    if !client_hooks::has_hooks(input) {
+        clients::warn(&input.cluster.rollout, changes, &joiners, purpose, &mut findings);
+    }
+    let client_urls = clients::urls_after(changes, &joiners);
+    let turnover = clients::turnover(changes, &joiners);
     let mut edits = bootstrap::edits(input, changes, &joiners, &mut findings);
     // An unlisted member is about to leave.
     edits.retain(|(name, _)| {
@@ -138,5 +143,14 @@ pub(super) fn plan_changes(
     let mut plan = draft.finish(input, &kept, findings);
     plan.summary.members = changes.list.len();
     plan.summary.leader = changes.leader.cloned();
+    match purpose {
+        Purpose::Apply => {
+            client_hooks::note_change(&mut plan, input, client_hooks::current(input), client_urls);
+            client_hooks::attach(&mut plan, input, turnover);
+        }
+        Purpose::Recovery { client_urls: old, .. } => {
+            client_hooks::note_change(&mut plan, input, old.clone(), client_urls)
+        }
+    }
     Ok(plan)
 }

@@ -26,6 +26,7 @@ pub enum Action {
     /// Rewrite one member's database without its free pages. The member serves no requests meanwhile.
     Defragment(DefragAction),
     /// Finish a turn that an earlier run has left: wait until the member serves, and run its `after_start` hooks.
+    /// The `client_urls` hooks have such a step too, which is no member's turn.
     EndTurn {
         member: MemberName,
         hooks: Vec<super::maintenance::HookCall>,
@@ -153,7 +154,7 @@ impl Action {
                 None
             }
             Self::Member(member) => Some(&member.member),
-            Self::EndTurn { member, .. } => Some(member),
+            Self::EndTurn { member, .. } => self.client_url_change().is_none().then_some(member),
             Self::CreateMember(create) => Some(&create.member),
             Self::ReplaceData(replace) => Some(&replace.member),
             Self::InstallMember(install) => Some(&install.member),
@@ -180,6 +181,10 @@ impl Action {
             | Self::EndReplacement { .. }
             | Self::Finish { .. } => None,
         }
+    }
+
+    pub(crate) fn client_url_change(&self) -> Option<&super::ClientUrlChange> {
+        self.hooks().first()?.client_urls.as_ref()
     }
 
     pub(crate) fn hooks(&self) -> Vec<&super::HookCall> {
@@ -209,7 +214,7 @@ impl Action {
     /// Returns the member whose turn this is, or whose turn it finishes.
     pub(crate) fn turn_of(&self) -> Option<&MemberName> {
         match self {
-            Self::EndTurn { member, .. } => Some(member),
+            Self::EndTurn { member, .. } => self.client_url_change().is_none().then_some(member),
             _ => self.disrupts(),
         }
     }

@@ -1,5 +1,7 @@
 //! The parameters of defragmentations, reboots and hooks.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use crate::plan::model::{Gate, HandOver, Role};
@@ -23,12 +25,21 @@ pub struct DefragAction {
     pub(crate) hooks: Vec<HookCall>,
 }
 
-/// A hook, for one member.
+/// One call of a hook.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct HookCall {
     pub(crate) hook: Hook,
     pub(crate) operation: RollingOperation,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) client_urls: Option<ClientUrlChange>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct ClientUrlChange {
+    pub old: BTreeSet<String>,
+    pub new: BTreeSet<String>,
 }
 
 /// The reboot of a stopped member's host.

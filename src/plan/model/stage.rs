@@ -27,6 +27,11 @@ pub(crate) enum StageSubject {
     Version,
     Tools,
     Users,
+    /// The members' data or WAL moves.
+    Data,
+    /// Only the `client_urls` hooks run.
+    Clients,
+    Kubeadm,
 }
 
 impl StageSubject {
@@ -83,7 +88,7 @@ impl Plan {
         // A plan of an earlier release does not say what its stages change.
         let has_subject = self.stages.is_empty()
             || match next.subject() {
-                StageSubject::Start => true,
+                StageSubject::Start | StageSubject::Clients => true,
                 StageSubject::Settings => has(StageSubject::Settings) || has(StageSubject::Version),
                 subject => has(subject),
             };

@@ -67,7 +67,7 @@ pub fn differ(cluster: &Cluster, facts: &MemberFacts, knowledge: &Knowledge) -> 
     declared(cluster, &cluster.version, knowledge).iter().any(differs)
 }
 
-/// Returns whether the option sets a data location. Changing it does not move the existing data.
+/// Returns whether the option sets a data location. It changes only in the stage that moves the data.
 pub fn is_data_location(option: &str) -> bool {
     option == "wal-dir"
 }

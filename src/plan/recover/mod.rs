@@ -102,7 +102,8 @@ fn plan(
         return Err(crate::plan::pass::nonempty_refusals(findings, &survey));
     };
     let basis = basis::from_inventory(input.inventory);
-    let planned = plan_changes(&rejoining, &changes, Purpose::Recovery { former: &basis.member_list });
+    let purpose = Purpose::Recovery { former: &basis.member_list, client_urls: &crate::plan::clients::current(input) };
+    let planned = plan_changes(&rejoining, &changes, purpose);
     let mut plan = planned.map_err(|refusals| with_hint_to_leave_out(refusals, &replace))?;
 
     plan.declared = input.cluster.sealed();

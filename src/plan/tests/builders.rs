@@ -44,6 +44,7 @@ pub fn with_members(running: &str, count: usize) -> Situation {
             addresses: Default::default(),
             progress: None,
             running_absent: Vec::new(),
+            kubeadm: None,
             listed_elsewhere: Default::default(),
             identity: None,
             auth: None,

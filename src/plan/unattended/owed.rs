@@ -1,5 +1,6 @@
 //! What runs have left undone. It stays on record until a later run does it, or a person dismisses it.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
@@ -17,6 +18,11 @@ pub(crate) enum Owed {
     Job {
         run: String,
         task: Chore,
+    },
+    /// The `client_urls` hooks have not heard of a change. `known` is what they have last heard.
+    ClientUrls {
+        run: String,
+        known: BTreeSet<String>,
     },
     /// What the run has left is unknown.
     UnreadableRun {
@@ -45,7 +51,14 @@ impl Owed {
     pub fn turn(&self) -> Option<&OwedTurn> {
         match self {
             Self::Turn(turn) => Some(turn),
-            Self::Job { .. } | Self::UnreadableRun { .. } => None,
+            Self::Job { .. } | Self::ClientUrls { .. } | Self::UnreadableRun { .. } => None,
+        }
+    }
+
+    pub fn client_urls(&self) -> Option<&BTreeSet<String>> {
+        match self {
+            Self::ClientUrls { known, .. } => Some(known),
+            _ => None,
         }
     }
 
@@ -60,6 +73,12 @@ impl Owed {
                 quorate!("maintain"),
                 ". If you have finished it by hand, run ",
                 quorate!("maintain", "dismiss", member)
+            ),
+            Self::ClientUrls { .. } => fix!(
+                "run ",
+                quorate!("apply"),
+                ", which calls them. If you have updated the clients by hand, run ",
+                quorate!("maintain", "dismiss")
             ),
             Self::Job { run, .. } | Self::UnreadableRun { run } => fix!(
                 "find the cause with ",
@@ -78,6 +97,7 @@ impl fmt::Display for Owed {
                 write!(f, "run {run} owes {member} its after_start hooks")
             }
             Self::Turn(OwedTurn { run, member, .. }) => write!(f, "run {run} has not finished the turn of {member}"),
+            Self::ClientUrls { run, .. } => write!(f, "run {run} owes the clients its client_urls hooks"),
             Self::Job { run, task } => write!(f, "the {} has failed in run {run}", task.noun()),
             Self::UnreadableRun { run } => write!(f, "run {run} cannot be read, so what it has left is unknown"),
         }

@@ -15,6 +15,7 @@ use crate::facts::inventory::{HostAddresses, Inventory, Observed};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::health::address::Locator;
 use crate::plan::checks::health;
+use crate::plan::clients::{self, Turnover};
 use crate::plan::draft::Draft;
 use crate::plan::estimate;
 use crate::plan::findings::Findings;
@@ -82,7 +83,10 @@ pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> PlanResult<Optio
     };
     let mut plan = gathered.plan(input, &wanted, FOR_BACKUP, |input| pass.plan(input))?.about(subject);
     plan.warnings.extend(stage.into_iter().flat_map(|change| warnings::of_change(change, locator, &pass.edits)));
-    Ok(Some(Planned { plan, after: pass.afterwards(), is_repair: pass.edits.is_empty() || !pass.down.is_empty() }))
+    let after = pass.afterwards();
+    clients::note_change(&mut plan, input, clients::configured(input.inventory), clients::configured(&after));
+    clients::attach(&mut plan, input, Turnover::between(input.inventory, &after));
+    Ok(Some(Planned { plan, after, is_repair: pass.edits.is_empty() || !pass.down.is_empty() }))
 }
 
 fn refuse_without_quorum(locator: Locator<'_>, survey: &Survey<'_>) -> Result<(), Vec<Refusal>> {

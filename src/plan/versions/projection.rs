@@ -50,8 +50,15 @@ fn predict_member(cluster: &Cluster, view: &mut MemberView, input: &Input<'_>) {
         process.exe_replaced = false;
     }
     if let Some(facts) = &mut host.member {
+        let changes_version = facts.binary.version.as_ref() != Some(&cluster.version);
         facts.binary.version = Some(cluster.version.clone());
         facts.binary.sha256 = digest;
+        if cluster.updates_kubeadm
+            && changes_version
+            && let Some((container, image)) = facts.container.as_mut().zip(pin.and_then(|pin| pin.image()))
+        {
+            image.clone_into(&mut container.image);
+        }
         // Restarts write new entries.
         facts.data_dir.wal_v2_entries = None;
         if cluster.rollback_points.enabled == Toggle::On {

@@ -29,10 +29,6 @@ discard() {
     set -f
 }
 
-has_tools() {
-    cmp -s -i 1 -n 1 /dev/null /dev/null 2>/dev/null && cp --help 2>&1 | grep -q attributes-only
-}
-
 has_reflinks() {
     probe=$real.part.quorate-$suffix-ahead
     cp --reflink=always -- "$real/member/snap/db" "$probe" 2>/dev/null

@@ -10,6 +10,7 @@ main() {
     command -v systemctl >/dev/null 2>&1 || refuse missing 'systemctl is not installed'
     refuse_existing "$@"
     make_user
+    remove_outdated_drop_ins
     errors=$(umask 022 && mkdir -p -- "${data%/*}/" "$bin" 2>&1) || refuse_failed "creating ${data%/*} and $bin" "$errors"
     errors=$({ mkdir -p -- "$data" && chown -- "$user:" "$data" && chmod 0700 -- "$data"; } 2>&1) ||
         refuse_failed "creating $data" "$errors"
@@ -32,6 +33,17 @@ main() {
     unit_props "$unit"
     emit file-state "$prop_file"
     finish ok
+}
+
+# An earlier member's data may have been moved to a disk that this one does not use.
+remove_outdated_drop_ins() {
+    set +f
+    set -- "$file".d/quorate-mount-*.conf "$file".d/quorate-sandbox-*.conf
+    set -f
+    for drop_in in "$@"; do
+        directory=$(sed -n 's|^# Written by quorate for \(.*\)/$|\1|p' "$drop_in" 2>/dev/null)
+        case $data$nl$text in *"$directory"*) ;; *) rm -f -- "$drop_in" ;; esac
+    done
 }
 
 # Every new ext4 file system has lost+found, which etcd ignores. On a mount point, earlier data is moved aside within it.

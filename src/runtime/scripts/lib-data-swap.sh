@@ -16,6 +16,16 @@ is_mount_point() { # PATH
     WANTED=$1 awk '{ gsub(/\\040/, " ", $5); if ($5 == ENVIRON["WANTED"]) { found = 1; exit } } END { exit !found }' /proc/self/mountinfo 2>/dev/null
 }
 
+# Prints the type, the device and the mount point of the file system that has a path without links.
+mount_of() { # PATH
+    WANTED=$1/ awk '{ point = $5; gsub(/\\040/, " ", point) }
+        (point == "/" || index(ENVIRON["WANTED"], point "/") == 1) && length(point) >= longest {
+            longest = length(point)
+            for (i = 7; i < NF; i++) if ($i == "-") found = $(i + 1) " " $(i + 2) " " point
+        }
+        END { print found ? found : "unknown unknown /" }' /proc/self/mountinfo
+}
+
 # Succeeds if a disk is mounted at or below the path.
 has_mount() { # PATH
     WANTED=$1/ awk '{ gsub(/\\040/, " ", $5) } index($5 "/", ENVIRON["WANTED"]) == 1 { found = 1 } END { exit !found }' /proc/self/mountinfo 2>/dev/null

@@ -76,7 +76,7 @@ report_unit() { # NAME
             EnvironmentFile*) report environment "${value% (*}" ;;
             DropInPaths=*)
                 for file in $(printf '%s' "$value" | tr ' ' '\n'); do
-                    case $file in /run/* | */service.d/*) ;; *) report config "$file" ;; esac
+                    case $file in /run/* | */service.d/* | */quorate-mount-*) ;; *) report config "$file" ;; esac
                 done
                 ;;
             Exec*)

@@ -45,7 +45,7 @@ impl Session {
         }
         self.obtain_approval(&planned, frontend).await?;
         self.ask_before_job(&planned.plan, &planned.live, frontend).await?;
-        self.run_plan(&planned.plan, planned.live, Completed::default(), frontend.stop_signal()?, frontend).await
+        self.run_and_tell_clients(planned, frontend).await
     }
 
     pub(in crate::session) async fn ask_before_job<F: Frontend>(

@@ -16,7 +16,7 @@ use crate::facts::survey::Survey;
 use crate::health::address::Locator;
 use crate::journal::{Ending, Entry, Line};
 use crate::observe::addresses::following;
-use crate::observe::{Purpose, redirected};
+use crate::observe::{Purpose, following_data, redirected};
 use crate::plan::going_back::after_data_swap;
 use crate::plan::membership::unlisted::with_sources;
 use crate::plan::model::{Action, Plan, StageSubject, StepId};
@@ -169,7 +169,8 @@ impl Session {
         for declared in &cluster.members {
             let host = live.observation.inventory.member(&declared.name).and_then(|view| view.host.known());
             let etcd = live.observation.inventory.member(&declared.name).and_then(|view| view.etcd.known());
-            if ((plan.kind.recovers() || plan.subject() == StageSubject::Start) && host.is_none())
+            if ((plan.kind.recovers() || matches!(plan.subject(), StageSubject::Start | StageSubject::Clients))
+                && host.is_none())
                 || ((plan.kind.is_only_a_client() || live.observation.inventory.access() == MemberAccess::EtcdApi)
                     && etcd.is_none())
             {
@@ -191,6 +192,18 @@ impl Session {
             if let Some(facts) = &member.facts
                 && let Some(next) = after_data_swap(plan, &declared.name, facts, knowledge)
                 && let Some(client) = redirected(&member.client, &member.host, &cluster, declared, &next, knowledge)
+            {
+                member.client = client;
+            }
+            if let Some(facts) = &member.facts
+                && let Some(planned) = plan.moves_in(0).find(|planned| planned.member == declared.name)
+                && let Some(client) = following_data(
+                    &member.client,
+                    &member.host,
+                    (&cluster, declared, facts),
+                    &planned.target.data_dir,
+                    knowledge,
+                )
             {
                 member.client = client;
             }

@@ -1,13 +1,15 @@
 //! Finds quorate's leftover files on the hosts and the controller, and removes those that are no longer needed.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use crate::backup;
 use crate::erased::{Order as _, join_all};
 use crate::execute::world::{facts_of, site};
+use crate::facts::data_move::{DataPart, MoveRecord};
 use crate::facts::inventory::EtcdProcess;
+use crate::facts::inventory::HostFacts;
 use crate::host::Host;
 use crate::plan::checks::external::HostCommand;
 use crate::plan::leftovers::{CleanupFacts, Extent, why_kept};
@@ -42,7 +44,15 @@ pub struct Cleaning {
     /// The hosts that could not be checked, and why.
     pub unseen: Vec<String>,
     live: Live,
-    sites: BTreeMap<MemberName, (Host, Site)>,
+    sites: Vec<SearchedSite>,
+}
+
+/// Where a member is, or was before its latest move.
+struct SearchedSite {
+    member: MemberName,
+    host: Host,
+    site: Site,
+    paths: Vec<String>,
 }
 
 /// The result of cleaning.
@@ -61,22 +71,31 @@ impl Session {
         let live = self.observe_hosts(Scope::Present, Toggle::Off).await?;
         self.require_identity(&live, live.intent)?;
         let mut unseen = live.locks.missing.iter().map(ToString::to_string).collect::<Vec<_>>();
-        let mut sites = BTreeMap::new();
+        let mut sites = Vec::new();
         for member in &self.cluster.members {
             let facts = facts_of(&live.observation.inventory, &member.name);
             match live.hosts.get(&member.name) {
                 Some(Ok(host)) => {
-                    sites.insert(member.name.clone(), (host.clone(), site(&self.cluster, &member.name, facts)?));
+                    let own = site(&self.cluster, &member.name, facts)?;
+                    let observed = live.observation.inventory.member(&member.name).and_then(|view| view.host.known());
+                    for site in with_former_sites(own, observed) {
+                        sites.push(SearchedSite {
+                            member: member.name.clone(),
+                            host: host.clone(),
+                            site,
+                            paths: Vec::new(),
+                        });
+                    }
                 }
                 Some(Err(error)) => unseen.push(format!("{}: {}", member.name, error.problem())),
                 None => {}
             }
         }
         let store = self.cluster.runtime.store();
-        let lists = join_all(sites.values().map(|(host, site)| leftovers(host, site, &store))).await;
+        let lists = join_all(sites.iter().map(|searched| leftovers(&searched.host, &searched.site, &store))).await;
         let mut listed: Vec<(MemberName, String, Leftover)> = Vec::new();
         let mut seen = BTreeSet::new();
-        for ((name, (host, _)), list) in sites.iter().zip(lists) {
+        for (SearchedSite { member: name, host, paths, .. }, list) in sites.iter_mut().zip(lists) {
             match list {
                 // Members that share a host share its store.
                 Ok(list) => {
@@ -84,6 +103,7 @@ impl Session {
                         let host = host.label().to_owned();
                         let is_new = seen.insert((host.clone(), leftover.path.clone()));
                         if is_new {
+                            paths.push(leftover.path.clone());
                             listed.push((name.clone(), host, leftover));
                         }
                     }
@@ -193,11 +213,12 @@ impl Session {
                 Err(why) => cleaned.left.push(why),
             }
         }
-        for (name, (host, site)) in &cleaning.sites {
+        for SearchedSite { member: name, host, site, paths: listed } in &cleaning.sites {
             let for_member = || {
                 cleaning
                     .removable()
                     .filter(|found| matches!(&found.place, Place::Host { member, .. } if member == name))
+                    .filter(|found| listed.contains(&found.path))
             };
             let paths: Vec<String> = for_member().map(|found| found.path.clone()).collect();
             if paths.is_empty() {
@@ -272,4 +293,14 @@ fn size_of(path: &Path) -> Bytes {
         }
     }
     Bytes(total)
+}
+
+fn with_former_sites(own: Site, host: Option<&HostFacts>) -> Vec<Site> {
+    let records = DataPart::ALL.into_iter().filter_map(|part| MoveRecord::of(host?, part));
+    let former =
+        records.filter(|(record, _)| record.is_finished).flat_map(|(record, _)| [&record.from, &record.origin]);
+    let directories = former.filter(|path| path.starts_with('/')).map(|path| path.trim_end_matches("/member/wal"));
+    let mut sites = vec![own.clone()];
+    sites.extend(directories.map(|path| Site { data_dir: path.to_owned(), wal_dir: None, ..own.clone() }));
+    sites
 }

@@ -20,6 +20,7 @@ use crate::plan::model::{Plan, ReleasePin};
 use crate::session::base::context::Session;
 use crate::session::base::error::SessionError;
 use crate::session::base::locks::run_under_way;
+use crate::session::observation::kubeadm;
 use crate::session::observation::observe::{Scope, run_on_hosts};
 use crate::session::planning::releases::pin;
 use crate::session::stored::records::changing_runs;
@@ -145,6 +146,9 @@ impl Session {
         Box::pin(self.look_for_forks(&mut live)).await;
         if drift::compares_hashes(&self.drift, &live.observation.inventory) {
             live.observation.compare_hashes(&self.modules.knowledge).await;
+        }
+        if depth == Depth::Spec && self.cluster.updates_kubeadm {
+            kubeadm::look_up(&mut live.observation.inventory, &live.hosts).await;
         }
         if depth == Depth::Spec && self.cluster.auth.is_some() {
             auth::look_up(&self.cluster, &mut live.observation).await;

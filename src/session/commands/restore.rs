@@ -20,7 +20,7 @@ use crate::plan::rebuild::{self, attempt, copy};
 use crate::plan::restore::{self, Begin, RestoreInput};
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
-use crate::session::change::frontend::{ApplyProgress, Completed, Frontend};
+use crate::session::change::frontend::{ApplyProgress, Frontend};
 use crate::session::observation::observe::{Live, Scope};
 use crate::session::planning::plan::Planned;
 use crate::spec::model::Verify;
@@ -118,7 +118,7 @@ impl Session {
             return self.apply_once(second, frontend).await;
         }
         frontend.report(ApplyProgress::Planned(&second.plan));
-        self.run_plan(&second.plan, second.live, Completed::default(), frontend.stop_signal()?, frontend).await
+        self.run_and_tell_clients(second, frontend).await
     }
 
     async fn plan_opened(
@@ -171,6 +171,7 @@ impl Session {
             _ => plan.warnings.extend(branches::warn_of_old_members(&self.cluster, inventory)),
         }
         if plan.copy.is_none() {
+            self.note_former_client_urls(&mut plan, &opened, inventory);
             plan.warnings.extend(inventory.own_record().and_then(copy::warn_that_it_stays));
         }
         if live.evidence.chosen_branch != self.chosen_branch {

@@ -5,6 +5,7 @@ pub(super) mod connect;
 pub(super) mod connector;
 pub(super) mod diagnosis;
 pub(crate) mod identity;
+pub(super) mod kubeadm;
 pub(super) mod observe;
 pub(super) mod stateful_set;
 pub(super) mod tools;

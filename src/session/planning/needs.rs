@@ -2,13 +2,16 @@
 
 use super::{packages, releases};
 use crate::erased::CollectMap as _;
+use crate::execute::ExecuteError;
 use crate::observe::{peer_names, v2_left, wal};
 use crate::plan::Input;
 use crate::plan::decision::Decision;
 use crate::plan::identity::Intent;
 use crate::plan::needs::{Gathered, Lookup, Need, NoPlan, PlanResult};
+use crate::runtime::data_move::inspect_target;
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
+use crate::session::observation::kubeadm;
 use crate::session::observation::observe::{Live, PROBE_DEADLINE};
 use crate::state::new_id;
 
@@ -46,6 +49,11 @@ impl Session {
                 Need::Release(version, arch) => wanted.push((version.clone(), arch.clone())),
                 Need::Lookup(lookup) => self.look_up(live, *lookup).await,
                 Need::PastChanges(to) => live.gathered.past = self.past_changes(to.as_ref())?,
+                Need::Target(name, query) => {
+                    let Some(Ok(host)) = live.hosts.get(name) else { continue };
+                    let found = inspect_target(host, query).await.map_err(ExecuteError::from)?;
+                    live.gathered.targets.insert((name.clone(), query.clone()), found);
+                }
                 Need::Proof(name, proof) => {
                     let verdict = self.prove(live, name, proof, events).await?;
                     live.gathered.verdicts.insert(name.clone(), verdict);
@@ -80,6 +88,7 @@ impl Session {
             Lookup::Packages => packages::look_up(&self.cluster, members, &hosts, timeout).await,
             Lookup::V2Content => v2_left::look_up(observation, &plain, (&nonce, timeout)).await,
             Lookup::Auth => crate::observe::auth::look_up(&self.cluster, observation).await,
+            Lookup::KubeadmConfig => kubeadm::look_up(&mut observation.inventory, &hosts).await,
             Lookup::V2Entries => wal::look_up(observation, &hosts).await,
             Lookup::HiddenV2Keys => v2_left::look_up_hidden(observation, &plain, (&nonce, timeout)).await,
         }

@@ -65,6 +65,7 @@ impl Session {
         );
         let mut live = live?;
         live.gathered.approved = approved;
+        live.gathered.owed_client_urls = self.owed_client_urls()?;
         // The certificates are read from the hosts.
         self.require_identity(&live, Intent::Change)?;
         let history = self.membership_history();

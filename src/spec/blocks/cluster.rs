@@ -111,6 +111,7 @@ fn read_body(
         check_schemes(&members, &runtime, (&settings, settings_unknown), cx);
     }
     let auth = section.block("auth", cx).map(|block| auth::read(file, block, cx));
+    let updates_kubeadm = runtime::updates_kubeadm(section, &runtime, cx);
     let hooks = hook::read_all(section, &runtime, cx);
     let maintenance = maintenance::read(section, &runtime, cx);
     let backup = section.block("backup", cx).map(|block| policies::backup(file, block, tool, cx));
@@ -138,6 +139,7 @@ fn read_body(
         certificates: certificates.flatten(),
         auth,
         hooks,
+        updates_kubeadm,
         maintenance,
         rollback_points: points.unwrap_or_else(policies::default_rollback_points),
     })

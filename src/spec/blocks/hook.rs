@@ -26,11 +26,17 @@ fn read(file: FileId, block: &Block, runtime: &Runtime, cx: &mut Cx) -> Option<H
     section.require("command", "command = [\"apt-get\", \"-y\", \"upgrade\"]", cx);
     let command = command(&section, "command", cx);
     let places = [("host", HookPlace::Host), ("controller", HookPlace::Controller)];
-    let on = section.choice("on", &places, cx).unwrap_or(HookPlace::Host);
+    let on = section.choice("on", &places, cx);
     let timeout = timeout(&section, "timeout", cx).unwrap_or(DEFAULT_TIMEOUT);
     let during =
         keywords(&section, "during", &RollingOperation::ALL.map(|operation| (operation.word(), operation)), cx);
     let point = point(&section, block, cx)?;
+    let is_for_cluster = point == HookPoint::ClientUrls;
+    let on = on.unwrap_or(if is_for_cluster { HookPlace::Controller } else { HookPlace::Host });
+    if is_for_cluster && on == HookPlace::Host {
+        let detail = "A client_urls hook runs once for the whole cluster, on the controller. Remove `on`.";
+        cx.reports.error(SpecRule::NoEffect, section.site_of_attribute("on"), "Hook has no host", detail);
+    }
     if !runtime.has_hosts() && on == HookPlace::Host {
         let detail = "Runtime \"external\" has no access to the hosts. Set on = \"controller\".";
         cx.reports.error(SpecRule::NoEffect, section.site, "Hook needs a host", detail);
@@ -43,6 +49,7 @@ fn read(file: FileId, block: &Block, runtime: &Runtime, cx: &mut Cx) -> Option<H
 
 fn why_not_run(point: HookPoint, operation: RollingOperation) -> Option<&'static str> {
     match (point, operation) {
+        (HookPoint::ClientUrls, _) => Some("A client_urls hook runs whenever the URLs change. Remove `during`."),
         (HookPoint::BeforeJob, _) if operation.is_job() => None,
         (HookPoint::BeforeJob, _) => Some(
             "A before_job hook runs only during restart, reboot and defrag, and the certificates and replace of maintain.",
@@ -61,7 +68,7 @@ fn point<'a>(section: &Section<'a>, block: &'a Block, cx: &mut Cx) -> Option<Hoo
     if point.is_none() {
         let label = text::quoted(label);
         let detail = format!(
-            "{label} is not a hook. Use \"before_job\", \"before_stop\", \"while_stopped\" or \"after_start\"."
+            "{label} is not a hook. Use \"before_job\", \"before_stop\", \"while_stopped\", \"after_start\" or \"client_urls\"."
         );
         cx.reports.error(SpecRule::Label, section.site, "Invalid hook", detail);
     }

@@ -168,3 +168,10 @@ fn process(section: &Section, all_local: bool, cx: &mut Cx) -> Runtime {
 pub fn lacks_hosts(block: &Block) -> bool {
     block.labels.first().is_some_and(|kind| matches!(kind.as_str(), "external" | "statefulset"))
 }
+
+/// Reads the one attribute of the block that is about the cluster as a whole.
+pub fn updates_kubeadm(cluster: &Section, runtime: &Runtime, cx: &mut Cx) -> bool {
+    let (Some(block), Some(_)) = (cluster.blocks("runtime").pop(), runtime.watched_file()) else { return false };
+    let section = Section::from_block(cluster.file, block, "runtime block", cx);
+    section.flag("update_kubeadm", cx).is_some_and(|flag| flag.value)
+}

@@ -8,7 +8,7 @@ use crate::spec::rule::SpecRule;
 use crate::spec::section::{Schema, Section};
 use crate::spec::text;
 
-const SCHEMA: Schema = Schema { attributes: &["manifest", "adopt", "store_dir"], blocks: &[] };
+const SCHEMA: Schema = Schema { attributes: &["manifest", "adopt", "store_dir", "update_kubeadm"], blocks: &[] };
 
 pub fn read(section: &Section, cx: &mut Cx) -> Runtime {
     let section = &section.checked_against(&SCHEMA, cx);

@@ -14,6 +14,7 @@ pub(crate) enum SpecEdit {
     SetVersion,
     AddCertificates,
     SetIdentity,
+    SetDataDir,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

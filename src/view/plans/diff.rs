@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::facts::inventory::ListedMember;
 use crate::facts::settings::{SettingsChange, SettingsKind, top_level_key};
+use crate::plan::model::StageSubject;
 use crate::plan::model::{Action, CheckOutcome, Foreseen, GoesOn, NoReturn, Note, Plan, Rung, Step};
 use crate::plan::rules::PlanRule;
 use crate::units::escape::escape;
@@ -11,6 +12,7 @@ use crate::units::{MemberName, Span};
 use crate::view::plans::actions::{
     Description, Marker, auth, certificates, describe, keys, membership, role_name, space, tools,
 };
+use crate::view::plans::actions::{followers, moves};
 use crate::view::plans::merge::merged_notes;
 use crate::view::plans::plan::{alone, last_line, mixed_versions, step_after_no_return, unresponsive, version_path};
 use crate::view::plans::stages;
@@ -223,7 +225,26 @@ fn write_changes(page: &mut Page, plan: &Plan) {
     for text in super::hooks::before_job(plan) {
         write_attribute(page, 2, "!", "hook", &text);
     }
+    write_moves_and_followers(page, plan);
     write_options(page, 2, plan.steps());
+}
+
+fn write_moves_and_followers(page: &mut Page, stage: &Plan) {
+    for planned in stage.moves_in(0) {
+        write_attribute(page, 2, "~", planned.record.part.noun(), &format!("of {}, {}", planned.member, planned.size));
+        for line in moves::changes(planned) {
+            page.verbatim(6, diff_tone(&line), &escape(&line));
+        }
+    }
+    let announced = stage.steps().filter_map(|step| step.action.client_url_change()).last();
+    if let Some(change) = stage.client_urls.as_ref().or(announced) {
+        write_attribute(page, 2, "~", "clients", &format!("get {} by hook", followers::url_list(&change.new)));
+    }
+    if stage.subject() == StageSubject::Kubeadm {
+        for change in &stage.kubeadm_changes {
+            write_attribute(page, 2, "~", "kubeadm", &followers::kubeadm_change(change));
+        }
+    }
 }
 
 /// Members with the same changes share one block.
@@ -388,6 +409,7 @@ fn write_later_stage(page: &mut Page, plan: &Plan, index: usize, later: &Foresee
     for (name, text) in certificates::changes(&stage) {
         write_attribute(page, indent, "~", name, &text);
     }
+    write_moves_and_followers(page, &stage);
     write_options(page, indent, later.rung.steps.iter());
     for step in later.rung.steps.iter().filter(|step| step.membership_change().is_none()) {
         let description = describe(&stage, &step.action);

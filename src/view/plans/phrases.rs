@@ -127,6 +127,9 @@ pub fn operation(operation: &Operation, action: Option<&MemberAction>) -> String
             "if it is the leader, an election follows, because this version cannot transfer leadership".to_owned()
         }
         Operation::Stop { timeout } => format!("stop it, within {}", span(*timeout)),
+        Operation::CopyDataDir { from, .. } if action.is_some_and(|action| action.from == action.to) => {
+            format!("bring the copy of {from} up to date")
+        }
         Operation::CopyDataDir { from, wal_dir, size } => {
             let wal = wal_dir.as_ref().map(|dir| format!(" and {dir}")).unwrap_or_default();
             let limit = format_duration(copy_timeout(*size));
@@ -276,10 +279,10 @@ pub fn effect<'a>(effect: &'a Effect, action: Option<&Action>) -> (Option<&'a Me
         },
         Effect::DisarmNoSpace => (None, "disarm NOSPACE".to_owned()),
         Effect::Stage => (None, "stage the release on the hosts".to_owned()),
-        Effect::Prepare => (None, "save the old binaries and stage the new ones next to them".to_owned()),
+        Effect::Prepare => (None, "prepare the hosts while the members run".to_owned()),
         Effect::Preflight => (None, "check each member's options with the new binary".to_owned()),
         Effect::Backup => (None, "take and verify the backup".to_owned()),
-        Effect::ReplaceTools => (None, "replace the tools".to_owned()),
+        Effect::ReplaceTools => (None, "make the update".to_owned()),
         Effect::RepairBinary => (None, "replace the installed binary".to_owned()),
         Effect::FirstWrite => (None, format!("write and delete the key {FIRST_KEY}")),
         Effect::Auth => (None, "change the users and roles".to_owned()),
@@ -328,10 +331,10 @@ pub fn effect_name(effect: &Effect) -> &'static str {
         Effect::DisarmNoSpace => "disarming NOSPACE",
         Effect::Stage => "staging",
         Effect::Preflight => "preflight",
-        Effect::Prepare => "preparing the swaps",
+        Effect::Prepare => "preparing the hosts",
         Effect::Backup => "backup",
         Effect::CompareData => "comparison",
-        Effect::ReplaceTools => "replacing the tools",
+        Effect::ReplaceTools => "the update",
         Effect::RepairBinary => "binary repair",
         Effect::FirstWrite => "first write",
         Effect::Auth => "changing the users",
@@ -343,7 +346,7 @@ pub fn effect_name(effect: &Effect) -> &'static str {
         Effect::Operate { operation, .. } => match operation {
             Operation::HandOver { .. } => "leadership transfer",
             Operation::Stop { .. } => "stop",
-            Operation::CopyDataDir { .. } => "rollback point",
+            Operation::CopyDataDir { .. } => "copy of the data",
             Operation::SwapBinary => "binary swap",
             Operation::Start { .. } | Operation::StartJoining { .. } => "start",
             Operation::LeaveCluster => "leaving the cluster",

@@ -1,5 +1,7 @@
 //! The detailed view of a plan (`-verbose`), and the texts that all views of a plan share.
 
+use crate::plan::model::DataMove;
+use crate::plan::model::StageSubject;
 use crate::plan::model::{
     Action, CheckOutcome, Foreseen, GoesOn, Kind, MemberAction, NoReturn, Note, Plan, Rung, StepId, Summary,
 };
@@ -132,9 +134,18 @@ pub(in crate::view) fn change_summary(plan: &Plan) -> String {
         ),
         (
             changes(|action| !action.only_starts() && action.from == action.to),
-            if plan.kind == Kind::Reboot { "to reboot" } else { "to restart" },
+            if plan.kind == Kind::Reboot {
+                "to reboot"
+            } else if plan.moves_data() {
+                "to move"
+            } else {
+                "to restart"
+            },
         ),
-        (tally(|action| usize::from(matches!(action, Action::EndTurn { .. }))), "to return to service"),
+        (
+            tally(|action| usize::from(matches!(action, Action::EndTurn { .. }) && action.turn_of().is_some())),
+            "to return to service",
+        ),
         (tally(|action| tools::members(tools::of_action(action)).len()), "to get other tools"),
     ]
     .into_iter()
@@ -186,6 +197,10 @@ pub(in crate::view) fn title(plan: &Plan) -> String {
         (Kind::Certificates, _) => format!("Cluster {}: change certificates at {}", plan.cluster, summary.to),
         (Kind::Urls, _) => format!("Cluster {}: change URLs at {}", plan.cluster, summary.to),
         (Kind::Auth, _) => format!("Cluster {}: change users and roles", plan.cluster),
+        _ if plan.moves_data() => format!("Cluster {}: move data at {}", plan.cluster, summary.to),
+        (Kind::Tools, _) if plan.subject() != StageSubject::Tools => {
+            format!("Cluster {}: update {}", plan.cluster, super::stages::subject_name(plan.subject()))
+        }
         (Kind::Tools, _) => format!("Cluster {}: update the tools to {}", plan.cluster, summary.to),
         (Kind::RestoreKeys, _) => format!("Cluster {}: restore keys", plan.cluster),
         (Kind::Destroy, _) => format!("Cluster {}: destroy", plan.cluster),
@@ -298,7 +313,16 @@ fn write_later(page: &mut Page, plan: &Plan, index: usize, later: &Foreseen) {
 /// A later stage as a plan of its own, so that its steps can be rendered like those of the first.
 pub(in crate::view) fn alone(plan: &Plan, later: &Foreseen) -> Plan {
     let summary = Summary { from: Some(later.from.clone()), to: later.to.clone(), ..plan.summary.clone() };
-    Plan { rungs: vec![later.rung.clone()], later: Vec::new(), summary, ..plan.clone() }
+    let stage = 1 + plan.later.iter().position(|other| other == later).unwrap_or_default();
+    Plan {
+        rungs: vec![later.rung.clone()],
+        later: Vec::new(),
+        summary,
+        stages: Vec::from_iter(plan.stages.get(stage).copied()),
+        moves: plan.moves_in(stage).map(|planned| DataMove { stage: 0, ..planned.clone() }).collect(),
+        client_urls: None,
+        ..plan.clone()
+    }
 }
 
 pub(in crate::view) fn rung_title(rung: &Rung) -> String {

@@ -21,6 +21,9 @@ pub(crate) fn subject_name(subject: StageSubject) -> &'static str {
         StageSubject::Settings => "settings",
         StageSubject::Version => "version",
         StageSubject::Tools => "tools",
+        StageSubject::Data => "move of data",
+        StageSubject::Clients => "clients",
+        StageSubject::Kubeadm => "kubeadm-config",
         StageSubject::Users => "users and roles",
     }
 }

@@ -9,6 +9,7 @@ use serde_json::Value;
 use crate::execute::availability::{Answers, Measured};
 use crate::execute::event::{Event, UnexpectedLines};
 use crate::journal::{Detail, Effect, EffectResult, Ending, Entry, Line};
+use crate::plan::model::StageSubject;
 use crate::plan::model::{Action, Kind, MembershipOperation, Operation, Plan, StepId};
 use crate::units::{Bytes, Fix, MemberName, RaftIndex, Revision, Version, fix, mention, quorate};
 use crate::view::again::Again;
@@ -56,6 +57,8 @@ pub struct RunSummary {
     pub only_starts: bool,
     #[serde(skip)]
     pub(crate) only_ends_turns: bool,
+    #[serde(skip)]
+    subject: Option<StageSubject>,
     /// The run only brings back data for a recovery.
     #[serde(skip)]
     pub only_moves_back: bool,
@@ -155,6 +158,7 @@ impl RunSummary {
                 && plan.summary.from.as_ref() == Some(&plan.summary.to)
                 && plan.steps().any(|step| matches!(step.action, Action::StartTogether { .. })),
             only_ends_turns: plan.only_ends_turns(),
+            subject: plan.stages.first().copied(),
             only_moves_back: plan.moves_back().is_some(),
             only_options: plan.changes_options_alone(),
             deletes_keys: plan.steps().any(|step| matches!(step.action, Action::DeleteV2Keys { .. })),
@@ -366,6 +370,9 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
     match &summary.ending {
         Some(Ending::Succeeded) => {
             let what = match summary.kind {
+                _ if summary.subject == Some(StageSubject::Data) => "has moved the data".to_owned(),
+                _ if summary.subject == Some(StageSubject::Clients) => "has given its URLs to the clients".to_owned(),
+                _ if summary.subject == Some(StageSubject::Kubeadm) => "is described by kubeadm-config".to_owned(),
                 Kind::Restart if summary.only_ends_turns => "has all its members back in service".to_owned(),
                 Kind::Restart => "is restarted".to_owned(),
                 Kind::Reboot => "is healthy after the reboots".to_owned(),
@@ -427,6 +434,10 @@ pub(in crate::view) fn rollback_hint(summary: &RunSummary) -> Fix {
             fix!("to use another member's data instead, stop all members and run ", quorate!("recover", "-from=NAME"))
         }
         (Kind::Urls, _) => fix!("declare the previous addresses and apply. TLS between the members stays"),
+        _ if summary.subject == Some(StageSubject::Data) => crate::view::plans::actions::moves::UNDO.into(),
+        (Kind::Tools, _) if matches!(summary.subject, Some(StageSubject::Clients | StageSubject::Kubeadm)) => {
+            fix!("apply the previous spec")
+        }
         (Kind::Tools, _) => fix!("each replaced tool is kept beside the new one, as .NAME.quorate-previous"),
         (Kind::Auth, _) => fix!("declare the previous users and roles, and apply"),
         (Kind::Certificates, _) => {

@@ -157,7 +157,7 @@ impl RunRecord {
             (Some(Kind::Reboot), _) => "reboot of the hosts".to_owned(),
             (Some(Kind::Destroy), _) => "destruction".to_owned(),
             (Some(Kind::Urls), _) => "change of URLs".to_owned(),
-            (Some(Kind::Tools), _) => "update of the tools".to_owned(),
+            (Some(Kind::Tools), _) => "update of tools or clients".to_owned(),
             (Some(Kind::Auth), _) => "change of users".to_owned(),
             (Some(Kind::RestoreKeys), _) => "restore of keys".to_owned(),
             (Some(Kind::Backup), _) => "backup".to_owned(),

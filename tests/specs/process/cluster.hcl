@@ -90,6 +90,11 @@ variable "members" {
   default = ["m1", "m2", "m3"]
 }
 
+variable "data_dirs" {
+  type    = map(string)
+  default = {}
+}
+
 variable "absent" {
   type    = list(string)
   default = []
@@ -119,6 +124,7 @@ cluster "test" {
     for_each   = local.members
     state      = contains(var.absent, each.key) ? "absent" : "present"
     address    = var.address
+    data_dir   = lookup(var.data_dirs, each.key, null)
     client_url = "http://${var.address}:${var.ports["${each.key}_client"]}"
     peer_url   = "http://127.0.0.1:${var.ports["${each.key}_peer"]}"
   }

@@ -60,6 +60,10 @@ impl Checker<'_> {
     fn check_process(&self, slot: Slot) -> Verdict {
         let binary = self.client.hosts.running_binary(slot).ok_or("has no process")?;
         require(!binary.contains("(deleted)"), || "would restart on another binary".to_owned())?;
+        if let Some(path) = self.spec.data_dir(self.client.hosts, slot) {
+            let open_files = self.client.hosts.run(slot, "ls -l /proc/$pid/fd/ || true").unwrap_or_default();
+            require(open_files.contains(&format!("{path}/member/snap/db")), || format!("does not run in {path}"))?;
+        }
         let endpoint = self.client.healthy_endpoint(slot).ok_or("is not healthy")?;
         let get = |path| self.client.get(&endpoint, path).map_err(|_| format!("does not serve {path}"));
         let versions = get("/version")?;

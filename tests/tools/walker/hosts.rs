@@ -227,9 +227,17 @@ impl Hosts {
         command
     }
 
+    pub fn first_data_dir(&self, slot: Slot) -> String {
+        match self.is_adopted() {
+            true => "/var/lib/etcd".to_owned(),
+            false => format!("{}/{slot}/data", self.members_dir(slot).display()),
+        }
+    }
+
     /// Runs a script on a host. `$data` is the member's data directory, `$files` are those with its options, and `$pid` is its
     /// process, if it has one.
     pub fn run(&self, slot: Slot, script: &str) -> Checked<String> {
+        let script = format!("! grep -qs -e \"$data-second\" /dev/null $files || data=$data-second\n{script}");
         if self.is_adopted() {
             let variables = r#"data=/var/lib/etcd pid=$(pidof etcd)
                 files=$(ls /etc/systemd/system/etcd.service /etc/default/etcd /etc/etcd/*.yml 2>/dev/null)"#;

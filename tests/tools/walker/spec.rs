@@ -49,6 +49,8 @@ pub struct Member {
     pub presence: Presence,
     /// It has the second address of its host.
     pub is_moved: bool,
+    /// Whether it has its second data directory, if the spec declares one.
+    pub has_moved_data: Option<bool>,
 }
 
 /// A block for a member that never started, under the name that quorate has suggested.
@@ -97,6 +99,7 @@ impl Spec {
         let member = |index| Member {
             presence: if index < 3 { Presence::Present } else { Presence::Undeclared },
             is_moved: false,
+            has_moved_data: None,
         };
         Self {
             version,
@@ -133,6 +136,11 @@ impl Spec {
         hosts.place(slot, self.members[slot.index()].is_moved)
     }
 
+    pub fn data_dir(&self, hosts: &Hosts, slot: Slot) -> Option<String> {
+        let suffix = if self.members[slot.index()].has_moved_data? { "-second" } else { "" };
+        Some(format!("{}{suffix}", hosts.first_data_dir(slot)))
+    }
+
     pub fn edit(&mut self, edit: Edit) {
         let present = self.with_presence(Presence::Present);
         let nth = |number: usize| present[number % present.len()];
@@ -156,6 +164,10 @@ impl Spec {
                 }
             }
             Edit::Move(number) => self.member(nth(number)).is_moved ^= true,
+            Edit::MoveData(number) => {
+                let member = self.member(nth(number));
+                member.has_moved_data = Some(member.has_moved_data != Some(true));
+            }
             Edit::Tls(tls) => self.tls = Some(tls),
             Edit::RotateCa { trusts_old } => (self.ca, self.trusts_other_ca) = (1 - self.ca, trusts_old),
             Edit::Users(users) => self.users = Some(users),
@@ -237,6 +249,9 @@ impl Spec {
                     ("client_url", place.url("http", Port::Client)),
                     ("peer_url", place.url("http", Port::Peer)),
                 ]);
+            }
+            if self.on_spare_host.is_none() && self.typo.is_none() {
+                attributes.extend(self.data_dir(hosts, name).map(|path| ("data_dir", path)));
             }
             member_block(&name.to_string(), attributes)
         };

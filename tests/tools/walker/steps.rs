@@ -89,6 +89,8 @@ pub enum Edit {
     AddMember,
     RemoveMember(usize),
     Move(usize),
+    /// Gives a member the other of its two data directories.
+    MoveData(usize),
     Tls(Tls),
     RotateCa {
         trusts_old: bool,
@@ -240,8 +242,9 @@ fn edit(random: &mut Random) -> Step {
         27..30 => Edit::LenientClients,
         30..38 => Edit::AddMember,
         38..44 => Edit::RemoveMember(random.below(SLOTS)),
-        44..58 => Edit::Move(random.below(SLOTS)),
-        58..80 => Edit::Tls(random.pick(&[Tls::Optional, Tls::Required])),
+        44..54 => Edit::Move(random.below(SLOTS)),
+        54..64 => Edit::MoveData(random.below(SLOTS)),
+        64..80 => Edit::Tls(random.pick(&[Tls::Optional, Tls::Required])),
         80..87 => Edit::RotateCa { trusts_old: random.percent(70) },
         _ => Edit::Users(Users { is_enabled: random.percent(75), password: random.below(3) }),
     };

@@ -196,7 +196,7 @@ impl Launch {
             name: Some(name.to_owned()),
             command_file: Some(path.clone()),
             files: vec![(path.clone(), SettingsKind::Compose)],
-            mounts: bare.mounts(),
+            mounts: bare.with_mounts(&bare_container::listed_mounts(&compose, name)).mounts(),
             ports: bare.ports(),
             next: arguments(&entrypoint, &command).map(|args| sources(args, variables.collect())),
             environment_files: Vec::new(),

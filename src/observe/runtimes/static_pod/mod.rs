@@ -35,6 +35,7 @@ impl RuntimeObserver for StaticPod {
     }
 
     fn record_service(&self, answer: &ProbeOutput, _setup: &Setup, host: &mut HostFacts) {
+        host.vitals.is_control_plane = answer.pod.is_control_plane;
         let by_kubeadm = answer.pod.is_by_kubeadm();
         host.pod = Some(PodFacts { by_kubeadm, ..answer.pod.facts.clone() });
         if let (Some(paths), Some(pod)) = (KubeadmPaths::of(host), &mut host.pod) {

@@ -4,6 +4,7 @@ report_pod() {
     locate_definition "$name"
     emit manifest-path "$name"
     ! is_kubelet_running || emit manifest-kubelet
+    ! is_control_plane || emit manifest-control-plane
     [ -e "$name" ] || [ "$definition" != "$parked" ] || emit manifest-parked "$parked"
     [ -f "$definition" ] || return 0
     [ -r "$definition" ] || { emit manifest-unreadable; return 0; }
@@ -11,6 +12,12 @@ report_pod() {
     [ -n "$brief" ] || emit manifest-kubeadm "$(timeout 5 kubeadm version -o short 2>/dev/null)"
     pod=$(pod_name "$definition")
     for file in $(stray_manifests "$name" "$pod"); do emit manifest-stray "$file"; done
+}
+
+# An API server with several members uses external etcd. Its manifest is often moved away during a restore.
+is_control_plane() {
+    [ -e /etc/kubernetes/admin.conf ] || [ -e "${name%/*}/kube-apiserver.yaml" ] || return
+    ! grep -s -e '--etcd-servers=' "${name%/*}/kube-apiserver.yaml" | grep -vE '127[.]0[.]0[.]1|::1' | grep -q ,
 }
 
 # Succeeds if an etcd in a container has this directory mounted at the same path.

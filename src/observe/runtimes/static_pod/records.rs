@@ -11,6 +11,7 @@ pub struct PodRecords {
     pub(super) facts: PodFacts,
     pub(super) text: Option<Vec<u8>>,
     is_unreadable: bool,
+    pub(super) is_control_plane: bool,
 }
 
 impl PodRecords {
@@ -24,6 +25,7 @@ impl PodRecords {
             "manifest-kubelet" => self.facts.kubelet_runs = true,
             "manifest-kubeadm" => self.facts.kubeadm = record.text.trim_start_matches('v').parse().ok(),
             "manifest-parked" => self.facts.parked = Some(record.text.clone()),
+            "manifest-control-plane" => self.is_control_plane = true,
             "manifest-stray" => self.facts.strays.push(record.text.clone()),
             "manifest-unreadable" => self.is_unreadable = true,
             _ => {}

@@ -9,7 +9,7 @@ mod systemd;
 pub(in crate::plan) use container::{check_start_scripts, check_untried_starts, refuse_launch_problem};
 pub(in crate::plan) use stateful_set::check_resolved;
 
-use crate::facts::inventory::{HostFacts, Inventory};
+use crate::facts::inventory::{HostFacts, Inventory, MemberFacts};
 use crate::facts::survey::SurveyedMember;
 use crate::knowledge::Knowledge;
 use crate::plan::findings::Findings;
@@ -26,6 +26,16 @@ pub(in crate::plan) trait RuntimePlanner {
         knowledge: &Knowledge,
         findings: &mut Findings,
     );
+
+    /// Checks the move of a member's data or WAL, which leaves it with the facts `_after`.
+    fn check_move(
+        &self,
+        _cluster: &Cluster,
+        _member: &SurveyedMember<'_>,
+        _after: &MemberFacts,
+        _findings: &mut Findings,
+    ) {
+    }
 
     /// Checks a finished plan as a whole, and may add warnings to it.
     fn review(&self, _plan: &mut Plan, _cluster: &Cluster, _inventory: &Inventory) -> Result<(), Vec<Refusal>> {

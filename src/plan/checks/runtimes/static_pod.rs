@@ -2,7 +2,9 @@
 
 use super::RuntimePlanner;
 use crate::diff::images::declared_images;
+use crate::diff::kubeadm::Mismatch;
 use crate::facts::inventory::{HostFacts, MemberFacts, PodFacts};
+use crate::facts::kubeadm::{KubeadmKey, is_stacked};
 use crate::facts::settings::SettingsKind;
 use crate::facts::survey::{MemberState, SurveyedMember};
 use crate::health::traces;
@@ -12,7 +14,7 @@ use crate::plan::preparation::settings;
 use crate::plan::rules::PlanRule;
 use crate::settings::{RequiredOptions, adapted_probes, rewrite};
 use crate::site::{CreateSpec, SiteError, render_manifest};
-use crate::spec::model::{Cluster, SettingsPolicy, StaticPod};
+use crate::spec::model::{Cluster, Member, SettingsPolicy, StaticPod};
 use crate::units::{Problem, Version, image};
 
 impl RuntimePlanner for StaticPod {
@@ -30,10 +32,33 @@ impl RuntimePlanner for StaticPod {
         let changes_options = settings::differ(cluster, facts, knowledge);
         if changes_version || changes_options {
             check_probes(cluster, member, facts, knowledge, findings);
-            if pod.by_kubeadm {
+            if member.host().is_some_and(is_stacked) {
                 warn_of_kubeadm(cluster, pod, facts, findings);
             }
         }
+    }
+
+    fn check_move(&self, cluster: &Cluster, member: &SurveyedMember<'_>, after: &MemberFacts, findings: &mut Findings) {
+        if !member.host().is_some_and(is_stacked) {
+            return;
+        }
+        let data = &after.data_dir;
+        let violation = findings.rule(PlanRule::KubeadmConfig).member(member.view);
+        let has_other_dir = |other: &Member| other.data_dir.as_ref() != cluster.members[0].data_dir.as_ref();
+        match (data.outer_wal_dir(), cluster.updates_kubeadm) {
+(Some(wal), true) => violation.refuse(
+Problem::observed(format!("kubeadm would not mount {wal}, which is outside the data directory"))
+.expected("`kubeadm upgrade` must not start a member without its WAL")
+.fix(format!("mount that disk below {}, or remove update_kubeadm and use kubeadm's --patches", data.path))),
+(Some(wal), false) => violation.warn(format!(
+"`kubeadm upgrade` would start it without its WAL. Always give kubeadm --patches that mount {wal} and set \
+ wal-dir, or --etcd-upgrade=false")),
+(None, true) if cluster.members.iter().any(has_other_dir) => violation.refuse(Mismatch::NotUniform(KubeadmKey::DataDir).problem()),
+(None, true) => {}
+(None, false) => violation.warn(format!(
+"`kubeadm upgrade` would start it in the old directory, without data. Set update_kubeadm = true in the \
+ runtime block, or set etcd.local.dataDir in kubeadm-config to {}, and any wal-dir in etcd.local.extraArgs", data.path)),
+}
     }
 
     fn read_only_store_hint(&self, _store: &str, host: &HostFacts) -> String {
@@ -140,6 +165,9 @@ fn warn_of_kubeadm(cluster: &Cluster, pod: &PodFacts, facts: &MemberFacts, findi
         );
         return findings.rule(PlanRule::KubeadmConfig).warn(text);
     }
+    if cluster.updates_kubeadm {
+        return;
+    }
     let mut settings = Vec::new();
     if facts.binary.version.as_ref() != Some(&cluster.version) {
         let names = [declared_images(cluster, &cluster.version), image::retagged(own, &cluster.version)].concat();
@@ -151,8 +179,8 @@ fn warn_of_kubeadm(cluster: &Cluster, pod: &PodFacts, facts: &MemberFacts, findi
     }
     settings.push("etcd.local.extraArgs to match any option that changes".to_owned());
     let text = format!(
-        "`kubeadm upgrade` may overwrite {}. To keep this change, run `kubectl -n kube-system edit configmap \
-         kubeadm-config` and set {}",
+        "`kubeadm upgrade` may overwrite {}. To keep this change, set update_kubeadm = true in the runtime block, or \
+         run `kubectl -n kube-system edit configmap kubeadm-config` and set {}",
         facts.binary.path,
         settings.join(", and ")
     );

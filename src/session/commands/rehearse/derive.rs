@@ -242,7 +242,7 @@ pub(super) fn without_outside_references(declared: &Cluster, dir: &Path) -> Clus
         include_files: Vec::new(),
         ..declared.backup.clone()
     };
-    Cluster { backup, shared_state: None, hooks: Vec::new(), ..declared.clone() }
+    Cluster { backup, shared_state: None, hooks: Vec::new(), updates_kubeadm: false, ..declared.clone() }
 }
 
 /// Returns the names for the clone's certificates. etcd can take a client's common name as its user.

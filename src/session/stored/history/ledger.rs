@@ -6,6 +6,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::read_run::ReadRun;
+use crate::plan::clients::{ClientUrls, affects_clients};
 use crate::plan::membership::RunOutcome;
 use crate::plan::model::{Action, Kind, Step};
 use crate::plan::unattended::{Chore, MAX_REPLACEMENTS, Owed, OwedTurn};
@@ -46,7 +47,8 @@ impl Session {
                 break;
             }
             let is_last_needed = is_first_account && run.as_ref().is_ok_and(has_succeeded);
-            if under_way.as_ref().is_none_or(|current| id < *current) {
+            // The lock still names the last stage while the next is planned.
+            if under_way.as_ref().is_none_or(|current| id < *current) || run.as_ref().is_ok_and(has_succeeded) {
                 unaccounted.push((id, run));
             }
             if is_last_needed {
@@ -71,6 +73,14 @@ impl Session {
     /// Leaves out the turns of members that have left the cluster.
     pub(in crate::session) fn owed(&self) -> Result<Option<Vec<Owed>>, SessionError> {
         Ok(self.ledger()?.map(|ledger| ledger.owed_in(&self.cluster)))
+    }
+
+    /// Returns what the `client_urls` hooks have last heard, if a run owes them a call.
+    pub(in crate::session) fn owed_client_urls(&self) -> Result<Option<ClientUrls>, SessionError> {
+        if self.cluster.hooks.iter().all(|hook| hook.point != HookPoint::ClientUrls) {
+            return Ok(None);
+        }
+        Ok(self.owed()?.iter().flatten().find_map(Owed::client_urls).cloned())
     }
 
     /// Requires the lock. A failure only means that more journals are read later, so it must not prevent a repair.
@@ -99,13 +109,20 @@ impl Session {
 impl Ledger {
     pub fn owed_in(&self, cluster: &Cluster) -> Vec<Owed> {
         let is_declared = |turn: &OwedTurn| cluster.members.iter().any(|member| member.name == turn.member);
-        self.owed.iter().filter(|owed| owed.turn().is_none_or(is_declared)).cloned().collect()
+        let has_client_hooks = cluster.hooks.iter().any(|hook| hook.point == HookPoint::ClientUrls);
+        let applies = |owed: &&Owed| match owed {
+            Owed::Turn(turn) => is_declared(turn),
+            Owed::ClientUrls { .. } => has_client_hooks,
+            Owed::Job { .. } | Owed::UnreadableRun { .. } => true,
+        };
+        self.owed.iter().filter(applies).cloned().collect()
     }
 
     fn record(&mut self, run: &ReadRun) {
         for step in run.plan.steps().filter(|step| run.has_begun(step.id)) {
             self.record_turn(run, step);
         }
+        self.record_client_urls(run);
         let chore = Chore::of(&run.plan).filter(|chore| *chore != Chore::Finish);
         if chore == Some(Chore::Replace) && run.outcome != RunOutcome::Unfinished && !run.was_postponed() {
             self.replacements.push(run.ended_at);
@@ -120,6 +137,24 @@ impl Ledger {
             }
             _ => {}
         }
+    }
+
+    fn record_client_urls(&mut self, run: &ReadRun) {
+        let Some(change) = &run.plan.client_urls else { return };
+        if !run.plan.steps().any(|step| affects_clients(step) && run.has_begun(step.id)) {
+            return;
+        }
+        let earlier = self.owed.iter().find_map(Owed::client_urls).cloned();
+        self.owed.retain(|owed| owed.client_urls().is_none());
+        let done = run.plan.steps().filter(|step| run.has_done(step.id));
+        let told = done.filter_map(|step| step.action.client_url_change()).last().map(|last| last.new.clone());
+        // The list that an unfinished run has announced is wrong if its change is reverted.
+        let is_over = run.outcome == RunOutcome::Succeeded || run.was_held();
+        if is_over && told.as_ref() == Some(&change.new) {
+            return;
+        }
+        let known = told.or(earlier).unwrap_or_else(|| change.old.clone());
+        self.owed.push(Owed::ClientUrls { run: run.id.clone(), known });
     }
 
     fn record_turn(&mut self, run: &ReadRun, step: &Step) {
@@ -180,7 +215,7 @@ impl Ledger {
         self.owed.retain(|owed| match owed {
             Owed::Turn(turn) => turn.hooks.is_some(),
             Owed::Job { task, .. } => !task.is_done_by(kind),
-            Owed::UnreadableRun { .. } => true,
+            Owed::ClientUrls { .. } | Owed::UnreadableRun { .. } => true,
         });
         self.turns().for_each(|turn| turn.may_start = false);
     }
@@ -188,7 +223,7 @@ impl Ledger {
     fn turns(&mut self) -> impl Iterator<Item = &mut OwedTurn> {
         self.owed.iter_mut().filter_map(|owed| match owed {
             Owed::Turn(turn) => Some(turn),
-            Owed::Job { .. } | Owed::UnreadableRun { .. } => None,
+            Owed::Job { .. } | Owed::ClientUrls { .. } | Owed::UnreadableRun { .. } => None,
         })
     }
 }

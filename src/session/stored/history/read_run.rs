@@ -74,6 +74,10 @@ impl ReadRun {
         self.intents(id).any(|effect| matches!(effect, Effect::Defragment { .. }))
     }
 
+    pub fn was_held(&self) -> bool {
+        matches!(self.entries().next_back(), Some(Entry::RunEnded { ending: Ending::Held { .. } }))
+    }
+
     pub fn was_postponed(&self) -> bool {
         matches!(self.entries().next_back(), Some(Entry::RunEnded { ending: Ending::Postponed { .. } }))
     }

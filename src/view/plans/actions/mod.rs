@@ -3,9 +3,11 @@
 pub(super) mod auth;
 pub(super) mod certificates;
 mod data;
+pub(super) mod followers;
 pub(super) mod keys;
 mod member;
 pub(super) mod membership;
+pub(in crate::view) mod moves;
 mod replacement;
 pub(super) mod space;
 pub(super) mod tools;
@@ -70,12 +72,14 @@ pub(in crate::view) fn describe(plan: &Plan, action: &Action) -> Description {
             version::stage(plan, version, members, folder, programs)
         }
         Action::Preflight { version, members } => version::preflight(plan, version, members),
+        Action::Prepare { members } if plan.moves_data() => moves::prepare(plan, members),
         Action::Prepare { members } => version::prepare(plan, members),
         Action::RepairBinary(repair) => version::repair_binary(repair),
         Action::EnableDowngrade(order) => version::enable_downgrade(order),
         Action::CancelDowngrade(order) => version::cancel_downgrade(order),
         Action::Finish { version, minor } => version::finish(version, *minor),
 
+        Action::Member(action) if let Some(planned) = plan.move_by(action) => moves::member(action, planned),
         Action::Member(action) => member::change(plan, action),
         Action::InstallMember(action) => member::install(action),
         Action::CreateMember(action) => member::create(action),
@@ -91,6 +95,9 @@ pub(in crate::view) fn describe(plan: &Plan, action: &Action) -> Description {
         Action::Compact { revision, within } => space::compact(*revision, *within),
         Action::Defragment(action) => space::defragment(action),
         Action::DisarmNoSpace { quotas } => space::disarm(quotas),
+        Action::EndTurn { hooks, .. } if let Some(change) = action.client_url_change() => {
+            followers::clients(change, hooks)
+        }
         Action::EndTurn { member, hooks } => member::end_turn(member, hooks),
 
         Action::ReadyData { id, members } => replacement::stage_rollback_points(plan, id.as_deref(), members),
@@ -103,6 +110,7 @@ pub(in crate::view) fn describe(plan: &Plan, action: &Action) -> Description {
         Action::Auth(action) => auth::describe(action),
         Action::Certificates(action) => certificates::describe(plan, action),
         Action::Membership(action) => membership::describe(action),
+        Action::ReplaceTools { tools } if tools.is_empty() => followers::kubeadm(plan),
         Action::ReplaceTools { tools } => tools::describe(tools),
         Action::RestoreKeys(restore) => keys::describe(restore),
     }

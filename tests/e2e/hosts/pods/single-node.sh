@@ -16,6 +16,8 @@ lab_install static-pods 3.5.37 --preload 3.6.18 --set snapshot-count=100
 # Not sed -i: the kubelet would restart the pod if it noticed the temporary file in its folder.
 on_host h1 "cp -p $MANIFEST /etc/kubernetes/edited && sed -i -e '1i # Was $IMAGE:3.5.37-0' -e 's/--name=h1/& # the node/' \
   /etc/kubernetes/edited && mv /etc/kubernetes/edited $MANIFEST"
+# Without this file, the node has external etcd.
+on_host h1 touch /etc/kubernetes/admin.conf
 import_pods h1
 pod_etcdctl h1 put before upgrade
 page_shows_lab_plan how-to/static-pods "$UNMARKED_STEPS" "${PLAN_FOOTNOTES[@]}"

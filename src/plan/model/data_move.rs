@@ -1,0 +1,72 @@
+//! What a stage that moves data does besides its restarts. Its `Prepare` step copies the bulk, and `CopyDataDir` the rest.
+
+use serde::{Deserialize, Serialize};
+
+use super::{MemberAction, Operation, Plan, StageSubject};
+use crate::facts::data_move::{FileSystem, MoveRecord, MoveSide};
+use crate::facts::settings::FileEdit;
+use crate::site::moves::DropIn;
+use crate::units::{Bytes, MemberName};
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct DataMove {
+    pub member: MemberName,
+    /// The index of its stage in the plan's `stages`.
+    pub stage: usize,
+    pub record: MoveRecord,
+    pub size: Bytes,
+    pub source: DataLocation,
+    pub target: DataLocation,
+    /// The entries of the data directory that are copied once, because etcd only reads them.
+    pub carried: Vec<String>,
+    /// Writes down a mount as it is, so that the edit that changes it can be rolled back.
+    pub first_edit: Option<FileEdit>,
+}
+
+/// One side of a move.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct DataLocation {
+    /// The member's paths on the host while it uses this side.
+    pub data_dir: String,
+    pub wal_dir: Option<String>,
+    pub file_system: FileSystem,
+    pub drop_ins: Vec<DropIn>,
+}
+
+/// A move that an earlier run has begun.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(test, derive(schemars::JsonSchema))]
+pub(crate) struct UnfinishedMove {
+    pub member: MemberName,
+    pub record: MoveRecord,
+    pub in_use: MoveSide,
+}
+
+impl DataMove {
+    pub fn reversed(&self) -> Self {
+        let source = self.target.clone();
+        let target = self.source.clone();
+        Self { record: self.record.reversed(), source, target, first_edit: None, ..self.clone() }
+    }
+}
+
+impl Plan {
+    pub(crate) fn moves_data(&self) -> bool {
+        self.stages.first() == Some(&StageSubject::Data)
+    }
+
+    pub(crate) fn moves_in(&self, stage: usize) -> impl Iterator<Item = &DataMove> {
+        self.moves.iter().filter(move |planned| planned.stage == stage)
+    }
+
+    /// Returns the move that an action of any stage makes.
+    pub(crate) fn move_by(&self, action: &MemberAction) -> Option<&DataMove> {
+        let source = action.operations.iter().find_map(|operation| match operation {
+            Operation::CopyDataDir { from, .. } if action.from == action.to => Some(from),
+            _ => None,
+        })?;
+        self.moves.iter().find(|planned| planned.member == action.member && planned.record.from == *source)
+    }
+}

@@ -1,0 +1,46 @@
+//! Describes the steps that update what depends on the cluster: its clients, and kubeadm.
+
+use std::collections::BTreeSet;
+
+use super::{Description, Marker};
+use crate::facts::kubeadm::KubeadmChange;
+use crate::plan::model::{ClientUrlChange, HookCall, Plan};
+use crate::view::plans::hooks;
+use crate::view::terminal::words::count;
+
+pub fn url_list(urls: &BTreeSet<String>) -> String {
+    Vec::from_iter(urls.clone()).join(", ")
+}
+
+pub(super) fn clients(change: &ClientUrlChange, calls: &[HookCall]) -> Description {
+    let mut details = vec![("old", url_list(&change.old)), ("new", url_list(&change.new))];
+    details.extend(calls.iter().map(|call| ("hook", hooks::describe(call))));
+    Description {
+        verb: "update",
+        object: "the clients".to_owned(),
+        summary: format!("give the clients {}", count(change.new.len(), "URL", "URLs")),
+        headline: "the clients: run the client_urls hooks".to_owned(),
+        details,
+        marker: Some(Marker::Changes),
+        undo: Some("the hooks run again when the previous members or addresses are applied"),
+        ..Description::default()
+    }
+}
+
+pub(super) fn kubeadm(plan: &Plan) -> Description {
+    Description {
+        verb: "update",
+        object: "kubeadm-config".to_owned(),
+        summary: "update the ConfigMap kubeadm-config".to_owned(),
+        headline: "kubeadm-config: make etcd.local describe the members".to_owned(),
+        details: plan.kubeadm_changes.iter().map(|change| ("sets", kubeadm_change(change))).collect(),
+        marker: Some(Marker::Changes),
+        undo: Some("the ConfigMap follows the members at every apply"),
+        ..Description::default()
+    }
+}
+
+pub fn kubeadm_change(KubeadmChange { key, old, new }: &KubeadmChange) -> String {
+    let [old, new] = [old, new].map(|value| value.as_deref().unwrap_or("none"));
+    format!("{key} {old} -> {new}")
+}

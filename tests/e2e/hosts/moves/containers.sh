@@ -1,0 +1,41 @@
+#!/usr/bin/env bash
+# Moves the data and the WAL of each kind of container, and back.
+# suite: sampled
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/containers.sh
+. "$TESTS/support/containers.sh"
+# shellcheck source=tests/support/moves.sh
+. "$TESTS/support/moves.sh"
+
+if [[ $# -eq 0 ]]; then
+  for kind in $(sample_every 3 static-pods kubespray docker podman compose compose-env bare-docker bare-podman quadlet); do "$0" "$kind"; done
+  exit
+fi
+
+log "$1"
+start_lab 1 --containers
+if [[ $1 == static-pods ]]; then lab_install static-pods 3.5.37; else lab_install containers 3.5.37 "$1"; fi
+import_lab moves
+allow_downtime
+add_disk h1 /mnt/fast
+old=$(sed -n 's/^ *data_dir *= "\(.*\)"/\1/p' "$SPEC/cluster.hcl")
+lab_etcdctl put before yes
+
+declare_data_dir /mnt/fast/etcd
+declare_wal_dir /mnt/fast/log/wal
+apply_spec
+assert_not_contains "$APPLIED" etcd.local
+assert_runs_in /mnt/fast/etcd /mnt/fast/log/wal h1
+on_host h1 test ! -e "$old/member"
+lab_etcdctl put between yes
+run_expect 0 quorate drift
+
+declare_data_dir "$old"
+declare_wal_dir
+apply_spec
+assert_runs_in "$old" "$old/member/wal" h1
+assert_eq "$(lab_etcdctl get --prefix be --print-value-only | xargs)" "yes yes"
+[[ $1 != compose ]] || assert_eq "$(on_host h1 docker volume ls -qf dangling=true)" "" "volumes that a prune would delete"

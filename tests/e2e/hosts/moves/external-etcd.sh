@@ -1,0 +1,55 @@
+#!/usr/bin/env bash
+# One apply replaces all three machines of a Kubernetes' external etcd, with the hook of examples/kubeadm-external.
+# suite: sampled
+# runs: first
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/containers.sh
+. "$TESTS/support/containers.sh"
+# shellcheck source=tests/support/lab-members.sh
+. "$TESTS/support/lab-members.sh"
+# shellcheck source=tests/support/certificates.sh
+. "$TESTS/support/certificates.sh"
+
+write() {
+  local number=0
+  until [[ -e $WORK/stop ]]; do
+    number=$((number + 1))
+    ! on_host h1 kubectl --request-timeout=10s create configmap "w$number" &>/dev/null || echo "configmap/w$number" >>"$WORK/acknowledged"
+    sleep 1
+  done
+}
+
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.6.18
+start_lab 7 --containers
+lab_etcd 3.6.18 --tls --hosts "h2 h3 h4"
+LAB_ETCD_ENDPOINTS=$ENDPOINTS lab_install kubernetes external
+SPEC=$WORK/spec
+mkdir "$SPEC"
+run_expect 0 quorate import "-ssh-config=$LAB_DIR/ssh_config" 10.77.0.12
+cp "$REPO/examples/kubeadm-external/update-api-servers" "$SPEC/"
+cp "$LAB_DIR/pki/ca.crt" "$SPEC/ca.pem"
+cp "$LAB_DIR/pki/ca.key" "$SPEC/ca-key.pem"
+declare_ca ca
+add_to_cluster "release { url = \"file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz\" }"
+add_to_cluster "hook \"client_urls\" { command = [\"./update-api-servers\", \"-F\", \"$LAB_DIR/ssh_config\", \"--\", \"h1\"] }"
+sed -i 's/^  member .*{$/&\n    state = "absent"/' "$SPEC/cluster.hcl"
+for host in h5 h6 h7; do declare_host "$host"; done
+
+write &
+writer=$!
+on_exit stop_child "$writer"
+"${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" plan
+apply_spec
+touch "$WORK/stop"
+wait "$writer"
+for host in h2 h3 h4; do "$TESTS/lab/power" "$host" off; done
+
+on_host h1 kubectl create configmap afterwards
+assert_eq "$(comm -23 <(sort "$WORK/acknowledged") <(on_host h1 kubectl get configmaps -o name | sort))" "" "lost writes"
+endpoints=$(on_host h1 kubectl -n kube-system get configmap kubeadm-config -o yaml | grep -o '10[0-9.]*:2379' | xargs)
+assert_eq "$endpoints" "$(echo 10.77.0.1{5,6,7}:2379)" "the endpoints in kubeadm-config"
+assert_at_most 10 "$(wc -l <"$WORK/acknowledged")" "too few writes"
+echo "note: $(wc -l <"$WORK/acknowledged") acknowledged writes"
