@@ -27,6 +27,17 @@ pub(crate) fn is_movable(cluster: &Cluster, member: &SurveyedMember<'_>) -> bool
     has_data && may_edit(cluster) && cluster.runtime.best_access() == MemberAccess::Host
 }
 
+/// Returns the spec without the moves of data directories that it asks for.
+pub(crate) fn without_moves(declared: &Cluster, members: &[SurveyedMember<'_>]) -> Cluster {
+    let mut cluster = declared.clone();
+    for member in &mut cluster.members {
+        if members.iter().any(|found| found.view.name == member.name && is_movable(declared, found)) {
+            member.data_dir = None;
+        }
+    }
+    cluster
+}
+
 pub(crate) fn destination(cluster: &Cluster, member: &SurveyedMember<'_>, part: DataPart) -> Option<Destination> {
     if !is_movable(cluster, member) {
         return None;

@@ -4,6 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::diff::data::without_moves;
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::plan::checks::external::{self, HostCommand};
@@ -84,7 +85,7 @@ pub(crate) fn plan(input: &Input<'_>, job: Job) -> Result<Plan, Vec<Refusal>> {
     let Some(version) = version else {
         return Err(nonempty_refusals(findings, &survey));
     };
-    let cluster = as_it_runs(input.cluster, version);
+    let cluster = as_it_runs(&without_moves(input.cluster, &survey.members), version);
     let unchanged = Input { cluster: &cluster, ..*input };
     let plan = match is_down {
         true => start::plan(Some(job.kind()), &unchanged, &survey, findings)?,

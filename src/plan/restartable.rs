@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use crate::diff::data::without_moves;
 use crate::facts::inventory::Inventory;
 use crate::facts::survey::Survey;
 use crate::knowledge::Knowledge;
@@ -36,7 +37,7 @@ pub fn restart_refusals(
     health::check(cluster, &survey, knowledge, &mut findings);
 
     // A reboot restarts a member too, and rewrites nothing.
-    let mut cluster = Cluster { settings: BTreeMap::new(), ..cluster.clone() };
+    let mut cluster = Cluster { settings: BTreeMap::new(), ..without_moves(cluster, &survey.members) };
     cluster.rollout.settings = SettingsPolicy::Keep;
     let mut restart_findings = Findings::default();
     if let Some(newest) = survey.serving().map(|(_, etcd)| &etcd.server_version).max() {

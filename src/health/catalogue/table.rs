@@ -362,7 +362,7 @@ catalogue! {
         "A member must use its current data after a restart.",
         "If data-dir or wal-dir was changed since the member started, it would restart without its data or fail to \
          start.",
-        "Revert the option. To move the data, do so first as a separate change.";
+        "Revert the option. To move the data, then change data_dir or wal-dir in the spec.";
     StartPermitted: "start-permitted", plan Check, drift Critical Unhealthy,
         "A member's account must be able to execute its binary and read its config file.",
         "Both are needed only at startup, so a running member would fail to restart on either the old or the new \

@@ -118,7 +118,7 @@ fn one_member_that_is_down() {
         (Crash::DatabaseDamaged, Kind::DatabaseDamaged, REPLACE_OR_REMOVE),
         (Crash::WalDamaged, Kind::WalDamaged, REPLACE_OR_REMOVE),
         (Crash::DataDiffers, Kind::DataDiffers, REPLACE_OR_REMOVE),
-        (Crash::DiskFull, Kind::DiskFull, "FreeDiskSpace, apply"),
+        (Crash::DiskFull, Kind::DiskFull, "FreeDiskSpace, apply | SetDataDir, apply"),
         (Crash::DiskFailing, Kind::DiskFailing, "RepairDisk, apply | apply -replace=m1"),
         (Crash::PortInUse, Kind::PortInUse, "FreePort, apply"),
         (Crash::AddressMissing, Kind::AddressChanged, "RestoreAddress, apply | SetAddress, apply"),
@@ -195,7 +195,7 @@ fn recovery_is_suggested_only_if_too_few_voters_have_their_data() {
         |it: Situation, name| it.crashing(name, Crash::DatabaseDamaged).facts(name, |it| it.data_dir.free = Bytes(0));
     let alone = || cluster().without_leader();
     assert_causes(&alone().down("m1").down("m2"), &[(Kind::Stopped, "apply")]);
-    assert_causes(&full(full(alone(), "m1"), "m2"), &[(Kind::DiskFull, "FreeDiskSpace, apply")]);
+    assert_causes(&full(full(alone(), "m1"), "m2"), &[(Kind::DiskFull, "FreeDiskSpace, apply | SetDataDir, SetDataDir, apply")]);
     let one_of_each = [(Kind::Stopped, "Start"), (Kind::DataMissing, "apply -replace=m2")];
     assert_causes(&alone().down("m1").emptied("m2"), &one_of_each);
     assert_causes(&alone().emptied("m1").emptied("m2"), &[(Kind::DataMissing, "recover")]);

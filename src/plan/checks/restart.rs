@@ -97,10 +97,7 @@ fn refuse_data_dir_change(member: &SurveyedMember<'_>, seen: &str, findings: &mu
     findings.rule(PlanRule::DataAtNextStart).member(member.view).refuse(
         Problem::observed(format!("{} {seen}, because its configuration changed after it started", member.view.name))
             .expected("a member must find its data after a restart")
-            .fix(
-                "revert that option. To move the data, do so first as a separate change: stop the member, move \
-                 the data, and start the member",
-            ),
+            .fix("revert that option. To move the data, then change data_dir or wal-dir in the spec"),
     );
 }
 

@@ -23,7 +23,7 @@ write() {
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.6.18
-start_lab 7 --containers
+start_lab 7 --containers --tls
 lab_etcd 3.6.18 --tls --hosts "h2 h3 h4"
 LAB_ETCD_ENDPOINTS=$ENDPOINTS lab_install kubernetes external
 SPEC=$WORK/spec

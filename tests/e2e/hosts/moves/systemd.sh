@@ -43,6 +43,7 @@ for moment in Pre Post; do
   each_lab_host on_host_first "mkdir -p /etc/systemd/system/etcd.service.d && cd \$_ &&
     printf '[Service]\nExecStart$moment=/bin/sh -c \"! grep -rq /mnt/fast /etc/etcd /etc/default\"\n' >picky.conf && systemctl daemon-reload"
   run_expect 1 quorate apply -auto-approve
+  echo "$OUT$ERR"; assert_contains "$OUT$ERR" "rolled back"
   each_lab_host assert_runs_in /var/lib/etcd /var/lib/etcd/member/wal
   each_lab_host on_host_first 'test ! -e /mnt/fast/etcd/member && cd /etc/systemd/system && rm etcd.service.d/picky.conf &&
     rmdir etcd.service.d && systemctl daemon-reload'

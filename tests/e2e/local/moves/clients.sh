@@ -60,6 +60,7 @@ declare_members "m2 m3" "m4 m5"
 run_expect 0 quorate recover -auto-approve
 assert_eq "$(last_call)" "$(urls m2 m3 m4 m5) $(urls m2 m3) down"
 run_expect 0 quorate backup
+backup=$(basename "$(dirname "$(journal)")")
 
 log "a copy calls nothing, and a rebuild at other URLs does"
 source_spec=$SPEC old=$(urls m2 m3)
@@ -70,11 +71,11 @@ elsewhere() {
   declare_members "m2 m3"
 }
 elsewhere copy
-run_expect 0 quorate restore -auto-approve -as-copy latest
+run_expect 0 quorate restore -auto-approve -as-copy "$backup"
 assert_no_changes 3.5.37
 assert_no_file "$SPEC/calls"
 "$TESTS/cluster/stop" "$source_spec"
 elsewhere rebuilt
-run_expect 0 quorate restore -auto-approve latest
+run_expect 0 quorate restore -auto-approve "$backup"
 assert_eq "$(<"$SPEC/calls")" "$old $(urls m2 m3) down"
 assert_no_changes 3.5.37
