@@ -194,7 +194,7 @@ lab_install() {
   # shellcheck source=/dev/null
   . "$LAB_DIR/etcd.env"
   # A new cluster starts at cluster version 3.0, and reaches its real version within seconds.
-  [[ $1 == 2.* ]] || wait_for 20 "the cluster version is ${1%.*}" lab_cluster_version_is "${1%.*}"
+  [[ $1 == 2.* || $1 == external ]] || wait_for 20 "the cluster version is ${1%.*}" lab_cluster_version_is "${1%.*}"
 }
 # shellcheck disable=SC2153 # from etcd.env
 lab_cluster_version_is() {

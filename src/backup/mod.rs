@@ -49,6 +49,7 @@ pub(crate) use rename::rename;
 pub(crate) use repository::Repository;
 pub use repository::verify_stored;
 pub use restoring::assemble::{Assembled, Assembly, assemble};
+pub(crate) use restoring::examine::{ExamineBy, examine_by};
 pub use restoring::examine::{Examined, ExaminedV3, examine};
 pub(crate) use restoring::export::{export, export_files};
 pub use restoring::open::open;

@@ -175,7 +175,7 @@ impl Repository {
 
     async fn verify_data(&self, backup: &StoredBackup, identities: &Identities) -> Result<(), BackupError> {
         if self.is_plain_and_local(backup) {
-            return manifest::verify_plain(backup).await;
+            return manifest::verify_plain(backup, &|_| ()).await.map(drop);
         }
         let this = self.clone();
         let backup = backup.clone();
@@ -222,7 +222,7 @@ impl Repository {
         progress: &(dyn Fn(Bytes) + Send + Sync),
     ) -> Result<Opened, BackupError> {
         if self.is_plain_and_local(&backup) || backup.manifest.parts().is_empty() {
-            return open_stored(backup).await;
+            return open_stored(backup, progress).await;
         }
         if backup.manifest.encryption.is_some() && identities.is_empty() {
             return Err(BackupError::no_identity(&backup));
@@ -285,21 +285,20 @@ pub async fn verify_stored(backup: &StoredBackup) -> Result<(), BackupError> {
     Repository::in_dir(dir).verify(backup, &Identities::default()).await
 }
 
-pub(in crate::backup) async fn open_stored(kept: StoredBackup) -> Result<Opened, BackupError> {
+pub(in crate::backup) async fn open_stored(
+    kept: StoredBackup,
+    progress: &(dyn Fn(Bytes) + Send + Sync),
+) -> Result<Opened, BackupError> {
     if kept.manifest.encryption.is_some() {
         return Err(BackupError::no_identity(&kept));
     }
-    verify_stored(&kept).await?;
-    let file = async |name: &str, exists: bool| {
-        if !exists {
-            return Ok(None);
-        }
-        let path = kept.path.join(name);
-        let (size, sha256) = manifest::file_digest(&path).await?;
-        Ok::<_, BackupError>(Some(BackupFile { path, size, sha256 }))
-    };
-    let snapshot = file(SNAPSHOT, kept.manifest.v3.is_some()).await?;
-    let v2_archive = file(V2_ARCHIVE, kept.manifest.v2.is_some()).await?;
+    let whole = manifest::verify_plain(&kept, progress).await?;
+    if let Some(setup) = &kept.manifest.setup {
+        setup.contents(&LocalFolder(kept.path.clone()))?;
+    }
+    let file = |name: &str, size, sha256| BackupFile { path: kept.path.join(name), size, sha256 };
+    let snapshot = kept.manifest.v3.as_ref().zip(whole).map(|(v3, whole)| file(SNAPSHOT, v3.size, whole));
+    let v2_archive = kept.manifest.v2.as_ref().map(|v2| file(V2_ARCHIVE, v2.size, v2.sha256));
     if snapshot.is_none() && v2_archive.is_none() {
         let reason = "its manifest lists nothing to restore".to_owned();
         return Err(BackupError::Damaged { path: kept.path, reason });

@@ -71,7 +71,12 @@ struct SnapshotHasher {
 impl SnapshotHasher {
     fn update(&mut self, chunk: &[u8]) {
         self.size += chunk.len() as u64;
-        self.tail.extend_from_slice(chunk);
+        let (body, end) = chunk.split_at(chunk.len().saturating_sub(TRAILER_SIZE));
+        if !body.is_empty() {
+            self.hash.update(std::mem::take(&mut self.tail));
+            self.hash.update(body);
+        }
+        self.tail.extend_from_slice(end);
         let hashable = self.tail.len().saturating_sub(TRAILER_SIZE);
         self.hash.update(&self.tail[..hashable]);
         self.tail.drain(..hashable);
@@ -223,6 +228,15 @@ impl Client {
 
 /// Verifies a whole snapshot file. `expected` is the digest that was recorded when it was taken, if known.
 pub async fn verify(path: &Path, expected: Option<Sha256>) -> Result<SnapshotFacts, SnapshotFileError> {
+    Ok(verify_and_digest(path, expected, &|_| ()).await?.0)
+}
+
+/// Like [`verify`]. The same pass gives the digest of the whole file.
+pub(crate) async fn verify_and_digest(
+    path: &Path,
+    expected: Option<Sha256>,
+    progress: &(dyn Fn(Bytes) + Send + Sync),
+) -> Result<(SnapshotFacts, Sha256), SnapshotFileError> {
     let unreadable =
         |error: std::io::Error| SnapshotFileError::Unreadable { path: path.to_owned(), reason: error.to_string() };
     let path = path.to_owned();
@@ -238,7 +252,7 @@ pub async fn verify(path: &Path, expected: Option<Sha256>) -> Result<SnapshotFac
     }
     let mut hasher = SnapshotHasher::default();
     let mut head = Vec::new();
-    let mut chunk = vec![0; 256 * 1024];
+    let mut chunk = vec![0; 1024 * 1024];
     loop {
         let read = file.read(&mut chunk).await.map_err(unreadable)?;
         if read == 0 {
@@ -248,10 +262,12 @@ pub async fn verify(path: &Path, expected: Option<Sha256>) -> Result<SnapshotFac
             head.extend_from_slice(&chunk[..read.min(64)]);
         }
         hasher.update(&chunk[..read]);
+        progress(Bytes(hasher.size));
     }
     if hasher.size != size {
         return Err(SnapshotFileError::Cut { path, size: hasher.size });
     }
+    let whole = hasher.hash.clone().finish_with(&hasher.tail);
     let (reported, computed) = hasher.finish();
     let reported = reported.unwrap_or(Sha256([0; 32]));
     if reported != computed {
@@ -264,7 +280,7 @@ pub async fn verify(path: &Path, expected: Option<Sha256>) -> Result<SnapshotFac
         Some(expected) if expected != reported => {
             Err(SnapshotFileError::AnotherSnapshot { path, found: reported, expected })
         }
-        _ => Ok(SnapshotFacts { size: Bytes(size), sha256: reported }),
+        _ => Ok((SnapshotFacts { size: Bytes(size), sha256: reported }, whole)),
     }
 }
 
@@ -290,6 +306,15 @@ mod tests {
     }
 
     async fn verify_content(content: &[u8], expected: Option<Sha256>) -> Result<SnapshotFacts, SnapshotFileError> {
+        Ok(verify_and_digest(path, expected, &|_| ()).await?.0)
+    }
+
+    /// Like [`verify`]. The same pass gives the digest of the whole file.
+    pub(crate) async fn verify_and_digest(
+        path: &Path,
+        expected: Option<Sha256>,
+        progress: &(dyn Fn(Bytes) + Send + Sync),
+    ) -> Result<(SnapshotFacts, Sha256), SnapshotFileError> {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("snapshot.db");
         std::fs::write(&path, content).unwrap();

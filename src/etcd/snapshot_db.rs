@@ -155,24 +155,37 @@ impl SnapshotDb {
     /// Whether a record looks as if kube-apiserver wrote it: under its default prefix, in its protobuf envelope, or its
     /// compactor's key.
     pub(crate) fn has_kubernetes_keys(&self) -> Result<bool, BoltError> {
-        self.has_key(|kv| {
-            kv.key.starts_with(b"/registry/") || kv.value.starts_with(b"k8s\0") || kv.key == b"compact_rev_key"
+        self.has_key(|key, value| {
+            key.starts_with(b"/registry/") || value.starts_with(b"k8s\0") || key == b"compact_rev_key"
         })
     }
 
     /// Whether it has the key in which k3s and RKE2 store their CAs: `/bootstrap/` and 12 digits of the token's hash.
     pub(crate) fn has_bootstrap_key(&self) -> Result<bool, BoltError> {
-        self.has_key(|kv| kv.key.strip_prefix(b"/bootstrap/").is_some_and(|hash| hash.len() == 12))
+        self.has_key(|key, _| key.strip_prefix(b"/bootstrap/").is_some_and(|hash| hash.len() == 12))
     }
 
-    fn has_key(&self, is_wanted: fn(pb::KeyValue) -> bool) -> Result<bool, BoltError> {
+    fn has_key(&self, is_wanted: fn(&[u8], &[u8]) -> bool) -> Result<bool, BoltError> {
+        // Millions of records reuse its buffers.
+        let mut kv = pb::KeyValue::default();
         let found = self.bolt.scan_backwards(&self.keys, |_, record| {
-            match pb::KeyValue::decode(record).is_ok_and(is_wanted) {
+            kv.clear();
+            match kv.merge(record).is_ok() && is_wanted(&kv.key, &kv.value) {
                 true => ControlFlow::Break(()),
                 false => ControlFlow::Continue(()),
             }
         })?;
         Ok(found.is_some())
+    }
+
+    /// Whether a restored cluster would inherit an alarm or an enabled downgrade.
+    pub(crate) fn has_alarm_or_downgrade(&self) -> Result<bool, BoltError> {
+        let downgrade = self.value("cluster", "downgrade")?.unwrap_or_default();
+        if serde_json::from_slice::<serde_json::Value>(&downgrade).is_ok_and(|downgrade| downgrade["enabled"] == true) {
+            return Ok(true);
+        }
+        let Some(alarms) = self.bolt.bucket("alarm")? else { return Ok(false) };
+        Ok(self.bolt.scan_backwards(&alarms, |_, _| ControlFlow::Break(()))?.is_some())
     }
 
     pub(crate) fn has_no_space_alarm(&self) -> Result<bool, BoltError> {

@@ -12,6 +12,7 @@
 
 mod command;
 mod compat;
+mod compression;
 mod connect_errors;
 mod control_dir;
 mod error;
@@ -28,6 +29,7 @@ mod reconnect;
 mod session_script;
 mod spare;
 mod ssh;
+mod ssh_config;
 pub(crate) mod sudo;
 #[cfg(test)]
 mod tests;

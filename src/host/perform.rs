@@ -8,6 +8,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::OnceCell;
 
 use super::command::{Output, Privilege, STDERR_LIMIT};
+use super::compression::{Encoding, gzip};
 use super::connect_errors::explain_not_started;
 use super::error::reconnect_failed;
 use super::framing::{FrameProgress, Marker, MarkerFinder, RemoteProcess, STOP, words};
@@ -49,7 +50,12 @@ pub(super) struct Job<'a> {
 
 pub(super) enum CommandInput<'a> {
     Bytes(&'a [u8]),
-    File { file: tokio::fs::File, pace: Pace, progress: &'a (dyn Fn(Bytes) + Send + Sync) },
+    File {
+        file: tokio::io::Take<tokio::fs::File>,
+        pace: Pace,
+        encoding: Encoding,
+        progress: &'a (dyn Fn(Bytes) + Send + Sync),
+    },
 }
 
 impl<'a> Job<'a> {
@@ -404,14 +410,21 @@ async fn feed(
                 state.count(chunk.len());
             }
         }
-        CommandInput::File { mut file, mut pace, progress } => {
+        CommandInput::File { mut file, mut pace, encoding, progress } => {
             let mut chunk = vec![0; CHUNK_SIZE];
             let mut sent = 0;
             loop {
                 match file.read(&mut chunk).await {
                     Ok(0) => break,
                     Ok(length) => {
-                        if stdin.write_all(&chunk[..length]).await.is_err() {
+                        let written = match encoding {
+                            Encoding::Plain => stdin.write_all(&chunk[..length]).await,
+                            Encoding::Gzip => match gzip(&chunk[..length]).await {
+                                Ok(packed) => stdin.write_all(&packed).await,
+                                Err(error) => return StreamError::Source(error),
+                            },
+                        };
+                        if written.is_err() {
                             break;
                         }
                         sent += length as u64;

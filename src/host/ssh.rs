@@ -18,6 +18,7 @@ use super::forward::Forwards;
 use super::framing::SUDO;
 use super::link::{Exit, LinkError, Running};
 use super::spare::Slot;
+use super::ssh_config::SshConfig;
 use super::sudo::{Dialog, SudoLogin};
 use super::{control_dir, plain_path};
 use crate::spec::model::{Become, Ssh};
@@ -294,8 +295,8 @@ impl Drop for SshLink {
     }
 }
 
-/// Starts the master with strict host key checking. The user's ssh configuration is only consulted for a more lenient
-/// setting if that fails, because querying it takes time and most hosts are known.
+/// Starts the master with strict host key checking, and then with the user's more lenient setting if that fails. A
+/// known_hosts file that the spec names is always enforced.
 async fn launch_master(ssh: &Ssh, dir: &Path) -> Result<(), ConnectFailure> {
     let log = dir.join(control_dir::LOG);
     let linked = plain_path::link_files(ssh, dir).map_err(|error| {
@@ -304,34 +305,26 @@ async fn launch_master(ssh: &Ssh, dir: &Path) -> Result<(), ConnectFailure> {
             "move the spec and its SSH files to a path without spaces, quotes, % or $",
         )
     })?;
-    let strict = launch_with(ssh, &linked, dir, "yes").await;
+    let config = read_config(&linked, dir).await.unwrap_or_default();
+    let strict = launch_with(ssh, &linked, dir, &config, "yes").await;
     if strict.is_err()
         && is_host_key_error(&String::from_utf8_lossy(&read_log(&log)))
-        && let Some(lenient) = configured_host_key_policy(&linked, dir).await
+        && ssh.known_hosts_file.is_none()
+        && let Some(lenient) = config.lenient_host_key_policy()
     {
         let _ = std::fs::remove_file(&log);
-        return launch_with(ssh, &linked, dir, lenient).await;
+        return launch_with(ssh, &linked, dir, &config, lenient).await;
     }
     strict
 }
 
-/// Returns the host's `StrictHostKeyChecking` from the user's ssh configuration, if it accepts unknown keys. A
-/// known_hosts file that the spec names is always enforced.
-async fn configured_host_key_policy(ssh: &Ssh, dir: &Path) -> Option<&'static str> {
-    if ssh.known_hosts_file.is_some() {
-        return None;
-    }
+async fn read_config(ssh: &Ssh, dir: &Path) -> Option<SshConfig> {
     let mut command = ssh_command();
     // ssh uses the first value of an option, so pass none in order to see the configured one.
     let arguments = master_arguments(ssh, dir, None);
     let query = command.arg("-G").args(arguments).stdout(Stdio::piped()).output();
     let output = tokio::time::timeout(LOGIN_TIMEOUT, query).await.ok()?.ok()?;
-    let text = String::from_utf8_lossy(&output.stdout);
-    match text.lines().find_map(|line| line.strip_prefix("stricthostkeychecking "))?.trim() {
-        "accept-new" => Some("accept-new"),
-        "false" | "no" | "off" => Some("no"),
-        _ => None,
-    }
+    Some(SshConfig(String::from_utf8_lossy(&output.stdout).into_owned()))
 }
 
 fn ssh_command() -> tokio::process::Command {
@@ -341,9 +334,18 @@ fn ssh_command() -> tokio::process::Command {
 }
 
 /// `host_keys` is the value for `StrictHostKeyChecking`. `linked` is `ssh` with plain paths.
-async fn launch_with(ssh: &Ssh, linked: &Ssh, dir: &Path, host_keys: &str) -> Result<(), ConnectFailure> {
+async fn launch_with(
+    ssh: &Ssh,
+    linked: &Ssh,
+    dir: &Path,
+    config: &SshConfig,
+    host_keys: &str,
+) -> Result<(), ConnectFailure> {
     let log = dir.join(control_dir::LOG);
     let mut command = ssh_command();
+    if let Some(ciphers) = config.faster_ciphers() {
+        command.args(["-c", &ciphers]);
+    }
     // Keep Ctrl-C away from ssh, because a reconnect in the middle of a step must survive it.
     command.args(master_arguments(linked, dir, Some(host_keys))).process_group(0);
     let mut master = command.spawn().map_err(|error| match error.kind() {

@@ -1,11 +1,13 @@
 //! Uploads files to a host. A partial file never has the final name, and a failed upload leaves nothing behind.
 
 use std::path::Path;
-use std::time::Duration;
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
 
-use tokio::io::AsyncWrite;
+use tokio::io::{AsyncReadExt, AsyncWrite};
 
 use super::command::{Output, Privilege};
+use super::compression::{self, Encoding};
 use super::error::last_line;
 use super::link::Link;
 use super::pace::{CHUNK_SIZE, pace, paced_chunks};
@@ -24,14 +26,31 @@ const CHECK: &str = "t=$1; [ -L \"$t\" ] && exit 4; [ -d \"$t\" ] && exit 3; [ -
 /// prints the file's fingerprint, which later shows whether the digest is still valid. It starts syncing the file
 /// without waiting, which shortens a later sync. After a power loss the file may have a different digest, so every user
 /// of an uploaded file checks that first.
+///
+/// The last two arguments are the command that decodes the input, and the [`Content`].
 const STORE: &str = "t=$1; p=$2; fail() { rm -f \"$p\"; exit \"$1\"; }; trap \"fail 9\" HUP INT TERM PIPE; \
     [ ! -d \"$t\" ] || [ -L \"$t\" ] || exit 3; d=${t%/*}/; [ -d \"$d\" ] || (umask 022; mkdir -p \"$d\") || exit 6; umask 077; \
     n=$5; dd count=0 iflag=fullblock status=none < /dev/null > /dev/null 2>&1 || while [ \"$n\" -gt 0 ]; do echo; n=$((n-1)); done; \
-    { while [ \"$n\" -gt 0 ]; do dd bs=\"$6\" count=1 iflag=fullblock status=none || fail 7; echo >&3; n=$((n-1)); done; cat; } 3>&1 > \"$p\" || fail 7; \
+    { while [ \"$n\" -gt 0 ]; do dd bs=\"$6\" count=1 iflag=fullblock status=none || fail 7; echo >&3; n=$((n-1)); done; $7; } 3>&1 > \"$p\" || fail 7; \
+    [ \"$8\" = snapshot ] && [ \"$(tail -c 32 \"$p\" | od -An -v -tx1 | tr -dc 0-9a-f)\" = \"$3\" ] || { \
     sync -- \"$p\" < /dev/null > /dev/null 2>&1 & \
     s=$(openssl dgst -sha256 -r 2>/dev/null < \"$p\") || s=$(sha256sum < \"$p\") || fail 5; \
-    [ \"${s%% *}\" = \"$3\" ] || fail 8; chmod \"$4\" \"$p\" || fail 11; \
+    [ \"${s%% *}\" = \"$3\" ] || fail 8; }; chmod \"$4\" \"$p\" || fail 11; \
     mv -f \"$p\" \"$t\" || fail 10; LC_ALL=C stat -c %d:%i:%s:%y:%z \"$t\" 2>/dev/null; exit 0";
+
+/// Acknowledges and discards chunks, and fails if the host has no gzip. Arguments: their number and size.
+const MEASURE: &str = "command -v gzip > /dev/null || exit; n=$1; while [ \"$n\" -gt 0 ]; do \
+    dd bs=\"$2\" count=1 iflag=fullblock status=none > /dev/null || exit; echo; n=$((n-1)); done; cat > /dev/null";
+
+/// The first one also waits for the command to start.
+const MEASURED_CHUNKS: u64 = 3;
+
+#[derive(Clone, Copy)]
+enum Content {
+    Any,
+    /// It ends in its digest, which the program that restores it verifies. So it is neither hashed nor synced.
+    Snapshot(Encoding),
+}
 
 /// The slowest connection that a transfer's timeout allows for, in bytes per second.
 const MIN_BYTES_PER_SECOND: u64 = 32 * 1024;
@@ -98,17 +117,87 @@ impl Host {
         digest: Sha256,
         progress: &(dyn Fn(Bytes) + Send + Sync),
     ) -> Result<Stored, HostError> {
+        self.store(local, remote, mode, digest, Content::Any, progress).await
+    }
+
+    /// Uploads a snapshot for `etcdutl snapshot restore`. `digest` is the one at its end, or that of the whole file.
+    pub(crate) async fn send_snapshot(
+        &self,
+        local: &Path,
+        remote: &str,
+        digest: Sha256,
+        progress: &(dyn Fn(Bytes) + Send + Sync),
+    ) -> Result<(), HostError> {
+        let content = Content::Snapshot(self.choose_encoding(local, remote).await?);
+        self.store(local, remote, 0o600, digest, content, progress).await.map(drop)
+    }
+
+    async fn choose_encoding(&self, local: &Path, remote: &str) -> Result<Encoding, HostError> {
+        let (file, size) = self.open_local(local, remote).await?;
+        if size < compression::MIN_SIZE || matches!(self.link(), Link::Local) {
+            return Ok(Encoding::Plain);
+        }
+        // A chunk begins once the one before is acknowledged.
+        let beginnings = Mutex::new(Vec::new());
+        let progress = |sent: Bytes| {
+            if let Ok(mut beginnings) = beginnings.lock()
+                && sent.0 > beginnings.len() as u64 * CHUNK_SIZE.0
+            {
+                beginnings.push(Instant::now());
+            }
+        };
+        let (mut acks, pace) = pace(MEASURED_CHUNKS);
+        let file = file.take(MEASURED_CHUNKS * CHUNK_SIZE.0 + 1);
+        let input = CommandInput::File { file, pace, encoding: Encoding::Plain, progress: &progress };
+        let args = ["-c", MEASURE, "sh", &MEASURED_CHUNKS.to_string(), &CHUNK_SIZE.0.to_string()];
+        let measured =
+            self.transfer_step("measure the link for", &args, input, &mut acks, remote, deadline(size)).await?;
+        let beginnings = beginnings.into_inner().unwrap_or_default();
+        let is_slow = compression::is_slow(beginnings.windows(2).map(|pair| pair[1] - pair[0]));
+        let pays = measured.success() && is_slow && compression::is_compressible(local, size).await.unwrap_or(false);
+        Ok(if pays { Encoding::Gzip } else { Encoding::Plain })
+    }
+
+    async fn store(
+        &self,
+        local: &Path,
+        remote: &str,
+        mode: u32,
+        digest: Sha256,
+        content: Content,
+        progress: &(dyn Fn(Bytes) + Send + Sync),
+    ) -> Result<Stored, HostError> {
         let (file, size) = self.open_local(local, remote).await?;
         let suffix = random_suffix()
             .map_err(|error| self.transfer(remote, format!("cannot generate random numbers: {error}")))?;
         let part = format!("{remote}.part-{suffix}");
-        // A local transfer does not go through sshd, so it needs no pacing.
-        let chunks = if matches!(self.link(), Link::Local) { 0 } else { paced_chunks(size) };
+        let (content, encoding) = match content {
+            Content::Any => ("any", Encoding::Plain),
+            Content::Snapshot(encoding) => ("snapshot", encoding),
+        };
+        let (decoder, chunks) = match encoding {
+            Encoding::Gzip => ("gzip -dc", 0),
+            // A local transfer does not go through sshd, so it needs no pacing.
+            Encoding::Plain if matches!(self.link(), Link::Local) => ("cat", 0),
+            Encoding::Plain => ("cat", paced_chunks(size)),
+        };
         let (mut acks, pace) = pace(chunks);
         let digest = digest.to_string();
         let mode = format!("{mode:04o}");
-        let store = ["-c", STORE, "sh", remote, &part, &digest, &mode, &chunks.to_string(), &CHUNK_SIZE.0.to_string()];
-        let input = CommandInput::File { file, pace, progress };
+        let store = [
+            "-c",
+            STORE,
+            "sh",
+            remote,
+            &part,
+            &digest,
+            &mode,
+            &chunks.to_string(),
+            &CHUNK_SIZE.0.to_string(),
+            decoder,
+            content,
+        ];
+        let input = CommandInput::File { file: file.take(size.0), pace, encoding, progress };
         let stored = self.transfer_step("store", &store, input, &mut acks, remote, deadline(size)).await?;
         if !stored.success() {
             return Err(self.transfer(remote, why_not_stored(&stored)));

@@ -112,6 +112,7 @@ impl Draft {
             corrects_voters: false,
             moves: Vec::new(),
             unfinished_moves: Vec::new(),
+            defers_test_restore: false,
             client_urls: None,
             kubeadm_changes: Vec::new(),
             corrected_at_start,

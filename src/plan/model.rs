@@ -140,6 +140,9 @@ pub struct Plan {
     /// The latest rehearsal of the same change when the plan was made.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) rehearsal: Option<Box<RehearsalVerdict>>,
+    /// Whether the test restore of the backup is still to come, while the hosts receive it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) defers_test_restore: bool,
     /// Set if the plan builds a copy of another cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) copy: Option<Box<CopyPlan>>,

@@ -28,6 +28,7 @@ pub struct RestoreRequest<'a> {
     /// The file on the controller to send.
     pub file: &'a Path,
     pub size: Bytes,
+    /// The digest of the file. For a snapshot, the one at its end saves the host a pass.
     pub sha256: Sha256,
 }
 
@@ -80,11 +81,14 @@ pub async fn restore_beside(
     let room = run_script(host, scripts::RESTORE_ROOM, &[&site.data_dir, wal, id, &need, user], CHECK_TIMEOUT).await?;
     if room.require("state")? != "already" {
         let dir = check_path("directory", room.require("room")?)?;
-        let name = match request.from {
-            RestoreFrom::Snapshot { .. } => "snapshot.db",
-            RestoreFrom::DataDir => "data.tar.gz",
-        };
-        host.send_file(request.file, &format!("{dir}/{name}"), 0o600, request.sha256, progress).await?;
+        match request.from {
+            RestoreFrom::Snapshot { .. } => {
+                host.send_snapshot(request.file, &format!("{dir}/snapshot.db"), request.sha256, progress).await?;
+            }
+            RestoreFrom::DataDir => {
+                host.send_file(request.file, &format!("{dir}/data.tar.gz"), 0o600, request.sha256, progress).await?;
+            }
+        }
     }
     let deadline = BASE_TIMEOUT + Duration::from_secs(request.size.0 / BYTES_PER_SECOND);
     let response = match &request.from {

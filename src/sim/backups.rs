@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use async_trait::async_trait;
 
+use crate::backup::ExamineBy;
 use crate::backup::{Assembled, BackupFile, Examined, ExaminedV3, Packed, Progress};
 use crate::etcd::EtcdError;
 use crate::execute::ExecuteError;
@@ -128,7 +129,11 @@ impl Backups for SimBackups<'_> {
     fn opened(&self, id: &str) -> Result<OpenBackup<'_>, ExecuteError> {
         let examined =
             self.examined.as_ref().ok_or_else(|| ExecuteError::NoBackup { wanted: id.to_owned(), opened: None })?;
-        Ok(OpenBackup { snapshot: examined.v3.as_ref().map(|_| &self.file), examined })
+        Ok(OpenBackup { snapshot: examined.v3.as_ref().map(|_| &self.file), trailer: None, examined })
+    }
+
+    async fn examine(&self, id: &str, _: ExamineBy) -> Result<Examined, ExecuteError> {
+        Ok(self.opened(id)?.examined.clone())
     }
 
     async fn assemble(&self, run: &str, action: &RestoreAction) -> Result<Vec<Assembled>, ExecuteError> {

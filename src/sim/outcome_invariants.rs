@@ -198,6 +198,7 @@ impl Sim {
             }
             "member-declared" | "member-started" | "no-learner" => world.added_voters + world.added_learners > 0,
             "no-alarm" => world.alarm.is_some(),
+            "urls-as-declared" => any(&|no| world.moved[no]),
             "disk-room" | "disk-data" | "disk-backup" | "room-for-restore" | "disk-store" => {
                 any(&|no| world.disk_is_full(no))
             }

@@ -9,6 +9,7 @@ quota=8589934592
 #   kubernetes  values like those of pods, of which a compaction has turned a third into free pages
 make_snapshot() {
   local release ports etcd round=0 shape=${3:-large} options
+  snapshot_version=$1
   release=$("$TESTS/fixtures/get" "$1")
   mapfile -t ports < <("$TESTS/tools/free-ports" 2)
   local url=http://127.0.0.1:${ports[0]}
@@ -25,11 +26,11 @@ make_snapshot() {
   esac
   while (($(stat -c %s "$WORK/loader/member/snap/db") < $2 * 1000000)); do
     round=$((round + 1))
-    "$BUILD/examples/load" fill "$url" --prefix "/registry/$((round % 3))/$round/" --workers 2 "${options[@]}" >/dev/null
+    "$LOAD" fill "$url" --prefix "/$shape/$((round % 3))/$round/" --workers 2 "${options[@]}" >/dev/null
   done
   if [[ $shape == kubernetes ]]; then
     "$release/etcdctl" --endpoints "$url" --command-timeout 10m compact --physical \
-      "$("$release/etcdctl" --endpoints "$url" --command-timeout 10m del --prefix /registry/0/ -w json | jq .header.revision)" >/dev/null
+      "$("$release/etcdctl" --endpoints "$url" --command-timeout 10m del --prefix "/$shape/0/" -w json | jq .header.revision)" >/dev/null
     "$release/etcdctl" --endpoints "$url" put /registry/health ok >/dev/null
   fi
   "$release/etcdctl" --endpoints "$url" snapshot save "$WORK/large.db" >/dev/null 2>&1
@@ -43,5 +44,6 @@ load_snapshot() {
   for host in h1 h2 h3; do on_host "$host" "echo ETCD_QUOTA_BACKEND_BYTES=$quota >>/etc/default/etcd"; done
   "${IN_NET[@]}" "$TESTS/baseline/restore.sh" "$WORK/large.db"
   for host in h1 h2 h3; do on_host "$host" "rm -rf $DATA.old"; done
+  wait_for 20 "the cluster version is set" lab_cluster_version_is "${snapshot_version%.*}"
   sync
 }

@@ -50,3 +50,15 @@ downtimes() {
     rm "$WORK/$host.monitor"
   done
 }
+
+# Prints the peak memory in KB of the process with this command line, without its children, once it has exited.
+peak_memory() {
+  local pid name value peak=0
+  sleep 0.5
+  pid=$(pgrep -of "^$1")
+  while [[ -e /proc/$pid/exe ]]; do
+    { while read -r name value _; do [[ $name != VmHWM: ]] || peak=$value; done <"/proc/$pid/status"; } 2>/dev/null || true
+    sleep 0.5
+  done
+  echo "$peak"
+}

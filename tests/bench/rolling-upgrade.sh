@@ -19,6 +19,8 @@ runs=${1:-9} from=${2:-3.1.20} to=${3:-3.2.32} megabytes=${4:-}
 need_root
 # shellcheck source=tests/bench/lib.sh
 . "$TESTS/bench/lib.sh"
+# shellcheck source=tests/bench/data.sh
+. "$TESTS/bench/data.sh"
 read -ra other_builds <<<"${OTHER_BUILDS:-}"
 kinds=(script "${other_builds[@]}" quorate)
 if [[ -n ${ANSIBLE:-} ]]; then
@@ -34,51 +36,6 @@ if [[ -n ${NO_SHA:-} ]]; then
 fi
 "$TESTS/fixtures/release-dir" "$WORK/releases" "$to" >/dev/null
 
-# Writes $WORK/large.db, with a single member on this machine.
-make_snapshot() {
-  local release ports etcd
-  release=$("$TESTS/fixtures/get" "$from")
-  mapfile -t ports < <("$TESTS/tools/free-ports" 2)
-  local url=http://127.0.0.1:${ports[0]}
-  "$release/etcd" --data-dir "$WORK/loader" --listen-client-urls "$url" --advertise-client-urls "$url" \
-    --listen-peer-urls "http://127.0.0.1:${ports[1]}" --quota-backend-bytes "$quota" --unsafe-no-fsync 2>"$WORK/loader.log" &
-  etcd=$!
-  on_exit stop_child "$etcd"
-  wait_for 20 "the loader serves" curl -fsS "$url/health"
-  jq -nc --arg value "$(head -c 8000 /dev/urandom | base64 -w 0)" \
-    '{success: [range(128) | {request_put: {key: ("KEY" + ("\(1000 + .)00" | @base64)), value: $value}}]}' >"$WORK/batch"
-  local batch=0
-  while (($(stat -c %s "$WORK/loader/member/snap/db") < megabytes * 1000000)); do
-    sed "s|KEY|$(printf %06d $((batch += 1)) | base64)|g" "$WORK/batch" | curl -fsS -o /dev/null -d @- "$url/v3/kv/txn"
-  done
-  "$release/etcdctl" --endpoints "$url" snapshot save "$WORK/large.db" >/dev/null 2>&1
-  stop_child "$etcd"
-  rm -rf "$WORK/loader"
-}
-
-# Gives every member the snapshot as its data. Each host restores it once, and keeps the result for later runs.
-load() {
-  local host address peers pid pids=() kept=/var/tmp/restored
-  peers=$(awk '{ printf "%s%s=http://%s:2380", (NR > 1 ? "," : ""), $1, $2 }' "$LAB_DIR/hosts")
-  while read -r host address _; do
-    on_host "$host" "set -e; systemctl stop $UNIT; owner=\$(stat -c %u:%g $DATA); rm -rf $DATA
-      if [ ! -d $kept ]; then
-        cat >$kept.db
-        ${BINARY%/*}/etcdctl snapshot restore $kept.db --skip-hash-check --data-dir $kept --name $host --initial-cluster $peers \
-          --initial-advertise-peer-urls http://$address:2380 >/dev/null 2>&1
-        rm $kept.db
-      fi
-      cp -a $kept $DATA; chown -R \$owner $DATA; echo ETCD_QUOTA_BACKEND_BYTES=$quota >>/etc/default/etcd" <"$WORK/large.db" &
-    pids+=($!)
-  done <"$LAB_DIR/hosts"
-  for pid in "${pids[@]}"; do wait "$pid"; done
-  sync
-  for host in h1 h2 h3; do on_host "$host" "systemctl start --no-block $UNIT"; done
-  for address in ${ENDPOINTS//,/ }; do wait_for 120 "$address serves" net curl -fsS -m 2 "$address/health"; done
-  wait_for 20 "the cluster version is set" lab_cluster_version_is "${from%.*}"
-}
-quota=8000000000
-
 # Installs the cluster without quorate, and loads ENDPOINTS and the other variables from its env file.
 install() {
   "$TESTS/lab/remove-etcd" >/dev/null 2>&1 || true
@@ -87,7 +44,7 @@ install() {
   while read -r host _; do on_host "$host" rm -rf /usr/local/lib/quorate </dev/null; done <"$LAB_DIR/hosts"
   rm -rf "$WORK/script-backup" "$WORK/spec"
   lab_etcd "$from" ${megabytes:+--config env} >/dev/null
-  [[ -z $megabytes ]] || load
+  [[ -z $megabytes ]] || load_snapshot
   # The hosts share one disk. Flush the installation's pending writes, which would slow the members down during a run.
   sync
 }
@@ -168,18 +125,6 @@ by_ansible() {
   MOVED=$(seconds_since "$begin")
 }
 
-# Prints the peak memory in KB of the process with this command line, without its children, once it has exited.
-peak_memory() {
-  local pid name value peak=0
-  sleep 0.5
-  pid=$(pgrep -of "^$1")
-  while [[ -e /proc/$pid/exe ]]; do
-    { while read -r name value _; do [[ $name != VmHWM: ]] || peak=$value; done <"/proc/$pid/status"; } 2>/dev/null || true
-    sleep 0.5
-  done
-  echo "$peak"
-}
-
 # Sets TOTAL to the time until the last member was done, and MOVED to the time until the run ended.
 by_quorate() {
   local begin=$EPOCHREALTIME
@@ -213,7 +158,7 @@ measure() {
   echo "$1 $TOTAL $MOVED $STALL $MEMORY" | tee -a "$WORK/rows"
 }
 
-[[ -z $megabytes ]] || make_snapshot
+[[ -z $megabytes ]] || make_snapshot "$from" "$megabytes"
 for ((round = 1; round <= runs; round++)); do
   for kind in "${kinds[@]}"; do measure "$kind"; done
 done

@@ -27,6 +27,8 @@ enum Command {
         keys: u64,
         #[arg(long, default_value_t = 8)]
         value_size: usize,
+        #[arg(long, default_value = "constant")]
+        values: Values,
         /// Append this many bytes to each key.
         #[arg(long, default_value_t = 0)]
         key_padding: usize,
@@ -46,6 +48,34 @@ enum Command {
         #[arg(long)]
         stop_file: PathBuf,
     },
+}
+
+#[derive(Clone, Copy, clap::ValueEnum)]
+enum Values {
+    Constant,
+    Random,
+    /// A pod of about 3 KB, with its own names, IDs and digests.
+    Pods,
+}
+
+impl Values {
+    fn make(self, size: usize) -> Vec<u8> {
+        match self {
+            Self::Constant => vec![b'v'; size],
+            Self::Random => random(size),
+            Self::Pods => {
+                let parts = include_str!("pod.json").split('@');
+                let parts = parts.map(|part| format!("{part}{}", hex::encode(random(8))));
+                parts.collect::<String>().into_bytes()
+            }
+        }
+    }
+}
+
+fn random(size: usize) -> Vec<u8> {
+    let mut bytes = vec![0; size];
+    getrandom::fill(&mut bytes).expect("random numbers");
+    bytes
 }
 
 #[derive(prost::Message)]
@@ -121,13 +151,13 @@ async fn write_steadily(endpoint: String, rate: u32, stop_file: PathBuf) -> Resu
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Failure> {
     match Command::parse() {
-        Command::Fill { endpoint, prefix, keys, value_size, key_padding, batch, workers } => {
+        Command::Fill { endpoint, prefix, keys, value_size, values, key_padding, batch, workers } => {
             let channel = connect(&endpoint).await?;
             let started = Instant::now();
             let padding = "x".repeat(key_padding);
             let put = |number| Put {
                 key: format!("{prefix}{number:08}{padding}").into_bytes(),
-                value: vec![b'v'; value_size],
+                value: values.make(value_size),
             };
             let worker = async |worker: u64| {
                 for first in (worker * batch..keys).step_by(usize::try_from(workers * batch)?) {

@@ -471,9 +471,14 @@ pub fn prune(
     Ok(removed)
 }
 
-pub(in crate::backup) async fn verify_plain(backup: &StoredBackup) -> Result<(), BackupError> {
+/// Returns the digest of the whole snapshot file, if there is one.
+pub(in crate::backup) async fn verify_plain(
+    backup: &StoredBackup,
+    progress: &(dyn Fn(Bytes) + Send + Sync),
+) -> Result<Option<Sha256>, BackupError> {
+    let mut whole = None;
     if let Some(v3) = &backup.manifest.v3 {
-        snapshot::verify(&backup.path.join(SNAPSHOT), Some(v3.sha256)).await?;
+        whole = Some(snapshot::verify_and_digest(&backup.path.join(SNAPSHOT), Some(v3.sha256), progress).await?.1);
     }
     if let Some(v2) = &backup.manifest.v2 {
         let path = backup.path.join(V2_ARCHIVE);
@@ -486,7 +491,7 @@ pub(in crate::backup) async fn verify_plain(backup: &StoredBackup) -> Result<(),
             return Err(BackupError::Damaged { path, reason });
         }
     }
-    Ok(())
+    Ok(whole)
 }
 
 pub(in crate::backup) async fn file_digest(path: &Path) -> Result<(Bytes, Sha256), BackupError> {

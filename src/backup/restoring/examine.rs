@@ -26,7 +26,7 @@ pub struct Examined {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ExaminedV3 {
     pub revision: Revision,
-    /// The digest of all keys. `None` if there was no test restore and the manifest has no digest.
+    /// The digest of all keys. `None` if no test restore has read them, and the manifest has no digest.
     pub keys: Option<KeyDigest>,
     /// The HashKV of the restored copy, if the release supports it.
     pub hash_kv: Option<HashKv>,
@@ -51,30 +51,59 @@ impl Examined {
     }
 }
 
+/// How much of the restored copy is read.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ExamineBy {
+    Keys,
+    /// Its keys are read only if it has no `HashKV`, or if the manifest has their digest. `bump` is the members'
+    /// `--bump-revision`, which changes the hash.
+    Hash {
+        bump: Option<u64>,
+    },
+}
+
 /// Runs a test restore of the backup in `scratch`.
 pub async fn examine(opened: &Opened, tools: &Tools<'_>, scratch: &Path) -> Result<Examined, BackupError> {
+    examine_by(ExamineBy::Keys, opened, tools, scratch).await
+}
+
+pub(crate) async fn examine_by(
+    by: ExamineBy,
+    opened: &Opened,
+    tools: &Tools<'_>,
+    scratch: &Path,
+) -> Result<Examined, BackupError> {
     let release = Release::find(tools).await?;
     let work_dir = tempfile::Builder::new()
         .prefix("examine-")
         .tempdir_in(scratch)
         .map_err(|error| BackupError::file(scratch, &error))?;
-    let v3 = examine_v3(opened, &release, work_dir.path()).await?;
+    let v3 = examine_v3(by, opened, &release, work_dir.path()).await?;
     let v2 = examine_v2(opened, &release, work_dir.path()).await?;
     Ok(Examined { v3, v2 })
 }
 
-async fn examine_v3(opened: &Opened, release: &Release, work_dir: &Path) -> Result<Option<ExaminedV3>, BackupError> {
+async fn examine_v3(
+    by: ExamineBy,
+    opened: &Opened,
+    release: &Release,
+    work_dir: &Path,
+) -> Result<Option<ExaminedV3>, BackupError> {
     let Some(snapshot) = &opened.snapshot else { return Ok(None) };
     let data_dir = work_dir.join("v3");
-    release.restore_snapshot(&snapshot.path, &data_dir, snapshot.size).await?;
+    let recorded_keys = opened.kept.manifest.v3.as_ref().and_then(|recorded| recorded.keys.as_ref());
+    let bump = match by {
+        ExamineBy::Keys => None,
+        ExamineBy::Hash { bump } => bump,
+    };
+    release.restore_snapshot(&snapshot.path, &data_dir, snapshot.size, bump).await?;
     let trial = TestRestore::start(release, &data_dir, snapshot.size, Start::Plain).await?;
-    let read = read_v3(&trial).await;
+    let read = read_v3(&trial, if recorded_keys.is_some() { ExamineBy::Keys } else { by }).await;
     trial.stop().await;
     let removed = tokio::fs::remove_dir_all(&data_dir).await;
     let examined = read?;
     removed.map_err(|error| BackupError::file(&data_dir, &error))?;
-    let recorded = opened.kept.manifest.v3.as_ref();
-    if let Some(keys) = recorded.and_then(|recorded| recorded.keys.as_ref())
+    if let Some(keys) = recorded_keys
         && Some((keys.keys, keys.digest)) != examined.keys.as_ref().map(|keys| (keys.keys, keys.digest))
     {
         let describe = |keys: &KeyDigest| format!("{} keys, digest {}", keys.keys, keys.digest.short());
@@ -87,20 +116,24 @@ async fn examine_v3(opened: &Opened, release: &Release, work_dir: &Path) -> Resu
     Ok(Some(examined))
 }
 
-async fn read_v3(trial: &TestRestore) -> Result<ExaminedV3, BackupError> {
+async fn read_v3(trial: &TestRestore, by: ExamineBy) -> Result<ExaminedV3, BackupError> {
     let status = trial.client.status().await.map_err(BackupError::from_restored_copy)?;
     let revision = status.revision;
     let told_down_to = status.downgrade_to;
-    let keys = trial.client.digest_at(Some(revision)).await.map_err(BackupError::from_restored_copy)?;
+
     let hash_kv = match trial.client.hash_kv(revision).await {
         Ok(hash) => Some(hash),
         // Older versions have no hash for the revision of a compaction.
         Err(error) if error.is_unsupported() || matches!(error, EtcdError::Compacted { .. }) => None,
         Err(error) => return Err(BackupError::from_restored_copy(error)),
     };
+    let keys = match (by, hash_kv) {
+        (ExamineBy::Hash { .. }, Some(_)) => None,
+        _ => Some(trial.client.digest_at(Some(revision)).await.map_err(BackupError::from_restored_copy)?),
+    };
     let alarms = trial.client.alarms().await.map_err(BackupError::from_restored_copy)?;
     let alarms = alarms.into_iter().map(|alarm| alarm.kind).collect();
-    Ok(ExaminedV3 { revision, keys: Some(keys), hash_kv, alarms, told_down_to })
+    Ok(ExaminedV3 { revision, keys, hash_kv, alarms, told_down_to })
 }
 
 async fn examine_v2(opened: &Opened, release: &Release, work_dir: &Path) -> Result<Option<V2Tree>, BackupError> {

@@ -7,29 +7,34 @@ use crate::backup::error::BackupError;
 use crate::backup::formats::manifest::{self, Manifest, StoredBackup};
 use crate::backup::formats::opened::Opened;
 use crate::backup::repository::{choose, open_stored};
+use crate::units::Bytes;
 
 /// Opens a backup. `which` is an ID in `dir`, or the path of a backup directory or snapshot file.
 pub async fn open(dir: &Path, which: &str) -> Result<Opened, BackupError> {
     let path = Path::new(which);
     if which.contains('/') || (path.exists() && !dir.join(which).is_dir()) {
-        return open_path(path, &std::env::temp_dir()).await;
+        return open_path(path, &std::env::temp_dir(), &|_| ()).await;
     }
-    open_stored(choose(manifest::list(dir)?, dir, which)?).await
+    open_stored(choose(manifest::list(dir)?, dir, which)?, &|_| ()).await
 }
 
 /// Opens a backup directory, a snapshot file or a member's database.
-pub(crate) async fn open_path(path: &Path, scratch: &Path) -> Result<Opened, BackupError> {
+pub(crate) async fn open_path(
+    path: &Path,
+    scratch: &Path,
+    progress: &(dyn Fn(Bytes) + Send + Sync),
+) -> Result<Opened, BackupError> {
     let path = std::path::absolute(path).map_err(|error| BackupError::file(path, &error))?;
     let metadata =
         path.metadata().map_err(|error| BackupError::NoPath { path: path.clone(), reason: error.to_string() })?;
     if metadata.is_file() {
-        return snapshot_file::open(&path, scratch).await;
+        return snapshot_file::open(&path, scratch, progress).await;
     }
     if !metadata.is_dir() {
         return Err(BackupError::not_a_snapshot(path, &"it is not a regular file"));
     }
     let manifest = Manifest::read(&path)?;
-    open_stored(StoredBackup { path, manifest }).await
+    open_stored(StoredBackup { path, manifest }, progress).await
 }
 
 #[cfg(test)]

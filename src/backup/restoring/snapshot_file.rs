@@ -8,14 +8,14 @@ use time::OffsetDateTime;
 
 use crate::backup::error::BackupError;
 use crate::backup::formats::directory::PartDir;
-use crate::backup::formats::manifest::{self, Manifest, StoredBackup, V3Content, rfc3339};
+use crate::backup::formats::manifest::{Manifest, StoredBackup, V3Content, rfc3339};
 use crate::backup::formats::opened::{BackupFile, Opened, Origin, PlainCopy};
 use crate::backup::formats::rebuilt;
 use crate::backup::stores::copy::in_background;
 use crate::etcd::SnapshotDb;
 use crate::etcd::snapshot::{self, SnapshotFileError};
 use crate::spec::model::Verify;
-use crate::units::{ClusterId, MemberId, RaftIndex, Revision, Sha256, Version};
+use crate::units::{Bytes, ClusterId, MemberId, RaftIndex, Revision, Sha256, Version};
 
 /// The placeholder for the names of the cluster and the member, which a snapshot does not record.
 const UNKNOWN: &str = "unknown";
@@ -25,12 +25,13 @@ const UNKNOWN: &str = "unknown";
 /// The ID is derived from the content, so an interrupted restore accepts the same snapshot at any path, and no other
 /// snapshot at the same path. Values that a snapshot does not record are zero or [`UNKNOWN`]. The file is never
 /// modified.
-pub(in crate::backup) async fn open(path: &Path, scratch: &Path) -> Result<Opened, BackupError> {
-    let (snapshot, sha256, plain) = match snapshot::verify(path, None).await {
-        Ok(facts) => {
-            let (size, sha256) = manifest::file_digest(path).await?;
-            (BackupFile { path: path.to_owned(), size, sha256 }, facts.sha256, None)
-        }
+pub(in crate::backup) async fn open(
+    path: &Path,
+    scratch: &Path,
+    progress: &(dyn Fn(Bytes) + Send + Sync),
+) -> Result<Opened, BackupError> {
+    let (snapshot, sha256, plain) = match snapshot::verify_and_digest(path, None, progress).await {
+        Ok((facts, sha256)) => (BackupFile { path: path.to_owned(), size: facts.size, sha256 }, facts.sha256, None),
         Err(SnapshotFileError::NoDigest { .. }) => from_database(path.to_owned(), scratch).await?,
         Err(error) => return Err(explain(path, error)),
     };

@@ -82,16 +82,20 @@ impl Release {
         snapshot: &Path,
         data_dir: &Path,
         size: Bytes,
+        bump: Option<u64>,
     ) -> Result<(), BackupError> {
         // Since 3.6 only etcdutl can restore, and before 3.5 it does not exist.
         let etcdutl = self.dir.join("etcdutl");
         let tool = if etcdutl.is_file() { etcdutl } else { self.dir.join("etcdctl") };
         let snapshot = path_text(snapshot)?;
         let data_dir = path_text(data_dir)?;
-        let args = [
+        let bump = bump.map(|bump| bump.to_string());
+        let mut args = vec![
             "snapshot",
             "restore",
             snapshot,
+            // Every caller has just verified that.
+            "--skip-hash-check",
             "--data-dir",
             data_dir,
             "--name",
@@ -103,6 +107,9 @@ impl Release {
             "--initial-cluster-token",
             "quorate-trial",
         ];
+        if let Some(bump) = &bump {
+            args.extend(["--bump-revision", bump, "--mark-compacted"]);
+        }
         run(&tool, &args, deadline_for(size)).await.map(drop)
     }
 }

@@ -104,7 +104,7 @@ pub(in crate::backup) async fn verify_by_restore(
     let restore = async {
         let within = deadline_for(size);
         (request.progress)(Progress::Restoring { within });
-        release.restore_snapshot(&path, &data_dir, size).await?;
+        release.restore_snapshot(&path, &data_dir, size, None).await?;
         (request.progress)(Progress::Starting { within });
         // The restore command of some releases has been observed to modify its input file.
         let (copy, intact) = tokio::join!(

@@ -35,6 +35,7 @@ use std::time::Duration;
 
 use tokio::sync::Mutex;
 
+use crate::backup::ExaminedV3;
 use crate::erased::join_all;
 use crate::execute::effects::log_watch::LogWatch;
 use crate::execute::effects::logs::Logs;
@@ -81,6 +82,8 @@ pub struct Performer<'a> {
     /// Allows one flush at a time. A member with a busy disk responds slowly, so the others must stay fast.
     busy_disk: Arc<Mutex<()>>,
     logs: Logs,
+    /// What the test restore of this run has found.
+    test_restored: Option<ExaminedV3>,
 }
 
 impl<'a> Performer<'a> {
@@ -105,6 +108,7 @@ impl<'a> Performer<'a> {
             flushing: Vec::new(),
             busy_disk: Arc::default(),
             logs: Logs::default(),
+            test_restored: None,
         }
     }
 

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::backup::{Assembled, BackupError, BackupFile, ExaminedV3, v2_compare};
+use crate::backup::{Assembled, BackupError, BackupFile, ExamineBy, ExaminedV3, v2_compare};
 use crate::erased::join_all;
 use crate::etcd::{Consistency, EtcdAdmin, EtcdError, KeyDigest, SnapshotDb};
 use crate::execute::effects::{Performer, done, skipped};
@@ -36,8 +36,8 @@ pub async fn assemble_all(performer: &Performer<'_>, step: &Step) -> Performed {
     }))
 }
 
-/// Stages the restored data on all hosts in parallel.
-pub async fn stage_all(performer: &Performer<'_>, step: &Step) -> Performed {
+/// Stages the restored data on all hosts in parallel. A deferred test restore runs meanwhile, and must pass too.
+pub async fn stage_all(performer: &mut Performer<'_>, step: &Step) -> Performed {
     let action = action_of(step)?;
     let restore = performer.world.backups.opened(&action.backup)?;
     let set = match action.means {
@@ -52,9 +52,11 @@ pub async fn stage_all(performer: &Performer<'_>, step: &Step) -> Performed {
         .members
         .iter()
         .map(async |(name, member)| Ok::<_, ExecuteError>((name, stager.stage(name, member).await?)));
+    let (all_staged, tested) = tokio::join!(join_all(each), stager.test_restore());
+    performer.test_restored = tested?;
     let mut size = 0;
     let mut already = 0;
-    for staged in join_all(each).await {
+    for staged in all_staged {
         let (name, staged) = staged?;
         if !staged.left.is_empty() {
             performer.notice(format!(
@@ -97,6 +99,15 @@ struct Stager<'a> {
 }
 
 impl Stager<'_> {
+    async fn test_restore(&self) -> Result<Option<ExaminedV3>, ExecuteError> {
+        if !self.performer.plan.defers_test_restore {
+            return Ok(None);
+        }
+        (self.performer.events)(Event::slow_operation(self.step.id, "test restore", None));
+        let by = ExamineBy::Hash { bump: self.bump_revision };
+        Ok(self.performer.world.backups.examine(&self.action.backup, by).await?.v3)
+    }
+
     async fn stage(&self, name: &MemberName, member: &RestoreMember) -> Result<StagedRestore, ExecuteError> {
         let performer = self.performer;
         let action = self.action;
@@ -117,6 +128,7 @@ impl Stager<'_> {
                     wanted: format!("a v3 snapshot of {}", action.backup),
                     opened: None,
                 })?;
+                let file = BackupFile { sha256: self.restore.trailer.unwrap_or(file.sha256), ..file };
                 let size = file.size;
                 let identity = Identity { name, initial_cluster: self.peers, token: &token };
                 let unsupported_arch = features.unsupported_arch(target.arch);
@@ -155,9 +167,20 @@ pub async fn compare(performer: &Performer<'_>, step: &Step) -> Performed {
         return Err(step.mismatch());
     };
     let restore = performer.world.backups.opened(&backup.id)?;
-    let examined = restore.examined;
+    let mut examined = restore.examined.clone();
     let bumped = bump(performer, restore).await?.map(|bump| bump.target);
     let clients = performer.world.clients();
+    let members = u32::try_from(clients.len()).unwrap_or(u32::MAX);
+    if performer.plan.defers_test_restore {
+        examined.v3 = match &performer.test_restored {
+            Some(tested) if tested.keys.is_some() => Some(tested.clone()),
+            Some(tested) if all_have_hash(&clients, tested, bumped).await => {
+                return Ok(done(Detail::AsInBackup { members, revision: Some(tested.revision), v3: None, v2: None }));
+            }
+            // A compaction also changes the hash, so the keys decide.
+            _ => performer.world.backups.examine(&backup.id, ExamineBy::Keys).await?.v3,
+        };
+    }
     let comparison = async {
         let v3 = match &examined.v3 {
             Some(expected) => Some(match bumped {
@@ -175,7 +198,7 @@ pub async fn compare(performer: &Performer<'_>, step: &Step) -> Performed {
     };
     match comparison.await {
         Ok((v3, v2)) => Ok(done(Detail::AsInBackup {
-            members: u32::try_from(clients.len()).unwrap_or(u32::MAX),
+            members,
             revision: bumped.or(examined.v3.as_ref().map(|v3| v3.revision)),
             v3: v3.flatten(),
             v2,
@@ -189,6 +212,21 @@ pub async fn compare(performer: &Performer<'_>, step: &Step) -> Performed {
         }
         Err(CompareError::Etcd(error)) => Err(error.into()),
     }
+}
+
+async fn all_have_hash(
+    clients: &BTreeMap<MemberName, &dyn EtcdAdmin>,
+    tested: &ExaminedV3,
+    bumped: Option<Revision>,
+) -> bool {
+    let Some(expected) = tested.hash_kv else { return false };
+    if bumped.is_some_and(|bumped| expected.compact_revision != bumped) {
+        return false;
+    }
+    let responses = join_all(clients.values().map(|client| client.hash_kv(tested.revision))).await;
+    responses.into_iter().all(|response| {
+        response.is_ok_and(|found| found.hash == expected.hash && found.compact_revision == expected.compact_revision)
+    })
 }
 
 fn backup_mismatch(reason: String) -> EffectResult {

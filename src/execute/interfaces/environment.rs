@@ -9,6 +9,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use futures_util::future::LocalBoxFuture;
 
+use crate::backup::ExamineBy;
 use crate::backup::{Assembled, BackupFile, Examined, Progress};
 use crate::erased::CollectMap as _;
 use crate::etcd::{Client, Comparison, ConditionalPut, EtcdAdmin, KeyDigest, PageMismatch};
@@ -28,6 +29,7 @@ use crate::runtime::data_move::DataMover;
 use crate::runtime::{MemberHost, MemberRuntime, Site};
 use crate::spec::model::Cluster;
 use crate::state::StateError;
+use crate::units::Sha256;
 use crate::units::{MemberId, MemberName, Version};
 
 /// What the effects act on.
@@ -205,6 +207,8 @@ pub(crate) struct StoredBackup {
 #[derive(Clone, Copy)]
 pub(crate) struct OpenBackup<'a> {
     pub snapshot: Option<&'a BackupFile>,
+    /// The digest at the end of the snapshot.
+    pub trailer: Option<Sha256>,
     pub examined: &'a Examined,
 }
 
@@ -225,6 +229,8 @@ pub(crate) trait Backups: Send + Sync {
     async fn removed_members(&self, dir: &Path, members: &[MemberId]) -> Result<Vec<MemberId>, ExecuteError>;
     /// Fails unless `id` is the backup that was opened for this run.
     fn opened(&self, id: &str) -> Result<OpenBackup<'_>, ExecuteError>;
+    /// Runs a test restore of the opened backup.
+    async fn examine(&self, id: &str, by: ExamineBy) -> Result<Examined, ExecuteError>;
     /// Builds a data directory for each member from a v2 backup, and stores them under the ID of `run`.
     async fn assemble(&self, run: &str, action: &RestoreAction) -> Result<Vec<Assembled>, ExecuteError>;
     /// What [`Self::assemble`] has stored for `run`.

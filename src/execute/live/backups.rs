@@ -9,8 +9,8 @@ use futures_util::stream::FuturesUnordered;
 use time::OffsetDateTime;
 
 use crate::backup::{
-    Assembled, Assembly, LiveMember, Progress, Repository, Request, Source, Tools, TrialListens, V2Part, V3Compare,
-    V3Part, assemble, packed_set, removed_members,
+    Assembled, Assembly, ExamineBy, Examined, LiveMember, Progress, Repository, Request, Source, Tools, TrialListens,
+    V2Part, V3Compare, V3Part, assemble, examine_by, packed_set, removed_members,
 };
 use crate::execute::interfaces::environment::{Backups, OpenBackup, StoredBackup};
 use crate::execute::interfaces::error::ExecuteError;
@@ -122,18 +122,19 @@ impl Backups for World {
 
     fn opened(&self, id: &str) -> Result<OpenBackup<'_>, ExecuteError> {
         let restore = restore_of(self, id)?;
-        Ok(OpenBackup { snapshot: restore.opened.snapshot.as_ref(), examined: &restore.examined })
+        let trailer = restore.opened.kept.manifest.v3.as_ref().map(|v3| v3.sha256);
+        Ok(OpenBackup { snapshot: restore.opened.snapshot.as_ref(), trailer, examined: &restore.examined })
+    }
+
+    async fn examine(&self, id: &str, by: ExamineBy) -> Result<Examined, ExecuteError> {
+        let mut tools = local_tools(self, &self.cluster.version)?;
+        tools.login = tools.login.or_else(|| self.members.values().find_map(|member| member.client.login().cloned()));
+        Ok(examine_by(by, &restore_of(self, id)?.opened, &tools, &self.scratch_dir).await?)
     }
 
     async fn assemble(&self, run: &str, action: &RestoreAction) -> Result<Vec<Assembled>, ExecuteError> {
         let restore = restore_of(self, &action.backup)?;
-        let tools = Tools {
-            version: &action.version,
-            host_etcdctl: None,
-            local_release_dir: local_release(self, &action.version, &crate::artifact::Platform::of_controller().arch)?,
-            listens_on: listens_on(self, &action.version),
-            login: declared_login(&self.cluster),
-        };
+        let tools = local_tools(self, &action.version)?;
         let members: Vec<(MemberName, Vec<String>)> =
             action.members.iter().map(|(name, member)| (name.clone(), member.peer_urls.clone())).collect();
         let out = packed_set::begin(&restore.packed_dir, run)?;
@@ -153,6 +154,16 @@ impl Backups for World {
     fn assembled(&self, run: &str, action: &RestoreAction) -> Result<Option<Vec<Assembled>>, ExecuteError> {
         Ok(packed_set::load(&restore_of(self, &action.backup)?.packed_dir, run)?)
     }
+}
+
+fn local_tools<'w>(world: &'w World, version: &'w Version) -> Result<Tools<'w>, ExecuteError> {
+    Ok(Tools {
+        version,
+        host_etcdctl: None,
+        local_release_dir: local_release(world, version, &crate::artifact::Platform::of_controller().arch)?,
+        listens_on: listens_on(world, version),
+        login: declared_login(&world.cluster),
+    })
 }
 
 fn restore_of<'w>(world: &'w World, wanted: &str) -> Result<&'w RestoreWorld, ExecuteError> {

@@ -195,7 +195,10 @@ fn recovery_is_suggested_only_if_too_few_voters_have_their_data() {
         |it: Situation, name| it.crashing(name, Crash::DatabaseDamaged).facts(name, |it| it.data_dir.free = Bytes(0));
     let alone = || cluster().without_leader();
     assert_causes(&alone().down("m1").down("m2"), &[(Kind::Stopped, "apply")]);
-    assert_causes(&full(full(alone(), "m1"), "m2"), &[(Kind::DiskFull, "FreeDiskSpace, apply | SetDataDir, SetDataDir, apply")]);
+    assert_causes(
+        &full(full(alone(), "m1"), "m2"),
+        &[(Kind::DiskFull, "FreeDiskSpace, apply | SetDataDir, SetDataDir, apply")],
+    );
     let one_of_each = [(Kind::Stopped, "Start"), (Kind::DataMissing, "apply -replace=m2")];
     assert_causes(&alone().down("m1").emptied("m2"), &one_of_each);
     assert_causes(&alone().emptied("m1").emptied("m2"), &[(Kind::DataMissing, "recover")]);

@@ -23,6 +23,8 @@ main() {
         refuse_failed "${tool##*/} snapshot restore" "$output"
     }
     [ -f "$work_dir/data/member/snap/db" ] || refuse failed "${tool##*/} did not create $work_dir/data/member/snap/db: $output"
+    # Otherwise it would be written to disk along with the data.
+    rm -f -- "$work_dir/snapshot.db"
     stage "$wal" "$id" "$user"
     finish ok
 }

@@ -4,8 +4,9 @@
 use super::copy::Source;
 use super::rebuild::Rebuild;
 use super::sources::RestoreOrigin;
-use crate::backup::{self, Examined, Opened, Repository, Shrunk, Tools, TrialListens, packed_set};
+use crate::backup::{self, ExamineBy, Examined, Opened, Repository, Shrunk, Tools, TrialListens, packed_set};
 use crate::etcd::SnapshotDb;
+use crate::execute::interfaces::event::Event;
 use crate::execute::world::RestoreWorld;
 use crate::facts::survey::Survey;
 use crate::health::cluster::is_without_data;
@@ -15,7 +16,7 @@ use crate::observe::declared_login;
 use crate::plan::checks::external::HostCommand;
 use crate::plan::findings::Findings;
 use crate::plan::identity::{Intent, branches, check_source};
-use crate::plan::model::{CopyPlan, Kind, Plan, Proof, RestoreSource, SavedV2, SavedV3, SnapshotFile};
+use crate::plan::model::{Action, CopyPlan, Kind, Plan, Proof, RestoreSource, SavedV2, SavedV3, SnapshotFile, StepId};
 use crate::plan::rebuild::{self, attempt, copy};
 use crate::plan::restore::{self, Begin, RestoreInput};
 use crate::session::base::context::{Events, Session};
@@ -24,7 +25,7 @@ use crate::session::change::frontend::{ApplyProgress, Frontend};
 use crate::session::observation::observe::{Live, Scope};
 use crate::session::planning::plan::Planned;
 use crate::spec::model::Verify;
-use crate::units::{ClusterName, Revision, Timestamp, Version};
+use crate::units::{Bytes, ClusterName, Revision, Timestamp, Version};
 
 pub(crate) struct RestoreRequest {
     pub source: RestoreOrigin,
@@ -41,6 +42,8 @@ struct OpenRestore<'a> {
     opened: Opened,
     source: Option<Source>,
     started_at: Timestamp,
+    /// Whether the plan is run, so that a test restore can be left to the run.
+    is_run: bool,
 }
 
 impl RestoreRequest {
@@ -84,11 +87,11 @@ impl Session {
         self.check_supports(HostCommand::Restore)?;
         let Some(name) = &request.copy_of else {
             let opened = Box::pin(self.open_source(&request.source, events)).await?;
-            return Ok(OpenRestore { request, opened, source: None, started_at });
+            return Ok(OpenRestore { request, opened, source: None, started_at, is_run: false });
         };
         copy::check_runtime(&self.cluster).map_err(SessionError::Refused)?;
         let (opened, source) = Box::pin(self.open_for_copy(name, &request.source, events)).await?;
-        Ok(OpenRestore { request, opened, source: Some(source), started_at })
+        Ok(OpenRestore { request, opened, source: Some(source), started_at, is_run: false })
     }
 
     /// Restores the cluster after approval. Members whose hosts are empty are installed first, by a run of their own.
@@ -99,6 +102,7 @@ impl Session {
     ) -> Result<Ending, F::Error> {
         self.forget_destroyed_copy();
         let restore = frontend.show_slow_planning(async |events| self.open_restore(request, events).await).await?;
+        let restore = OpenRestore { is_run: !frontend.is_dry_run(), ..restore };
         let plan = async |may_install| {
             frontend
                 .show_slow_planning(async |events| Box::pin(self.plan_opened(&restore, may_install, events)).await)
@@ -130,8 +134,9 @@ impl Session {
         let request = restore.request;
         let opened = restore.opened.clone();
         let bump_revision = request.bump_revision;
-        let kubernetes = has_kubernetes_keys(&opened).await;
-        let mut live = self.observe_hosts(Scope::Present, crate::spec::model::Toggle::Off).await?;
+        let observing = self.observe_hosts(Scope::Present, crate::spec::model::Toggle::Off);
+        let (kubernetes, live) = tokio::join!(has_kubernetes_keys(&opened), observing);
+        let mut live = live?;
         live.intent = Intent::ReplaceData;
         Box::pin(self.consult_backups(&mut live)).await;
         match restore.source {
@@ -153,10 +158,23 @@ impl Session {
             .decide_restore(&mut live, &source(&examined, Proof::Manifest), request, rebuild.as_ref(), events)
             .await?;
         if self.cluster.backup.verify == Verify::Restore {
-            examined = self.examine(&opened, &live).await?;
+            let is_deferred = restore.is_run && self.can_test_in_run(&opened, &plan).await;
+            if !is_deferred {
+                if is_large(&opened) {
+                    events(Event::slow_operation(StepId(0), "test restore", None));
+                }
+                // The restore that follows an installation has its own.
+                let by = if plan.kind == Kind::Install && is_large(&opened) {
+                    ExamineBy::Hash { bump: None }
+                } else {
+                    ExamineBy::Keys
+                };
+                examined = self.examine(by, &opened, &live).await?;
+            }
             plan = self
                 .decide_restore(&mut live, &source(&examined, Proof::Trial), request, rebuild.as_ref(), events)
                 .await?;
+            plan.defers_test_restore = is_deferred;
         }
         let inventory = &live.observation.inventory;
         match (&restore.source, inventory.own_record()) {
@@ -257,7 +275,24 @@ impl Session {
         Ok(plan)
     }
 
-    async fn examine(&self, opened: &Opened, live: &Live) -> Result<Examined, SessionError> {
+    /// Whether the test restore can overlap the transfer, because it would not change the plan, and no member stops before.
+    async fn can_test_in_run(&self, opened: &Opened, plan: &Plan) -> bool {
+        let (Some(snapshot), Some(recorded), None) = (&opened.snapshot, &opened.kept.manifest.v3, &opened.v2_archive)
+        else {
+            return false;
+        };
+        let has_transfer = plan.steps().any(|step| matches!(step.action, Action::LayRestored(_)));
+        let has_hash = self.modules.knowledge.features(&self.cluster.version).has(Feature::HashKv);
+        if !is_large(opened) || !has_transfer || !has_hash || opened.is_database() {
+            return false;
+        }
+        let revision = recorded.revision;
+        let is_as_recorded =
+            move |db: &SnapshotDb| Ok(db.revisions()?.current == revision && !db.has_alarm_or_downgrade()?);
+        SnapshotDb::read(&snapshot.path, is_as_recorded).await.unwrap_or(false)
+    }
+
+    async fn examine(&self, by: ExamineBy, opened: &Opened, live: &Live) -> Result<Examined, SessionError> {
         let version = &self.cluster.version;
         let own = crate::artifact::Platform::of_controller().arch;
         let release = live.releases.iter().find(|release| release.platform.arch == own);
@@ -275,7 +310,7 @@ impl Session {
             login: declared_login(&self.cluster)
                 .or_else(|| live.observation.clients.values().find_map(|client| client.login().cloned())),
         };
-        let examined = backup::examine(opened, &tools, &self.state.scratch_dir()?).await;
+        let examined = backup::examine_by(by, opened, &tools, &self.state.scratch_dir()?).await;
         examined.map_err(SessionError::NotRestorable)
     }
 
@@ -333,6 +368,11 @@ impl Session {
             ..source
         }
     }
+}
+
+/// The test restore of a smaller snapshot takes about a second, and lets the plan show its keys.
+fn is_large(opened: &Opened) -> bool {
+    opened.snapshot.as_ref().is_some_and(|snapshot| snapshot.size >= Bytes::mebi(32))
 }
 
 /// An unreadable database is left for the test restore to report.

@@ -10,6 +10,7 @@ use crate::plan::rebuild::copy;
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
 use crate::spec::model::StoreLocation;
+use crate::units::Bytes;
 use crate::units::{Hinted, Timestamp};
 
 /// What to restore from.
@@ -161,7 +162,11 @@ impl Session {
     async fn open_at(&self, path: &Path, events: Events<'_>) -> Result<Opened, SessionError> {
         match Repository::locate(path, self.cluster.store_of(path)).map_err(SessionError::NotRestorable)? {
             Some((repository, backup)) => self.fetch(&repository, backup, events).await,
-            None => backup::open_path(path, &self.state.scratch_dir()?).await.map_err(SessionError::NotRestorable),
+            None => {
+                let size = Bytes(path.metadata().map_or(0, |metadata| metadata.len()));
+                let opened = backup::open_path(path, &self.state.scratch_dir()?, &report_reading(size, events)).await;
+                opened.map_err(SessionError::NotRestorable)
+            }
         }
     }
 
@@ -189,14 +194,21 @@ impl Session {
         identities: &Identities,
         events: Events<'_>,
     ) -> Result<Opened, SessionError> {
-        let total = Some(backup.manifest.size());
-        let progress = |done| {
-            let what = "reading the backup".to_owned();
-            events(Event::transfer(StepId(0), None, what, done, total, None));
-        };
+        let progress = report_reading(backup.manifest.size(), events);
         from.open(backup, identities, &self.state.scratch_dir()?, &progress).await.map_err(SessionError::NotRestorable)
     }
 }
+
+fn report_reading(total: Bytes, events: Events<'_>) -> impl Fn(Bytes) + Send + Sync {
+    move |done| {
+        if total >= MIN_REPORTED_SIZE {
+            events(Event::transfer(StepId(0), None, "reading the backup", done, Some(total), None));
+        }
+    }
+}
+
+/// Less is read in a moment.
+const MIN_REPORTED_SIZE: Bytes = Bytes::mebi(4);
 
 /// Each route that is given up has cost the reading of a base.
 const MAX_ROUTES: usize = 16;

@@ -10,6 +10,7 @@ use time::OffsetDateTime;
 use crate::execute::event::Event;
 use crate::journal::{Ending, Entry, Line};
 use crate::plan::model::Plan;
+use crate::plan::model::StepId;
 use crate::units::ClusterName;
 use crate::units::escape::escape;
 use crate::view::again::Again;
@@ -300,7 +301,10 @@ impl Reporter {
             }
             ProgressLine::Active { place, pace, text } => {
                 let now = LastReport::new(event, elapsed);
-                if *pace == Pace::Once || LastReport::is_due(reported.get(place), &now, LINE_INTERVAL) {
+                // The first line of a command has no rate yet.
+                let is_early = reported.get(place).is_some_and(|last| last.at < MIN_WAIT) && place.step == StepId(0);
+                let interval = if is_early { MIN_WAIT } else { LINE_INTERVAL };
+                if *pace == Pace::Once || LastReport::is_due(reported.get(place), &now, interval) {
                     reported.insert(place.clone(), now);
                     self.output.write(&format!("{at} {}\n", escape(text)));
                 }

@@ -208,6 +208,7 @@ fn plan(kind: Kind, basis: Basis, from: Option<&str>, to: &str) -> Plan {
         corrects_voters: false,
         moves: Vec::new(),
         unfinished_moves: Vec::new(),
+        defers_test_restore: false,
         client_urls: None,
         kubeadm_changes: Vec::new(),
         corrected_at_start: Vec::new(),

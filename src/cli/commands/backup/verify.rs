@@ -79,7 +79,7 @@ fn verify_path(args: &VerifyArgs, context: &Context) -> Result<Verified, Failure
             let error = unless_outage(runtime()?.block_on(repository.verify(&kept, &identities)))?.err();
             return Ok(Verified { id: args.id().to_owned(), ..backup_result(&kept, error, &identities) });
         }
-        Ok(None) => runtime()?.block_on(open_path(path, &std::env::temp_dir())),
+        Ok(None) => runtime()?.block_on(open_path(path, &std::env::temp_dir(), &|_| ())),
         Err(error @ BackupError::Store(_)) => return Err(not_verified(error)),
         Err(error) => Err(error),
     };

@@ -9,6 +9,8 @@
 . "$TESTS/support/containers.sh"
 # shellcheck source=tests/support/moves.sh
 . "$TESTS/support/moves.sh"
+# shellcheck source=tests/support/pages.sh
+. "$TESTS/support/pages.sh"
 
 refuses() {
   declare_data_dir "$1"
@@ -43,14 +45,15 @@ for moment in Pre Post; do
   each_lab_host on_host_first "mkdir -p /etc/systemd/system/etcd.service.d && cd \$_ &&
     printf '[Service]\nExecStart$moment=/bin/sh -c \"! grep -rq /mnt/fast /etc/etcd /etc/default\"\n' >picky.conf && systemctl daemon-reload"
   run_expect 1 quorate apply -auto-approve
-  echo "$OUT$ERR"; assert_contains "$OUT$ERR" "rolled back"
+  assert_contains "$OUT$ERR" "rolled back"
   each_lab_host assert_runs_in /var/lib/etcd /var/lib/etcd/member/wal
   each_lab_host on_host_first 'test ! -e /mnt/fast/etcd/member && cd /etc/systemd/system && rm etcd.service.d/picky.conf &&
-    rmdir etcd.service.d && systemctl daemon-reload'
+    ! grep -r /mnt/fast etcd.service* && systemctl daemon-reload'
 done
 
 log "the move"
-"${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" plan
+run_expect 0 "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" plan
+page_shows how-to/move-data "quorate plan" '/^Warning/,$'
 apply_spec
 assert_contains "$APPLIED" "at /mnt/fast,"
 each_lab_host assert_runs_in /mnt/fast/etcd /mnt/fast/etcd/member/wal
