@@ -11,8 +11,14 @@ use crate::spec::is_reserved_option;
 use crate::spec::model::Cluster;
 use crate::units::{Problem, fix, image, is_secret, quorate};
 
-/// What kubeadm sets by itself, besides a member's URLs and files (kubernetes: cmd/kubeadm/app/phases/etcd/local.go).
-const GENERATED: [(&str, &str); 8] = [
+/// What kubeadm sets by itself, besides a member's URLs (kubernetes: cmd/kubeadm/app/phases/etcd/local.go).
+const GENERATED: [(&str, &str); 14] = [
+    ("cert-file", "/etc/kubernetes/pki/etcd/server.crt"),
+    ("key-file", "/etc/kubernetes/pki/etcd/server.key"),
+    ("trusted-ca-file", "/etc/kubernetes/pki/etcd/ca.crt"),
+    ("peer-cert-file", "/etc/kubernetes/pki/etcd/peer.crt"),
+    ("peer-key-file", "/etc/kubernetes/pki/etcd/peer.key"),
+    ("peer-trusted-ca-file", "/etc/kubernetes/pki/etcd/ca.crt"),
     ("client-cert-auth", "true"),
     ("peer-client-cert-auth", "true"),
     ("snapshot-count", "10000"),
@@ -85,8 +91,10 @@ fn wanted_for(cluster: &Cluster, facts: &MemberFacts, config: &LocalEtcd) -> Res
             _ => &option.value,
         };
         let is_of_member = is_reserved_option(name) || name.ends_with("-urls");
-        let is_default =
-            GENERATED.contains(&(name, value)) || name.ends_with("-file") || url_list::value(facts, name).is_none();
+        if GENERATED.contains(&(name, value)) && !config.contains_key(&key) {
+            continue;
+        }
+        let is_default = name.ends_with("-file") || url_list::value(facts, name).is_none();
         let is_listed = config.contains_key(&key) && (!is_of_member || name == "data-dir");
         if cluster.settings.contains_key(name) || is_listed || !(is_of_member || is_default) {
             wanted.insert(key, value.clone());
