@@ -9,6 +9,12 @@ const KNOWLEDGE_DIR: &str = "modules/etcd";
 
 fn main() -> Result<(), Box<dyn Error>> {
     println!("cargo::rerun-if-changed={KNOWLEDGE_DIR}");
+    if env::var("CARGO_CFG_TARGET_OS")? != "linux" {
+        println!(
+            "cargo::error=Quorate runs only on Linux. Elsewhere, use its container image: see docs/how-to/install.md"
+        );
+        return Ok(());
+    }
     list_knowledge(&PathBuf::from(env::var("OUT_DIR")?).join("knowledge.rs"))
 }
 

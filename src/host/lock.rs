@@ -447,10 +447,6 @@ async fn read_tail(mut stream: Box<dyn AsyncRead + Send + Unpin>) -> Vec<u8> {
 /// Returns the time since boot, including time spent suspended, so that a lock is not considered fresh after a laptop
 /// wakes up.
 fn since_boot() -> Duration {
-    #[cfg(target_os = "linux")]
-    let clock = rustix::time::ClockId::Boottime;
-    #[cfg(not(target_os = "linux"))]
-    let clock = rustix::time::ClockId::Monotonic;
-    let now = rustix::time::clock_gettime(clock);
+    let now = rustix::time::clock_gettime(rustix::time::ClockId::Boottime);
     Duration::new(u64::try_from(now.tv_sec).unwrap_or_default(), u32::try_from(now.tv_nsec).unwrap_or_default())
 }

@@ -79,6 +79,22 @@ impl Holder {
         start_of(self.pid) == Some(self.started)
     }
 
+    /// Like [`Self::line`], with what [`Self::line_has_exited`] needs.
+    pub(crate) fn line_with_scope(&self) -> String {
+        serde_json::to_string(&ScopedHolder { holder: self.clone(), pid_scope: pid_scope() }).unwrap_or_default()
+    }
+
+    pub(crate) fn line_has_exited(line: &str) -> bool {
+        json::from_str::<ScopedHolder>(line).is_ok_and(|record| record.holder.has_exited(record.pid_scope.as_deref()))
+    }
+
+    /// Whether there is proof that the process is gone. `scope` is its [`pid_scope`].
+    pub(crate) fn has_exited(&self, scope: Option<&str>) -> bool {
+        // The mount option hidepid hides other users' processes.
+        let sees_all = start_of(1).is_some();
+        scope.is_some() && scope == pid_scope().as_deref() && sees_all && !self.is_running()
+    }
+
     /// Returns how long the lock has been held. This compares the clocks of two machines.
     pub fn held_for(&self, now: OffsetDateTime) -> Option<Duration> {
         let since = OffsetDateTime::parse(&self.since, &Rfc3339).ok()?;
@@ -95,6 +111,24 @@ impl fmt::Display for Holder {
         }
         Ok(())
     }
+}
+
+#[derive(Serialize, Deserialize)]
+struct ScopedHolder {
+    #[serde(flatten)]
+    holder: Holder,
+    pid_scope: Option<String>,
+}
+
+/// Returns where this process's ID is valid. Containers may share a host name and a machine ID.
+pub(super) fn pid_scope() -> Option<String> {
+    // The /proc of another namespace has other IDs.
+    if std::fs::read_link("/proc/self").ok()?.to_str()? != std::process::id().to_string() {
+        return None;
+    }
+    let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
+    let namespace = std::fs::read_link("/proc/self/ns/pid").ok()?;
+    Some(format!("{} {}", boot.trim(), namespace.display()))
 }
 
 /// Returns a process's start time in clock ticks since boot, or `None` if it has exited or there is no /proc.
@@ -133,6 +167,17 @@ mod tests {
         let holder = Holder { started: 1, ..Holder::this_process("a", "b", "apply", None) };
         assert!(!holder.is_running());
         assert!(!Holder { pid: 4_194_999, ..holder }.is_running());
+    }
+
+    #[test]
+    fn a_holder_is_dead_only_on_proof() {
+        let live = Holder::this_process("a", "b", "apply", None);
+        let unseen = Holder { pid: 4_194_999, ..live.clone() };
+        assert!(Holder::line_has_exited(&unseen.line_with_scope()));
+        assert!(!Holder::line_has_exited(&live.line_with_scope()));
+        assert!(!Holder::line_has_exited(&unseen.line()), "it had no /proc, or is of an earlier release");
+        assert!(!Holder::line_has_exited(&unseen.line_with_scope().replace("pid:[", "pid:[1")), "another namespace");
+        assert_eq!(Holder::read(&live.line_with_scope()), Some(live));
     }
 
     #[test]

@@ -84,7 +84,6 @@ impl Drop for JournalFile {
     }
 }
 
-#[cfg(target_os = "linux")]
 fn reserve_space(file: &File) -> std::io::Result<()> {
     use rustix::fs::{FallocateFlags, fallocate};
     use rustix::io::Errno;
@@ -93,11 +92,6 @@ fn reserve_space(file: &File) -> std::io::Result<()> {
         // Not every file system supports `fallocate`.
         Ok(()) | Err(_) => Ok(()),
     }
-}
-
-#[cfg(not(target_os = "linux"))]
-fn set_room_aside(_file: &File) -> std::io::Result<()> {
-    Ok(())
 }
 
 /// Removes a truncated last line. Returns whether there was one.

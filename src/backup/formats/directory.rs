@@ -1,6 +1,7 @@
 //! Creates backup directories atomically: a backup is written to a hidden directory next to its final name, and renamed
 //! at the end. The leftovers of a killed controller are recognized by its PID and removed by the next one.
 
+use std::fs::{File, TryLockError};
 use std::io::ErrorKind;
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
@@ -16,11 +17,21 @@ const MAX_ID_LEN: usize = 100;
 const PART: &str = "part";
 
 /// A backup directory in progress. It is removed on drop unless it was kept.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug)]
 pub(in crate::backup) struct PartDir {
     path: PathBuf,
     destination: PathBuf,
+    /// Shows that it is in use to a controller in another PID namespace.
+    _lock: File,
 }
+
+impl PartialEq for PartDir {
+    fn eq(&self, other: &Self) -> bool {
+        self.path == other.path
+    }
+}
+
+impl Eq for PartDir {}
 
 impl PartDir {
     pub(in crate::backup) fn create(dir: &Path, id: &str) -> Result<Self, BackupError> {
@@ -37,7 +48,10 @@ impl PartDir {
             _ => {}
         }
         create_private(&path)?;
-        Ok(Self { path, destination })
+        let lock = File::open(&path).map_err(|error| BackupError::file(&path, &error))?;
+        // Not every file system has locks.
+        let _ = lock.try_lock_shared();
+        Ok(Self { path, destination, _lock: lock })
     }
 
     /// Creates a directory that is never kept.
@@ -111,12 +125,12 @@ pub(in crate::backup) fn sync_dir(path: &Path) -> Result<(), BackupError> {
 /// Returns the directories of unfinished backups whose controller has exited.
 pub fn orphans(dir: &Path) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(dir).into_iter().flatten().flatten();
-    entries.filter(|entry| entry.file_name().to_str().is_some_and(is_orphan)).map(|entry| entry.path()).collect()
+    entries.map(|entry| entry.path()).filter(|path| is_orphan(path)).collect()
 }
 
 /// Removes one of the directories that [`orphans`] returns.
 pub fn remove_orphan(path: &Path) -> Result<(), BackupError> {
-    if !path.file_name().and_then(|name| name.to_str()).is_some_and(is_orphan) {
+    if !is_orphan(path) {
         return Err(BackupError::File {
             path: path.to_owned(),
             reason: "not a leftover of an unfinished backup".to_owned(),
@@ -127,15 +141,18 @@ pub fn remove_orphan(path: &Path) -> Result<(), BackupError> {
 
 /// Removes the leftovers of controllers that have exited. Errors are ignored, because they must not prevent a backup.
 fn sweep(dir: &Path) {
-    for entry in std::fs::read_dir(dir).into_iter().flatten().flatten() {
-        let name = entry.file_name();
-        if name.to_str().is_some_and(is_orphan) {
-            let _ = std::fs::remove_dir_all(entry.path());
-        }
+    for path in orphans(dir) {
+        let _ = std::fs::remove_dir_all(path);
     }
 }
 
-fn is_orphan(name: &str) -> bool {
+fn is_orphan(path: &Path) -> bool {
+    let is_locked = |dir: File| matches!(dir.try_lock(), Err(TryLockError::WouldBlock));
+    path.file_name().and_then(|name| name.to_str()).is_some_and(names_no_process)
+        && !File::open(path).is_ok_and(is_locked)
+}
+
+fn names_no_process(name: &str) -> bool {
     let Some(rest) = name.strip_prefix('.').and_then(|name| name.strip_suffix(PART)) else { return false };
     let Some(pid) = rest.strip_suffix('.').and_then(|rest| rest.rsplit('.').next()) else { return false };
     let Ok(pid) = pid.parse::<u32>() else { return false };

@@ -17,7 +17,7 @@ use crate::plan::checks::runtimes::stateful_set;
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
 use crate::session::base::lock_wait::RETRY_DELAY;
-use crate::session::base::locks::is_here;
+
 use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Cluster, Member, StatefulSet};
 use crate::state::{Holder, make_private_dir, write_private};
@@ -64,11 +64,11 @@ impl PodConnector<'_> {
         let name = format!("quorate-{}", set.name);
         let host = format!("{}/{}", set.namespace, set.name);
         let path = format!("Lease {name}");
-        let has_ended = |record: &str| Holder::read(record).is_some_and(|other| is_here(&other) && !other.is_running());
+
         let acquire = async || {
             // Nothing is written to the wrong cluster.
             pods.read().await?;
-            Lease::acquire(&pods.namespace, &name, &lock.holder.line(), has_ended).await
+            Lease::acquire(&pods.namespace, &name, &lock.holder.line_with_scope(), Holder::line_has_exited).await
         };
         let since = Instant::now();
         loop {

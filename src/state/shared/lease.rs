@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak, mpsc};
 use serde::{Deserialize, Serialize};
 use time::OffsetDateTime;
 
+use crate::state::holder::pid_scope;
 use crate::state::store::HeldLock;
 use crate::state::{Holder, LockSeen, StateError, new_id};
 use crate::store::{Bucket, ETag, Object};
@@ -45,19 +46,13 @@ impl LeaseRecord {
 
     /// Returns the seconds until the lock expires, or `None` if it has expired or its holder is known to have exited.
     fn remaining(&self, modified: i64, now: i64) -> Option<u64> {
-        if self.pid_scope.is_some() && self.pid_scope == pid_scope() && !self.holder.is_running() {
+        if self.holder.has_exited(self.pid_scope.as_deref()) {
             return None;
         }
         // Both times are rounded to seconds.
         let age = u64::try_from(now.saturating_sub(modified)).unwrap_or(0);
         self.ttl_seconds.checked_sub(age).map(|left| left.saturating_add(1))
     }
-}
-
-fn pid_scope() -> Option<String> {
-    let boot = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").ok()?;
-    let namespace = std::fs::read_link("/proc/self/ns/pid").ok()?;
-    Some(format!("{} {}", boot.trim(), namespace.display()))
 }
 
 fn key_of(cluster: &ClusterName) -> String {
