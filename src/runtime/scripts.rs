@@ -34,10 +34,10 @@ scripts! {
     FIND_DATABASE = "find the database file", ["find-database.sh"];
     SYNC_DATABASE = "sync the database's directory", ["sync-database.sh"];
     FIND_KEPT = "find a saved binary", ["find-saved-binary.sh"];
-    PREPARE_SWAP = "prepare the swap", ["lib-save.sh", "lib-package.sh", "prepare-swap.sh"];
+    PREPARE_SWAP = "prepare the swap", ["lib-save.sh", "lib-package.sh", "lib-label.sh", "prepare-swap.sh"];
     PACKAGE = "find the owning package", ["lib-package.sh", "package.sh"];
     COMMIT_SWAP = "swap the binary", ["commit-swap.sh"];
-    RESTORE_BINARY = "restore the old binary", ["rollback-binary.sh"];
+    RESTORE_BINARY = "restore the old binary", ["lib-label.sh", "rollback-binary.sh"];
     DISCARD_SWAP = "discard a prepared swap", ["discard-swap.sh"];
     CHECK_BOOT = "check the next boot", ["lib-boot.sh", "lib-activity.sh", "lib-mounts.sh", "check-boot.sh"];
     CHECK_ACTIVITY = "check what the host is doing", ["lib-activity.sh", "check-activity.sh"];
@@ -45,7 +45,7 @@ scripts! {
     BOOT_STATUS = "read the boot ID", ["lib-boot.sh", "boot-status.sh"];
     REBOOT = "reboot", ["lib-boot.sh", "lib-activity.sh", "reboot.sh"];
     FIND_TOOL = "check a tool", ["lib-tools.sh", "find-tool.sh"];
-    INSTALL_TOOL = "install a tool", ["lib-tools.sh", "install-tool.sh"];
+    INSTALL_TOOL = "install a tool", ["lib-tools.sh", "lib-label.sh", "install-tool.sh"];
     RESTORE_TOOL = "restore a tool", ["lib-tools.sh", "restore-tool.sh"];
     EDIT_SETTINGS = "change the settings", ["write-settings.sh"];
     COPY_DATA = "copy the data directory", ["lib-patch.sh", "copy-data.sh"];
@@ -87,9 +87,9 @@ scripts! {
     NOW_PROCESS = "check the member", ["lib-process.sh", "status-process.sh"];
     LOG_PROCESS = "read the log", ["lib-process.sh", "log-process.sh"];
     CREATE_PROCESS = "create the member", ["lib-process.sh", "create-process.sh"];
-    RESTORE_ROOM = "prepare for a restore", ["lib-data-swap.sh", "lib-restore.sh", "restore-dir.sh"];
-    RESTORE_SNAPSHOT = "restore the snapshot", ["lib-data-swap.sh", "lib-restore.sh", "restore-snapshot.sh"];
-    UNPACK_DATA = "unpack the data directory", ["lib-data-swap.sh", "lib-restore.sh", "unpack-data.sh"];
+    RESTORE_ROOM = "prepare for a restore", ["lib-data-swap.sh", "lib-label.sh", "lib-restore.sh", "restore-dir.sh"];
+    RESTORE_SNAPSHOT = "restore the snapshot", ["lib-data-swap.sh", "lib-label.sh", "lib-restore.sh", "restore-snapshot.sh"];
+    UNPACK_DATA = "unpack the data directory", ["lib-data-swap.sh", "lib-label.sh", "lib-restore.sh", "unpack-data.sh"];
     LEFTOVERS = "list leftovers", ["lib-leftovers.sh", "leftovers.sh"];
     REMOVE_LEFTOVERS = "remove leftovers", ["lib-leftovers.sh", "remove-leftovers.sh"];
     REMOVE_PROCESS = "remove the member", ["lib-process.sh", "remove-process.sh"];

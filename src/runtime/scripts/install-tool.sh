@@ -22,10 +22,10 @@ main() {
     finish ok
 }
 
-# The new file gets the owner and mode of the old one. A first etcdutl gets those of etcdctl.
+# The new file gets the owner, mode and label of the old one. A first etcdutl gets those of etcdctl.
 write_new() {
     model=$path
     [ -e "$model" ] || model=${path%/*}/etcdctl
     cat -- "$staged" >"$new" && chown -- "$(stat -L -c %u:%g -- "$model")" "$new" &&
-        chmod -- "$(stat -L -c %a -- "$model")" "$new" && chmod u+x -- "$new"
+        chmod -- "$(stat -L -c %a -- "$model")" "$new" && chmod u+x -- "$new" && label_like "$model" "$new"
 }

@@ -8,9 +8,26 @@ read_label() { # PATH
     [ -n "$label" ]
 }
 
+# Gives files and trees the type of MODEL.
+label_like() { # MODEL PATH...
+    has_selinux && read_label "$1" || return 0
+    shift
+    chcon -R -t "$label" -- "$@"
+}
+
+# systemd chooses a member's domain by the label of the file that its link points to.
+label_link() { # OLD-LINK NEW-LINK
+    has_selinux || return 0
+    chcon -h -- "$(stat -c %C -- "$1")" "$2" 2>/dev/null
+    linked=$(readlink -f -- "$2")
+    label_like "$1" "$linked" || return
+    keep_label "$linked" || true
+}
+
 # Adds a rule for the label that a path has, so that a relabeling of the host keeps it. Fails without semanage.
 keep_label() { # PATH
     has_selinux && read_label "$1" || return 0
+    PATH=$PATH:/usr/sbin
     [ "$(matchpathcon -n "$1" 2>/dev/null | cut -d : -f 3)" != "$label" ] || return 0
     pattern=$(printf '%s' "$1" | sed 's/[][\\.*+?^$(){}|]/\\&/g; s/ /\\s/g')
     [ ! -d "$1" ] || pattern="$pattern(/.*)?"

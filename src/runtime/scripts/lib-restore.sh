@@ -74,7 +74,9 @@ put() { # DIR REFERENCE USER
         output=$(set_owner -R -- "$owner" "$1" 2>&1) || refuse_failed "changing the owner of $1 to $owner" "$output"
     fi
     output=$(chmod -- "$mode" "$1" 2>&1) || refuse_failed "setting the mode of $1" "$output"
-    if [ -d "$2" ] && command -v selinuxenabled >/dev/null 2>&1 && selinuxenabled; then
+    if has_selinux && [ ! -d "$2" ]; then
+        chcon -R -- "$(PATH=$PATH:/usr/sbin matchpathcon -m dir -n "$2")" "$1" 2>/dev/null
+    elif has_selinux; then
         output=$(chcon -R --reference="$2" -- "$1" 2>&1) || refuse_failed "copying the SELinux label of $2 to $1" "$output"
     fi
     # Replacement data must be durable before it is used.

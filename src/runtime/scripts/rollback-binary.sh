@@ -43,11 +43,14 @@ restore_link() {
         [ "$digest" != "$old" ] || to=$link
     fi
     output=$(ln -s -- "$to" "$staged_file" 2>&1) || refuse_failed "creating $staged_file" "$output"
+    label_link "$path" "$staged_file" 2>/dev/null
 }
 
 # Hard-links the saved binary, which needs no disk space. Applies only if PATH is missing or has the same attributes.
 link_saved() {
     if [ -e "$path" ]; then
+        # A relabeling of the store would reach both names.
+        ! has_selinux || return 1
         [ "$(file_attributes "$path")" = "$(file_attributes "$saved")" ] || return 1
     fi
     ln -- "$saved" "$staged_file" 2>/dev/null
