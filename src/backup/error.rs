@@ -82,7 +82,7 @@ impl Hinted for BackupError {
             Self::Identity { .. } => fix!("use a file that age-keygen wrote, without a passphrase"),
             Self::NoIdentity { .. } => {
                 fix!(
-                    "pass the private key with -identity=FILE, or set QUORATE_AGE_IDENTITY_FILE or \
+                    "pass the private key with -age-key=FILE, or set QUORATE_AGE_IDENTITY_FILE or \
                      QUORATE_AGE_IDENTITY"
                 )
             }

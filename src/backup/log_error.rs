@@ -104,7 +104,7 @@ impl Hinted for LogError {
             ),
             Self::Segment { flaw, .. } if !flaw.is_damage() => {
                 fix!(
-                    "pass the private key with -identity=FILE, or set QUORATE_AGE_IDENTITY_FILE or QUORATE_AGE_IDENTITY"
+                    "pass the private key with -age-key=FILE, or set QUORATE_AGE_IDENTITY_FILE or QUORATE_AGE_IDENTITY"
                 )
             }
             Self::Hole { after } | Self::Segment { after, .. } => {

@@ -107,7 +107,7 @@ pub fn given(context: &Context, sensitive: &[String]) -> Given {
 
 /// A pipe cannot be read again, and anything but a file could be a key that was passed by mistake.
 pub(super) fn identity_options(files: &[std::path::PathBuf]) -> Vec<String> {
-    files.iter().filter(|path| path.is_file()).map(|path| format!("-identity={}", path.display())).collect()
+    files.iter().filter(|path| path.is_file()).map(|path| format!("-age-key={}", path.display())).collect()
 }
 
 /// Adds this command's options to the commands that findings suggest.

@@ -94,8 +94,8 @@ for ((round = 1; round <= rounds; round++)); do
     case $kind in
       script) by_script ;;
       file) by_quorate file restore -auto-approve "$WORK/large.db" ;;
-      encrypted) by_quorate encrypted restore -auto-approve "-identity=$WORK/key" "$base" ;;
-      log) by_quorate log restore -auto-approve "-identity=$WORK/key" "$moment" ;;
+      encrypted) by_quorate encrypted restore -auto-approve "-age-key=$WORK/key" "$base" ;;
+      log) by_quorate log restore -auto-approve "-age-key=$WORK/key" "$moment" ;;
       backup) by_quorate backup backup ;;
       replace) by_quorate replace apply -auto-approve -replace=h2 ;;
     esac

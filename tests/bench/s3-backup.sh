@@ -49,10 +49,10 @@ rm -r "$SPEC/.quorate/backups"
 age-keygen -o "$WORK/key" 2>/dev/null
 set_backup 'to = "s3://quorate/bench"' "endpoint = \"$S3_ENDPOINT\"" "encrypt_to = [\"$(age-keygen -y "$WORK/key")\"]"
 measure "encrypted backup to S3" backup
-measure "verify it, with decryption" backup verify -identity="$WORK/key" all
+measure "verify it, with decryption" backup verify -age-key="$WORK/key" all
 kill_s3
 start_azurite
 set_backup 'to = "az://quorate/bench"' "encrypt_to = [\"$(age-keygen -y "$WORK/key")\"]"
 measure "encrypted backup to Azure" backup
-measure "verify it, with decryption" backup verify -identity="$WORK/key" all
+measure "verify it, with decryption" backup verify -age-key="$WORK/key" all
 echo "Backup size: $(quorate backup list -json | jq '.backups[0].size / 1048576 | round') MB"

@@ -172,6 +172,14 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_backup_of_another_pid_namespace_is_no_orphan() {
+        let root = tempfile::tempdir().unwrap();
+        let part = PartDir::create(root.path(), "b1").unwrap();
+        std::fs::rename(part.path(), root.path().join(".b1.4194999.part")).unwrap();
+        assert_eq!(orphans(root.path()), Vec::<PathBuf>::new());
+    }
+
+    #[test]
     fn directory_is_complete_or_absent() {
         let root = tempfile::tempdir().unwrap();
         let dir = root.path().join("backups");

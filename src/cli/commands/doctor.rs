@@ -40,9 +40,9 @@ pub(in crate::cli) struct DoctorArgs {
     /// Also show each member's measurements, and the largest prefixes and keys.
     #[arg(long)]
     verbose: bool,
-    /// A file with an age identity that decrypts the backup. Can be repeated.
-    #[arg(long, value_name = "FILE", requires = "backup")]
-    identity: Vec<PathBuf>,
+    /// A file with a private age key that decrypts the backup. Can be repeated.
+    #[arg(long, alias = "identity", value_name = "FILE", requires = "backup")]
+    age_key: Vec<PathBuf>,
     #[command(flatten)]
     json: Json,
     #[command(flatten)]
@@ -69,7 +69,7 @@ fn run(args: &DoctorArgs, context: &Context) -> Result<Exit, Failure> {
         return run_fleet(args, context);
     }
     let mut session = session::open(context)?;
-    session.identity_files = args.identity.iter().map(|path| specs::expand_home(path)).collect();
+    session.identity_files = args.age_key.iter().map(|path| specs::expand_home(path)).collect();
     // In a file or a pipe, the report stands alone.
     let is_live = context.screen.progress_format() == ProgressFormat::Live;
     let examine = session::observe(context, &session, async |events| {

@@ -26,9 +26,9 @@ pub(in crate::cli) struct RehearseArgs {
     /// Restore the clone from this backup instead of a fresh one: an ID, a backup directory or a snapshot file.
     #[arg(long, value_name = "BACKUP")]
     backup: Option<String>,
-    /// A file with an age identity that decrypts the backup. Can be repeated.
-    #[arg(long, value_name = "FILE", requires = "backup")]
-    identity: Vec<PathBuf>,
+    /// A file with a private age key that decrypts the backup. Can be repeated.
+    #[arg(long, alias = "identity", value_name = "FILE", requires = "backup")]
+    age_key: Vec<PathBuf>,
     /// Run this shell command before the change, while versions are mixed, and after it. It finds the clone in
     /// ETCDCTL_ENDPOINTS.
     #[arg(long, value_name = "COMMAND", value_parser = parse_command)]
@@ -75,7 +75,7 @@ fn run(args: &RehearseArgs, context: &Context) -> Result<Exit, Failure> {
     let check = args.check.clone().map(|command| Check { command, timeout: args.check_timeout });
     let request = RehearsalRequest { backup: args.backup.clone(), check, rollback: args.rollback, keep: args.keep };
     let mut session = session::open(context)?;
-    session.identity_files = args.identity.iter().map(|path| specs::expand_home(path)).collect();
+    session.identity_files = args.age_key.iter().map(|path| specs::expand_home(path)).collect();
     let screen = &context.screen;
     let is_human = screen.format == Format::Human;
     let style = screen.style();

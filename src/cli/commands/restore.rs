@@ -34,9 +34,9 @@ pub(in crate::cli) struct RestoreArgs {
     /// With -prefix, -key or -namespace, also reset the keys that have changed. A backup saves their values first.
     #[arg(long, requires = "keys", conflicts_with_all = ["bump_revision", "from_scratch"])]
     overwrite: bool,
-    /// A file with an age identity that decrypts the backup. Can be repeated.
-    #[arg(long, value_name = "FILE")]
-    identity: Vec<PathBuf>,
+    /// A file with a private age key that decrypts the backup. Can be repeated.
+    #[arg(long, alias = "identity", value_name = "FILE")]
+    age_key: Vec<PathBuf>,
     /// Raise the revision by N and mark earlier revisions compacted, so that watchers reload. Kubernetes data gets a
     /// billion, unless N is 0.
     #[arg(long, value_name = "N", value_parser = parse_bump, conflicts_with = "keys")]
@@ -88,7 +88,7 @@ impl Command for RestoreArgs {
 
 fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
     let bump = args.bump_revision.map(|bump| format!("-bump-revision={bump}"));
-    let identity_files: Vec<_> = args.identity.iter().map(|path| specs::expand_home(path)).collect();
+    let identity_files: Vec<_> = args.age_key.iter().map(|path| specs::expand_home(path)).collect();
     let mut resume_options = again::identity_options(&identity_files);
     resume_options.extend(args.branch.map(|branch| format!("-branch={branch}")));
     let copy_of = args.copy_of.as_ref().map(|name| format!("-copy-of={name}"));

@@ -87,7 +87,7 @@ pub fn verified_text(verified: &[Verified], style: Style) -> String {
                     None if one.is_database => "all records can be read",
                     None => "all checksums match",
                     Some(true) => "decrypted, and all checksums match",
-                    Some(false) => "the encrypted files are intact; pass -identity=FILE to also decrypt them",
+                    Some(false) => "the encrypted files are intact; pass -age-key=FILE to also decrypt them",
                 };
                 (Tone::Good, "good", format!("{}, {}: {checked}", one.id, one.size))
             }
@@ -114,7 +114,7 @@ pub fn verified_text(verified: &[Verified], style: Style) -> String {
         0 if locked > 0 => (
             Tone::Warn,
             format!(
-                "The key does not fit {}. Pass the private key of a recipient in its manifest.json with -identity=FILE.",
+                "The key does not fit {}. Pass the private key of a recipient in its manifest.json with -age-key=FILE.",
                 count(locked, "backup", "backups")
             ),
         ),

@@ -29,9 +29,9 @@ pub(super) struct ExportArgs {
     /// The branch to read, if the cluster has forked and no member shows which one is meant.
     #[arg(long, value_name = "ID")]
     branch: Option<BranchId>,
-    /// A file with an age identity that decrypts the backup. Can be repeated.
-    #[arg(long, value_name = "FILE")]
-    identity: Vec<PathBuf>,
+    /// A file with a private age key that decrypts the backup. Can be repeated.
+    #[arg(long, alias = "identity", value_name = "FILE")]
+    age_key: Vec<PathBuf>,
     #[command(flatten)]
     json: Json,
     #[command(flatten)]
@@ -56,7 +56,7 @@ impl Command for ExportArgs {
 
 fn run(args: &ExportArgs, context: &Context) -> Result<Exit, Failure> {
     let mut session = session::open(context)?;
-    session.identity_files = args.identity.iter().map(|path| specs::expand_home(path)).collect();
+    session.identity_files = args.age_key.iter().map(|path| specs::expand_home(path)).collect();
     session.chosen_branch = args.branch;
     let files = args.files.as_deref().map(specs::expand_home);
     let source = args.source.source();

@@ -30,9 +30,9 @@ pub(super) struct LogArgs {
     /// Read the cluster's own history, even if there is a change log.
     #[arg(long)]
     live: bool,
-    /// A file with an age identity that decrypts the change log. Can be repeated.
-    #[arg(long, value_name = "FILE")]
-    identity: Vec<PathBuf>,
+    /// A file with a private age key that decrypts the change log. Can be repeated.
+    #[arg(long, alias = "identity", value_name = "FILE")]
+    age_key: Vec<PathBuf>,
     #[command(flatten)]
     json: Json,
     #[command(flatten)]
@@ -53,7 +53,7 @@ impl Command for LogArgs {
 
 fn run(args: &LogArgs, context: &Context) -> Result<Exit, Failure> {
     let mut session = session::open(context)?;
-    session.identity_files = args.identity.iter().map(|path| specs::expand_home(path)).collect();
+    session.identity_files = args.age_key.iter().map(|path| specs::expand_home(path)).collect();
     let search = Search { filter: args.keys.filter(), only_deletions: args.deletions, limit: args.limit as usize };
     // In a file or a pipe, the list stands alone.
     let shows_progress = context.screen.progress_format() == ProgressFormat::Live;

@@ -26,9 +26,9 @@ pub(super) struct VerifyArgs {
     /// A backup ID, `all`, a backup directory or URL, a file from `etcdctl snapshot save`, or a member/snap/db.
     #[arg(value_name = "ID", required_unless_present_any = ["all", "select"])]
     id: Option<String>,
-    /// A file with an age identity that decrypts the backup. Can be repeated.
-    #[arg(long, value_name = "FILE")]
-    identity: Vec<PathBuf>,
+    /// A file with a private age key that decrypts the backup. Can be repeated.
+    #[arg(long, alias = "identity", value_name = "FILE")]
+    age_key: Vec<PathBuf>,
     #[command(flatten)]
     json: Json,
     #[command(flatten)]
@@ -110,7 +110,7 @@ fn identities<'a>(
     if !backups.into_iter().any(|kept| kept.manifest.encryption.is_some()) {
         return Ok(Identities::default());
     }
-    Identities::load(&args.identity.iter().map(|path| specs::expand_home(path)).collect::<Vec<_>>())
+    Identities::load(&args.age_key.iter().map(|path| specs::expand_home(path)).collect::<Vec<_>>())
         .map_err(not_verified)
 }
 

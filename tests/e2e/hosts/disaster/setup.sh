@@ -19,7 +19,7 @@ check_out() {
   sed -i -E "/address/s/10\.77\.0\.11/10.77.0.1$2/" "$SPEC/cluster.hcl"
   ENDPOINTS=https://10.77.0.1$2:2379
 }
-restore() { run_expect "$1" quorate restore -auto-approve -identity=key.txt "${@:2}" "$first"; }
+restore() { run_expect "$1" quorate restore -auto-approve -age-key=key.txt "${@:2}" "$first"; }
 assert_current_trust() {
   assert_rebuilt
   ! lab_etcdctl --cert "$LAB_DIR/pki/client.crt" --key "$LAB_DIR/pki/client.key" --command-timeout=2s get kept ||

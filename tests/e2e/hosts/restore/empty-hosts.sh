@@ -46,17 +46,17 @@ on_host h4 systemd-run -u events /opt/etcd --data-dir=/var/lib/events --listen-p
   --{listen,advertise}-client-urls=http://127.0.0.1:3379
 run_expect 1 quorate restore -auto-approve "$WORK/plain"
 assert_contains "$ERR" "the backup lacks the key"
-run_expect 0 quorate restore -dry-run -identity=key.txt "$BACKUP"
+run_expect 0 quorate restore -dry-run -age-key=key.txt "$BACKUP"
 assert_contains "$OUT" "h1: the files that the backup records"
 on_host h3 test ! -e /etc/default/etcd
 
 log "the first attempt is killed after one member"
-in_background restore -auto-approve -identity=key.txt "$BACKUP"
+in_background restore -auto-approve -age-key=key.txt "$BACKUP"
 wait_for 60 "h3 has the unit" on_host h3 test -e /etc/systemd/system/etcd.service
 kill -KILL "$RUN"
 wait "$RUN" || true
 on_host h3 'test -d /var/lib/etcd/member || ! systemctl is-enabled etcd'
-run_expect 0 quorate restore -auto-approve -lock-timeout=30s -identity=key.txt "$BACKUP"
+run_expect 0 quorate restore -auto-approve -lock-timeout=30s -age-key=key.txt "$BACKUP"
 assert_rebuilt
 assert_eq "$(on_host h3 systemctl cat etcd)" "$unit" "the unit"
 on_host h3 'grep -q hunter2 /etc/default/etcd && pgrep -u etcd -x etcd && ls /var/lib/etcd/wal/*.wal && systemctl is-enabled etcd'
@@ -72,7 +72,7 @@ on_host h3 'mkdir /var/lib/etcd/wal && mount --bind /mnt/wal /var/lib/etcd/wal'
 on_host h4 'ln -s /mnt/wal /var/lib/etcd/wal'
 each 'systemctl --no-block start etcd'
 wait_for 60 "the cluster serves" lab_etcdctl put kept no
-run_expect 0 quorate restore -auto-approve -identity=key.txt "$BACKUP"
+run_expect 0 quorate restore -auto-approve -age-key=key.txt "$BACKUP"
 assert_rebuilt
 each 'ls /mnt/wal/*.wal'
 

@@ -98,5 +98,5 @@ assert_contains "$OUT" "has forked"
 log "a store that a released version has written"
 tar -C "$WORK" -xzf "$TESTS/compat/bb56b655/identity/state.tar.gz"
 STORE=$WORK/.quorate/backups declare_cluster released test
-run_expect 0 quorate restore -as-copy -auto-approve -to-time=latest "-identity=$TESTS/compat/ed257fed/identity.txt"
+run_expect 0 quorate restore -as-copy -auto-approve -to-time=latest "-age-key=$TESTS/compat/ed257fed/identity.txt"
 assert_eq "$(m1 get --prefix /in- --print-value-only | xargs)" "1 2" "the keys of its base and its log"

@@ -38,16 +38,16 @@ assert_eq "$(find "$SPEC/vault" -type f -printf '%f\n' | sort | xargs)" \
   "manifest.json manifest.json.sha256 setup.json setup.json.age snapshot.db.age v2.tar.gz.age" "the files after pruning"
 assert_eq "$(grep -rl 'v3 value' "$SPEC/vault" "$SPEC/.quorate" || true)" "" "plaintext on the controller"
 age-keygen -o "$WORK/other-key" 2>/dev/null
-run_expect 1 quorate backup verify all -identity="$WORK/other-key"
+run_expect 1 quorate backup verify all -age-key="$WORK/other-key"
 assert_contains "$OUT" "The key does not fit 1 backup."
 assert_not_contains "$OUT" BAD
 cp -r "$dir" "$WORK/copy"
 printf 12345678 | dd of="$WORK/copy/snapshot.db.age" bs=1 seek=100000 conv=notrunc status=none
 run_expect 1 quorate backup verify "$WORK/copy"
 assert_contains "$OUT" "snapshot.db.age: damaged"
-run_expect 1 quorate restore -auto-approve -identity="$WORK/key" "$WORK/copy"
+run_expect 1 quorate restore -auto-approve -age-key="$WORK/key" "$WORK/copy"
 assert_contains "$ERR" "snapshot.db.age: damaged"
-restores -identity=<(cat "$WORK/key") "$(basename "$dir")"
+restores -age-key=<(cat "$WORK/key") "$(basename "$dir")"
 
 log "plain in a bucket, in several parts"
 for i in $(seq 20); do head -c 700000 /dev/urandom | base64 | etcdctl3 put "bulk/$i" >/dev/null; done

@@ -72,7 +72,7 @@ encrypts_while_migrating() {
   QUORATE_AGE_IDENTITY_FILE=$WORK/stranger run_expect 1 quorate backup verify all
   assert_contains "$OUT" "is not encrypted to any of the given identities"
   key=$(grep ^AGE "$WORK/first")
-  run_expect 1 quorate backup verify all -identity="$key"
+  run_expect 1 quorate backup verify all -age-key="$key"
   assert_contains "$ERR" "it is a key, not a path"
   assert_not_contains "$OUT$ERR" "${key: -20}"
   set_backup "encrypt_to = [\"$key\"]"

@@ -43,13 +43,13 @@ ctl m1 put /password hush >/dev/null
 log_reaches "$(revision)"
 is_merged() { (($(store_keys quorate | grep -c '[.]seg$') < 40)); }
 wait_for 120 "old segments are merged" is_merged
-run_expect 0 quorate backup verify all "-identity=$WORK/key"
+run_expect 0 quorate backup verify all "-age-key=$WORK/key"
 assert_contains "$OUT" "has the cluster's HashKV"
 run_expect 0 quorate backup verify all
 assert_contains "$OUT" "its checksums match"
 run_expect 1 quorate backup log
-assert_contains "$ERR" "-identity=FILE"
-run_expect 0 quorate backup log -key=/password "-identity=$WORK/key" -json
+assert_contains "$ERR" "-age-key=FILE"
+run_expect 0 quorate backup log -key=/password "-age-key=$WORK/key" -json
 assert_eq "$(json "$WORK/OUT" '.revisions[].revision')" "$(revision)" "the revision of the key"
 
 log "compaction overtakes a stopped recorder"
@@ -70,5 +70,5 @@ log_reaches "$(revision)" 2
 lose_data m1 m2
 run_expect 1 quorate recover
 assert_contains "$OUT" "log-is-newer"
-run_expect 0 quorate restore -to-time=latest "-identity=$WORK/key" -auto-approve
+run_expect 0 quorate restore -to-time=latest "-age-key=$WORK/key" -auto-approve
 assert_eq "$(ctl m3 get /newest --print-value-only) $(ctl m3 user list)" "yes app" "the key and the user"

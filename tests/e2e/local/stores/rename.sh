@@ -35,7 +35,7 @@ assert_contains "$OUT" "state mv test prod"
 from job run_expect 0 quorate state mv test prod
 assert_contains "$OUT" "Moved 2 runs, 1 backup"
 assert_eq "$(store_keys quorate | grep -E '(index|backups)/test/|-test(\.json)?$' | grep -v follower || true)" "" "objects of the old name"
-run_expect 0 quorate restore -auto-approve -identity="$WORK/key.txt" -to-time=latest
+run_expect 0 quorate restore -auto-approve -age-key="$WORK/key.txt" -to-time=latest
 assert_eq "$(etcdctl3 get --print-value-only key)" logged "the value from the log"
 
 log "removal"
@@ -44,4 +44,4 @@ run_expect 0 quorate state rm prod -json
 assert_eq "$(json "$WORK/OUT" .change.runs)" 3 "runs"
 run_expect 0 quorate runs -json
 assert_eq "$(json "$WORK/OUT" .count)" 0 "listed runs"
-run_expect 0 quorate backup verify all -cluster=prod -identity="$WORK/key.txt"
+run_expect 0 quorate backup verify all -cluster=prod -age-key="$WORK/key.txt"
