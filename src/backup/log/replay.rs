@@ -106,7 +106,9 @@ impl ChangeLog {
         let route = route.clone();
         let identities = identities.clone();
         let scratch = Arc::new(PartDir::temporary(scratch)?);
-        in_background(progress, move |job| {
+        let result = scratch.path().join(crate::backup::formats::manifest::SNAPSHOT);
+        let progress = |read: Bytes| progress(Bytes(read.0 + result.metadata().map_or(0, |written| written.len())));
+        in_background(&progress, move |job| {
             let replay = log.replay(&route, &base, &identities, scratch.path(), job)?;
             replay.compare(2, &base.kept.path)?;
             let revision = replay.history.revision();

@@ -14,7 +14,7 @@ pub(crate) fn with_sources<'c>(cluster: &'c Cluster, inventory: &Inventory) -> C
     let is_voting = |member: &Member| {
         inventory.member(&member.name).and_then(|view| view.etcd.known()).is_some_and(|etcd| !etcd.is_learner)
     };
-    if !cluster.rollout.removes_unlisted || cluster.members.iter().any(is_voting) {
+    if cluster.members.is_empty() || cluster.members.iter().any(is_voting) {
         return Cow::Borrowed(cluster);
     }
     let mut widened = cluster.clone();

@@ -17,8 +17,9 @@ use crate::runtime::HostCall;
 use crate::site::render_manifest;
 use crate::units::image;
 
-/// How long the kubelet may take to start the process. It reads its folder every 20 s if it misses a change.
-const START_TIMEOUT: Duration = Duration::from_secs(120);
+/// How long the kubelet may take to start the process. It reads its folder every 20 s if it misses a change. While
+/// etcd has no quorum, it first waits for several requests to the API server, of 34 s each.
+const START_TIMEOUT: Duration = Duration::from_secs(300);
 
 pub(super) struct PodMember<'a> {
     pub site: &'a Site,

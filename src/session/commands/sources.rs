@@ -78,8 +78,7 @@ impl Session {
         events: Events<'_>,
     ) -> Result<Opened, SessionError> {
         let repository = Repository::of(&self.cluster.backup);
-        let progress =
-            |done| events(Event::transfer(StepId(0), None, "replaying the change log".to_owned(), done, None, None));
+
         let mut damaged_bases = Vec::<String>::new();
         let mut damage = None::<SessionError>;
         for _ in 0..MAX_ROUTES {
@@ -103,6 +102,12 @@ impl Session {
                     continue;
                 }
                 base => base?,
+            };
+            // The result is about as large as its base.
+            let size = base.kept.manifest.size();
+            let progress = |done| {
+                let total = (done < size).then_some(size);
+                events(Event::transfer(StepId(0), None, "replaying the change log", done, total, None));
             };
             match log.restore(&route, base, &identities, &self.state.scratch_dir()?, &progress).await {
                 Err(error) if !self.is_copy_source && log.note_damage(&error) => {

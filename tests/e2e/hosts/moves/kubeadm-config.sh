@@ -26,7 +26,6 @@ sed -i 's/runtime "static_pod" {}/runtime "static_pod" {\n  }/; s/runtime "stati
 declare_wal_dir
 sed -i 's/^  settings *= {$/&\n    quota-backend-bytes = 4294967296/' "$SPEC/cluster.hcl"
 declare_version 3.6.18
-"${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" plan
 apply_spec
 run_expect 0 quorate drift
 
