@@ -1,5 +1,5 @@
-# Runs one drift check every 15 minutes. The spec is a ConfigMap and the SSH key is a Secret. Build the image from the
-# repository's Containerfile. Both a finding (exit code 2) and an error (1) fail the job.
+# Runs one drift check every 15 minutes. The spec is a ConfigMap and the SSH key is a Secret. For the image, see
+# docs/how-to/install.md. Both a finding (exit code 2) and an error (1) fail the job.
 apiVersion: batch/v1
 kind: CronJob
 metadata:

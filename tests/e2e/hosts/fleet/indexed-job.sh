@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # Runs examples/fleet on a one-node Kubernetes: the Indexed Job sweeps two real clusters and one that is down, stores its
-# results in S3, and `drift -collect` merges them. The image comes from the Containerfile's last stage, with this build
-# of quorate and the lab's Debian in place of the two images that it would download.
+# results in S3, and `drift -collect` merges them. The image is a release's, with this build of quorate.
 # suite: sampled
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
@@ -19,14 +18,9 @@ lab_etcd 3.5.37 --hosts h2
 lab_etcd 3.5.37 --hosts h3
 
 log "the image"
-mkdir -p "$WORK/image/build/src/target/release"
-strip -o "$WORK/image/build/src/target/release/quorate" "$QUORATE"
-cp "$REPO/Containerfile" "$WORK/image/"
-tar -C "$WORK" -c image | on_host h1 tar -C /root -x
-tar -C "$("$TESTS/lab/base-image")" --exclude=./usr/share/{doc,locale,man} -c . | on_host h1 podman import -q - localhost/debian
-on_host h1 podman build -q --network=host --isolation=chroot --layers=false --build-arg BASE=localhost/debian \
-  --build-context build=/root/image/build -t "$IMAGE" /root/image
-on_host h1 "podman save $IMAGE | ctr -n k8s.io images import -"
+run_expect 0 "$REPO/.ci/package" --out "$WORK/dist" --binary "$QUORATE" image
+gzip -dc "$WORK"/dist/*.tar.gz | on_host h1 ctr -n k8s.io images import -
+on_host h1 ctr -n k8s.io images tag "localhost/quorate:${IMAGE##*:}" "$IMAGE"
 
 log "the store, which pods reach through a relay on the lab's bridge"
 start_s3

@@ -4,6 +4,16 @@
 # runs: first
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+
+upgrade() {
+  use_process_spec "$1" 'soak = "0s"'
+  apply 3.5.37
+  apply 3.6.18
+  assert_contains "$(curl -fsS "$(endpoint m1)/version")" '"etcdcluster":"3.6.0"'
+  "$TESTS/cluster/stop" "$SPEC"
+}
 
 # This profile builds fastest, and leaves the binary of the other tests alone.
 target=${BUILD%/*}
@@ -12,8 +22,10 @@ install_and_check() {
   run_expect 0 cargo install --locked --profile quickstart --target-dir "$target" --root "$WORK/root" "$@"
   run_expect 0 "$WORK/root/bin/quorate" explain 3.5-3.6
   assert_contains "$OUT" "3.6"
+  QUORATE=$WORK/root/bin/quorate upgrade "from$1"
 }
 
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
 cd "$REPO"
 run_expect 0 cargo package --locked --no-verify --allow-dirty --target-dir "$target"
 mkdir "$WORK/crate"
