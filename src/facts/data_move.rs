@@ -145,6 +145,8 @@ pub(crate) struct TargetFacts {
     pub is_read_only: bool,
     /// Neither `fstab` nor a unit mounts the target's file system at boot.
     pub is_mounted_by_hand: bool,
+    /// The directory above the target exists, and the member's account cannot write to it.
+    pub is_parent_foreign: bool,
     /// A mount point above the target that `fstab` or a unit has, with nothing mounted.
     pub unmounted: Option<String>,
     pub file_in_the_way: Option<String>,

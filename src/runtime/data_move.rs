@@ -71,8 +71,7 @@ impl MoveSite {
 async fn begin(site: &MoveSite, planned: &DataMove) -> Result<bool, RuntimeError> {
     let text = serde_json::json!(planned.record).to_string();
     let carried = planned.carried.join("\n");
-    let mut args = vec![text.as_str(), &planned.target.file_system.mount_point, &carried];
-    args.extend(planned.target.drop_ins.iter().flat_map(|drop_in| [drop_in.name.as_str(), &drop_in.text]));
+    let args = [text.as_str(), &planned.target.file_system.mount_point, &carried];
     Ok(site.run(scripts::BEGIN_MOVE, &planned.record, &args).await?.get("unrecorded-label").is_none())
 }
 
@@ -86,7 +85,8 @@ async fn copy(
         CopyMoment::WhileRunning => "running",
         CopyMoment::WhileStopped => "stopped",
     };
-    let args = [planned.target.file_system.mount_point.as_str(), moment];
+    let mut args = vec![planned.target.file_system.mount_point.as_str(), moment];
+    args.extend(planned.target.drop_ins.iter().flat_map(|drop_in| [drop_in.name.as_str(), &drop_in.text]));
     let copying = site.run(scripts::COPY_MOVE, &planned.record, &args);
     while_copying(&site.host, &[&planned.record.to], "move", progress, copying).await.map(drop)
 }
@@ -122,6 +122,7 @@ pub(crate) async fn inspect_target(host: &Host, query: &TargetQuery) -> Result<T
         entries: response.texts("entry"),
         is_same_directory: text("same").is_some(),
         is_read_only: text("read-only").is_some(),
+        is_parent_foreign: text("foreign-parent").is_some(),
         is_mounted_by_hand: text("by-hand").is_some(),
         unmounted: text("unmounted"),
         file_in_the_way: text("not-a-directory"),

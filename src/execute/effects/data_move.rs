@@ -156,9 +156,17 @@ impl<'a> Move<'a> {
         start_member(self.performer, action, self.performer.world.cluster.rollout.ready_timeout, observer).await
     }
 
+    /// The unit must no longer wait for the new disk, which may be what has failed.
+    async fn start_at_source(&self, action: &MemberAction, observer: &mut Observer<'_>) -> Performed {
+        if let Err(error) = self.end(MoveSide::Source).await {
+            tracing::debug!(%error, "the end of the run tries again to remove the copy");
+        }
+        self.start_member(action, observer).await
+    }
+
     async fn roll_back(&self, action: &MemberAction, observer: &mut Observer<'_>) -> Performed {
         if self.member.phase() != MovePhase::Switched {
-            return self.start_member(action, observer).await;
+            return self.start_at_source(action, observer).await;
         }
         observer.forget(&action.member);
         stop_for_rollback(self.performer, &action.member).await?;
@@ -166,7 +174,7 @@ impl<'a> Move<'a> {
         if self.member.mover.newer_side(&self.planned.record).await? == MoveSide::Source {
             self.edit(old_settings.as_ref()).await?;
             self.member.enter(MovePhase::Copying);
-            return self.start_member(action, observer).await;
+            return self.start_at_source(action, observer).await;
         }
         // It may have voted or acknowledged writes at the new place, so its old data must never run again.
         let reversed = self.planned.reversed();

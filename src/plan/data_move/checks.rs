@@ -60,7 +60,7 @@ impl Obstacle {
             }
             Self::NotEmpty { .. } => format!("choose a new or empty directory, such as {to}/etcd"),
             Self::Shared { .. } => "give each member on a host its own directory".to_owned(),
-            Self::WalAtMountPoint => format!("set wal-dir to {to}/wal"),
+            Self::WalAtMountPoint => format!("set wal-dir to {to}/log/wal"),
             Self::TooSmall { .. } => "free up space there, or choose a larger disk".to_owned(),
             Self::Denied { account, path } => format!("let {account} enter {path} and the directories above it"),
             Self::Sandboxed { property } => format!("choose another directory, or change {property}"),
@@ -178,6 +178,13 @@ fn warn(mover: &Mover<'_>, findings: &mut Findings) {
         warn(format!("{mount_point} is in memory, so a reboot loses the member's data"));
     } else if is_other_mount && mover.found.is_mounted_by_hand && target.kind != "zfs" {
         warn(format!("nothing mounts {mount_point} at boot. List it in /etc/fstab before the host reboots"));
+    }
+    if mover.record.part == DataPart::Wal && mover.found.is_parent_foreign {
+        let to = &mover.record.to;
+        warn(format!(
+            "to replace the member later, etcd must be able to write to the directory above {to}. Allow that, or \
+             use {to}/wal"
+        ));
     }
     let after = &mover.switch.after;
     let from = &mover.record.from;

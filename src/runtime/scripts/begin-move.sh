@@ -1,18 +1,16 @@
-# Records a move, and prepares its target while the member runs. Further arguments: TEXT MOUNT-POINT CARRIED (DROP-IN TEXT)...
+# Records a move, and prepares its target while the member runs. Further arguments: TEXT MOUNT-POINT CARRIED.
 #
 # CARRIED has one name on each line: the other entries of the data directory that the member needs.
 main() {
     text=$1 carried=$3
     lock_move
     require_mount "$2"
-    shift 3
     has_data "$from" || refuse missing "$from has no data"
     ! has_data "$to" || refuse exists "$to has etcd's data"
     rm -f -- "$placed"
     write_record "$text"
     if [ "$part" = data ]; then prepare_data_dir; else prepare_wal_dir; fi
     keep_label "$to" || emit unrecorded-label yes
-    [ $# = 0 ] || write_drop_ins "$@"
     finish ok
 }
 
@@ -36,15 +34,4 @@ prepare_wal_dir() {
         must "creating $parent" make_like "$from" "$parent"
     fi
     must "creating $to" make_like "$from" "$to"
-}
-
-write_drop_ins() { # (NAME TEXT)...
-    directory=/etc/systemd/system/$unit.d
-    must "creating $directory" make_public_directory "$directory"
-    umask 022
-    while [ $# -ge 2 ]; do
-        write_marker "$directory/$1" "$2"
-        shift 2
-    done
-    reload_systemd
 }

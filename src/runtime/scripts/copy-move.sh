@@ -1,4 +1,4 @@
-# Brings the copy at the target up to date. Further arguments: MOUNT-POINT MOMENT.
+# Brings the copy at the target up to date. Further arguments: MOUNT-POINT MOMENT (DROP-IN TEXT)...
 #
 # MOMENT is `running` or `stopped`. Only the copy of a stopped member is consistent, and gets the name that etcd looks for.
 main() {
@@ -14,6 +14,8 @@ main() {
         finish ok
     fi
     ! was_written "$to" || refuse exists "etcd has already run in $to"
+    shift 2
+    [ $# = 0 ] || write_drop_ins "$@"
     for_each_directory take_back
     must "writing $placed.part" touch -- "$placed.part"
     for_each_directory update
@@ -23,7 +25,22 @@ main() {
     rm -f -- "$placed.part"
     flush "$placed"
     for_each_directory place
+    [ $# = 0 ] || wait "$reloading" || reload_systemd
     finish ok
+}
+
+# Only now, because a unit that needs the new disk stops with it, and that must not happen to all members at once.
+write_drop_ins() { # (NAME TEXT)...
+    directory=/etc/systemd/system/$unit.d
+    must "creating $directory" make_public_directory "$directory"
+    umask 022
+    while [ $# -ge 2 ]; do
+        write_marker "$directory/$1" "$2"
+        shift 2
+    done
+    umask 077
+    with_timeout 60 systemctl daemon-reload >/dev/null 2>&1 &
+    reloading=$!
 }
 
 # This script is repeated if its connection breaks.

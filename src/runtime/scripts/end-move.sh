@@ -7,24 +7,27 @@ main() {
     shift 3
     lock_move
     has_data "$used" || refuse missing "$used has no data"
+    if was_written "$unused" && ! was_written "$used"; then
+        refuse busy "the member is set to use $used, but has last run in $unused. Point it there again"
+    fi
+    [ -z "$unit" ] || remove_drop_ins "$@"
     if [ -f "$placed" ] && has_data "$unused"; then clear_unused; fi
-    for_each_directory discard_staged
+    if [ -w "$to" ] || [ ! -e "$to" ]; then for_each_directory discard_staged; fi
     if ! has_data "$unused"; then
         rm -f -- "$unused.quorate.json"
         [ "$part" = data ] || rmdir -- "$unused" 2>/dev/null
     fi
-    [ -z "$unit" ] || remove_drop_ins "$@"
     write_record "$text"
     rm -f -- "$placed.part"
     finish ok
 }
 
 clear_unused() {
-    if was_written "$unused" && ! was_written "$used"; then
-        refuse busy "the member is set to use $used, but has last run in $unused. Point it there again"
-    fi
     refuse_if_in_use "$unused"
-    if [ "$unused" = "$to" ] && ! was_written "$to"; then
+    if [ ! -w "$unused" ]; then
+        # A failing disk turns read-only, which is a reason to move.
+        emit aside "$unused"
+    elif [ "$unused" = "$to" ] && ! was_written "$to"; then
         for_each_directory discard_staged
         for_each_directory unplace
     else

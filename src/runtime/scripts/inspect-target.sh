@@ -74,4 +74,5 @@ report_access() {
     resolve "${to%/*}/"
     runuser -u "$owner" -- true 2>/dev/null || return 0
     runuser -u "$owner" -- test -x "$near" 2>/dev/null || emit denied "$owner $near"
+    [ "$near" != "$resolved" ] || runuser -u "$owner" -- test -w "$near" 2>/dev/null || emit foreign-parent yes
 }

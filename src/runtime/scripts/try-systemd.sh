@@ -7,6 +7,7 @@ main() {
     [ "$copies" = no ] || require_own_network
     unit_props "$service"
     service=${prop_id:-$service}
+    require_moved_disks
     # The empty values are overridden below, once the directories are known.
     once_command "$service" "$7 \\$nl\"--data-dir=\"${2:+ \"--wal-dir=\"}"
     find_account "$service"
@@ -35,6 +36,18 @@ main() {
     { printf '%s\n' "$said" | grep -av '^Job for\|^See '; journalctl -q --no-pager -o cat -u "$name" 2>/dev/null; } |
         newest_lines "$lines" | emit_lines log
     finish ok
+}
+
+# The trial has none of the unit's conditions, so it would not notice that the real start must fail.
+require_moved_disks() {
+    set +f
+    set -- "/etc/systemd/system/$service.d"/quorate-mount-*.conf
+    set -f
+    for condition in "$@"; do
+        disk=$(sed -n 's/%%/%/g; s/^AssertPathIsMountPoint=//p' "$condition" 2>/dev/null)
+        [ -z "$disk" ] || is_mount_point "$disk" ||
+            refuse missing "$service needs a disk at $disk. Mount it or, if it is lost, delete $condition"
+    done
 }
 
 trial_unit() {

@@ -370,7 +370,7 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
     match &summary.ending {
         Some(Ending::Succeeded) => {
             let what = match summary.kind {
-                _ if summary.subject == Some(StageSubject::Data) => "has moved the data".to_owned(),
+                _ if summary.subject == Some(StageSubject::Data) => "has its data where the spec says".to_owned(),
                 _ if summary.subject == Some(StageSubject::Clients) => "has given its URLs to the clients".to_owned(),
                 _ if summary.subject == Some(StageSubject::Kubeadm) => "is described by kubeadm-config".to_owned(),
                 Kind::Restart if summary.only_ends_turns => "has all its members back in service".to_owned(),

@@ -41,7 +41,6 @@ for host in h5 h6 h7; do declare_host "$host"; done
 write &
 writer=$!
 on_exit stop_child "$writer"
-"${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" plan
 apply_spec
 touch "$WORK/stop"
 wait "$writer"

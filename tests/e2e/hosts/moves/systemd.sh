@@ -9,6 +9,8 @@
 . "$TESTS/support/containers.sh"
 # shellcheck source=tests/support/moves.sh
 . "$TESTS/support/moves.sh"
+# shellcheck source=tests/support/maintenance.sh
+. "$TESTS/support/maintenance.sh"
 # shellcheck source=tests/support/pages.sh
 . "$TESTS/support/pages.sh"
 
@@ -51,6 +53,13 @@ for moment in Pre Post; do
     ! grep -r /mnt/fast etcd.service* && systemctl daemon-reload'
 done
 
+log "members whose turn has not come do not need the new disk"
+kill_at intent backup apply
+each_lab_host on_host_first '! systemctl cat etcd | grep /mnt/fast'
+declare_data_dir /var/lib/etcd
+apply_spec
+declare_data_dir /mnt/fast/etcd
+
 log "the move"
 run_expect 0 "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" plan
 page_shows how-to/move-data "quorate plan" '/^Warning/,$'
@@ -68,11 +77,12 @@ on_host h1 'sed -i.kept /fast/d /etc/fstab && sync'
 "$TESTS/lab/power" h1 cycle
 wait_for 60 "h1 has booted" on_host h1 true
 on_host h1 'chown etcd /mnt/fast && ! systemctl start etcd && test ! -e /mnt/fast/etcd'
-run_expect 2 quorate status
-echo "$OUT"
+run_expect 1 quorate apply -auto-approve -replace=h1
+assert_contains "$OUT$ERR" "needs a disk at /mnt/fast"
+assert_eq "$(lab_etcdctl member list | wc -l)" 3 "members"
 on_host h1 'mv /etc/fstab.kept /etc/fstab && systemctl daemon-reload && systemctl start etcd'
 
-log "all disks are full, and all members down"
+log "all disks are full, one is read-only, and all members down"
 each_lab_host on_host_first 'mkdir /mnt/tight && mount -t tmpfs -o size=300m none /mnt/tight'
 declare_data_dir /mnt/tight
 apply_spec
@@ -80,6 +90,7 @@ assert_contains "$APPLIED" "is in memory"
 each_lab_host on_host_first 'systemctl stop etcd; rm -f /mnt/tight/member/wal/*.tmp; cat /dev/zero >/mnt/tight/filler; true'
 run_expect 2 quorate status
 assert_contains "$OUT" "set data_dir of h1"
+on_host h2 mount -o remount,ro /mnt/tight
 declare_data_dir /var/lib/etcd
 apply_spec
 each_lab_host assert_runs_in /var/lib/etcd /var/lib/etcd/member/wal
