@@ -3,6 +3,7 @@
 //! A snapshot is the member's bbolt file followed by its SHA-256, so its size is 32 more than a multiple of 512. Files
 //! are later read back from disk or supplied by users, so each kind of damage has its own error.
 
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -224,6 +225,17 @@ impl Client {
         let request = CALL.to_owned();
         EtcdError::Snapshot { endpoint, request, problem }
     }
+}
+
+/// Returns what a file with the size of a snapshot claims, without verifying it.
+pub(crate) fn read_trailer(path: &Path) -> Option<SnapshotFacts> {
+    let size = path.metadata().ok()?.len();
+    if size % SECTOR != TRAILER_SIZE as u64 {
+        return None;
+    }
+    let mut trailer = [0; TRAILER_SIZE];
+    std::fs::File::open(path).ok()?.read_exact_at(&mut trailer, size - TRAILER_SIZE as u64).ok()?;
+    Some(SnapshotFacts { size: Bytes(size), sha256: Sha256(trailer) })
 }
 
 /// Verifies a whole snapshot file. `expected` is the digest that was recorded when it was taken, if known.

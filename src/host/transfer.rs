@@ -171,15 +171,16 @@ impl Host {
         let suffix = random_suffix()
             .map_err(|error| self.transfer(remote, format!("cannot generate random numbers: {error}")))?;
         let part = format!("{remote}.part-{suffix}");
-        let (content, encoding) = match content {
-            Content::Any => ("any", Encoding::Plain),
-            Content::Snapshot(encoding) => ("snapshot", encoding),
-        };
-        let (decoder, chunks) = match encoding {
-            Encoding::Gzip => ("gzip -dc", 0),
+        let (content, encoding, chunks) = match content {
             // A local transfer does not go through sshd, so it needs no pacing.
-            Encoding::Plain if matches!(self.link(), Link::Local) => ("cat", 0),
-            Encoding::Plain => ("cat", paced_chunks(size)),
+            Content::Any if matches!(self.link(), Link::Local) => ("any", Encoding::Plain, 0),
+            Content::Any => ("any", Encoding::Plain, paced_chunks(size)),
+            // Pacing protects a running member, and this one is about to be replaced.
+            Content::Snapshot(encoding) => ("snapshot", encoding, 0),
+        };
+        let decoder = match encoding {
+            Encoding::Plain => "cat",
+            Encoding::Gzip => "gzip -dc",
         };
         let (mut acks, pace) = pace(chunks);
         let digest = digest.to_string();

@@ -152,7 +152,7 @@ fn call(input: &Input<'_>, member: &MemberName, change: &ClientUrlChange) -> Act
     let call = |hook: &Hook| HookCall {
         hook: hook.clone(),
         operation: RollingOperation::Urls,
-        client_urls: Some(change.clone()),
+        client_urls: Some(Box::new(change.clone())),
     };
     Action::EndTurn { member: member.clone(), hooks: hooks(input).into_iter().map(call).collect() }
 }

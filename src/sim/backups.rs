@@ -132,6 +132,10 @@ impl Backups for SimBackups<'_> {
         Ok(OpenBackup { snapshot: examined.v3.as_ref().map(|_| &self.file), trailer: None, examined })
     }
 
+    async fn verify_opened(&self, id: &str) -> Result<(), ExecuteError> {
+        self.opened(id).map(drop)
+    }
+
     async fn examine(&self, id: &str, _: ExamineBy) -> Result<Examined, ExecuteError> {
         Ok(self.opened(id)?.examined.clone())
     }

@@ -39,7 +39,10 @@ record() {
   local store=('to = "s3://quorate/bench"' "endpoint = \"$AWS_ENDPOINT_URL\"" "encrypt_to = [\"$(age-keygen -y "$WORK/key")\"]") revision
   set_backup "${store[@]}" 'verify = "hash"'
   start_service recorder -follow
-  until has_ranges 'length == 1'; do kill -0 "$SERVICE" && sleep 2 || fail "the recorder has ended"; done
+  until has_ranges 'length == 1'; do
+    kill -0 "$SERVICE"
+    sleep 2
+  done
   "${IN_NET[@]}" "$LOAD" fill "${ENDPOINTS%%,*}" --prefix later/ --keys 10000 --batch 1 --workers 64 >/dev/null
   revision=$(lab_etcdctl get x -w json | jq .header.revision)
   log_reaches "$revision"

@@ -30,7 +30,7 @@ impl Opened {
 
     /// Whether this is a plain snapshot file. Its manifest was derived from the file, and names no cluster or member.
     pub(crate) fn is_snapshot_file(&self) -> bool {
-        matches!(self.origin, Origin::SnapshotFile | Origin::Database)
+        matches!(self.origin, Origin::SnapshotFile | Origin::UnverifiedFile | Origin::Database)
     }
 
     pub(crate) fn is_database(&self) -> bool {
@@ -42,7 +42,7 @@ impl Opened {
         match &self.origin {
             Origin::Stored => Some(&self.kept),
             Origin::Replay(base) => Some(base),
-            Origin::SnapshotFile | Origin::Database => None,
+            Origin::SnapshotFile | Origin::UnverifiedFile | Origin::Database => None,
         }
     }
 
@@ -61,6 +61,8 @@ impl Opened {
 pub(crate) enum Origin {
     Stored,
     SnapshotFile,
+    /// A snapshot file whose content has yet to be compared with the checksum at its end.
+    UnverifiedFile,
     /// A member's `member/snap/db`, which was made into a snapshot.
     Database,
     /// The change log was replayed on this backup.

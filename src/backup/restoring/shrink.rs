@@ -42,6 +42,8 @@ pub(crate) async fn fit_quota(
     if fits(source.size) && !no_space_alarm {
         return Ok((opened, Shrunk::default()));
     }
+    // The result gets a new checksum.
+    super::snapshot_file::verify_file(&mut opened, &|_| ()).await?;
     let scratch = Arc::new(PartDir::temporary(scratch)?);
     in_background(&|_| (), move |_| {
         let paths = (source.path.as_path(), scratch.path());

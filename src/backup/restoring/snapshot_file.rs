@@ -35,6 +35,38 @@ pub(in crate::backup) async fn open(
         Err(SnapshotFileError::NoDigest { .. }) => from_database(path.to_owned(), scratch).await?,
         Err(error) => return Err(explain(path, error)),
     };
+    describe(path, snapshot, sha256, plain).await
+}
+
+/// Opens a snapshot file without reading all of it. If that fails, [`open`] finds the cause.
+///
+/// Nothing may rely on the data until [`verify_file`] or `etcdutl snapshot restore` has checked it.
+pub(crate) async fn open_unverified(path: &Path) -> Option<Opened> {
+    let path = std::path::absolute(path).ok()?;
+    let facts = snapshot::read_trailer(&path)?;
+    let file = BackupFile { path: path.clone(), size: facts.size, sha256: facts.sha256 };
+    let opened = describe(&path, file, facts.sha256, None).await.ok()?;
+    Some(Opened { origin: Origin::UnverifiedFile, ..opened })
+}
+
+/// Does what [`open_unverified`] has left out. Any other backup is already verified.
+pub(crate) async fn verify_file(
+    opened: &mut Opened,
+    progress: &(dyn Fn(Bytes) + Send + Sync),
+) -> Result<(), BackupError> {
+    let (Origin::UnverifiedFile, Some(file)) = (&opened.origin, &mut opened.snapshot) else { return Ok(()) };
+    let verified = snapshot::verify_and_digest(&file.path, Some(file.sha256), progress).await;
+    (_, file.sha256) = verified.map_err(|error| explain(&file.path, error))?;
+    opened.origin = Origin::SnapshotFile;
+    Ok(())
+}
+
+async fn describe(
+    path: &Path,
+    snapshot: BackupFile,
+    sha256: Sha256,
+    plain: Option<PlainCopy>,
+) -> Result<Opened, BackupError> {
     let contents = SnapshotDb::read(&snapshot.path, |db| Ok((db.revisions()?.current, db.minor()?))).await;
     let (revision, minor) = contents.map_err(|error| BackupError::not_a_snapshot(path, &error))?;
     let modified = path.metadata().and_then(|metadata| metadata.modified());

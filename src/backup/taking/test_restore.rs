@@ -94,7 +94,7 @@ impl Release {
             "snapshot",
             "restore",
             snapshot,
-            // Every caller has just verified that.
+            // The caller has verified that, or the hosts do so meanwhile.
             "--skip-hash-check",
             "--data-dir",
             data_dir,

@@ -53,6 +53,10 @@ pub async fn stage_all(performer: &mut Performer<'_>, step: &Step) -> Performed 
         .iter()
         .map(async |(name, member)| Ok::<_, ExecuteError>((name, stager.stage(name, member).await?)));
     let (all_staged, tested) = tokio::join!(join_all(each), stager.test_restore());
+    if tested.is_err() || all_staged.iter().any(Result::is_err) {
+        // Damage explains any other error.
+        performer.world.backups.verify_opened(&action.backup).await?;
+    }
     performer.test_restored = tested?;
     let mut size = 0;
     let mut already = 0;

@@ -229,6 +229,8 @@ pub(crate) trait Backups: Send + Sync {
     async fn removed_members(&self, dir: &Path, members: &[MemberId]) -> Result<Vec<MemberId>, ExecuteError>;
     /// Fails unless `id` is the backup that was opened for this run.
     fn opened(&self, id: &str) -> Result<OpenBackup<'_>, ExecuteError>;
+    /// Fails if the opened backup was not verified yet, and is damaged.
+    async fn verify_opened(&self, id: &str) -> Result<(), ExecuteError>;
     /// Runs a test restore of the opened backup.
     async fn examine(&self, id: &str, by: ExamineBy) -> Result<Examined, ExecuteError>;
     /// Builds a data directory for each member from a v2 backup, and stores them under the ID of `run`.

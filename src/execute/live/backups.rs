@@ -10,7 +10,7 @@ use time::OffsetDateTime;
 
 use crate::backup::{
     Assembled, Assembly, ExamineBy, Examined, LiveMember, Progress, Repository, Request, Source, Tools, TrialListens,
-    V2Part, V3Compare, V3Part, assemble, examine_by, packed_set, removed_members,
+    V2Part, V3Compare, V3Part, assemble, examine_by, packed_set, removed_members, verify_file,
 };
 use crate::execute::interfaces::environment::{Backups, OpenBackup, StoredBackup};
 use crate::execute::interfaces::error::ExecuteError;
@@ -124,6 +124,10 @@ impl Backups for World {
         let restore = restore_of(self, id)?;
         let trailer = restore.opened.kept.manifest.v3.as_ref().map(|v3| v3.sha256);
         Ok(OpenBackup { snapshot: restore.opened.snapshot.as_ref(), trailer, examined: &restore.examined })
+    }
+
+    async fn verify_opened(&self, id: &str) -> Result<(), ExecuteError> {
+        Ok(verify_file(&mut restore_of(self, id)?.opened.clone(), &|_| ()).await?)
     }
 
     async fn examine(&self, id: &str, by: ExamineBy) -> Result<Examined, ExecuteError> {

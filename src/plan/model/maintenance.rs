@@ -32,7 +32,7 @@ pub struct HookCall {
     pub(crate) hook: Hook,
     pub(crate) operation: RollingOperation,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) client_urls: Option<ClientUrlChange>,
+    pub(crate) client_urls: Option<Box<ClientUrlChange>>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

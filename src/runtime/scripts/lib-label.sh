@@ -31,5 +31,5 @@ keep_label() { # PATH
     [ "$(matchpathcon -n "$1" 2>/dev/null | cut -d : -f 3)" != "$label" ] || return 0
     pattern=$(printf '%s' "$1" | sed 's/[][\\.*+?^$(){}|]/\\&/g; s/ /\\s/g')
     [ ! -d "$1" ] || pattern="$pattern(/.*)?"
-    semanage fcontext -a -t "$label" "$pattern" || semanage fcontext -m -t "$label" "$pattern"
+    with_timeout 200 semanage fcontext -a -t "$label" "$pattern" || with_timeout 60 semanage fcontext -m -t "$label" "$pattern"
 } >/dev/null 2>&1

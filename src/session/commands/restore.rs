@@ -3,7 +3,7 @@
 
 use super::copy::Source;
 use super::rebuild::Rebuild;
-use super::sources::RestoreOrigin;
+use super::sources::{RestoreOrigin, report_reading};
 use crate::backup::{self, ExamineBy, Examined, Opened, Repository, Shrunk, Tools, TrialListens, packed_set};
 use crate::etcd::SnapshotDb;
 use crate::execute::interfaces::event::Event;
@@ -86,12 +86,25 @@ impl Session {
         let started_at = Timestamp::now();
         self.check_supports(HostCommand::Restore)?;
         let Some(name) = &request.copy_of else {
-            let opened = Box::pin(self.open_source(&request.source, events)).await?;
+            let opened = match self.open_large_file(&request.source).await {
+                Some(opened) => opened,
+                None => Box::pin(self.open_source(&request.source, events)).await?,
+            };
             return Ok(OpenRestore { request, opened, source: None, started_at, is_run: false });
         };
         copy::check_runtime(&self.cluster).map_err(SessionError::Refused)?;
         let (opened, source) = Box::pin(self.open_for_copy(name, &request.source, events)).await?;
         Ok(OpenRestore { request, opened, source: Some(source), started_at, is_run: false })
+    }
+
+    /// Each host verifies its copy before any member stops, so the plan need not wait for the checksum.
+    async fn open_large_file(&self, source: &RestoreOrigin) -> Option<Opened> {
+        match source {
+            RestoreOrigin::Backup(path) if self.is_named_by_path(source) => {
+                backup::open_unverified(path.as_ref()).await.filter(is_large)
+            }
+            _ => None,
+        }
     }
 
     /// Restores the cluster after approval. Members whose hosts are empty are installed first, by a run of their own.
@@ -157,8 +170,13 @@ impl Session {
         let mut plan = self
             .decide_restore(&mut live, &source(&examined, Proof::Manifest), request, rebuild.as_ref(), events)
             .await?;
-        if self.cluster.backup.verify == Verify::Restore {
-            let is_deferred = restore.is_run && self.can_test_in_run(&opened, &plan).await;
+        let is_tested = self.cluster.backup.verify == Verify::Restore;
+        let is_deferred = is_tested && restore.is_run && self.can_test_in_run(&opened, &plan).await;
+        if !is_deferred {
+            let progress = report_reading(opened.kept.manifest.size(), events);
+            backup::verify_file(&mut opened.clone(), &progress).await.map_err(SessionError::NotRestorable)?;
+        }
+        if is_tested {
             if !is_deferred {
                 if is_large(&opened) {
                     events(Event::slow_operation(StepId(0), "test restore", None));

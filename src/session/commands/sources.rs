@@ -204,7 +204,7 @@ impl Session {
     }
 }
 
-fn report_reading(total: Bytes, events: Events<'_>) -> impl Fn(Bytes) + Send + Sync {
+pub(super) fn report_reading(total: Bytes, events: Events<'_>) -> impl Fn(Bytes) + Send + Sync {
     move |done| {
         if total >= MIN_REPORTED_SIZE {
             events(Event::transfer(StepId(0), None, "reading the backup", done, Some(total), None));

@@ -23,7 +23,6 @@ run_expect 0 quorate plan
 assert_contains "$OUT" etcd.local.dataDir
 
 sed -i 's/runtime "static_pod" {}/runtime "static_pod" {\n  }/; s/runtime "static_pod" {/&\n    update_kubeadm = true/' "$SPEC/cluster.hcl"
-declare_wal_dir
 sed -i 's/^  settings *= {$/&\n    quota-backend-bytes = 4294967296/' "$SPEC/cluster.hcl"
 declare_version 3.6.18
 apply_spec

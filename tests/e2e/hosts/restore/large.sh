@@ -28,10 +28,18 @@ assert_contains "$OUT" "No member stops until a test restore has passed"
 assert_contains "$OUT" "failed to unmarshal"
 assert_eq "$(on_host h1 pgrep -x etcd)" "$pid" "the member's process"
 
+log "a snapshot with a wrong checksum"
+LC_ALL=C sed 's|Burstable|Burstablx|' "$WORK/large.db" >"$WORK/damaged.db"
+for option in -auto-approve -dry-run; do
+  run_expect 1 quorate restore "$option" "$WORK/damaged.db"
+  assert_contains "$OUT$ERR" "does not match the checksum"
+done
+assert_contains "$OUT$ERR" "reading the backup: 1.0 MB of"
+assert_eq "$(on_host h1 pgrep -x etcd)" "$pid" "the member's process"
+
 log "a slow link"
 "${IN_NET[@]}" tc qdisc add dev br0 root tbf rate 80mbit burst 64k latency 50ms || skip "the kernel cannot limit a link"
 run_expect 0 quorate restore -auto-approve "$WORK/large.db"
-assert_contains "$OUT$ERR" "reading the backup"
 assert_at_most "$(bytes_sent)" 20000000 "bytes sent"
 assert_eq "$(jq -c 'select(.result.detail.members) | .result.detail.v3' "$(journal)")" null "the keys, which equal hashes leave unread"
 assert_eq "$(lab_etcdctl get /registry/health --print-value-only)" ok
