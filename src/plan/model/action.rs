@@ -184,7 +184,7 @@ impl Action {
     }
 
     pub(crate) fn client_url_change(&self) -> Option<&super::ClientUrlChange> {
-        self.hooks().first()?.client_urls.as_ref()
+        self.hooks().first()?.client_urls.as_deref()
     }
 
     pub(crate) fn hooks(&self) -> Vec<&super::HookCall> {
