@@ -6,6 +6,7 @@ use std::path::Path;
 
 use crate::backup::error::BackupError;
 use crate::backup::formats::archive;
+use crate::backup::formats::directory::PartDir;
 use crate::backup::formats::manifest::Manifest;
 use crate::backup::formats::opened::Opened;
 use crate::backup::taking::network::Network;
@@ -74,10 +75,7 @@ pub(crate) async fn examine_by(
     scratch: &Path,
 ) -> Result<Examined, BackupError> {
     let release = Release::find(tools).await?;
-    let work_dir = tempfile::Builder::new()
-        .prefix("examine-")
-        .tempdir_in(scratch)
-        .map_err(|error| BackupError::file(scratch, &error))?;
+    let work_dir = PartDir::temporary(scratch)?;
     let v3 = examine_v3(by, opened, &release, work_dir.path()).await?;
     let v2 = examine_v2(opened, &release, work_dir.path()).await?;
     Ok(Examined { v3, v2 })

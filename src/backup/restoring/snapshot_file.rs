@@ -124,7 +124,8 @@ fn explain(path: &Path, error: SnapshotFileError) -> BackupError {
         }
         SnapshotFileError::Damaged { .. } => "its content does not match the checksum at its end".to_owned(),
         SnapshotFileError::NotADatabase { .. } => "it does not contain a bbolt database".to_owned(),
-        SnapshotFileError::NoDigest { .. } | SnapshotFileError::AnotherSnapshot { .. } => return error.into(),
+        SnapshotFileError::AnotherSnapshot { .. } => "another snapshot has replaced it since the plan".to_owned(),
+        SnapshotFileError::NoDigest { .. } => return error.into(),
     };
     BackupError::not_a_snapshot(path, &reason)
 }

@@ -84,6 +84,8 @@ pub struct Performer<'a> {
     logs: Logs,
     /// What the test restore of this run has found.
     test_restored: Option<ExaminedV3>,
+    /// The revision that this run has bumped the restored data to. A nightly job may have replaced the file since.
+    bumped_to: Option<crate::units::Revision>,
 }
 
 impl<'a> Performer<'a> {
@@ -109,6 +111,7 @@ impl<'a> Performer<'a> {
             busy_disk: Arc::default(),
             logs: Logs::default(),
             test_restored: None,
+            bumped_to: None,
         }
     }
 

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use crate::backup::{Assembled, BackupError, BackupFile, ExamineBy, ExaminedV3, v2_compare};
 use crate::erased::join_all;
+use crate::etcd::snapshot::read_trailer;
 use crate::etcd::{Consistency, EtcdAdmin, EtcdError, KeyDigest, SnapshotDb};
 use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::interfaces::environment::OpenBackup;
@@ -46,7 +47,9 @@ pub async fn stage_all(performer: &mut Performer<'_>, step: &Step) -> Performed 
     };
     let peers: Vec<(MemberName, Vec<String>)> =
         action.members.iter().map(|(name, member)| (name.clone(), member.peer_urls.clone())).collect();
-    let bump_revision = bump(performer, restore).await?.map(|bump| bump.argument);
+    let bump = bump(performer, restore).await?;
+    performer.bumped_to = bump.as_ref().map(|bump| bump.target);
+    let bump_revision = bump.map(|bump| bump.argument);
     let stager = Stager { performer, step, action, restore, set: set.as_deref(), peers: &peers, bump_revision };
     let each = action
         .members
@@ -172,7 +175,10 @@ pub async fn compare(performer: &Performer<'_>, step: &Step) -> Performed {
     };
     let restore = performer.world.backups.opened(&backup.id)?;
     let mut examined = restore.examined.clone();
-    let bumped = bump(performer, restore).await?.map(|bump| bump.target);
+    let bumped = match performer.bumped_to {
+        None => bump(performer, restore).await?.map(|bump| bump.target),
+        known => known,
+    };
     let clients = performer.world.clients();
     let members = u32::try_from(clients.len()).unwrap_or(u32::MAX);
     if performer.plan.defers_test_restore {
@@ -180,6 +186,12 @@ pub async fn compare(performer: &Performer<'_>, step: &Step) -> Performed {
             Some(tested) if tested.keys.is_some() => Some(tested.clone()),
             Some(tested) if all_have_hash(&clients, tested, bumped).await => {
                 return Ok(done(Detail::AsInBackup { members, revision: Some(tested.revision), v3: None, v2: None }));
+            }
+            _ if is_replaced(restore) => {
+                performer.notice(
+                    "the snapshot file has changed, so the members are only compared with each other".to_owned(),
+                );
+                examined.v3
             }
             // A compaction also changes the hash, so the keys decide.
             _ => performer.world.backups.examine(&backup.id, ExamineBy::Keys).await?.v3,
@@ -216,6 +228,11 @@ pub async fn compare(performer: &Performer<'_>, step: &Step) -> Performed {
         }
         Err(CompareError::Etcd(error)) => Err(error.into()),
     }
+}
+
+fn is_replaced(restore: OpenBackup<'_>) -> bool {
+    let found = restore.snapshot.and_then(|file| read_trailer(&file.path));
+    found.map(|found| found.sha256) != restore.trailer
 }
 
 async fn all_have_hash(

@@ -141,7 +141,12 @@ pub fn plan(from: &RollbackInput<'_>) -> Result<Rollback, Vec<Refusal>> {
         Notes::One(_) => return Err(data_swap::refusals(from.input.inventory)),
     }
     if from.asked.by == RollbackMethod::Cancel {
-        return Ok(Rollback::Nothing("there is no rollback in progress to cancel".to_owned()));
+        let mut why = "there is no rollback in progress to cancel".to_owned();
+        // A restore stops the members before it writes its marker files.
+        if survey.stopped().next().is_some() {
+            why.push_str(&format!(". Members are stopped: start them with {}", crate::units::quorate!("apply")));
+        }
+        return Ok(Rollback::Nothing(why));
     }
     let mut findings = Findings::default();
     // A member of another cluster is never rolled back with the others, by any method, because it does not share their

@@ -16,9 +16,12 @@ use crate::observe::declared_login;
 use crate::plan::checks::external::HostCommand;
 use crate::plan::findings::Findings;
 use crate::plan::identity::{Intent, branches, check_source};
-use crate::plan::model::{Action, CopyPlan, Kind, Plan, Proof, RestoreSource, SavedV2, SavedV3, SnapshotFile, StepId};
+use crate::plan::model::{
+    Action, CopyPlan, Kind, Note, Plan, Proof, RestoreSource, SavedV2, SavedV3, SnapshotFile, StepId,
+};
 use crate::plan::rebuild::{self, attempt, copy};
 use crate::plan::restore::{self, Begin, RestoreInput};
+use crate::plan::rules::PlanRule;
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
 use crate::session::change::frontend::{ApplyProgress, Frontend};
@@ -210,6 +213,14 @@ impl Session {
             self.note_former_client_urls(&mut plan, &opened, inventory);
             plan.warnings.extend(inventory.own_record().and_then(copy::warn_that_it_stays));
         }
+        if declared_login(&self.cluster).is_none()
+            && has_authentication(&opened).await
+            && self.cluster.runtime.has_hosts()
+        {
+            let text = "authentication is on in the backup. Unless quorate's certificate names a user with the root role, \
+                        set `user` and `password` in the `client` block, or it cannot check the restored members";
+            plan.warnings.push(Note::new(PlanRule::LetIn, text));
+        }
         if live.evidence.chosen_branch != self.chosen_branch {
             plan.warnings.extend(inventory.identity.as_deref().and_then(branches::warn_of_choice_by_backup));
         }
@@ -391,6 +402,11 @@ impl Session {
 /// The test restore of a smaller snapshot takes about a second, and lets the plan show its keys.
 fn is_large(opened: &Opened) -> bool {
     opened.snapshot.as_ref().is_some_and(|snapshot| snapshot.size >= Bytes::mebi(32))
+}
+
+async fn has_authentication(opened: &Opened) -> bool {
+    let Some(snapshot) = &opened.snapshot else { return false };
+    SnapshotDb::read(&snapshot.path, SnapshotDb::has_authentication).await.unwrap_or(false)
 }
 
 /// An unreadable database is left for the test restore to report.

@@ -11,6 +11,7 @@ use crate::execute::event::Event;
 use crate::journal::{Ending, Entry, Line};
 use crate::plan::model::Plan;
 use crate::plan::model::StepId;
+use crate::units::Bytes;
 use crate::units::ClusterName;
 use crate::units::escape::escape;
 use crate::view::again::Again;
@@ -33,6 +34,8 @@ const LINE_INTERVAL: Duration = Duration::from_secs(10);
 /// Without `-verbose`, work in progress gets a line only after this long without any output. A wait reports at least every
 /// few seconds, so a run is never silent for 30.
 const MAX_SILENCE: Duration = Duration::from_secs(20);
+/// A transfer of this size gets its lines even without `-verbose`.
+const LONG_TRANSFER: Bytes = Bytes::mebi(128);
 /// How often a transfer's progress is reported in JSON.
 const JSON_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -205,7 +208,9 @@ impl Reporter {
                 }
                 for progress_line in &narration {
                     let is_progress = matches!(progress_line, ProgressLine::Active { .. });
-                    if is_progress && brief.is_some() && elapsed.saturating_sub(*printed_at) < MAX_SILENCE {
+                    let is_long =
+                        matches!(event, Event::Progress { total: Some(total), .. } if *total >= LONG_TRANSFER);
+                    if is_progress && !is_long && brief.is_some() && elapsed.saturating_sub(*printed_at) < MAX_SILENCE {
                         continue;
                     }
                     if !matches!(progress_line, ProgressLine::Ended(_)) {

@@ -37,9 +37,12 @@ done
 assert_contains "$OUT$ERR" "reading the backup: 1.0 MB of"
 assert_eq "$(on_host h1 pgrep -x etcd)" "$pid" "the member's process"
 
-log "a slow link"
+log "a slow link, and a file that is removed once the host has it"
 "${IN_NET[@]}" tc qdisc add dev br0 root tbf rate 80mbit burst 64k latency 50ms || skip "the kernel cannot limit a link"
-run_expect 0 quorate restore -auto-approve "$WORK/large.db"
+in_background restore -auto-approve "$WORK/large.db"
+journal_reaches "$RUN" 1 "$(entry_of intent stop-all)"
+rm "$WORK/large.db"
+run_ended 0
 assert_at_most "$(bytes_sent)" 20000000 "bytes sent"
 assert_eq "$(jq -c 'select(.result.detail.members) | .result.detail.v3' "$(journal)")" null "the keys, which equal hashes leave unread"
 assert_eq "$(lab_etcdctl get /registry/health --print-value-only)" ok
