@@ -144,7 +144,7 @@ pub fn plan(from: &RollbackInput<'_>) -> Result<Rollback, Vec<Refusal>> {
         let mut why = "there is no rollback in progress to cancel".to_owned();
         // A restore stops the members before it writes its marker files.
         if survey.stopped().next().is_some() {
-            why.push_str(&format!(". Members are stopped: start them with {}", crate::units::quorate!("apply")));
+            why.push_str(&format!(". Members are stopped: start them with {}", quorate!("apply")));
         }
         return Ok(Rollback::Nothing(why));
     }

@@ -62,7 +62,7 @@ declare_data_dir /mnt/fast/etcd
 
 log "the move"
 run_expect 0 "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" plan
-page_shows how-to/move-data "quorate plan" '/^Warning/,$'
+page_shows how-to/move-data "quorate plan" "$HOW_TO_APPLY"
 apply_spec
 assert_contains "$APPLIED" "at /mnt/fast,"
 each_lab_host assert_runs_in /mnt/fast/etcd /mnt/fast/etcd/member/wal
