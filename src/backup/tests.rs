@@ -458,7 +458,7 @@ async fn a_snapshot_file_gives_its_version_its_revision_and_its_kind_of_keys() {
             let revision = fixture.client.put(key.as_bytes(), &[b'x'; 20_000]).await.unwrap();
             let path = fixture.root.path().join("etcd.db");
             fixture.client.snapshot(&mut tokio::fs::File::create(&path).await.unwrap(), &|_, _| {}).await.unwrap();
-            let opened = open_path(&path, &std::env::temp_dir()).await.unwrap();
+            let opened = open_path(&path, &std::env::temp_dir(), &|_| ()).await.unwrap();
             assert!(opened.is_snapshot_file());
             assert_eq!(opened.kept.manifest.server_version.minor(), fixture.tools.minor());
             assert_eq!(opened.kept.manifest.v3.unwrap().revision, revision);

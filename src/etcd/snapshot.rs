@@ -318,15 +318,6 @@ mod tests {
     }
 
     async fn verify_content(content: &[u8], expected: Option<Sha256>) -> Result<SnapshotFacts, SnapshotFileError> {
-        Ok(verify_and_digest(path, expected, &|_| ()).await?.0)
-    }
-
-    /// Like [`verify`]. The same pass gives the digest of the whole file.
-    pub(crate) async fn verify_and_digest(
-        path: &Path,
-        expected: Option<Sha256>,
-        progress: &(dyn Fn(Bytes) + Send + Sync),
-    ) -> Result<(SnapshotFacts, Sha256), SnapshotFileError> {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("snapshot.db");
         std::fs::write(&path, content).unwrap();

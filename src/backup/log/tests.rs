@@ -95,7 +95,7 @@ impl Fixture {
         let mut database = empty_database();
         std::io::Seek::rewind(&mut database).unwrap();
         std::io::copy(&mut database, &mut std::fs::File::create(&path).unwrap()).unwrap();
-        let mut base = open_path(&path, self.dir.path()).await?;
+        let mut base = open_path(&path, self.dir.path(), &|_| ()).await?;
         base.kept.manifest.cluster_id = TIMELINE.cluster_id;
         self.log.restore(&route, base, &Identities::default(), self.dir.path(), &|_| ()).await
     }

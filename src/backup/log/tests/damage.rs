@@ -89,7 +89,7 @@ impl Store {
             cluster: self.log.scope.cluster.clone(),
             cluster_id: timeline.cluster_id,
             taken_at: at.to_string(),
-            ..open_path(&snapshot.path, &dir).await.unwrap().kept.manifest
+            ..open_path(&snapshot.path, &dir, &|_| ()).await.unwrap().kept.manifest
         };
         manifest.write(&dir).await.unwrap();
         let base = Base { revision: Revision(revision), at, setup: revision as u32, backup: id };

@@ -20,7 +20,7 @@ on_host h1 "cp -p $MANIFEST /etc/kubernetes/edited && sed -i -e '1i # Was $IMAGE
 on_host h1 touch /etc/kubernetes/admin.conf
 import_pods h1
 pod_etcdctl h1 put before upgrade
-page_shows_lab_plan how-to/static-pods "$UNMARKED_STEPS" "${PLAN_FOOTNOTES[@]}"
+page_shows_lab_plan how-to/static-pods#upgrade "$UNMARKED_STEPS" "${PLAN_FOOTNOTES[@]}"
 
 log "an upgrade changes only the image"
 on_host h1 cp "$MANIFEST" /root/before.yaml

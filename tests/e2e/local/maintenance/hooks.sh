@@ -30,7 +30,7 @@ assert_calls() {
   assert_eq "$(cut -d' ' -f2- "$SPEC/calls")" "$(for _ in 1 2 3; do printf "test $1 %s\n" "${@:2}"; done)" "the calls"
   rm "$SPEC/calls"
 }
-documented() { awk '/^```/ { ours = $0 == "```hcl"; next } ours' "$REPO/docs/how-to/hooks.md"; }
+documented() { page_blocks how-to/hooks#run-hooks-around-each-member hcl; }
 { documented && printf 'hook "while_stopped" {\n command = ["%s", "%s"]\n during = ["upgrade"]\n}\n' "$SPEC/balancer" "\$(id)"; } |
   declare_blocks
 
