@@ -66,7 +66,7 @@ assert_eq "$(store_keys quorate | grep -c '^team/index/test/.*\.restart$')" 1 "r
 log "a restore needs the identity"
 etcdctl3 put data/password changed >/dev/null
 run_expect 1 quorate restore -auto-approve "$BACKUP"
-assert_contains "$ERR" "-identity=FILE"
+assert_contains "$ERR" "-age-key=FILE"
 run_expect 1 quorate restore -identity=key.txt "$BACKUP"
 assert_contains "$(grep -e -auto-approve <<<"$ERR")" "$BACKUP"
 run_page backups#encrypt-backups
