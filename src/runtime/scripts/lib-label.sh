@@ -29,6 +29,7 @@ keep_label() { # PATH
     has_selinux && read_label "$1" || return 0
     PATH=$PATH:/usr/sbin
     [ "$(matchpathcon -n "$1" 2>/dev/null | cut -d : -f 3)" != "$label" ] || return 0
+    # shellcheck disable=SC2016 # characters of a regular expression
     pattern=$(printf '%s' "$1" | sed 's/[][\\.*+?^$(){}|]/\\&/g; s/ /\\s/g')
     [ ! -d "$1" ] || pattern="$pattern(/.*)?"
     with_timeout 200 semanage fcontext -a -t "$label" "$pattern" || with_timeout 60 semanage fcontext -m -t "$label" "$pattern"
