@@ -192,6 +192,7 @@ fn every_example_is_valid_and_formatted() {
             "fleet",
             "github-actions",
             "inventory",
+            "kubeadm-external",
             "quickstart",
             "static-pods",
             "terraform-module",
