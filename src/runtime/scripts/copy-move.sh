@@ -58,6 +58,7 @@ place() { # SUFFIX
     flush "${final%/*}/"
 }
 
+# shellcheck disable=SC2030 # mirror_file runs in this subshell
 mirror() ( # FROM TO SUFFIX
     IFS=$nl
     cd -- "$1" || exit
@@ -90,6 +91,7 @@ mirror() ( # FROM TO SUFFIX
     if [ "$can_patch" = yes ]; then find "$2" -exec sync -- {} +; else sync; fi
 )
 
+# shellcheck disable=SC2031 # it runs in the subshell of mirror
 mirror_file() { # FROM TO
     if [ "$can_patch" = no ]; then
         cp -a -- "$1" "$2" || return
