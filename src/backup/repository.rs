@@ -19,7 +19,7 @@ use super::stores::copy::{self, Job, StoredPart, in_background};
 use super::stores::folder::interface::Folder;
 use super::stores::folder::{self, LocalFolder};
 use super::taking::request::{Progress, Request};
-use super::taking::take::{self, Taken};
+use super::taking::take::{self, HiddenBackup};
 use super::taking::v3_compare::LiveMember;
 use crate::facts::setup::ClusterSetup;
 use crate::spec::model::{BackupPolicy, StoreLocation};
@@ -31,6 +31,13 @@ pub(crate) struct Repository {
     root: Arc<dyn Folder>,
     /// For new backups. Each existing one has its own.
     recipients: Vec<String>,
+}
+
+/// A verified backup that is not stored yet. Dropping it removes it.
+pub(crate) struct PendingBackup {
+    hidden: HiddenBackup,
+    /// Holds it, if it must still be uploaded or encrypted.
+    scratch: Option<Arc<PartDir>>,
 }
 
 impl Repository {
@@ -90,7 +97,7 @@ impl Repository {
             .map_or(Ok(ClusterSetup::new()), |files| files.read(&*self.folder(backup), identities))
     }
 
-    /// Takes and verifies a backup, stores it, and prunes older ones.
+    /// Takes and verifies a backup, for [`Self::keep`].
     pub async fn take(
         &self,
         request: Request<'_>,
@@ -99,12 +106,12 @@ impl Repository {
         setup: ClusterSetup,
         scope: &BackupScope,
         scratch: &Path,
-    ) -> Result<(Taken, Option<PlainCopy>), BackupError> {
+    ) -> Result<PendingBackup, BackupError> {
         let mut circumstances =
             take::Circumstances { record: scope.record.clone(), precedes_change, setup, recipients: &self.recipients };
         if self.root.is_local() && self.recipients.is_empty() {
-            let stored = take::take_unpruned(&request, follower, circumstances).await?;
-            return Ok((Taken::new(stored, self.prune(scope, request.keep, request.needed)), None));
+            let hidden = take::take_hidden(&request, follower, circumstances).await?;
+            return Ok(PendingBackup { hidden, scratch: None });
         }
         // The manifest is not encrypted, so it must reveal nothing about single keys.
         if let Some(position) = circumstances.record.as_mut().and_then(|record| record.position.as_mut())
@@ -114,11 +121,21 @@ impl Repository {
         }
         let scratch = Arc::new(PartDir::temporary(scratch)?);
         let request = Request { dir: scratch.path(), ..request };
-        let plain = take::take_unpruned(&request, follower, circumstances).await?;
+        let hidden = take::take_hidden(&request, follower, circumstances).await?;
+        Ok(PendingBackup { hidden, scratch: Some(scratch) })
+    }
+
+    /// Stores a backup that [`Self::take`] has returned.
+    pub async fn keep(
+        &self,
+        pending: PendingBackup,
+        progress: &(dyn Fn(Progress) + Send + Sync),
+    ) -> Result<(StoredBackup, Option<PlainCopy>), BackupError> {
+        let plain = pending.hidden.keep()?;
+        let Some(scratch) = pending.scratch else { return Ok((plain, None)) };
         let of = plain.manifest.size();
-        let stored = self.store(&plain, &|done| (request.progress)(Progress::Storing { done, of })).await?;
-        let taken = Taken::new(stored, self.prune(scope, request.keep, request.needed));
-        Ok((taken, Some(PlainCopy::below(scratch.clone(), plain.path))))
+        let stored = self.store(&plain, &|done| progress(Progress::Storing { done, of })).await?;
+        Ok((stored, Some(PlainCopy::below(scratch, plain.path))))
     }
 
     /// Copies a local backup here.

@@ -18,7 +18,7 @@ use super::formats::manifest::{self, list};
 use super::repository::verify_stored;
 use super::restoring::open::open_path;
 use super::taking::request::{Request, Source, Tools, TrialListens, V2Part, V3Compare, V3Part};
-use super::taking::take::{Taken, take, take_unpruned};
+use super::taking::take::{Taken, take, take_hidden};
 use super::taking::v3_compare::LiveMember;
 use crate::etcd::snapshot::SnapshotFileError;
 use crate::etcd::testing::{RealMember, release};
@@ -108,7 +108,7 @@ impl Fixture {
         };
         change(&mut request);
         let taken = match follower {
-            Some(_) => Taken::new(take_unpruned(&request, follower, Default::default()).await?, Ok(Vec::new())),
+            Some(_) => Taken::new(take_hidden(&request, follower, Default::default()).await?.keep()?, Ok(Vec::new())),
             None => take(&request).await?,
         };
         manifest::assert_matches_schema(&taken.path);
@@ -464,5 +464,24 @@ async fn a_snapshot_file_gives_its_version_its_revision_and_its_kind_of_keys() {
             assert_eq!(opened.kept.manifest.v3.unwrap().revision, revision);
             assert_eq!(SnapshotDb::read(&path, SnapshotDb::has_kubernetes_keys).await.unwrap(), kubernetes);
         }
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs etcd"]
+async fn a_scan_counts_the_records_and_finds_an_old_key_of_kubernetes() {
+    let etcd = release("3.6.14");
+    let fixture = Fixture::new(&etcd, &etcd, &[]).await;
+    let path = fixture.root.path().join("etcd.db");
+    for (key, is_kubernetes) in [("/app/first", false), ("/registry/pods/default/web", true)] {
+        fixture.client.put(key.as_bytes(), b"x").await.unwrap();
+        for _ in 0..1_100 {
+            fixture.client.put(b"/app/later", b"x").await.unwrap();
+        }
+        fixture.client.snapshot(&mut tokio::fs::File::create(&path).await.unwrap(), &|_, _| {}).await.unwrap();
+        let opened = open_path(&path, fixture.root.path(), &|_| ()).await.unwrap();
+        let scan = super::scan_keys(&opened, &|_| ()).await;
+        assert_eq!(scan.is_kubernetes, is_kubernetes);
+        assert!(scan.records > 1_100);
     }
 }

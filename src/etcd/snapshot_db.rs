@@ -10,7 +10,7 @@ use std::path::Path;
 
 use prost::Message as _;
 
-use super::bolt::{Bolt, BoltError, Bucket, field};
+use super::bolt::{Bolt, BoltError, Bucket, Direction, field};
 use super::key_usage::{Counter, KeyUsage};
 use super::pb;
 use crate::erased::tasks;
@@ -40,6 +40,19 @@ pub(super) fn is_deletion(position: &[u8]) -> bool {
 /// Each key of the `alarm` bucket is a message.
 pub(super) fn is_no_space(alarm: &[u8]) -> bool {
     pb::AlarmMember::decode(alarm).is_ok_and(|raised| raised.alarm() == pb::AlarmType::Nospace)
+}
+
+/// Whether a record looks as if kube-apiserver wrote it: under its default prefix, in its protobuf envelope, or its
+/// compactor's key.
+fn is_from_kubernetes(key: &[u8], value: &[u8]) -> bool {
+    key.starts_with(b"/registry/") || value.starts_with(b"k8s\0") || key == b"compact_rev_key"
+}
+
+#[derive(Default)]
+pub(crate) struct KeyScan {
+    pub is_kubernetes: bool,
+    /// How many were read.
+    pub records: u64,
 }
 
 /// The revisions that a snapshot ends at.
@@ -152,23 +165,36 @@ impl SnapshotDb {
         Ok(recorded.into_iter().flatten().filter_map(|text| String::from_utf8(text).ok()?.parse().ok()).max())
     }
 
-    /// Whether a record looks as if kube-apiserver wrote it: under its default prefix, in its protobuf envelope, or its
-    /// compactor's key.
     pub(crate) fn has_kubernetes_keys(&self) -> Result<bool, BoltError> {
-        self.has_key(|key, value| {
-            key.starts_with(b"/registry/") || value.starts_with(b"k8s\0") || key == b"compact_rev_key"
-        })
+        self.has_key(Direction::Backward, is_from_kubernetes)
+    }
+
+    /// Reads up to `limit` records, until one is from Kubernetes.
+    pub(crate) fn scan_for_kubernetes(&self, direction: Direction, limit: u64) -> Result<KeyScan, BoltError> {
+        let mut scan = KeyScan::default();
+        self.has_key(direction, |key, value| {
+            scan.records += 1;
+            scan.is_kubernetes = is_from_kubernetes(key, value);
+            scan.is_kubernetes || scan.records == limit
+        })?;
+        Ok(scan)
     }
 
     /// Whether it has the key in which k3s and RKE2 store their CAs: `/bootstrap/` and 12 digits of the token's hash.
     pub(crate) fn has_bootstrap_key(&self) -> Result<bool, BoltError> {
-        self.has_key(|key, _| key.strip_prefix(b"/bootstrap/").is_some_and(|hash| hash.len() == 12))
+        self.has_key(Direction::Backward, |key, _| {
+            key.strip_prefix(b"/bootstrap/").is_some_and(|hash| hash.len() == 12)
+        })
     }
 
-    fn has_key(&self, is_wanted: fn(&[u8], &[u8]) -> bool) -> Result<bool, BoltError> {
+    fn has_key(
+        &self,
+        direction: Direction,
+        mut is_wanted: impl FnMut(&[u8], &[u8]) -> bool,
+    ) -> Result<bool, BoltError> {
         // Millions of records reuse its buffers.
         let mut kv = pb::KeyValue::default();
-        let found = self.bolt.scan_backwards(&self.keys, |_, record| {
+        let found = self.bolt.scan(&self.keys, direction, |_, record| {
             kv.clear();
             match kv.merge(record).is_ok() && is_wanted(&kv.key, &kv.value) {
                 true => ControlFlow::Break(()),

@@ -1,6 +1,6 @@
 //! Estimates step durations from the observed sizes. Estimates are informational and never affect a decision.
 
-use crate::plan::model::{Action, Gate, Operation, RaftSnapshots};
+use crate::plan::model::{Action, Gate, Operation, Plan, RaftSnapshots};
 use crate::spec::model::Verify;
 use crate::units::{Bytes, Span};
 
@@ -16,6 +16,9 @@ pub const SHORT: Span = Span::from_secs(1);
 /// The throughput of a modest network and disk, in bytes per second.
 const NETWORK: u64 = 50 * 1024 * 1024;
 const DISK: u64 = 150 * 1024 * 1024;
+
+/// How fast a starting etcd builds its index, on a modest processor.
+const RECORDS_PER_SECOND: u64 = 200_000;
 
 fn at_rate(size: Bytes, rate: u64) -> Span {
     Span::from_secs(size.0.div_ceil(rate))
@@ -89,6 +92,22 @@ pub fn wait(after: &[Gate]) -> Span {
         _ => Span::default(),
     });
     waits.max().unwrap_or_default()
+}
+
+/// Adds to a restore the time that each starting etcd needs to index this many records.
+pub(crate) fn add_indexing(plan: &mut Plan, records: u64) {
+    let indexing = Span::from_secs(records / RECORDS_PER_SECOND);
+    for step in plan.rungs.iter_mut().flat_map(|rung| &mut rung.steps) {
+        let starts_etcd = match step.action {
+            Action::LayRestored(_) => plan.defers_test_restore,
+            Action::StartTogether { .. } => true,
+            _ => false,
+        };
+        if starts_etcd {
+            step.estimate = sum([step.estimate, indexing]);
+            plan.summary.estimate = sum([plan.summary.estimate, indexing]);
+        }
+    }
 }
 
 /// Returns the sum of the steps' estimates.

@@ -9,7 +9,7 @@ use crate::backup::ExamineBy;
 use crate::backup::{Assembled, BackupFile, Examined, ExaminedV3, Packed, Progress};
 use crate::etcd::EtcdError;
 use crate::execute::ExecuteError;
-use crate::execute::interfaces::environment::{Backups, OpenBackup, StoredBackup};
+use crate::execute::interfaces::environment::{Backups, OpenBackup, StoredBackup, VerifiedBackup};
 use crate::journal::Detail;
 use crate::plan::model::{BackupAction, Plan, RestoreAction};
 use crate::sim::bridge::{ActiveRun, Bridge};
@@ -99,11 +99,17 @@ impl Backups for SimBackups<'_> {
         Err(ExecuteError::UnknownMember { member: action.member.clone() })
     }
 
+    /// An early backup consists of files, which the model lacks.
+    async fn take_early(&self, _plan: &Plan, _run: &str, _action: &BackupAction) -> Option<VerifiedBackup> {
+        None
+    }
+
     async fn take(
         &self,
         _plan: &Plan,
         run: &str,
         action: &BackupAction,
+        _early: Option<VerifiedBackup>,
         _progress: &(dyn Fn(Progress) + Send + Sync),
     ) -> Result<StoredBackup, ExecuteError> {
         let bridge = self.bridge;

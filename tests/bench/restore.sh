@@ -6,6 +6,7 @@
 # KINDS="script file encrypted log" chooses what is restored, and may add "backup" and "replace". LIMIT=100mbit limits the
 # controller's link to the hosts. Each row has the seconds of the whole command, those until the members served, the peak
 # memory in MB, and the seconds of the run beside the plan's estimate. Needs root, and twelve times the data on disk.
+# SNAPSHOT=FILE restores that file instead of generated data.
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
@@ -76,13 +77,19 @@ by_quorate() { # KIND ARG...
     | "  ms: " + join(", ")' "$(journal)"
 }
 
-make_snapshot "$version" "${2:-200}" "${3:-large}"
+if [[ -n ${SNAPSHOT:-} ]]; then
+  ln -s "$(realpath "$SNAPSHOT")" "$WORK/large.db"
+else
+  make_snapshot "$version" "${2:-200}" "${3:-large}"
+fi
 "$TESTS/fixtures/release-dir" "$RELEASES" "$version"
 start_lab 3
 lab_etcd "$version" --config env
 import_lab bench
 add_to_cluster "release { url = \"file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz\" }"
 for host in h1 h2 h3; do
+  # With ten million keys, a start takes longer than systemd's default of 90 s.
+  on_host "$host" "sed -i '/^Type=/a TimeoutStartSec=0' \$(systemctl show -P FragmentPath $UNIT); systemctl daemon-reload"
   on_host "$host" "install /dev/stdin ${BINARY%/*}/etcdutl; echo ETCD_QUOTA_BACKEND_BYTES=$quota >>/etc/default/etcd; systemctl restart etcd" \
     <"$("$TESTS/fixtures/get" "$version")/etcdutl"
 done
@@ -108,7 +115,7 @@ for ((round = 1; round <= rounds; round++)); do
   done
 done
 
-echo "$(($(stat -c %s "$WORK/large.db") / 1000000)) MB, $keys keys, medians of $rounds, relative to ${kinds%% *}:"
+echo "$(($(stat -L -c %s "$WORK/large.db") / 1000000)) MB, $keys keys, medians of $rounds, relative to ${kinds%% *}:"
 for kind in $kinds; do
   echo "  $kind: $(median "$kind" 2) s ($(ratio "$kind" "${kinds%% *}" 2)), served after $(median "$kind" 3) s ($(ratio "$kind" "${kinds%% *}" 3))"
 done

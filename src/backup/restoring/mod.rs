@@ -3,6 +3,7 @@
 pub(super) mod assemble;
 pub(super) mod examine;
 pub(super) mod export;
+pub(super) mod key_scan;
 pub(super) mod open;
 pub mod packed_set;
 pub(super) mod shrink;

@@ -58,9 +58,21 @@ struct Parts {
     checks: Vec<Check>,
 }
 
+/// A verified backup that no listing shows yet. Dropping it removes it.
+pub(in crate::backup) struct HiddenBackup {
+    part: PartDir,
+    manifest: Manifest,
+}
+
+impl HiddenBackup {
+    pub fn keep(self) -> Result<StoredBackup, BackupError> {
+        Ok(StoredBackup { path: self.part.keep()?, manifest: self.manifest })
+    }
+}
+
 /// Takes one backup. On error, nothing is left behind.
 pub async fn take(request: &Request<'_>) -> Result<Taken, BackupError> {
-    let backup = take_unpruned(request, None, Circumstances::default()).await?;
+    let backup = take_hidden(request, None, Circumstances::default()).await?.keep()?;
     Ok(Taken::new(backup, manifest::prune(request.dir, request.cluster, request.keep, request.needed)))
 }
 
@@ -77,11 +89,11 @@ impl Taken {
 }
 
 /// Compares the test restore with `follower`, which spares the source the reads.
-pub(in crate::backup) async fn take_unpruned(
+pub(in crate::backup) async fn take_hidden(
     request: &Request<'_>,
     follower: Option<LiveMember<'_>>,
     Circumstances { record, precedes_change, setup, recipients }: Circumstances<'_>,
-) -> Result<StoredBackup, BackupError> {
+) -> Result<HiddenBackup, BackupError> {
     let started = Instant::now();
     let part = PartDir::create(request.dir, request.id)?;
     let identity = identify(request).await?;
@@ -115,7 +127,7 @@ pub(in crate::backup) async fn take_unpruned(
         setup,
     };
     manifest.write(part.path()).await?;
-    Ok(StoredBackup { path: part.keep()?, manifest })
+    Ok(HiddenBackup { part, manifest })
 }
 
 async fn identify(request: &Request<'_>) -> Result<Identity, BackupError> {

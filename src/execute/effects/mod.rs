@@ -82,6 +82,8 @@ pub struct Performer<'a> {
     /// Allows one flush at a time. A member with a busy disk responds slowly, so the others must stay fast.
     busy_disk: Arc<Mutex<()>>,
     logs: Logs,
+    early_backup: Option<take_backup::EarlyBackup<'a>>,
+
     /// What the test restore of this run has found.
     test_restored: Option<ExaminedV3>,
     /// The revision that this run has bumped the restored data to. A nightly job may have replaced the file since.
@@ -110,6 +112,7 @@ impl<'a> Performer<'a> {
             flushing: Vec::new(),
             busy_disk: Arc::default(),
             logs: Logs::default(),
+            early_backup: None,
             test_restored: None,
             bumped_to: None,
         }
@@ -174,6 +177,7 @@ impl<'a> Performer<'a> {
     /// Removes the binaries, settings files and data that were staged for members whose turn never came. Call it at the end of a
     /// run.
     pub async fn clean_up(&mut self) {
+        self.early_backup = None;
         rollback_point::discard_unused(self).await;
         data_move::discard_unused(self).await;
         for name in std::mem::take(&mut self.prepared).into_keys() {

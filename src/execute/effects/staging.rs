@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::erased::join_all;
 use crate::execute::effects::pending::PendingResponses;
+use crate::execute::effects::take_backup::EarlyBackup;
 use crate::execute::effects::{Performer, done, settings};
 use crate::execute::interfaces::environment::pin;
 use crate::execute::interfaces::error::{ExecuteError, Performed};
@@ -58,11 +59,13 @@ impl Performer<'_> {
             let sent: Vec<Sent> = staged.iter().map(|program| program.sent).collect();
             Ok::<_, ExecuteError>((sent, fingerprints, preflighted))
         });
+        let (results, early_backup) = tokio::join!(join_all(each), Box::pin(EarlyBackup::take(shared, step)));
+        self.early_backup = early_backup;
         let mut bytes = 0;
         let mut already_there = 0;
         let mut preflighted = BTreeMap::new();
         let mut fingerprints = BTreeMap::new();
-        for host in join_all(each).await {
+        for host in results {
             let (sent, host_fingerprints, outcomes) = host?;
             let whole = |sent: &Sent| if let Sent::Whole(bytes) = sent { bytes.0 } else { 0 };
             bytes += sent.iter().map(whole).sum::<u64>();

@@ -2,23 +2,69 @@
 
 use std::path::Path;
 use std::sync::Mutex;
+use std::time::Duration;
 
 use crate::backup::Progress;
 use crate::execute::effects::{Performer, done};
-use crate::execute::interfaces::clock::millis;
-use crate::execute::interfaces::environment::{Environment, Events};
+use crate::execute::interfaces::clock::{Stopwatch, millis};
+use crate::execute::interfaces::environment::{Environment, Events, VerifiedBackup};
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
 use crate::journal::EffectResult;
 use crate::knowledge::Feature;
-use crate::plan::model::{Action, BackupAction, Step};
+use crate::plan::model::{Action, BackupAction, Plan, Step};
 use crate::units::{Bytes, MemberId, Version, fix, quorate};
 
 /// The number of bytes between progress reports.
 const PROGRESS_INTERVAL: u64 = 1 << 20;
 
+/// An older backup is taken again, because restoring it would lose the writes of a slow staging.
+const MAX_EARLY_AGE: Duration = Duration::from_secs(5);
+
+/// A larger backup might be too old before it is done.
+const MAX_EARLY_SIZE: Bytes = Bytes::mebi(32);
+
+/// A backup that was taken while the release was staged. Only its own step stores it and prunes others, so a run that fails
+/// before that changes nothing in the store.
+pub(super) struct EarlyBackup<'a> {
+    backup: VerifiedBackup,
+    age: Stopwatch<'a>,
+}
+
+impl<'a> EarlyBackup<'a> {
+    pub async fn take(performer: &Performer<'a>, staging: &Step) -> Option<Self> {
+        let action = due_after(performer.plan, staging)?;
+        let world = performer.world;
+        if database_missing(world, action).await.ok()?.is_some() {
+            return None;
+        }
+        let age = world.clock.stopwatch();
+        let backup = world.backups.take_early(performer.plan, performer.run, action).await?;
+        Some(Self { backup, age })
+    }
+
+    fn if_fresh(self) -> Option<VerifiedBackup> {
+        (self.age.wall_elapsed()? <= MAX_EARLY_AGE).then_some(self.backup)
+    }
+}
+
+/// Returns the backup that can be taken during `staging`: it is quick, needs no staged tool, and no step in between writes.
+fn due_after<'p>(plan: &'p Plan, staging: &Step) -> Option<&'p BackupAction> {
+    if plan.summary.db_size? > MAX_EARLY_SIZE {
+        return None;
+    }
+    for step in plan.steps().skip_while(|step| step.id != staging.id).skip(1) {
+        match &step.action {
+            Action::Preflight { .. } | Action::Prepare { .. } | Action::CompareData { .. } => {}
+            Action::Backup(action) if action.v2.is_none() => return Some(action),
+            _ => break,
+        }
+    }
+    None
+}
+
 /// Takes the backup, and stores it under the ID of this run.
-pub async fn take(performer: &Performer<'_>, step: &Step) -> Performed {
+pub async fn take(performer: &mut Performer<'_>, step: &Step) -> Performed {
     let Action::Backup(action) = &step.action else {
         return Err(step.mismatch());
     };
@@ -29,7 +75,8 @@ pub async fn take(performer: &Performer<'_>, step: &Step) -> Performed {
     }
     let last_reported = Mutex::new(u64::MAX);
     let progress = |progress: Progress| report_progress(world, events, step, action, progress, &last_reported);
-    let taken = world.backups.take(performer.plan, performer.run, action, &progress).await?;
+    let early = performer.early_backup.take().and_then(EarlyBackup::if_fresh);
+    let taken = world.backups.take(performer.plan, performer.run, action, early, &progress).await?;
     for gap in &taken.gaps {
         performer.notice(gap.observed.clone());
     }

@@ -189,7 +189,14 @@ pub(crate) struct Turn<'a> {
     pub events: Events<'a>,
 }
 
-/// A backup that was taken and verified.
+/// A backup that was taken and verified, but is not stored yet.
+pub(crate) struct VerifiedBackup {
+    pub pending: crate::backup::PendingBackup,
+    /// What it lacks of the members' files.
+    pub gaps: Vec<crate::units::Problem>,
+}
+
+/// A backup that was taken, verified and stored.
 pub(crate) struct StoredBackup {
     /// Where its plain files are.
     pub dir: PathBuf,
@@ -217,12 +224,15 @@ pub(crate) struct OpenBackup<'a> {
 pub(crate) trait Backups: Send + Sync {
     /// Installs a member as the backup that is being restored records it, or removes that of a copy again.
     async fn install(&self, run: &str, action: &InstallAction) -> Result<(), ExecuteError>;
-    /// Takes and verifies a backup, and stores it under the ID of `run`.
+    /// Takes and verifies a backup, but stores nothing. A failure is left for [`Self::take`] to report.
+    async fn take_early(&self, plan: &Plan, run: &str, action: &BackupAction) -> Option<VerifiedBackup>;
+    /// Takes and verifies a backup unless there is an early one, and stores it under the ID of `run`.
     async fn take(
         &self,
         plan: &Plan,
         run: &str,
         action: &BackupAction,
+        early: Option<VerifiedBackup>,
         progress: &(dyn Fn(Progress) + Send + Sync),
     ) -> Result<StoredBackup, ExecuteError>;
     /// Those of `members` that the backup in `dir` records as removed.

@@ -12,7 +12,7 @@ use crate::backup::{
     Assembled, Assembly, ExamineBy, Examined, LiveMember, Progress, Repository, Request, Source, Tools, TrialListens,
     V2Part, V3Compare, V3Part, assemble, examine_by, packed_set, removed_members, verify_file,
 };
-use crate::execute::interfaces::environment::{Backups, OpenBackup, StoredBackup};
+use crate::execute::interfaces::environment::{Backups, OpenBackup, StoredBackup, VerifiedBackup};
 use crate::execute::interfaces::error::ExecuteError;
 use crate::execute::live::world::{RestoreWorld, World};
 use crate::journal::Detail;
@@ -47,57 +47,25 @@ impl Backups for World {
         }
     }
 
+    async fn take_early(&self, plan: &Plan, run: &str, action: &BackupAction) -> Option<VerifiedBackup> {
+        take_and_verify(self, plan, run, action, &|_| ()).await.ok()
+    }
+
     async fn take(
         &self,
         plan: &Plan,
         run: &str,
         action: &BackupAction,
+        early: Option<VerifiedBackup>,
         progress: &(dyn Fn(Progress) + Send + Sync),
     ) -> Result<StoredBackup, ExecuteError> {
-        let member = self.member(&action.member)?;
-        let release = match action.verify {
-            Verify::Hash if !self.cluster.runtime.has_hosts() => Path::new(""),
-            _ => local_release(self, &action.tools, &member.arch)?,
+        let VerifiedBackup { pending, gaps } = match early {
+            Some(early) => early,
+            None => take_and_verify(self, plan, run, action, progress).await?,
         };
-        let host_etcdctl = layout::staged(&self.cluster.runtime, &action.tools, "etcdctl");
-        let request = Request {
-            cluster: &self.cluster.name,
-            id: run,
-            dir: &self.cluster.backup.dir,
-            keep: self.cluster.backup.keep,
-            needed: &self.needed_backups,
-            before: (!plan.kind.only_reads() && !plan.kind.is_maintenance()).then_some(&plan.summary.to),
-            verify: action.verify,
-            source: Source {
-                name: &action.member,
-                host: &member.host,
-                client: &member.client,
-                cluster_id: cluster_id(plan)?,
-            },
-            v3: action.v3.as_ref().map(|v3| V3Part {
-                not_older_than: Some(v3.not_older_than),
-                compare: if v3.compare_by_hash_kv { V3Compare::HashKv } else { V3Compare::Digest },
-            }),
-            v2: action.v2.as_ref().map(|v2| V2Part { data_dir: &v2.data_dir, wal_dir: v2.wal_dir.as_deref() }),
-            tools: Tools {
-                version: &action.tools,
-                host_etcdctl: action.v2.is_some().then_some(host_etcdctl.as_str()),
-                local_release_dir: release,
-                listens_on: listens_on(self, &action.tools),
-                login: declared_login(&self.cluster).or_else(|| member.client.login().cloned()),
-            },
-            now: OffsetDateTime::now_utc(),
-            progress,
-        };
-        let (follower, recorded) = tokio::join!(
-            follower(self, plan, action, request.source.cluster_id),
-            super::setup::record_for_backup(self, plan)
-        );
         let repository = Repository::of(&self.cluster.backup);
-        let precedes_change = !plan.kind.only_reads();
-        let (taken, plain) = repository
-            .take(request, follower, precedes_change, recorded.setup, &self.backup_scope, &self.scratch_dir)
-            .await?;
+        let (taken, plain) = repository.keep(pending, progress).await?;
+        let pruned = repository.prune(&self.backup_scope, self.cluster.backup.keep, &self.needed_backups);
         let manifest = taken.manifest;
         let detail = Detail::Backup {
             size: manifest.size(),
@@ -111,8 +79,8 @@ impl Backups for World {
             dir: plain.as_ref().map_or(taken.path, |plain| plain.dir.clone()),
             _plain: plain,
             detail,
-            gaps: recorded.gaps,
-            prune_problem: taken.prune_problem.map(|problem| problem.with_inline_hints()),
+            gaps,
+            prune_problem: pruned.err().map(|problem| problem.with_inline_hints()),
         })
     }
 
@@ -158,6 +126,60 @@ impl Backups for World {
     fn assembled(&self, run: &str, action: &RestoreAction) -> Result<Option<Vec<Assembled>>, ExecuteError> {
         Ok(packed_set::load(&restore_of(self, &action.backup)?.packed_dir, run)?)
     }
+}
+
+async fn take_and_verify(
+    world: &World,
+    plan: &Plan,
+    run: &str,
+    action: &BackupAction,
+    progress: &(dyn Fn(Progress) + Send + Sync),
+) -> Result<VerifiedBackup, ExecuteError> {
+    let member = world.member(&action.member)?;
+    let release = match action.verify {
+        Verify::Hash if !world.cluster.runtime.has_hosts() => Path::new(""),
+        _ => local_release(world, &action.tools, &member.arch)?,
+    };
+    let host_etcdctl = layout::staged(&world.cluster.runtime, &action.tools, "etcdctl");
+    let request = Request {
+        cluster: &world.cluster.name,
+        id: run,
+        dir: &world.cluster.backup.dir,
+        keep: world.cluster.backup.keep,
+        needed: &world.needed_backups,
+        before: (!plan.kind.only_reads() && !plan.kind.is_maintenance()).then_some(&plan.summary.to),
+        verify: action.verify,
+        source: Source {
+            name: &action.member,
+            host: &member.host,
+            client: &member.client,
+            cluster_id: cluster_id(plan)?,
+        },
+        v3: action.v3.as_ref().map(|v3| V3Part {
+            not_older_than: Some(v3.not_older_than),
+            compare: if v3.compare_by_hash_kv { V3Compare::HashKv } else { V3Compare::Digest },
+        }),
+        v2: action.v2.as_ref().map(|v2| V2Part { data_dir: &v2.data_dir, wal_dir: v2.wal_dir.as_deref() }),
+        tools: Tools {
+            version: &action.tools,
+            host_etcdctl: action.v2.is_some().then_some(host_etcdctl.as_str()),
+            local_release_dir: release,
+            listens_on: listens_on(world, &action.tools),
+            login: declared_login(&world.cluster).or_else(|| member.client.login().cloned()),
+        },
+        now: OffsetDateTime::now_utc(),
+        progress,
+    };
+    let (follower, recorded) = tokio::join!(
+        follower(world, plan, action, request.source.cluster_id),
+        super::setup::record_for_backup(world, plan)
+    );
+    let repository = Repository::of(&world.cluster.backup);
+    let precedes_change = !plan.kind.only_reads();
+    let pending = repository
+        .take(request, follower, precedes_change, recorded.setup, &world.backup_scope, &world.scratch_dir)
+        .await?;
+    Ok(VerifiedBackup { pending, gaps: recorded.gaps })
 }
 
 fn local_tools<'w>(world: &'w World, version: &'w Version) -> Result<Tools<'w>, ExecuteError> {

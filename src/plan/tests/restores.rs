@@ -159,6 +159,17 @@ fn from_v2_and_v3_together() {
 }
 
 #[test]
+fn many_records_lengthen_the_estimate_for_each_start_of_etcd() {
+    for (defers_test_restore, seconds) in [(false, 50), (true, 100)] {
+        let mut plan = restore(healthy("3.2.32"), backup("3.2.32")).plan().unwrap();
+        plan.defers_test_restore = defers_test_restore;
+        let before = plan.summary.estimate.duration();
+        crate::plan::estimate::add_indexing(&mut plan, 10_000_000);
+        assert_eq!((plan.summary.estimate.duration() - before).as_secs(), seconds);
+    }
+}
+
+#[test]
 fn from_a_v2_backup() {
     assert_snapshot!(restore(healthy("2.1.3"), with_v2("2.1.3")).planned());
 }

@@ -4,8 +4,7 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
-use super::restore::has_kubernetes_keys;
-use super::sources::RestoreOrigin;
+use super::sources::{RestoreOrigin, report_reading};
 use crate::backup::{self, BackupError, Identities, Opened};
 use crate::health::capacity::has_room;
 use crate::plan::restore::quota;
@@ -68,7 +67,8 @@ impl Session {
         };
         let files = files_to.map(|dir| self.export_files(&opened, dir)).transpose()?.unwrap_or_default();
         backup::export(snapshot, to).await?;
-        let kubernetes = has_kubernetes_keys(&opened).await;
+        let progress = report_reading(opened.kept.manifest.size(), events);
+        let kubernetes = backup::scan_keys(&opened, &progress).await.is_kubernetes;
         let behind = || self.highest_known_revision().0.saturating_sub(v3.revision.0);
         Ok(Exported {
             path: to.to_owned(),

@@ -14,6 +14,7 @@ use crate::journal::Ending;
 use crate::knowledge::Feature;
 use crate::observe::declared_login;
 use crate::plan::checks::external::HostCommand;
+use crate::plan::estimate;
 use crate::plan::findings::Findings;
 use crate::plan::identity::{Intent, branches, check_source};
 use crate::plan::model::{
@@ -151,7 +152,9 @@ impl Session {
         let opened = restore.opened.clone();
         let bump_revision = request.bump_revision;
         let observing = self.observe_hosts(Scope::Present, crate::spec::model::Toggle::Off);
-        let (kubernetes, live) = tokio::join!(has_kubernetes_keys(&opened), observing);
+        let progress = report_reading(opened.kept.manifest.size(), events);
+        let (scan, live) = tokio::join!(backup::scan_keys(&opened, &progress), observing);
+        let kubernetes = scan.is_kubernetes;
         let mut live = live?;
         live.intent = Intent::ReplaceData;
         Box::pin(self.consult_backups(&mut live)).await;
@@ -176,7 +179,6 @@ impl Session {
         let is_tested = self.cluster.backup.verify == Verify::Restore;
         let is_deferred = is_tested && restore.is_run && self.can_test_in_run(&opened, &plan).await;
         if !is_deferred {
-            let progress = report_reading(opened.kept.manifest.size(), events);
             backup::verify_file(&mut opened.clone(), &progress).await.map_err(SessionError::NotRestorable)?;
         }
         if is_tested {
@@ -197,6 +199,8 @@ impl Session {
                 .await?;
             plan.defers_test_restore = is_deferred;
         }
+        // Those of Kubernetes are not counted. They are large, and therefore few.
+        estimate::add_indexing(&mut plan, scan.records);
         let inventory = &live.observation.inventory;
         match (&restore.source, inventory.own_record()) {
             (Some(source), Some(own)) => {
@@ -407,10 +411,4 @@ fn is_large(opened: &Opened) -> bool {
 async fn has_authentication(opened: &Opened) -> bool {
     let Some(snapshot) = &opened.snapshot else { return false };
     SnapshotDb::read(&snapshot.path, SnapshotDb::has_authentication).await.unwrap_or(false)
-}
-
-/// An unreadable database is left for the test restore to report.
-pub(in crate::session) async fn has_kubernetes_keys(opened: &Opened) -> bool {
-    let Some(snapshot) = &opened.snapshot else { return false };
-    SnapshotDb::read(&snapshot.path, SnapshotDb::has_kubernetes_keys).await.unwrap_or(false)
 }

@@ -175,6 +175,12 @@ several_rungs() {
   refused 3.5.37 auth-frozen-3.5 "authentication is enabled"
   # A restore restarts the members' logs, so an old token is worse than none.
   backup_now 3.4.23
+  ctl_each 3.4.23 <<<"auth disable"
+  declare_client
+  run_expect 0 quorate restore -dry-run -var release=3.4.23 "$BACKUP"
+  assert_contains "$OUT" "authentication is on in the backup"
+  CTL_USER='' ctl_each 3.4.23 <<<"auth enable"
+  declare_user root
   ctl_each 3.4.23 <<<"put data/1 overwritten"
   restore 3.4.23
   assert_eq "$(data 3.4.23)" "$before" "data"
