@@ -93,6 +93,8 @@ pub struct PreparedSwap {
     pub already: bool,
     pub(crate) old_fingerprint: String,
     pub(crate) new_fingerprint: String,
+    /// The link's new target, if no SELinux rule keeps its label.
+    pub(crate) unrecorded_label: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -165,6 +167,7 @@ pub async fn prepare_swap(host: &Host, swap: &Swap, keep: Option<&Keep<'_>>) -> 
         already: response.require("state")? == "already",
         old_fingerprint: response.require("old-print")?.to_owned(),
         new_fingerprint: response.get("new-print").unwrap_or_default().to_owned(),
+        unrecorded_label: response.get("unrecorded-label").map(sanitize),
     })
 }
 

@@ -255,6 +255,7 @@ impl Installer for ImageInstaller<'_> {
             already: edits.is_empty(),
             old_fingerprint: String::new(),
             new_fingerprint: String::new(),
+            unrecorded_label: None,
         })
     }
 

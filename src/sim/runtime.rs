@@ -417,6 +417,7 @@ impl Installer for SimMember<'_> {
             already,
             old_fingerprint: String::new(),
             new_fingerprint: String::new(),
+            unrecorded_label: None,
         })
     }
 

@@ -94,10 +94,7 @@ impl<'a> Move<'a> {
     async fn begin(&self) -> Result<(), ExecuteError> {
         let DataMove { member, record, first_edit, .. } = self.planned;
         if !self.member.mover.begin(self.planned).await? {
-            self.performer.notice(format!(
-                "a relabeling would change the SELinux label of {} on {member}. Record it with `semanage fcontext`",
-                record.to
-            ));
+            self.performer.warn_of_relabeling(member, &record.to);
         }
         if let Some(edit) = first_edit {
             self.member.mover.edit(edit).await?;

@@ -63,6 +63,9 @@ pub(in crate::execute) async fn prepare(
                 change.binary.path, change.member
             ));
         }
+        if let Some(target) = swap.as_ref().and_then(|swap| swap.unrecorded_label.as_ref()) {
+            performer.warn_of_relabeling(change.member, target);
+        }
         if let Some(swap) = swap {
             performer.prepared.insert(change.member.clone(), swap);
         }

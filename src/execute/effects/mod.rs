@@ -284,6 +284,12 @@ impl<'a> Performer<'a> {
         (self.events)(Event::Notice { text: one_line(&text) });
     }
 
+    fn warn_of_relabeling(&self, member: &MemberName, path: &str) {
+        self.notice(format!(
+            "a relabeling would change the SELinux label of {path} on {member}. Record it with `semanage fcontext`"
+        ));
+    }
+
     /// Returns a callback that reports the progress of a copy on a member's host.
     pub(super) fn copy_progress(
         &self,

@@ -15,13 +15,14 @@ label_like() { # MODEL PATH...
     chcon -R -t "$label" -- "$@"
 }
 
-# systemd chooses a member's domain by the label of the file that its link points to.
+# systemd chooses a member's domain by the label of the file that its link points to. Prints that file if a relabeling would
+# change its label.
 label_link() { # OLD-LINK NEW-LINK
     has_selinux || return 0
     chcon -h -- "$(stat -c %C -- "$1")" "$2" 2>/dev/null
     linked=$(readlink -f -- "$2")
     label_like "$1" "$linked" || return
-    keep_label "$linked" || true
+    keep_label "$linked" || printf '%s' "$linked"
 }
 
 # Adds a rule for the label that a path has, so that a relabeling of the host keeps it. Fails without semanage.

@@ -45,6 +45,7 @@ main() {
         [ -f "$link" ] || [ -f "${path%/*}/$link" ] || refuse missing "$link does not exist"
         output=$(ln -s -- "$link" "$staged_file" 2>&1) || refuse_failed "creating $staged_file" "$output"
         output=$(label_link "$path" "$staged_file" 2>&1) || abort_failed "giving $link the SELinux label of $path" "$output"
+        [ -z "$output" ] || emit unrecorded-label "$output"
         verify_source "$(readlink -f -- "$staged_file")"
     else
         prepare_file

@@ -43,7 +43,8 @@ restore_link() {
         [ "$digest" != "$old" ] || to=$link
     fi
     output=$(ln -s -- "$to" "$staged_file" 2>&1) || refuse_failed "creating $staged_file" "$output"
-    label_link "$path" "$staged_file" 2>/dev/null
+    # The former target still has its own label, whereas a relabeling may have changed that of the current one.
+    [ "$to" != "$saved" ] || label_link "$path" "$staged_file" >/dev/null 2>&1
 }
 
 # Hard-links the saved binary, which needs no disk space. Applies only if PATH is missing or has the same attributes.
