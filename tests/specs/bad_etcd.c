@@ -1,7 +1,7 @@
 /* A fake etcd that reports the right version and accepts all flags, but fails to start.
    By default it exits. With -DHANGS=1 it hangs without serving, and with -DEATS=N it first allocates N MB.
    With -DBRIEFLY=1 it runs the real etcd, unreachable by clients and peers, until the database exists, and kills it.
-   With -DGATE=PATH it is the real etcd, but waits until PATH exists whenever it has a member's options.
+   With -DGATE=PATH it waits until PATH exists whenever it has a member's options, as in a preflight check.
    With -DEVERYWHERE=0 it fails only as a member (WHERE is part of its --data-dir).
    Elsewhere, as in a test restore, it runs the real etcd at the path REAL. */
 #include <signal.h>
@@ -53,10 +53,7 @@ int main(int argc, char **argv) {
       if (strstr(argv[i], WHERE)) is_real = 0;
     }
   }
-  if (GATE[0] && !is_real) {
-    while (access(GATE, F_OK) != 0) usleep(10000);
-    is_real = 1;
-  }
+  while (GATE[0] && !is_real && access(GATE, F_OK) != 0) usleep(10000);
   for (int i = 1; i < argc; i++) {
     if (strcmp(argv[i], "--version") == 0) is_real = 1;
   }

@@ -33,8 +33,8 @@ begin_upgrade
 revision=$(etcdctl3 put late value -w json | jq .header.revision)
 sleep 6
 touch "$WORK/gate"
-run_ended 0
-at_version 3.5.37
+# This release cannot run a member, so the run ends soon after the backup.
+run_ended 1
 backup=$(json "$(journal)" 'select(.entry == "outcome" and .effect.effect == "backup").result.detail.dir')
 run_expect 0 "$("$TESTS/fixtures/get" 3.5.37)/etcdutl" snapshot status -w json "$backup/snapshot.db"
 assert_at_most "$revision" "$(jq .revision <<<"$OUT")" "the late write's revision"
