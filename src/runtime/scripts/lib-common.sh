@@ -205,7 +205,8 @@ find_holder() {
 
 # Sets $holder_name to a description of $holder for the user, including its systemd unit if it has one.
 describe_holder() {
-    holder_name="the member's pod"
+    holder_name="a process in another PID namespace"
+    [ -z "${QUORATE_HELPER:-}" ] || holder_name="the member's pod"
     [ -n "$holder" ] || return 0
     read_exe "$holder"
     holder_name="process $holder ($exe)"
@@ -227,8 +228,14 @@ is_busy() { # DATA [WAL]
         awk 'locks { for (i = 1; i <= NF; i++) if (split($i, part, ":") == 3 && (part[3] in used)) { print "yes"; exit } next }
              { used[$1] = 1 }' - locks=1 /proc/locks)
     set -f
-    [ -n "$found" ] || return 1
-    find_holder "$@"
+    if [ -n "$found" ]; then find_holder "$@"; else is_locked "$1/member/snap/db"; fi
+}
+
+# /proc/locks omits the locks of processes in other PID namespaces.
+is_locked() { # FILE
+    [ -r "$1" ] || return 1
+    flock -s -n "$1" true 2>/dev/null
+    [ $? = 1 ]
 }
 
 # Succeeds if a directory belongs to an account, or is open to more than its owner.

@@ -85,8 +85,24 @@ a_disk_that_fills_up() {
 }
 all_respond() { responds m1 && responds m2 && responds m3; }
 
+# From a container, the members look stopped.
+another_pid_namespace() {
+  local inside=(unshare --pid --fork --mount-proc)
+  if ! "${inside[@]}" true 2>/dev/null; then
+    echo "note: not root, so another PID namespace was not tested"
+    return
+  fi
+  use_process_spec hidden
+  apply 3.5.37
+  backup_now 3.5.37
+  run_expect 1 "${inside[@]}" "$QUORATE" -chdir="$SPEC" restore -auto-approve -var release=3.5.37 "$BACKUP"
+  assert_contains "$OUT$ERR" "another PID namespace"
+  assert_eq "$(find "$SPEC/members" -name '*.quorate-replaced-*')" "" "data that was moved aside"
+  all_respond
+}
+
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.37 3.6.18
-for case in "${@:-full during_a_downgrade a_disk_that_fills_up}"; do
+for case in "${@:-full during_a_downgrade a_disk_that_fills_up another_pid_namespace}"; do
   for part in $case; do
     log "${part//_/ }"
     "$part"
