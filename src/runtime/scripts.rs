@@ -28,7 +28,7 @@ scripts! {
     FOLDER = "stage", ["release-dir.sh"];
     DIGESTS = "check staged files", ["digests.sh"];
     PREFLIGHT = "preflight", ["preflight.sh"];
-    KEEP = "save the old binary", ["lib-save.sh", "save-binary.sh"];
+    KEEP = "save the old binary", ["lib-label.sh", "lib-save.sh", "save-binary.sh"];
     NEWEST_SNAP = "find the newest raft snapshot", ["newest-snap.sh"];
     REPLACE_SNAP = "correct the raft snapshot", ["replace-snap.sh"];
     FIND_DATABASE = "find the database file", ["find-database.sh"];
@@ -114,7 +114,7 @@ scripts! {
     PULL_IMAGE = "pull the image", ["../../observe/probe/image.sh", "lib-image.sh", "pull-image.sh"];
     UNPACK_IMAGE = "check the image", ["../../observe/probe/image.sh", "lib-image.sh", "unpack-image.sh"];
     STAGE_IMAGE = "stage the image", ["../../observe/probe/image.sh", "lib-image.sh", "stage-image.sh"];
-    SAVE_IMAGE = "record the old image", ["../../observe/probe/image.sh", "lib-image.sh", "lib-save.sh", "save-image.sh"];
+    SAVE_IMAGE = "record the old image", ["../../observe/probe/image.sh", "lib-image.sh", "lib-label.sh", "lib-save.sh", "save-image.sh"];
     READ_DEFINITION = "read the member's files", ["../../observe/probe/manifest.sh", "read-definition.sh"];
     STOP_CONTAINER = "stop", ["lib-systemd.sh", "../../observe/probe/compose.sh", "../../observe/probe/contained.sh", "lib-container.sh", "lib-engine.sh", "stop-container.sh"];
     START_CONTAINER = "start", ["lib-systemd.sh", "../../observe/probe/compose.sh", "../../observe/probe/contained.sh", "lib-container.sh", "lib-engine.sh", "start-container.sh"];

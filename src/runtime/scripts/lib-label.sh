@@ -22,6 +22,8 @@ label_link() { # OLD-LINK NEW-LINK
     chcon -h -- "$(stat -c %C -- "$1")" "$2" 2>/dev/null
     linked=$(readlink -f -- "$2")
     label_like "$1" "$linked" || return
+    # A relabeling has turned the old binary into a library, which would not start again.
+    [ "$label" != lib_t ] || chcon -t bin_t -- "$linked" || return
     keep_label "$linked" || printf '%s' "$linked"
 }
 
@@ -33,5 +35,14 @@ keep_label() { # PATH
     # shellcheck disable=SC2016 # characters of a regular expression
     pattern=$(printf '%s' "$1" | sed 's/[][\\.*+?^$(){}|]/\\&/g; s/ /\\s/g')
     [ ! -d "$1" ] || pattern="$pattern(/.*)?"
-    with_timeout 200 semanage fcontext -a -t "$label" "$pattern" || with_timeout 60 semanage fcontext -m -t "$label" "$pattern"
+    complaint=$(set_rule -a 2>&1) && return 0
+    # A policy may treat one directory as another, as Debian's does /usr/local/lib. semanage then names the pattern to use.
+    equivalent=$(printf '%s' "$complaint" | sed -n "s/.*Try adding '\(.*\)' instead.*/\1/p")
+    if [ -n "$equivalent" ]; then
+        pattern=$equivalent
+        set_rule -a && return 0
+    fi
+    set_rule -m
 } >/dev/null 2>&1
+
+set_rule() { with_timeout 200 env LC_ALL=C semanage fcontext "$1" -t "$label" "$pattern"; }

@@ -31,14 +31,14 @@ save_file() {
     fi
     # A hard link is free, and the swap is a rename that does not affect it. A write to the file itself would be
     # detected, because the digest of a saved binary is checked before use.
-    if [ "$known" = "$2" ] && [ ! -L "$1" ] && [ ! -e "$saved" ] && ln -- "$1" "$saved" 2>/dev/null; then
+    if [ "$known" = "$2" ] && may_link "$1" && [ ! -e "$saved" ] && ln -- "$1" "$saved" 2>/dev/null; then
         copied=yes
         return 0
     fi
     # The name includes the pid, because members that share a host are prepared concurrently.
     part=$saved.part-$$
     [ ! -e "$part" ] || rm -f -- "$part"
-    { [ ! -L "$1" ] && ln -- "$1" "$part" 2>/dev/null; } || {
+    { may_link "$1" && ln -- "$1" "$part" 2>/dev/null; } || {
         copy_to_part "$1"
         known=
     }
@@ -57,6 +57,9 @@ save_file() {
     copied=yes
 }
 
+# Under SELinux, a relabeling of the store would also reach the member's name for the file.
+may_link() { [ ! -L "$1" ] && ! has_selinux; }
+
 is_same_inode() {
     inode=$(stat -c %d:%i -- "$1" 2>/dev/null) && [ "$inode" = "$(stat -c %d:%i -- "$2" 2>/dev/null)" ]
 }
@@ -73,4 +76,5 @@ copy_to_part() { # SOURCE
         rm -f -- "$part"
         refuse_failed "copying $1 to $part" "$output"
     }
+    label_like "$1" "$part" 2>/dev/null
 }
