@@ -3,8 +3,9 @@
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 
-# Binaries and examples up to 0.2.0 name these. Add to the list at each release, and remove nothing.
-released=(docs/reference/spec.md docs/how-to/{rebuild,statefulsets,terraform}.md)
+# Binaries and examples up to 0.3.0 name these. Add to the list at each release, and remove nothing.
+released=(docs/reference/spec.md docs/how-to/{rebuild,statefulsets,terraform,drift,maintain}.md
+  'docs/how-to/fleets.md#sweep-in-shards' 'docs/how-to/install.md#in-a-container')
 mapfile -t current < <(grep -rhoIE '\bdocs/[a-z0-9/.-]+\.md(#[a-z0-9_-]+)?' "$REPO"/{src,modules,examples} | sort -u)
 assert_contains "${current[*]}" docs/reference/spec.md
 
