@@ -62,9 +62,9 @@ pub enum BackupError {
     Store(#[from] crate::store::StoreError),
     #[error("cannot read an age identity from {origin}: {reason}")]
     Identity { origin: String, reason: String },
-    #[error("{path} is encrypted to {recipients}, and no identity was given")]
+    #[error("{path} is encrypted to {recipients}, and no age key was given")]
     NoIdentity { path: PathBuf, recipients: String },
-    #[error("{path} is not encrypted to any of the given identities")]
+    #[error("{path} is not encrypted to any of the given age keys")]
     WrongIdentity { path: PathBuf },
     #[error("cannot write {path}: {reason}")]
     Export { path: PathBuf, reason: String },

@@ -49,9 +49,9 @@ pub enum Flaw {
     Misplaced,
     #[error("its revisions cannot be decoded")]
     Payload,
-    #[error("it is encrypted, and no identity was given")]
+    #[error("it is encrypted, and no age key was given")]
     NoIdentity,
-    #[error("it is not encrypted to any of the given identities")]
+    #[error("it is not encrypted to any of the given age keys")]
     WrongIdentity,
 }
 

@@ -18,7 +18,7 @@ use crate::view::{CleanReport, Left, clean_done_text, clean_json, clean_text};
 /// Remove files that quorate no longer needs from the hosts.
 #[derive(Debug, Args)]
 pub(in crate::cli) struct CleanArgs {
-    /// Also remove the files needed to roll back the last upgrade.
+    /// Also remove what a rollback needs, and the data from before the last restore or move.
     #[arg(long, alias = "all")]
     include_rollback: bool,
     /// Show what would be removed, without removing it.
@@ -48,9 +48,13 @@ impl Command for CleanArgs {
 
 fn run(args: &CleanArgs, context: &Context) -> Result<Exit, Failure> {
     if !args.auto_approve && !args.dry_run {
+        let command = |option: &str| match args.include_rollback {
+            true => quorate!("clean", "-include-rollback", option),
+            false => quorate!("clean", option),
+        };
         let todo = [
-            fix!("preview what would be removed: ", quorate!("clean", "-dry-run")),
-            fix!("or skip approval: ", quorate!("clean", "-auto-approve")),
+            fix!("preview what would be removed: ", command("-dry-run")),
+            fix!("or skip approval: ", command("-auto-approve")),
         ];
         approve::can_ask_for("clean requires approval to remove files", &todo, &context.screen)?;
     }

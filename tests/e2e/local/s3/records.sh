@@ -70,7 +70,7 @@ encrypts_while_migrating() {
   QUORATE_AGE_IDENTITY=$(cat "$WORK/second") run_expect 0 quorate backup verify all -json
   assert_eq "$(json "$WORK/OUT" '[.backups[].decrypted] | unique | @csv')" true "decrypted with a key"
   QUORATE_AGE_IDENTITY_FILE=$WORK/stranger run_expect 1 quorate backup verify all
-  assert_contains "$OUT" "is not encrypted to any of the given identities"
+  assert_contains "$OUT" "is not encrypted to any of the given age keys"
   key=$(grep ^AGE "$WORK/first")
   run_expect 1 quorate backup verify all -age-key="$key"
   assert_contains "$ERR" "it is a key, not a path"
