@@ -48,14 +48,15 @@ impl Command for CleanArgs {
 
 fn run(args: &CleanArgs, context: &Context) -> Result<Exit, Failure> {
     if !args.auto_approve && !args.dry_run {
-        let command = |option: &str| match args.include_rollback {
-            true => quorate!("clean", "-include-rollback", option),
-            false => quorate!("clean", option),
+        let (preview, approved) = if args.include_rollback {
+            (
+                quorate!("clean", "-include-rollback", "-dry-run"),
+                quorate!("clean", "-include-rollback", "-auto-approve"),
+            )
+        } else {
+            (quorate!("clean", "-dry-run"), quorate!("clean", "-auto-approve"))
         };
-        let todo = [
-            fix!("preview what would be removed: ", command("-dry-run")),
-            fix!("or skip approval: ", command("-auto-approve")),
-        ];
+        let todo = [fix!("preview what would be removed: ", preview), fix!("or skip approval: ", approved)];
         approve::can_ask_for("clean requires approval to remove files", &todo, &context.screen)?;
     }
     let mut session = session::open(context)?;
