@@ -48,14 +48,18 @@ impl<'a> EarlyBackup<'a> {
     }
 }
 
-/// Returns the backup that can be taken during `staging`: it is quick, needs no staged tool, and no step in between writes.
+/// Returns the backup that can be taken during `staging`: it is quick, needs no staged tool, and no step in between
+/// changes a key.
 fn due_after<'p>(plan: &'p Plan, staging: &Step) -> Option<&'p BackupAction> {
     if plan.summary.db_size? > MAX_EARLY_SIZE {
         return None;
     }
     for step in plan.steps().skip_while(|step| step.id != staging.id).skip(1) {
         match &step.action {
-            Action::Preflight { .. } | Action::Prepare { .. } | Action::CompareData { .. } => {}
+            Action::Preflight { .. }
+            | Action::Prepare { .. }
+            | Action::TakeRaftSnapshots(_)
+            | Action::CompareData { .. } => {}
             Action::Backup(action) if action.v2.is_none() => return Some(action),
             _ => break,
         }

@@ -10,14 +10,14 @@ hidden_manifest() { compgen -G "$SPEC/.quorate/backups/.*.part/manifest.json"; }
 # Starts an upgrade, and waits until it has a backup although its staging cannot end.
 begin_upgrade() {
   rm -f "$WORK/gate"
-  in_background apply -auto-approve -var release=3.5.37
+  in_background apply -auto-approve -var release=3.6.18
   wait_for 20 "a backup during the staging" hidden_manifest
 }
 
-BAD_VERSION=3.5.37 BAD_BESIDE=3.5.33 bad_release "$RELEASES" EVERYWHERE=0 HANGS=0 "GATE=\"$WORK/gate\""
+BAD_VERSION=3.6.18 BAD_BESIDE=3.5.37 bad_release "$RELEASES" EVERYWHERE=0 HANGS=0 "GATE=\"$WORK/gate\""
 use_process_spec early 'soak = "0s"' 'keep = 1'
-apply 3.5.33
-run_expect 0 quorate backup -var release=3.5.33
+apply 3.5.37
+run_expect 0 quorate backup -var release=3.5.37
 before=$(ls -A "$SPEC/.quorate/backups")
 
 log "a run that ends before the backup's step leaves the store as it was"
@@ -36,5 +36,5 @@ touch "$WORK/gate"
 # This release cannot run a member, so the run ends soon after the backup.
 run_ended 1
 backup=$(json "$(journal)" 'select(.entry == "outcome" and .effect.effect == "backup").result.detail.dir')
-run_expect 0 "$("$TESTS/fixtures/get" 3.5.37)/etcdutl" snapshot status -w json "$backup/snapshot.db"
+run_expect 0 "$("$TESTS/fixtures/get" 3.6.18)/etcdutl" snapshot status -w json "$backup/snapshot.db"
 assert_at_most "$revision" "$(jq .revision <<<"$OUT")" "the late write's revision"
