@@ -228,14 +228,19 @@ is_busy() { # DATA [WAL]
         awk 'locks { for (i = 1; i <= NF; i++) if (split($i, part, ":") == 3 && (part[3] in used)) { print "yes"; exit } next }
              { used[$1] = 1 }' - locks=1 /proc/locks)
     set -f
-    if [ -n "$found" ]; then find_holder "$@"; else is_locked "$1/member/snap/db"; fi
+    [ -n "$found" ] && find_holder "$@" && return 0
+    # A process in another PID namespace shows only by its lock.
+    stays_locked "$1/member/snap/db"
 }
 
-# /proc/locks omits the locks of processes in other PID namespaces.
-is_locked() { # FILE
+# A process that is exiting lists no files either, but soon releases its locks.
+stays_locked() { # FILE
     [ -r "$1" ] || return 1
-    flock -s -n "$1" true 2>/dev/null
-    [ $? = 1 ]
+    for _ in 1 2 3 4 5 6 7 8 9 10; do
+        flock -s -n "$1" true 2>/dev/null
+        [ $? = 1 ] || return 1
+        short_sleep 3
+    done
 }
 
 # Succeeds if a directory belongs to an account, or is open to more than its owner.

@@ -11,7 +11,7 @@
 # shellcheck source=tests/support/moves.sh
 . "$TESTS/support/moves.sh"
 
-guest() { ssh -F "$WORK/ssh_config" guest "$@"; }
+guest() { ssh -F "$WORK/ssh_config" vm "$@"; }
 
 assert_labels() { # VERSION DATA
   assert_contains "$(guest etcdctl endpoint status)" "$1"
@@ -50,7 +50,7 @@ wait_for 60 "etcd serves" guest etcdctl put kept yes
 assert_labels 3.5.33 /var/lib/etcd
 SPEC=$WORK/spec
 mkdir "$SPEC"
-run_expect 0 quorate import "-ssh-config=$WORK/ssh_config" guest
+run_expect 0 quorate import "-ssh-config=$WORK/ssh_config" vm
 add_to_cluster 'rollout {\n    settings = "rewrite"\n    soak = "0s"\n    allow_downtime = true\n  }'
 add_to_cluster "release { url = \"file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz\" }"
 
