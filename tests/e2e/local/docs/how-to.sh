@@ -179,6 +179,8 @@ run_elsewhere statefulsets leave-bitnami
 run_elsewhere external
 # local/maintenance and hosts/maintenance
 run_elsewhere hooks maintain restart#patch-and-reboot-the-hosts
+# hosts/moves/systemd.sh
+run_elsewhere move-data
 # hosts/members/terraform.sh
 run_elsewhere terraform
 # local/versions/exposure.sh and local/voters/correct.sh
