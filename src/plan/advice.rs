@@ -4,6 +4,7 @@
 
 use crate::health::causes::{Cause, CauseKind, Cure, CureAction, CureStep, SpecEdit, cause_of};
 use crate::plan::apply::{self, ApplyRequest};
+use crate::plan::certificates;
 use crate::plan::correct_voters;
 use crate::plan::input::Input;
 use crate::plan::maintenance::{self, Job};
@@ -114,12 +115,39 @@ impl AdvicePlanner<'_> {
     fn refusals(&self, cluster: &Cluster, command: &Command) -> Vec<Refusal> {
         let mut gathered = Gathered { met: SKIPPED_LOOKUPS.map(Need::Lookup).into(), ..Gathered::default() };
         gathered.verdicts.extend(cluster.members.iter().map(|member| (member.name.clone(), ProofVerdict::Served)));
-        let Err(NoPlan::Refused(mut refusals)) = self.plan(&Input { cluster, ..self.input }, command, &gathered) else {
-            return Vec::new();
+        let input = Input { cluster, ..self.input };
+        let mut refusals = match self.plan(&input, command, &gathered) {
+            Err(NoPlan::Refused(refusals)) => refusals,
+            _ => Vec::new(),
         };
         // The choice of a survivor needs the WALs, which only `recover` reads.
         refusals.retain(|refusal| !refusal.is(PlanRule::ReleaseAvailable) && !refusal.is(PlanRule::SurvivorFound));
+        if refusals.is_empty() {
+            return self.check_ca(&input, command).err().unwrap_or_default();
+        }
         refusals
+    }
+
+    /// The commands make this check on their finished plan, which needs a download.
+    fn check_ca(&self, input: &Input<'_>, command: &Command) -> Result<(), Vec<Refusal>> {
+        let Some(observed) = self.apply.certificates else { return Ok(()) };
+        let (replaced, has_rejoining_member) = match command {
+            Command::Apply { replace } => (replace, !replace.is_empty()),
+            Command::Recover { lost, .. } => (lost, input.cluster.members.len() > 1),
+            Command::Compact | Command::CorrectVoters => return Ok(()),
+        };
+        let present = input.inventory.without_absent(input.cluster);
+        let has_empty_host =
+            present.members.iter().filter_map(|view| view.host.known()).any(|host| host.member.is_none());
+        // An adopted member rejoins with the certificates that it has.
+        let creates_member = has_empty_host || (has_rejoining_member && input.cluster.runtime.is_managed());
+        if !creates_member {
+            return Ok(());
+        }
+        let kept =
+            present.only(|name| !replaced.contains(name) && present.member(name).is_some_and(|view| view.has_data()));
+        certificates::check_block(input.cluster, observed)?;
+        certificates::check_new_member(&Input { inventory: &kept, ..*input }, observed)
     }
 
     fn plan(&self, input: &Input<'_>, command: &Command, gathered: &Gathered) -> PlanResult {

@@ -91,7 +91,7 @@ impl Walk<'_> {
                         return if args[0] == "apply" {
                             self.follow_refusal(&plan.json())
                         } else if ran.says("declare the previous CA") {
-                            self.declare(Spec { ca: 1 - self.spec.ca, trusts_other_ca: false, ..self.spec.clone() })
+                            self.declare_previous_ca()
                         } else if ran.says("`certificates` block with") {
                             self.declare(Spec { tls: Some(Tls::Optional), ..self.spec.clone() })
                         } else {
@@ -100,11 +100,16 @@ impl Walk<'_> {
                     }
                 }
                 "edit" => self.take_edit(step)?,
+                _ if text(&step["text"]).contains("declare the previous CA") => return self.declare_previous_ca(),
                 _ if step["action"] == "meet-precondition" => return self.follow_fixes([step].into_iter()),
                 _ => self.act_on_hosts(step)?,
             }
         }
         Ok(())
+    }
+
+    fn declare_previous_ca(&mut self) -> Checked {
+        self.declare(Spec { ca: 1 - self.spec.ca, trusts_other_ca: false, ..self.spec.clone() })
     }
 
     fn take_edit(&mut self, step: &Value) -> Checked {
@@ -177,7 +182,7 @@ impl Walk<'_> {
         let said = [&finding["fix"], &finding["text"], &finding["help"]].map(text).concat();
         let mut spec = self.spec.clone();
         if said.contains("the members and the CA in separate applies") {
-            self.declare(Spec { ca: 1 - spec.ca, trusts_other_ca: false, ..spec.clone() })?;
+            self.declare_previous_ca()?;
             self.change(&["apply"], None)?;
         } else if said.contains("add it to `trust`") {
             spec.trusts_other_ca = true;
