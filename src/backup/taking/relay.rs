@@ -20,7 +20,7 @@ const MAX_CONNECTIONS: usize = 64;
 pub(in crate::backup) const ARGUMENTS: &str = "";
 /// In unit tests the program is the test binary, so the arguments select the test that acts as the relay.
 #[cfg(test)]
-pub(in crate::backup) const ARGUMENTS: &str = "--exact backup::relay::tests::is_the_relay_of_other_tests --nocapture";
+pub(in crate::backup) const ARGUMENTS: &str = "is_the_relay_of_other_tests --nocapture";
 
 /// Runs as a relay until killed, if the program was started as one. The program calls this first.
 pub fn relay_if_asked() -> Option<ExitCode> {
@@ -80,5 +80,13 @@ mod tests {
     #[test]
     fn is_the_relay_of_other_tests() {
         assert!(relay_if_asked().is_none_or(|code| code == ExitCode::SUCCESS));
+    }
+
+    #[test]
+    fn the_arguments_select_one_test() {
+        let mut command = std::process::Command::new(std::env::current_exe().unwrap());
+        let output = command.args(ARGUMENTS.split(' ')).arg("--list").output().unwrap();
+        let listed = String::from_utf8(output.stdout).unwrap();
+        assert_eq!(listed.lines().filter(|line| line.ends_with(": test")).count(), 1, "{listed}");
     }
 }
