@@ -83,6 +83,7 @@ on_host h3 systemctl is-enabled etcd
 log "without a certificates block, the newest record decides"
 "$TESTS/lab/power" h3 off
 "$TESTS/lab/power" h1 on
+wait_for 60 "h1 has booted" on_host h1 'systemctl is-system-running | grep -xE "running|degraded"'
 on_host h1 'systemctl disable --now etcd && rm -r /etc/systemd/system/etcd.service* /etc/default/etcd* /etc/etcd /var/lib/etcd* && systemctl daemon-reload'
 check_out undeclared 1
 sed -i '/^  certificates {/,/^  }/d' "$SPEC/cluster.hcl"
