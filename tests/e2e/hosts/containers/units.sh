@@ -30,7 +30,7 @@ refused_after_edit() {
 }
 log "files with which a new container would lose the data, or keep the old image"
 refused_after_edit /usr/local/bin/etcd 's|-v /var/lib/etcd:|-v /srv/other:|' "/srv/other"
-refused_after_edit /usr/local/bin/etcd '/-v .var.lib.etcd/d' "a restart would lose it"
+refused_after_edit /usr/local/bin/etcd '/-v .var.lib.etcd/d' data-dir-as-declared "on no volume"
 # shellcheck disable=SC2016 # for the wrapper script
 refused_after_edit /usr/local/bin/etcd 's/etcd:3.5.37-0/etcd:$TAG/; 1a TAG=3.5.37-0' container-replaceable "without variables"
 
