@@ -224,6 +224,11 @@ impl CauseKind {
         self <= Self::Unresponsive || is_in_cluster || is_of_files
     }
 
+    /// Whether its cure may add, replace, promote or remove a member, because a start is not enough.
+    pub(super) fn may_need_member_change(self) -> bool {
+        (Self::HostUnreachable..=Self::NotRemoved).contains(&self) || self == Self::DataDiffers
+    }
+
     /// Whether every finding follows from it.
     pub(crate) fn explains_everything(self) -> bool {
         matches!(self, Self::WrongCluster | Self::PartlyDestroyed | Self::Destroyed | Self::SeparateClusters)

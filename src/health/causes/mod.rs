@@ -145,7 +145,10 @@ fn faults(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Vec<Cause> {
         true => causes.extend(stale.into_iter().chain(outages)),
         false => causes.extend(outages.into_iter().chain(stale)),
     }
-    causes.extend(replication::not_replicating(survey, &causes));
+    // A change of the member list is refused while another voter falls behind.
+    let behind = replication::not_replicating(survey, &causes);
+    let position = causes.iter().position(|cause| cause.kind.may_need_member_change()).unwrap_or(causes.len());
+    causes.splice(position..position, behind);
     causes.extend(cause::independent_causes(input, survey));
     // Any of the causes above brings elections with it.
     if causes.is_empty() {

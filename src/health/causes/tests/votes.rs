@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use time::OffsetDateTime;
 
-use super::{assert_causes, cluster};
+use super::{Crash, assert_causes, cluster, status};
 use crate::facts::inventory::{Metrics, Observed};
 use crate::facts::raft::RaftMembers;
 use crate::facts::survey::Survey;
@@ -28,6 +28,23 @@ fn a_voter_that_the_leader_has_behind_is_no_spare() {
     let status = assert_causes(&situation, &[(Kind::NotReplicating, "RepairNetwork | SpeedUp")]);
     assert_eq!(status.quorum.unwrap().may_fail, Some(0));
     situation.to("3.6.18").refused_by(&["member-replicates"]);
+}
+
+#[test]
+fn a_voter_that_is_behind_is_cured_after_a_start_and_before_a_replacement() {
+    let behind = cluster().id("m3");
+    for (situation, expected) in [
+        (cluster().down("m1"), [Kind::Stopped, Kind::NotReplicating]),
+        (cluster().crashing("m1", Crash::WalDamaged), [Kind::NotReplicating, Kind::WalDamaged]),
+        (cluster().crashing("m1", Crash::DataDiffers), [Kind::NotReplicating, Kind::DataDiffers]),
+        (cluster().emptied("m1"), [Kind::NotReplicating, Kind::DataMissing]),
+    ] {
+        let situation = situation.with_progress(|progress| {
+            progress.behind.insert(behind, 3);
+        });
+        let kinds: Vec<Kind> = status(&situation).causes.iter().map(|cause| cause.kind).collect();
+        assert_eq!(kinds, expected);
+    }
 }
 
 #[test]
