@@ -113,6 +113,7 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
             on_failure: OnFailure::RollbackMember,
             ready_timeout: Span::from_secs(600),
             reboot_timeout: None,
+            link_timeout: None,
             removes_unlisted: false,
             stop_timeout: Span::from_secs(60),
             version_timeout: Span::from_secs(60),

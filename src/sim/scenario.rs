@@ -307,6 +307,7 @@ fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
             on_failure: if rng.percent(85) { OnFailure::RollbackMember } else { OnFailure::Halt },
             ready_timeout: pick_duration(rng, &[6, 12, 30]),
             reboot_timeout: None,
+            link_timeout: None,
             removes_unlisted: false,
             stop_timeout: pick_duration(rng, &[5, 10, 30]),
             version_timeout: pick_duration(rng, &[10, 20, 40]),

@@ -222,6 +222,7 @@ fn cluster(version: &str, members: Vec<Member>, root: &Path) -> Cluster {
             on_failure: OnFailure::Halt,
             ready_timeout: Span::from_secs(60),
             reboot_timeout: None,
+            link_timeout: None,
             removes_unlisted: false,
             stop_timeout: Span::from_secs(60),
             version_timeout: Span::from_secs(60),

@@ -33,6 +33,9 @@ pub struct Rollout {
     /// The timeout for a rebooted host to accept a login again. Defaults to 20 min.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) reboot_timeout: Option<Span>,
+    /// How long a run waits when it can reach none of its hosts. Defaults to 10 min.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) link_timeout: Option<Span>,
     /// The timeout for a member to exit after SIGTERM. It is never shorter than etcd's own shutdown can take. Defaults
     /// to 60 s.
     pub stop_timeout: Span,
@@ -64,6 +67,12 @@ pub struct Rollout {
 impl Rollout {
     /// A physical server can take ten minutes. Plans omit this default.
     pub(crate) const REBOOT_TIMEOUT: Span = Span::from_secs(20 * 60);
+    /// Plans omit this default.
+    pub(crate) const LINK_TIMEOUT: Span = Span::from_secs(10 * 60);
+
+    pub(crate) fn link_timeout(&self) -> Span {
+        self.link_timeout.unwrap_or(Self::LINK_TIMEOUT)
+    }
 }
 
 /// How client availability is probed during a run, and how long a stall is allowed.

@@ -6,7 +6,7 @@ use super::super::model::{
     Cluster, Connection, DriftPolicy, Member, Ownership, Pem, ReleaseSource, Runtime, Toggle, UrlSource,
 };
 use super::{Fixture, cluster_with};
-use crate::units::Version;
+use crate::units::{Span, Version};
 
 const EVERYTHING: &str = r#"
 quorate {
@@ -150,6 +150,16 @@ fn a_short_spec_gets_the_defaults() {
     assert_eq!(cluster.backup.dir, fixture.path().join(".quorate/backups"));
     cluster.backup.dir = "DIR".into();
     assert_debug_snapshot!(cluster);
+}
+
+#[test]
+fn link_timeout_may_be_zero_and_is_stored_only_when_set() {
+    let unset = cluster_with("").cluster().rollout;
+    assert_eq!(unset.link_timeout(), Span::from_secs(600));
+    assert!(serde_json::json!(unset).get("link_timeout").is_none());
+    let zero = cluster_with("  rollout {\n    link_timeout = \"0s\"\n  }").cluster().rollout;
+    assert!(zero.link_timeout().is_zero());
+    assert!(serde_json::json!(zero).get("link_timeout").is_some());
 }
 
 #[test]
