@@ -110,6 +110,7 @@ impl Draft {
             ignores_window: false,
             reboots_if_required: false,
             corrects_voters: false,
+            restarts_only: Default::default(),
             moves: Vec::new(),
             unfinished_moves: Vec::new(),
             defers_test_restore: false,

@@ -1,4 +1,4 @@
-//! Plans the jobs that pass over all members without changing what the spec declares: restart and defragmentation.
+//! Plans the jobs that pass over the members without changing what the spec declares: restart and defragmentation.
 //!
 //! Both are safe to repeat, so an interrupted run is finished by starting any stopped member and making a whole pass.
 
@@ -12,7 +12,7 @@ use crate::plan::checks::{disk_space, health, hosts, quorum, quota, safe_start};
 use crate::plan::create::start;
 use crate::plan::findings::Findings;
 use crate::plan::input::Input;
-use crate::plan::model::{Kind, Plan, Refusal};
+use crate::plan::model::{Action, Kind, Plan, Refusal, Step};
 use crate::plan::needs::{FOR_BACKUP, Gathered, PlanResult};
 use crate::plan::pass::{assemble, check_binaries_on_disk, nonempty_refusals, run_preflight_checks};
 use crate::plan::preparation::settings;
@@ -24,38 +24,54 @@ use crate::plan::transition::Transition;
 use crate::plan::{data_swap, hooks, releases, transition};
 use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Cluster, SettingsPolicy, Toggle, V2Content};
-use crate::units::{Problem, Version, fix, quorate};
+use crate::units::{MemberName, Problem, Version, fix, quorate};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Job {
+pub(crate) enum Job<'a> {
     Restart,
-    Defrag { compact: bool },
+    /// A restart of these members, which the spec declares.
+    RestartOnly(&'a BTreeSet<MemberName>),
+    Defrag {
+        compact: bool,
+    },
 }
 
-impl Job {
+impl Job<'_> {
     fn kind(self) -> Kind {
         match self {
-            Self::Restart => Kind::Restart,
+            Self::Restart | Self::RestartOnly(_) => Kind::Restart,
             Self::Defrag { .. } => Kind::Defrag,
+        }
+    }
+
+    pub fn restarts(self) -> bool {
+        self.kind() == Kind::Restart
+    }
+
+    /// Returns `None` if the job is for all members.
+    fn chosen_members(self) -> Option<BTreeSet<MemberName>> {
+        match self {
+            Self::RestartOnly(members) => Some(members.clone()),
+            Self::Restart | Self::Defrag { .. } => None,
         }
     }
 }
 
-pub(crate) fn decide(input: &Input<'_>, job: Job, gathered: &Gathered) -> PlanResult {
+pub(crate) fn decide(input: &Input<'_>, job: Job<'_>, gathered: &Gathered) -> PlanResult {
     let mut plan = without_hooks(input, job, gathered)?;
     hooks::attach(&mut plan);
     Ok(plan)
 }
 
-pub(super) fn without_hooks(input: &Input<'_>, job: Job, gathered: &Gathered) -> PlanResult {
+pub(super) fn without_hooks(input: &Input<'_>, job: Job<'_>, gathered: &Gathered) -> PlanResult {
     if input.inventory.access() == MemberAccess::EtcdApi {
-        if job == Job::Restart {
+        if job.restarts() {
             external::check_command(input.inventory.access(), HostCommand::Restart)?;
         }
         return gathered.pin_test_restore_releases(input, plan(input, job)?);
     }
     let mut plan = gathered.plan(input, &wanted_releases(input.inventory), FOR_BACKUP, |input| plan(input, job))?;
-    if job == Job::Restart {
+    if job.restarts() {
         let survey = Survey::from_inventory(input.inventory);
         let mut findings = Findings::default();
         settings::warn_not_restarted(input.cluster, &survey.members, |_| true, input.knowledge, &mut findings);
@@ -72,7 +88,7 @@ pub(crate) fn wanted_releases(inventory: &Inventory) -> BTreeSet<(Version, Strin
 }
 
 /// Returns the plan, or every reason to refuse.
-pub(crate) fn plan(input: &Input<'_>, job: Job) -> Result<Plan, Vec<Refusal>> {
+pub(crate) fn plan(input: &Input<'_>, job: Job<'_>) -> Result<Plan, Vec<Refusal>> {
     data_swap::check(input.inventory)?;
     let survey = Survey::from_inventory(input.inventory);
     let mut findings = Findings::default();
@@ -81,7 +97,7 @@ pub(crate) fn plan(input: &Input<'_>, job: Job) -> Result<Plan, Vec<Refusal>> {
     health::check(input.cluster, &survey, input.knowledge, &mut findings);
     quota::tolerate(&survey, &mut findings);
     let version = common_release(&survey, &mut findings);
-    let version = if survey.any_serving() || (is_down && job == Job::Restart) { version } else { None };
+    let version = if survey.any_serving() || (is_down && job.restarts()) { version } else { None };
     let Some(version) = version else {
         return Err(nonempty_refusals(findings, &survey));
     };
@@ -91,7 +107,8 @@ pub(crate) fn plan(input: &Input<'_>, job: Job) -> Result<Plan, Vec<Refusal>> {
         true => start::plan(Some(job.kind()), &unchanged, &survey, findings)?,
         false => pass(&unchanged, &survey, job, findings)?,
     };
-    Ok(Plan { declared: input.cluster.sealed(), ..plan })
+    let restarts_only = job.chosen_members().unwrap_or_default();
+    Ok(Plan { declared: input.cluster.sealed(), restarts_only, ..plan })
 }
 
 /// Returns the spec without the changes that it may ask for, which are left to `apply`.
@@ -125,12 +142,13 @@ pub(super) fn common_release<'a>(survey: &Survey<'a>, findings: &mut Findings) -
     None
 }
 
-fn pass(input: &Input<'_>, survey: &Survey<'_>, job: Job, mut findings: Findings) -> Result<Plan, Vec<Refusal>> {
+fn pass(input: &Input<'_>, survey: &Survey<'_>, job: Job<'_>, mut findings: Findings) -> Result<Plan, Vec<Refusal>> {
     let Input { cluster, knowledge, .. } = *input;
-    let path =
-        Transition::restart(&cluster.version, survey.members.iter().map(|member| member.view.name.clone()).collect());
+    let all_members = survey.members.iter().map(|member| member.view.name.clone());
+    let members = job.chosen_members().unwrap_or_else(|| all_members.collect());
+    let path = Transition::restart(&cluster.version, members);
     let pins = releases::pins(input, survey, &mut findings);
-    if job == Job::Restart || survey.stopped().next().is_some() {
+    if job.restarts() || survey.stopped().next().is_some() {
         let release_size = pins.values().map(|pin| releases::release_size(pin)).max().unwrap_or_default();
         hosts::check_declared(cluster, survey, knowledge, &mut findings);
         check_binaries_on_disk(survey, &BTreeMap::new(), None, &mut findings);
@@ -152,9 +170,27 @@ fn pass(input: &Input<'_>, survey: &Survey<'_>, job: Job, mut findings: Findings
     let from = StepInputs { cluster, survey, knowledge, path: &path, releases: &pins, leaves_points: Toggle::Off };
     let steps = match job {
         Job::Restart => upgrade::steps(&from),
+        Job::RestartOnly(_) => with_backup_tool(upgrade::steps(&from)),
         Job::Defrag { compact } => defrag::steps(&from, compact),
     };
     quorum::warn_downtime(cluster, survey, &steps, &mut findings);
     let rung = rung::build(input, survey, &path, steps);
     Ok(assemble(Some(job.kind()), input, survey, &path, findings, Some(rung)))
+}
+
+/// Stages the release also on the host that takes a v2 backup, because it needs etcdctl even if its member is not restarted.
+fn with_backup_tool(mut steps: Vec<Step>) -> Vec<Step> {
+    let source = steps.iter().find_map(|step| match &step.action {
+        Action::Backup(action) if action.v2.is_some() => Some(action.member.clone()),
+        _ => None,
+    });
+    let Some(source) = source else { return steps };
+    for step in &mut steps {
+        if let Action::Stage { members, .. } = &mut step.action
+            && !members.contains(&source)
+        {
+            members.push(source.clone());
+        }
+    }
+    steps
 }

@@ -107,6 +107,9 @@ pub struct Plan {
     /// The plan restarts the members whose raft counts stale voters, in the order of its steps.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) corrects_voters: bool,
+    /// The members that `restart -member` names.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) restarts_only: BTreeSet<MemberName>,
     /// The stopped members whose raft snapshot gets the listed voters before they are started.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) corrected_at_start: Vec<MemberName>,
@@ -405,6 +408,7 @@ impl Plan {
             .chain(skips_backup.then(|| "-skip-backup".to_owned()))
             .chain(self.reboots_if_required.then(|| "-if-required".to_owned()))
             .chain(self.corrects_voters.then(|| "-correct-voters".to_owned()))
+            .chain(self.restarts_only.iter().map(|name| format!("-member={name}")))
             .chain(compacts.then(|| "-compact".to_owned()))
             .chain(bump.map(|bump| format!("-bump-revision={bump}")))
             .chain(backup)

@@ -1,5 +1,6 @@
 //! Restarts, defragmentation, full clusters, and clusters that are too small to keep quorum.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::builders::*;
@@ -95,6 +96,39 @@ fn a_restart_takes_the_leader_last_and_leaves_pending_changes_to_apply() {
             ));
         }
     }
+}
+
+#[test]
+fn a_restart_of_chosen_members_has_the_usual_order_gates_and_backup() {
+    let chosen = BTreeSet::from([name("m2"), name("m3")]);
+    let plan = plan_job(&healthy("3.5.37"), Job::RestartOnly(&chosen)).unwrap();
+    assert_eq!((plan.kind, disrupted(&plan)), (Kind::Restart, vec!["m3", "m2"]));
+    assert!(guards_quorum(&plan) && plan.backup_member().is_some());
+    assert_eq!(plan.finished_by(), ["restart", "-member=m2", "-member=m3"]);
+}
+
+#[test]
+fn a_restart_of_one_member_needs_the_others() {
+    let chosen = BTreeSet::from([name("m1")]);
+    let job = Job::RestartOnly(&chosen);
+    assert_eq!(rules(plan_job(&healthy("3.5.37").unreachable("m3"), job)), ["host-reachable"]);
+    let plan = plan_job(&healthy("3.5.37").down("m3"), job).unwrap();
+    assert_eq!(disrupted(&plan), ["m3", "m1"]);
+    assert!(matches!(&plan.steps().next().unwrap().action, Action::Member(action) if action.only_starts()));
+}
+
+#[test]
+fn a_restart_of_one_member_also_stages_the_tool_for_a_v2_backup() {
+    let chosen = BTreeSet::from([name("m1")]);
+    let staged_on = |case: Situation| {
+        let plan = plan_job(&case, Job::RestartOnly(&chosen)).unwrap();
+        plan.steps().find_map(|step| match &step.action {
+            Action::Stage { members, .. } => Some(members.clone()),
+            _ => None,
+        })
+    };
+    assert_eq!(staged_on(healthy("3.5.37")), Some(vec![name("m1")]));
+    assert_eq!(staged_on(healthy("3.2.32").v2_data(7, Bytes::mebi(1))), Some(vec![name("m1"), name("m2")]));
 }
 
 #[test]

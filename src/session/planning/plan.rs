@@ -103,8 +103,8 @@ impl Session {
     }
 
     /// Observes the cluster, and plans a rolling restart or a defragmentation.
-    pub(crate) async fn plan_maintenance(&self, job: Job, events: Events<'_>) -> Result<Planned, SessionError> {
-        let needs_files = if job == Job::Restart { NeedsFiles::Yes } else { NeedsFiles::No };
+    pub(crate) async fn plan_maintenance(&self, job: Job<'_>, events: Events<'_>) -> Result<Planned, SessionError> {
+        let needs_files = if job.restarts() { NeedsFiles::Yes } else { NeedsFiles::No };
         let mut live =
             self.observe_with(needs_files, Purpose::Plan, Scope::Present, self.cluster.rollout.compare_hashes).await?;
         self.require_not_partly_destroyed(&live).map_err(SessionError::Refused)?;

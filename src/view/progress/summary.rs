@@ -20,7 +20,7 @@ use crate::view::progress::availability::{answers_sentence, stall_sentence};
 use crate::view::progress::drill::DrillFigures;
 use crate::view::progress::logs;
 use crate::view::terminal::page::{Page, Style, Tone, cell};
-use crate::view::terminal::words::{checks, count, format_duration, grouped, listed, milliseconds};
+use crate::view::terminal::words::{checks, count, format_duration, grouped, listed, milliseconds, names};
 
 /// A run that has ended or is in progress.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -59,6 +59,8 @@ pub struct RunSummary {
     pub(crate) only_ends_turns: bool,
     #[serde(skip)]
     subject: Option<StageSubject>,
+    #[serde(skip)]
+    restarts_only: Vec<MemberName>,
     /// The run only brings back data for a recovery.
     #[serde(skip)]
     pub only_moves_back: bool,
@@ -159,6 +161,7 @@ impl RunSummary {
                 && plan.steps().any(|step| matches!(step.action, Action::StartTogether { .. })),
             only_ends_turns: plan.only_ends_turns(),
             subject: plan.stages.first().copied(),
+            restarts_only: plan.restarts_only.iter().cloned().collect(),
             only_moves_back: plan.moves_back().is_some(),
             only_options: plan.changes_options_alone(),
             deletes_keys: plan.steps().any(|step| matches!(step.action, Action::DeleteV2Keys { .. })),
@@ -374,6 +377,9 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
                 _ if summary.subject == Some(StageSubject::Clients) => "has given its URLs to the clients".to_owned(),
                 _ if summary.subject == Some(StageSubject::Kubeadm) => "is described by kubeadm-config".to_owned(),
                 Kind::Restart if summary.only_ends_turns => "has all its members back in service".to_owned(),
+                Kind::Restart if !summary.restarts_only.is_empty() => {
+                    format!("is healthy after the restart of {}", names(&summary.restarts_only))
+                }
                 Kind::Restart => "is restarted".to_owned(),
                 Kind::Reboot => "is healthy after the reboots".to_owned(),
                 Kind::Defrag => "is defragmented".to_owned(),

@@ -206,6 +206,7 @@ fn plan(kind: Kind, basis: Basis, from: Option<&str>, to: &str) -> Plan {
         ignores_window: false,
         reboots_if_required: false,
         corrects_voters: false,
+        restarts_only: Default::default(),
         moves: Vec::new(),
         unfinished_moves: Vec::new(),
         defers_test_restore: false,
