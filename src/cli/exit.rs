@@ -12,7 +12,10 @@ pub struct Meaning {
 
 /// Every exit code that quorate returns.
 pub const MEANINGS: &[Meaning] = &[
-    Meaning { codes: &[0], meaning: "Success, or nothing to do. This includes a run that paused at `hold_before`." },
+    Meaning {
+        codes: &[0],
+        meaning: "Success, or nothing to do. This includes a run that paused at `hold_before` or `hold_after`.",
+    },
     Meaning {
         codes: &[1],
         meaning: "Error: an invalid command line or spec, a host problem, a refused plan, a failed run, or an apply that \

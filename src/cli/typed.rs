@@ -18,8 +18,8 @@ const FOREIGN_OPTIONS: [(&str, ConstFix); 10] = [
     (
         "target",
         const_fix!(
-            "a cluster is always upgraded as a whole; to stop partway, use -until=MINOR, or hold_before in the `rollout` \
-         block"
+            "a cluster is always upgraded as a whole; to stop partway, use -until=MINOR, or hold_after or hold_before in \
+         the `rollout` block"
         ),
     ),
     ("yes", const_fix!("use `-auto-approve` to skip approval")),

@@ -110,7 +110,7 @@ fn last_run(input: &Input<'_>, survey: &Survey<'_>) -> Judged {
     };
     let how = match outcome {
         RunOutcome::Succeeded | RunOutcome::UnderWay => return Ok(Vec::new()),
-        RunOutcome::Held => "was paused before the point of no return".to_owned(),
+        RunOutcome::Held => "is paused".to_owned(),
         RunOutcome::Interrupted { signal } => format!("was interrupted by {signal}"),
         RunOutcome::Failed { reason } => format!("failed: {reason}"),
         RunOutcome::Died { after_signal: Some(signal) } => {
@@ -128,11 +128,15 @@ fn last_run(input: &Input<'_>, survey: &Survey<'_>) -> Judged {
             "the state that the last run left has been accepted",
             format!("run {id} {how}; all members now match the spec, but their startup options have not been accepted"),
         );
-        return one(Some(text.fix(fix!(
-            "run ",
-            quorate!("apply"),
-            ", which accepts the members as they are if it has nothing to do"
-        ))));
+        let accept = fix!("run ", quorate!("apply"), ", which accepts the members as they are if it has nothing to do");
+        // A paused restart, reboot or defragmentation leaves no difference from the spec, so `apply` would abandon it.
+        let hint = match outcome {
+            RunOutcome::Held => {
+                fix!("run ", quorate!("runs", "show", id), " for the command that continues it. Otherwise ", accept)
+            }
+            _ => accept,
+        };
+        return one(Some(text.fix(hint)));
     }
     let text = Problem::new("the last run succeeded", format!("run {id} {how}"));
     one(Some(text.fix(fix!(

@@ -109,7 +109,7 @@ pub struct LastRun {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RunOutcome {
     Succeeded,
-    /// Paused at the spec's `hold_before`.
+    /// Paused at the spec's `hold_before` or `hold_after`.
     Held,
     Interrupted {
         signal: String,

@@ -520,7 +520,7 @@ pub struct KeysCompared {
 #[serde(tag = "ending", rename_all = "kebab-case")]
 pub enum Ending {
     Succeeded,
-    /// The run paused at the spec's `hold_before`.
+    /// The run paused at the spec's `hold_before` or `hold_after`.
     Held {
         before: StepId,
     },

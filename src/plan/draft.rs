@@ -111,6 +111,7 @@ impl Draft {
             reboots_if_required: false,
             corrects_voters: false,
             restarts_only: Default::default(),
+            hold_after: None,
             moves: Vec::new(),
             unfinished_moves: Vec::new(),
             defers_test_restore: false,

@@ -30,6 +30,10 @@ enum Before {
 impl Held {
     /// Describes a run of `plan` that paused before the given step.
     pub fn from_run(run: &str, plan: &Plan, before: StepId) -> Option<Self> {
+        // With two members to change, the pause after the first is also the one before the last.
+        if plan.pauses_after_first_member() && plan.turns().len() > 2 {
+            return None;
+        }
         let before = match &plan.step(before)?.action {
             Action::Member(action) => {
                 Before::LastMember { member: action.member.clone(), from: action.from.clone(), to: action.to.clone() }

@@ -25,6 +25,7 @@ mod draft;
 pub(crate) mod estimate;
 pub(crate) mod external;
 pub(crate) mod findings;
+pub(crate) mod first_member;
 pub(crate) mod fleet;
 pub(crate) mod going_back;
 pub mod grounds;

@@ -4,6 +4,7 @@ mod action;
 mod auth;
 mod certificates;
 mod data_move;
+mod first_member;
 mod gate;
 mod keys;
 mod kind;
@@ -25,6 +26,7 @@ pub use action::{
 pub use auth::AuthAction;
 pub use certificates::{CertificateAction, CertificateChange, Certification};
 pub(crate) use data_move::{DataLocation, DataMove, UnfinishedMove};
+pub(crate) use first_member::{FirstMemberHold, PausedPass};
 pub use gate::Gate;
 pub(crate) use keys::{KeyCount, KeyDiff, KeyFilter, KeyRestore, KeySource, key_name};
 pub use kind::Kind;
@@ -110,6 +112,9 @@ pub struct Plan {
     /// The members that `restart -member` names.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) restarts_only: BTreeSet<MemberName>,
+    /// Whether the run pauses after the first member, or continues from such a pause.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) hold_after: Option<FirstMemberHold>,
     /// The stopped members whose raft snapshot gets the listed voters before they are started.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) corrected_at_start: Vec<MemberName>,

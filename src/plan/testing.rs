@@ -110,6 +110,7 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
             soak: Span::from_secs(10),
             rung_soak: Span::default(),
             hold_before: None,
+            holds_after_first_member: false,
             on_failure: OnFailure::RollbackMember,
             ready_timeout: Span::from_secs(600),
             reboot_timeout: None,

@@ -304,6 +304,7 @@ fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
             soak: pick_duration(rng, &[0, 1, 3, 10]),
             rung_soak: Span::default(),
             hold_before: rng.percent(15).then_some(HoldPoint::NoReturn),
+            holds_after_first_member: false,
             on_failure: if rng.percent(85) { OnFailure::RollbackMember } else { OnFailure::Halt },
             ready_timeout: pick_duration(rng, &[6, 12, 30]),
             reboot_timeout: None,

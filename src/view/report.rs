@@ -219,6 +219,9 @@ fn next(input: &ReportInput<'_>, summary: Option<&RunSummary>) -> Vec<Fix> {
             })
             .into_iter()
             .collect(),
+        Some(Ending::Held { .. }) if summary.kind.repeats_members() => {
+            vec![fix!("run ", again, " to continue from the pause")]
+        }
         Some(Ending::Held { .. }) => {
             vec![fix!("run ", again, " to continue from the pause"), fix!("or roll back: ", rollback_hint(summary))]
         }

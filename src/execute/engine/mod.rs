@@ -160,7 +160,7 @@ impl<'p> Engine<'p> {
         {
             return Directive::End(ending);
         }
-        if self.pauses_before(step, &[]) {
+        if self.pauses_after_first_member() || self.pauses_before(step, &[]) {
             return Directive::End(Ending::Held { before: step.id });
         }
         Directive::Await { step, stage: GateStage::Before, gates: step.before.clone() }
@@ -241,6 +241,12 @@ impl<'p> Engine<'p> {
             Phase::RollingBack { step, .. } => self.member_of(step),
             _ => None,
         }
+    }
+
+    /// Returns whether the plan has a pause after its first member, and that is done. It need not be the first in the plan,
+    /// because the leader waits.
+    fn pauses_after_first_member(&self) -> bool {
+        self.plan.pauses_after_first_member() && self.plan.turns().iter().any(|(id, _)| self.done.contains(id))
     }
 
     /// Returns whether the run must pause before this step. It pauses before the last member of a rung if the spec asks

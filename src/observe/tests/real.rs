@@ -219,6 +219,7 @@ fn cluster(version: &str, members: Vec<Member>, root: &Path) -> Cluster {
             soak: Span::default(),
             rung_soak: Span::default(),
             hold_before: None,
+            holds_after_first_member: false,
             on_failure: OnFailure::Halt,
             ready_timeout: Span::from_secs(60),
             reboot_timeout: None,

@@ -86,6 +86,10 @@ questions! {
     /// The run leaves the members' versions, number and data directories as they are.
     pub(crate) is_maintenance: Restart | Reboot | Defrag | Certificates | RestoreKeys | Urls | Auth | Tools,
         not NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy | Membership | Recover | Install;
+    /// The command works on every member each time that it is run, because it removes no difference from the spec.
+    pub(crate) repeats_members: Restart | Reboot | Defrag,
+        not NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy | Certificates | Membership
+        | Recover | RestoreKeys | Urls | Auth | Tools | Install;
     /// The run is a client of one member. Others may be down, and nothing about them is accepted as the drift baseline.
     pub(crate) is_only_a_client: Backup | RestoreKeys,
         not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | Downgrade | Rollback | Restore | Destroy | Certificates

@@ -10,6 +10,7 @@ mod config_file;
 mod creation;
 mod down;
 mod downgrades;
+mod first_member;
 mod hosts;
 mod large;
 mod maintenance;

@@ -2,6 +2,7 @@
 
 use crate::erased::{CollectMap as _, join_all};
 use crate::plan::checks::external::HostCommand;
+use crate::plan::first_member;
 use crate::plan::model::Plan;
 use crate::plan::reboot::{self, Boots, RebootRequest, Turn};
 use crate::runtime::boot;
@@ -31,6 +32,7 @@ impl Session {
         let plan = self.decide_reboot(&mut live, &boots, scope, events).await;
         let plan = plan.map_err(|error| self.with_diagnosis(error, &live))?;
         let Some(mut plan) = plan else { return Ok(None) };
+        first_member::attach(&mut plan, self.unfinished_pass());
         self.warn_of_pending_work(&mut plan);
         Ok(Some(Planned { plan: self.with_adjusted_estimates(plan), live }))
     }

@@ -1,6 +1,7 @@
 //! Plans a rollback from the live cluster and the recent runs in the state.
 
 use crate::plan::checks::external::HostCommand;
+use crate::plan::first_member;
 use crate::plan::rollback::{self, Choices, Rollback, RollbackMethod, RollbackRequest};
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
@@ -27,7 +28,8 @@ impl Session {
         let decided =
             self.decide(&mut live, events, |input, gathered| rollback::decide(input, request, gathered)).await;
         let no_plan = match decided {
-            Ok(Rollback::Plan(plan)) => {
+            Ok(Rollback::Plan(mut plan)) => {
+                first_member::attach(&mut plan, self.unfinished_pass());
                 return Ok(RollbackPlanned::Plan(Box::new(Planned { plan: *plan, live })));
             }
             Ok(Rollback::Nothing(why)) => {

@@ -11,7 +11,7 @@ use crate::plan::model::{Action, Note, Plan};
 use crate::plan::needs::{Gathered, refused_anyway};
 use crate::plan::rules::PlanRule;
 use crate::plan::summary::pace::{self, StepTook};
-use crate::plan::{Input, basis, correct_voters, data_swap, refused_creation};
+use crate::plan::{Input, basis, correct_voters, data_swap, first_member, refused_creation};
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
 use crate::session::observation::connector::NeedsFiles;
@@ -83,6 +83,7 @@ impl Session {
             ApplyRequest { replace, history: &history, is_partly_destroyed, certificates: certificates.as_ref(), past };
         let plan = self.decide(&mut live, events, |input, gathered| apply::plan(input, &request, gathered)).await;
         let mut plan = plan.map_err(|error| self.with_diagnosis(error, &live))?;
+        first_member::attach(&mut plan, self.unfinished_pass());
         self.warn_if_partly_destroyed(&mut plan, &live);
         self.warn_of_undone_runs(&mut plan, &live.observation.inventory);
         self.warn_of_pending_work(&mut plan);
@@ -110,6 +111,7 @@ impl Session {
         self.require_not_partly_destroyed(&live).map_err(SessionError::Refused)?;
         let plan = self.decide(&mut live, events, |input, gathered| maintenance::decide(input, job, gathered)).await;
         let mut plan = plan.map_err(|error| self.with_diagnosis(error, &live))?;
+        first_member::attach(&mut plan, self.unfinished_pass());
         self.warn_of_pending_work(&mut plan);
         Ok(Planned { plan: self.with_adjusted_estimates(plan), live })
     }

@@ -26,6 +26,9 @@ pub struct Rollout {
     pub rung_soak: Span,
     /// Where the run pauses until the user continues it.
     pub hold_before: Option<HoldPoint>,
+    /// Whether each rolling pass pauses after its first member, until the user continues it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) holds_after_first_member: bool,
     pub on_failure: OnFailure,
     /// The timeout for a started member to become healthy. Defaults to 10 min, because a large database is slow to
     /// open.

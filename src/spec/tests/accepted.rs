@@ -95,6 +95,7 @@ cluster "prod" {
     soak             = "30s"
     rung_soak        = "10m"
     hold_before      = "no-return"
+    hold_after       = "first-member"
     on_failure       = "halt"
     ready_timeout    = "20m"
     stop_timeout     = "2m"

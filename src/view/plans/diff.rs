@@ -13,6 +13,7 @@ use crate::view::plans::actions::{
     Description, Marker, auth, certificates, describe, keys, membership, role_name, space, tools,
 };
 use crate::view::plans::actions::{followers, moves};
+use crate::view::plans::first_member::pause_line;
 use crate::view::plans::merge::merged_notes;
 use crate::view::plans::plan::{alone, last_line, mixed_versions, step_after_no_return, unresponsive, version_path};
 use crate::view::plans::stages;
@@ -348,7 +349,11 @@ fn with_sections<'a>(mut section: Option<&'a str>, lines: impl Iterator<Item = &
 }
 
 fn write_steps(page: &mut Page, plan: &Plan, rung: &Rung) {
+    let pause = pause_line(plan, rung);
     for step in &rung.steps {
+        if let Some((_, text)) = pause.as_ref().filter(|(before, _)| *before == step.id) {
+            page.text(STEP_INDENT, Tone::Warn, &format!("-- {text} --"));
+        }
         if let Some(no_return) =
             rung.no_return.as_ref().filter(|line| step_after_no_return(rung, line) == Some(step.id))
         {
@@ -416,6 +421,9 @@ fn write_later_stage(page: &mut Page, plan: &Plan, index: usize, later: &Foresee
         if description.marker == Some(Marker::Removes) {
             page.row(indent, &[cell(Tone::Bad, "-", 2)], Tone::Plain, &description.summary);
         }
+    }
+    if stage.pauses_after_first_member() {
+        page.text(STEP_INDENT, Tone::Warn, "-- the run pauses after the first member of this stage (hold_after) --");
     }
     if let Some(no_return) = later.rung.no_return.as_ref()
         && stages::has_point_of_no_return(plan, &later.rung)

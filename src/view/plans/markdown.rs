@@ -11,6 +11,7 @@ use crate::session::rehearse::Rehearsal;
 use crate::units::escape::{escape, escape_lines};
 use crate::units::quorate;
 use crate::view::plans::actions::describe;
+use crate::view::plans::first_member::pause_line;
 use crate::view::plans::plan::{
     alone, checks_total, head_facts, last_line, mixed_versions, no_return_rows, note_sentences, outcome, rung_title,
     step_after_no_return, title, what_completes,
@@ -153,7 +154,11 @@ fn write_rung(page: &mut Markdown, plan: &Plan, rung: &Rung, line_title: &str, d
     let line_before = rung.no_return.as_ref().and_then(|no_return| step_after_no_return(rung, no_return));
     page.row(&["#", "step", "action", "why", "takes"].map(str::to_owned));
     page.row(&["--:", "---", "---", "---", "--:"].map(str::to_owned));
+    let pause = pause_line(plan, rung);
     for step in &rung.steps {
+        if let Some((_, line)) = pause.as_ref().filter(|(before, _)| *before == step.id) {
+            page.row(&["", "**hold**", text(line).as_str(), "", ""].map(str::to_owned));
+        }
         if line_before == Some(step.id) {
             page.row(&no_return_row(line_title));
         }

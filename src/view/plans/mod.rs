@@ -3,6 +3,7 @@
 pub(in crate::view) mod actions;
 pub(crate) mod choices;
 pub(crate) mod diff;
+mod first_member;
 pub(crate) mod graph;
 pub(in crate::view) mod hooks;
 pub(crate) mod markdown;

@@ -8,6 +8,7 @@ use crate::plan::model::{
 use crate::spec::model::HoldPoint;
 use crate::units::Span;
 use crate::view::plans::actions::{auth, certificates, keys, membership, tools};
+use crate::view::plans::first_member::pause_line;
 use crate::view::plans::merge::merged_notes;
 use crate::view::plans::restore::write_source;
 use crate::view::plans::stages::{FORECAST_NOTE, later_title, no_return_title};
@@ -25,7 +26,7 @@ pub(crate) fn verbose_plan_text(plan: &Plan, style: Style) -> String {
     write_head(&mut page, plan);
     let mut steps = StepWriter::new(plan);
     for rung in &plan.rungs {
-        write_rung(&mut page, &mut steps, plan, rung);
+        write_rung(&mut page, &mut steps, plan, rung, pause_line(plan, rung));
     }
     for (index, later) in plan.later.iter().enumerate() {
         write_later(&mut page, plan, index, later);
@@ -307,14 +308,15 @@ fn write_later(page: &mut Page, plan: &Plan, index: usize, later: &Foreseen) {
     page.blank();
     page.rule(2, Tone::Strong, &later_title(plan, index, later));
     page.text(2, Tone::Faint, FORECAST_NOTE);
-    write_rung(page, &mut StepWriter::new(&alone(plan, later)), plan, &later.rung);
+    let stage = alone(plan, later);
+    write_rung(page, &mut StepWriter::new(&stage), plan, &later.rung, pause_line(&stage, &later.rung));
 }
 
 /// A later stage as a plan of its own, so that its steps can be rendered like those of the first.
 pub(in crate::view) fn alone(plan: &Plan, later: &Foreseen) -> Plan {
     let summary = Summary { from: Some(later.from.clone()), to: later.to.clone(), ..plan.summary.clone() };
     let stage = 1 + plan.later.iter().position(|other| other == later).unwrap_or_default();
-    Plan {
+    let mut own = Plan {
         rungs: vec![later.rung.clone()],
         later: Vec::new(),
         summary,
@@ -322,7 +324,12 @@ pub(in crate::view) fn alone(plan: &Plan, later: &Foreseen) -> Plan {
         moves: plan.moves_in(stage).map(|planned| DataMove { stage: 0, ..planned.clone() }).collect(),
         client_urls: None,
         ..plan.clone()
+    };
+    let continues_paused_pass = stage == 1 && plan.is_interlude() && plan.hold_after.is_some();
+    if !continues_paused_pass {
+        own.hold_after = own.hold_of_new_pass();
     }
+    own
 }
 
 pub(in crate::view) fn rung_title(rung: &Rung) -> String {
@@ -335,7 +342,7 @@ pub(in crate::view) fn rung_title(rung: &Rung) -> String {
     }
 }
 
-fn write_rung(page: &mut Page, steps: &mut StepWriter<'_>, plan: &Plan, rung: &Rung) {
+fn write_rung(page: &mut Page, steps: &mut StepWriter<'_>, plan: &Plan, rung: &Rung, pause: Option<(StepId, String)>) {
     if plan.rungs.len() > 1 && plan.rungs.contains(rung) {
         page.blank();
         page.rule(2, Tone::Strong, &rung_title(rung));
@@ -343,6 +350,10 @@ fn write_rung(page: &mut Page, steps: &mut StepWriter<'_>, plan: &Plan, rung: &R
     let line_before = rung.no_return.as_ref().and_then(|no_return| step_after_no_return(rung, no_return));
     for step in &rung.steps {
         page.blank();
+        if let Some((_, text)) = pause.as_ref().filter(|(before, _)| *before == step.id) {
+            page.text(2, Tone::Warn, &format!("-- {text} --"));
+            page.blank();
+        }
         if let Some(no_return) = rung.no_return.as_ref()
             && line_before == Some(step.id)
         {

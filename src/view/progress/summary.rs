@@ -61,6 +61,9 @@ pub struct RunSummary {
     subject: Option<StageSubject>,
     #[serde(skip)]
     restarts_only: Vec<MemberName>,
+    /// The run pauses once one of these steps is done.
+    #[serde(skip)]
+    pauses_after: Vec<StepId>,
     /// The run only brings back data for a recovery.
     #[serde(skip)]
     pub only_moves_back: bool,
@@ -162,6 +165,10 @@ impl RunSummary {
             only_ends_turns: plan.only_ends_turns(),
             subject: plan.stages.first().copied(),
             restarts_only: plan.restarts_only.iter().cloned().collect(),
+            pauses_after: match plan.pauses_after_first_member() {
+                true => plan.turns().into_iter().map(|(id, _)| id).collect(),
+                false => Vec::new(),
+            },
             only_moves_back: plan.moves_back().is_some(),
             only_options: plan.changes_options_alone(),
             deletes_keys: plan.steps().any(|step| matches!(step.action, Action::DeleteV2Keys { .. })),
@@ -410,7 +417,10 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
             (Tone::Good, format!("Done in {took}: cluster {cluster} {what}."))
         }
         Some(Ending::Held { before }) => {
-            (Tone::Warn, format!("Paused after {took}, before {}: the spec sets hold_before.", named(*before)))
+            let is_after_first =
+                summary.steps.iter().any(|step| step.done && summary.pauses_after.contains(&step.step));
+            let attribute = if is_after_first { "hold_after" } else { "hold_before" };
+            (Tone::Warn, format!("Paused after {took}, before {}: the spec sets {attribute}.", named(*before)))
         }
         Some(Ending::Postponed { before, reason }) => {
             (Tone::Warn, format!("Paused after {took}, before {}: {reason}.", named(*before)))
@@ -459,6 +469,10 @@ pub(in crate::view) fn rollback_hint(summary: &RunSummary) -> Fix {
             fix!(
                 "declare version = \"{from}\" and apply: this cancels the downgrade and upgrades the changed members again"
             )
+        }
+        // `rollback` takes a mixed cluster to the older version, which is where this run is going.
+        (_, Some(from)) if *from > summary.to => {
+            fix!("declare version = \"{from}\" and apply: this upgrades the changed members again")
         }
         _ if summary.only_options => {
             let keys = if summary.deletes_keys {
@@ -513,7 +527,9 @@ fn write_outcome(page: &mut Page, summary: &RunSummary, verbose: bool) {
         Some(Ending::Held { .. }) => {
             let again = summary.again.invocation();
             row(page, "continue", fix!("run ", again, ", which continues past this point"));
-            row(page, "roll back", rollback_hint(summary));
+            if !summary.kind.repeats_members() {
+                row(page, "roll back", rollback_hint(summary));
+            }
         }
         Some(Ending::Postponed { .. }) => row(page, "continue", fix!("later, run ", summary.again.invocation())),
         Some(Ending::WindowClosed { .. }) => {

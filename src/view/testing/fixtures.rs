@@ -207,6 +207,7 @@ fn plan(kind: Kind, basis: Basis, from: Option<&str>, to: &str) -> Plan {
         reboots_if_required: false,
         corrects_voters: false,
         restarts_only: Default::default(),
+        hold_after: None,
         moves: Vec::new(),
         unfinished_moves: Vec::new(),
         defers_test_restore: false,

@@ -1,6 +1,7 @@
 //! Tests that a run reaches a safe state before it ends on a stop request, a client stall, a lost lock or a pause.
 
 use super::*;
+use crate::plan::model::{FirstMemberHold, PausedPass};
 
 #[test]
 fn a_stop_is_honored_at_once_while_the_current_member_still_runs() {
@@ -171,6 +172,47 @@ fn a_hold_counts_members_that_were_upgraded_externally() {
     });
     assert_eq!(stopped(&effects).len(), 1);
     assert!(matches!(ending, Ending::Held { .. }));
+}
+
+#[test]
+fn a_hold_after_the_first_member_pauses_whichever_member_that_is() {
+    let plan = Plan { hold_after: Some(FirstMemberHold::Pauses), ..upgrade() };
+    for (leader, first, before) in [("m2", "m1", 5), ("m1", "m3", 6)] {
+        let (effects, ending) = run(&plan, leader, |_| None);
+        assert_eq!(stopped(&effects), [first]);
+        assert_eq!(ending, Ending::Held { before: StepId(before) });
+    }
+}
+
+#[test]
+fn a_first_member_that_is_repeated_is_finished_before_the_pause() {
+    let plan = Plan { hold_after: Some(FirstMemberHold::Pauses), ..upgrade() };
+    let mut is_repeated = false;
+    let (effects, ending) = run(&plan, "m2", |directive| {
+        if is_repeated || !is_start_of(directive, "m1") {
+            return None;
+        }
+        is_repeated = true;
+        Some(gates_passed(GateStage::Before, StepId(4), "m2"))
+    });
+    assert_eq!(stopped(&effects), ["m1", "m1"]);
+    assert_eq!(ending, Ending::Held { before: StepId(5) });
+}
+
+#[test]
+fn a_run_that_continues_after_the_first_member_pauses_only_for_hold_before() {
+    let continued = |mut plan: Plan| {
+        let paused = PausedPass { run: "20260102T150405Z-00000001".to_owned(), done: BTreeSet::from([name("m1")]) };
+        plan.hold_after = Some(FirstMemberHold::Continues(paused));
+        plan.rungs[0].steps.retain(|step| step.id != StepId(4));
+        run(&plan, "m2", |_| None)
+    };
+    let (effects, ending) = continued(upgrade());
+    assert_eq!(stopped(&effects), ["m3", "m2"]);
+    assert_eq!(ending, Ending::Succeeded);
+    let (effects, ending) = continued(paused_upgrade());
+    assert_eq!(stopped(&effects), ["m3"]);
+    assert_eq!(ending, Ending::Held { before: StepId(6) });
 }
 
 /// Returns the plan as it is once the other members are done.

@@ -219,6 +219,7 @@ pub(super) fn blueprint(
     after.tools = Default::default();
     // The rehearsal makes its own pauses, and a stall on one shared machine says little about the live hosts.
     after.rollout.hold_before = None;
+    after.rollout.holds_after_first_member = false;
     after.rollout.availability.max_stall = None;
     let before = Cluster {
         version: from.clone(),

@@ -149,7 +149,8 @@ impl Ledger {
         let done = run.plan.steps().filter(|step| run.has_done(step.id));
         let told = done.filter_map(|step| step.action.client_url_change()).last().map(|last| last.new.clone());
         // The list that an unfinished run has announced is wrong if its change is reverted.
-        let is_over = run.outcome == RunOutcome::Succeeded || run.was_held();
+        let is_held_before_removals = run.was_held() && !run.plan.pauses_after_first_member();
+        let is_over = run.outcome == RunOutcome::Succeeded || is_held_before_removals;
         if is_over && told.as_ref() == Some(&change.new) {
             return;
         }

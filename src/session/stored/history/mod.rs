@@ -4,6 +4,7 @@ mod creation;
 mod destruction;
 mod last_run;
 mod ledger;
+mod paused_pass;
 mod read_run;
 mod recent;
 #[cfg(test)]

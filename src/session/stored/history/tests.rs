@@ -1,6 +1,6 @@
 use crate::journal::{Effect, EffectResult, Ending, Entry};
 use crate::plan::Creation;
-use crate::plan::model::{Action, Kind, Plan};
+use crate::plan::model::{Action, FirstMemberHold, Kind, Plan, StageSubject, StepId};
 use crate::plan::tests::builders::healthy;
 use crate::session::base::context::Session;
 use crate::units::Sha256;
@@ -21,6 +21,10 @@ impl Runs {
     }
 
     fn run(&self, id: &str, plan: &Plan, ending: Option<Ending>) {
+        self.run_steps(id, plan, &[], ending);
+    }
+
+    fn run_steps(&self, id: &str, plan: &Plan, done: &[StepId], ending: Option<Ending>) {
         let run = self.session().state.begin_run_as(id, plan).unwrap();
         let mut journal = run.journal().unwrap();
         let cluster = plan.cluster.to_string();
@@ -28,6 +32,9 @@ impl Runs {
         let controller = String::new();
         let plan = Sha256([0; 32]);
         journal.append(Entry::RunStarted { run: id.to_owned(), cluster, plan, who, controller, pid: 1 }).unwrap();
+        for &step in done {
+            journal.append(Entry::StepDone { step, leader: None, waited_ms: 0 }).unwrap();
+        }
         if let Some(ending) = ending {
             journal.append(Entry::RunEnded { ending }).unwrap();
         }
@@ -52,6 +59,30 @@ fn only_a_paused_latest_run_lets_the_next_one_continue() {
     }
     runs.run("20260109T000000Z-a", &runs.plan, Some(runs.paused()));
     assert!(runs.session().paused_at().is_some());
+}
+
+#[test]
+fn a_pass_that_paused_after_its_first_member_is_remembered_until_a_run_finishes_it() {
+    let mut runs = Runs::new();
+    runs.plan.declared.rollout.holds_after_first_member = true;
+    let paused = || runs.session().unfinished_pass().map(|pass| pass.paused);
+    let first = Plan { hold_after: Some(FirstMemberHold::Pauses), ..runs.plan.clone() };
+    runs.run_steps("20260101T000000Z-a", &first, &[StepId(4)], None);
+    assert_eq!(paused(), None);
+
+    runs.run_steps("20260102T000000Z-a", &first, &[StepId(4)], Some(Ending::Held { before: StepId(5) }));
+    let interlude = Plan { stages: vec![StageSubject::Clients], ..runs.plan.clone() };
+    runs.run("20260103T000000Z-a", &interlude, Some(Ending::Succeeded));
+    let after_first = paused().unwrap();
+    assert_eq!(after_first.done.len(), 1);
+
+    let rest = Plan { hold_after: Some(FirstMemberHold::Continues(after_first)), ..runs.plan.clone() };
+    runs.run_steps("20260104T000000Z-a", &rest, &[StepId(5)], None);
+    let after_second = paused().unwrap();
+    assert_eq!((after_second.run.as_str(), after_second.done.len()), ("20260102T000000Z-a", 2));
+
+    runs.run_steps("20260105T000000Z-a", &rest, &[StepId(6)], Some(Ending::Succeeded));
+    assert_eq!(paused(), None);
 }
 
 #[test]

@@ -171,7 +171,7 @@ paused_run() {
   ! sees_a_run || fail "a finished run is still reported as in progress"
   drift 2 -json
   assert_eq "$(json "$WORK/OUT" '[.drift.findings[].check] | unique | join(" ")')" "one-version run-finished version-as-declared" "findings of a paused run"
-  assert_contains "$(finding_field run-finished found)" "was paused before the point of no return"
+  assert_contains "$(finding_field run-finished found)" "is paused"
   run_expect 0 quorate apply -auto-approve -var release=3.2.32
   drift 0
 }
