@@ -25,7 +25,7 @@ EDIT=$SPEC/unapplied.auto.hclvars
 mkdir "$WORK/bin"
 cat >"$WORK/bin/quorate" <<WRAPPER
 #!/usr/bin/env bash
-case "\$*" in destroy | recover\ * | restart | defrag* | apply | apply\ -replace=* | rollback | restore\ *) exec "$QUORATE" "\$@" -auto-approve ;; esac
+case "\$*" in destroy | recover\ * | restart* | defrag* | apply | apply\ -replace=* | rollback | restore\ *) exec "$QUORATE" "\$@" -auto-approve ;; esac
 exec "$QUORATE" "\$@"
 WRAPPER
 chmod +x "$WORK/bin/quorate"
@@ -133,6 +133,7 @@ plan_shown rollback 'release = "3.5.37"'
 set_variable verify '"hash"'
 
 run_shown restart#restart-the-members 0 "quorate restart"
+run_documented restart 0 "quorate restart -member=m2"
 run_shown restart#defragment 0 "quorate defrag"
 run_documented restart 0 "quorate defrag -compact"
 
