@@ -119,6 +119,10 @@ fn stop_on_signals(exit_summary: &Arc<Mutex<ActiveRuns>>) -> Result<StopSignal, 
     let kinds =
         [(SignalKind::interrupt(), "SIGINT"), (SignalKind::terminate(), "SIGTERM"), (SignalKind::hangup(), "SIGHUP")];
     for (kind, name) in kinds {
+        // A handler would undo `nohup`, also for the ssh processes, which inherit only an ignored signal.
+        if kind == SignalKind::hangup() && is_ignored(kind) {
+            continue;
+        }
         let mut signals = signal(kind).map_err(|error| {
             Failure::ruled(CommandRule::MachineFit, format!("cannot install a handler for {name}: {error}"))
         })?;
@@ -150,4 +154,12 @@ fn stop_on_signals(exit_summary: &Arc<Mutex<ActiveRuns>>) -> Result<StopSignal, 
         });
     }
     Ok(receiver)
+}
+
+/// Whether this process ignores the signal, according to the mask in proc(5).
+fn is_ignored(kind: SignalKind) -> bool {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let Some(mask) = status.lines().find_map(|line| line.strip_prefix("SigIgn:")) else { return false };
+    let bit = 1_u128 << (kind.as_raw_value() - 1);
+    u128::from_str_radix(mask.trim(), 16).is_ok_and(|mask| mask & bit != 0)
 }
