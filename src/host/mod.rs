@@ -22,6 +22,7 @@ mod framing;
 pub(crate) mod fuzzing;
 mod link;
 mod lock;
+mod login_shell;
 mod pace;
 mod perform;
 mod plain_path;

@@ -20,7 +20,7 @@ use super::link::{Exit, LinkError, Running};
 use super::spare::Slot;
 use super::ssh_config::SshConfig;
 use super::sudo::{Dialog, SudoLogin};
-use super::{control_dir, plain_path};
+use super::{control_dir, login_shell, plain_path};
 use crate::spec::model::{Become, Ssh};
 
 /// The maximum number of concurrent sessions on one connection, below sshd's usual `MaxSessions 10`. It is lowered if
@@ -45,9 +45,8 @@ const LOGIN_TIMEOUT: Duration = Duration::from_secs(20);
 /// The maximum amount of ssh's log that is read to explain an error.
 const LOG_LIMIT: usize = 64 * 1024;
 
-/// The maximum total size of a command's arguments. The remote shell receives them as a single argument of at most 128
-/// KiB.
-const WORDS_LIMIT: usize = 96 * 1024;
+/// The maximum length of a command line. The login shell receives it as one argument, which Linux limits to 128 KiB.
+const LINE_LIMIT: usize = 127 * 1024;
 
 pub(super) struct SshLink {
     session: Arc<openssh::Session>,
@@ -201,8 +200,8 @@ impl SshLink {
         &self,
         words: &[String],
     ) -> Result<(openssh::Child<Arc<openssh::Session>>, OwnedSemaphorePermit), LinkError> {
-        if words.iter().map(|word| word.len() + 1).sum::<usize>() > WORDS_LIMIT {
-            return Err(LinkError::Start(format!("its arguments exceed {WORDS_LIMIT} bytes in total")));
+        if login_shell::command_line(words).len() > LINE_LIMIT {
+            return Err(LinkError::Start(format!("its quoted arguments exceed {LINE_LIMIT} bytes in total")));
         }
         let mut tries = 0;
         loop {
@@ -232,9 +231,10 @@ impl SshLink {
     }
 
     pub(super) async fn open(&self, words: &[String]) -> Result<openssh::Child<Arc<openssh::Session>>, openssh::Error> {
-        let (program, args) = words.split_first().ok_or(openssh::Error::InvalidCommand)?;
-        let mut command = Arc::clone(&self.session).arc_command(program.as_str());
-        command.args(args);
+        if words.is_empty() || words.iter().any(|word| word.contains('\0')) {
+            return Err(openssh::Error::InvalidCommand);
+        }
+        let mut command = Arc::clone(&self.session).arc_raw_command(login_shell::command_line(words));
         command.stdin(openssh::Stdio::piped()).stdout(openssh::Stdio::piped()).stderr(openssh::Stdio::piped());
         command.spawn().await
     }
