@@ -21,7 +21,7 @@ pub(crate) const FOREIGN_DATA_HINT: ConstFix = const_fix!(
 pub(crate) fn host<'a>(member: &SurveyedMember<'a>) -> Result<&'a HostFacts, NotMade> {
     member.host().ok_or_else(|| match member.view.failure.kind {
         _ if member.view.access() == MemberAccess::EtcdApi => NotMade::not_applicable(NO_HOST_ACCESS),
-        FailureKind::HostDenied => NotMade::unknown("its host denies access"),
+        FailureKind::HostDenied => NotMade::unknown("quorate has no access to its host"),
         _ => NotMade::unknown("its host is unreachable"),
     })
 }

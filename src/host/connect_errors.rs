@@ -4,6 +4,9 @@ use super::error::{last_line, sanitize};
 use crate::spec::model::{Become, Ssh};
 use crate::units::shell_words;
 
+/// What ssh's log calls a server that it reaches through a proxy.
+pub(super) const UNNAMED_PEER: &str = "UNKNOWN port 65535";
+
 /// Why there is no connection, or nothing can run on it, with a hint.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct ConnectFailure {
@@ -11,15 +14,32 @@ pub(super) struct ConnectFailure {
     pub fix: String,
     /// No server answered, so the host may be gone. Otherwise the obstacle is a key, an account or a setting.
     pub is_unanswered: bool,
+    pub obstacle: Obstacle,
+}
+
+/// The failures that decide whether a login is tried again.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Obstacle {
+    /// A server closed the connection without a reason, as sshd does beyond `MaxStartups`.
+    Dropped,
+    /// A server did not accept the keys, or wants more than a key.
+    Credentials,
+    /// It is unknown whether the jump host or the host is at fault.
+    UnexplainedJump,
+    Other,
 }
 
 impl ConnectFailure {
     pub(super) fn new(reason: impl Into<String>, fix: impl Into<String>) -> Self {
-        Self { reason: reason.into(), fix: fix.into(), is_unanswered: true }
+        Self { reason: reason.into(), fix: fix.into(), is_unanswered: true, obstacle: Obstacle::Other }
     }
 
     pub(super) fn denied(reason: impl Into<String>, fix: impl Into<String>) -> Self {
         Self { is_unanswered: false, ..Self::new(reason, fix) }
+    }
+
+    pub(super) fn because(self, obstacle: Obstacle) -> Self {
+        Self { obstacle, ..self }
     }
 }
 
@@ -68,28 +88,29 @@ pub(super) fn explain(ssh: &Ssh, log: &str) -> ConnectFailure {
         );
     }
     if has("Permission denied") {
-        let refused = line_with("Permission denied");
-        return match &ssh.identity_file {
-            Some(file) if !file.exists() => ConnectFailure::denied(
-                format!(
-                    "the identity file {} does not exist, and no other key was accepted ({refused})",
-                    file.display()
-                ),
-                "correct `identity_file`",
-            ),
-            _ => ConnectFailure::denied(
-                format!("the host accepts none of the offered keys for this user ({refused})"),
-                format!(
-                    "add a public key to that user's authorized_keys, or unlock your key with ssh-add; test with \
-                     `{by_hand}`"
-                ),
-            ),
-        };
+        return explain_denial(ssh, &line_with("Permission denied")).because(Obstacle::Credentials);
     }
     explain_network(ssh, &by_hand, &has, &line_with).unwrap_or_else(|| {
         let message = last_line(log.as_bytes()).unwrap_or_else(|| "no output".into());
         ConnectFailure::new(format!("ssh exited: {message}"), format!("run `{by_hand}` to see the error"))
     })
+}
+
+/// `refused` is the line of the log, which lists the methods that the host would still accept.
+fn explain_denial(ssh: &Ssh, refused: &str) -> ConnectFailure {
+    if let Some(file) = &ssh.identity_file
+        && !file.exists()
+    {
+        return ConnectFailure::denied(
+            format!("the identity file {} does not exist, and no other key was accepted ({refused})", file.display()),
+            "correct `identity_file`",
+        );
+    }
+    let fix = format!(
+        "add a public key to that user's authorized_keys, or unlock your key with ssh-add; test with `{}`",
+        ssh_command(ssh)
+    );
+    ConnectFailure::denied(format!("the host accepts none of the offered keys for this user ({refused})"), fix)
 }
 
 fn explain_network(
@@ -136,13 +157,11 @@ fn explain_network(
             .find(|pattern| has(pattern))?;
         return Some(ConnectFailure::denied(line_with(pattern), "correct the ssh configuration file"));
     }
-    if has("Connection reset") || has("Connection closed") {
-        let pattern = if has("Connection reset") { "Connection reset" } else { "Connection closed" };
-        let fix =
-            "the host closed the connection: check sshd's log there (MaxStartups, AllowUsers, access lists, fail2ban)";
-        return Some(ConnectFailure::denied(line_with(pattern), fix));
-    }
-    None
+    // Recent versions of ssh log the same whether or not the server had sent its banner.
+    let pattern = ["Connection reset", "Connection closed", "Broken pipe"].into_iter().find(|pattern| has(pattern))?;
+    let fix =
+        "the host closed the connection: check sshd's log there (MaxStartups, AllowUsers, access lists, fail2ban)";
+    Some(ConnectFailure::denied(line_with(pattern), fix).because(Obstacle::Dropped))
 }
 
 /// Explains why a command did not start, from the output that arrived instead of its start marker.
@@ -196,7 +215,7 @@ fn explain_sudo(errors: &str, message: &str) -> Option<ConnectFailure> {
 }
 
 /// Returns the `ssh` command that a user would type for the same connection.
-fn ssh_command(ssh: &Ssh) -> String {
+pub(super) fn ssh_command(ssh: &Ssh) -> String {
     let mut words = vec!["ssh".to_owned()];
     for (flag, file) in [("-F", &ssh.config_file), ("-i", &ssh.identity_file)] {
         if let Some(file) = file {
@@ -238,11 +257,11 @@ fn forget_key_command(ssh: &Ssh, log: &str) -> String {
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
     use crate::units::Span;
 
-    fn ssh() -> Ssh {
+    pub(in crate::host) fn ssh() -> Ssh {
         Ssh {
             destination: "10.0.0.11".into(),
             user: Some("deploy".into()),

@@ -15,6 +15,7 @@ use super::plain_path::is_plain;
 /// File names inside the directory.
 pub(super) const SOCKET: &str = "master";
 pub(super) const LOG: &str = "log";
+pub(super) const JUMP_LOG: &str = "jump-log";
 /// The file that identifies the directory's owner: a copy of the controller's `/proc/PID/stat`.
 const OWNER: &str = "owner";
 
@@ -25,6 +26,16 @@ const MAX_SOCKET_PATH: usize = 107 - 17;
 
 /// A directory that has had no owner file for this long is abandoned.
 const OWNERLESS_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// The maximum amount of ssh's log that is read to explain an error.
+const LOG_LIMIT: usize = 64 * 1024;
+
+/// Returns the end of ssh's log, or nothing if there is no log.
+pub(super) fn read_log(path: &Path) -> Vec<u8> {
+    let mut bytes = std::fs::read(path).unwrap_or_default();
+    let from = bytes.len().saturating_sub(LOG_LIMIT);
+    bytes.split_off(from)
+}
 
 /// Creates a new directory (0700) in `parent`. Falls back to the system's temporary directory if `parent` is not
 /// writable, or its path is too long for a socket or has special characters. Directories that dead controllers left

@@ -13,8 +13,9 @@ use tokio::net::{TcpStream, UnixStream};
 use tokio::sync::Mutex;
 
 use super::connect_errors::ConnectFailure;
+use super::control_dir::read_log;
 use super::error::{reconnect_failed, sanitize};
-use super::ssh::{SshLink, chain, read_log};
+use super::ssh::{SshLink, chain};
 use super::{ByteStream, Host, HostError, Link};
 use crate::spec::model::Ssh;
 use crate::units::Problem;

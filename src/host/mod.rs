@@ -20,8 +20,10 @@ mod forward;
 mod framing;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzzing;
+mod jump;
 mod link;
 mod lock;
+mod login;
 mod login_shell;
 mod pace;
 mod perform;

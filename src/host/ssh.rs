@@ -1,10 +1,8 @@
 //! One SSH connection: the system's `ssh` runs as a master in the background, and sessions use its control socket.
 
 use std::io::Write;
-use std::num::NonZeroU32;
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
@@ -12,15 +10,15 @@ use std::time::Duration;
 use tempfile::TempDir;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::connect_errors::{ConnectFailure, explain, is_host_key_error};
+use super::connect_errors::ConnectFailure;
+use super::control_dir::{self, read_log};
 use super::error::last_line;
 use super::forward::Forwards;
 use super::framing::SUDO;
 use super::link::{Exit, LinkError, Running};
 use super::spare::Slot;
-use super::ssh_config::SshConfig;
 use super::sudo::{Dialog, SudoLogin};
-use super::{control_dir, login_shell, plain_path};
+use super::{login, login_shell};
 use crate::spec::model::{Become, Ssh};
 
 /// The maximum number of concurrent sessions on one connection, below sshd's usual `MaxSessions 10`. It is lowered if
@@ -32,18 +30,6 @@ const MAX_SESSIONS: usize = 8;
 const SLOT_ATTEMPTS: u32 = 40;
 /// The pause between two attempts to get a session slot.
 const SLOT_WAIT: Duration = Duration::from_millis(25);
-
-/// How long the master outlives a controller that was killed.
-const LINGER: NonZeroU32 = NonZeroU32::new(5).unwrap();
-
-/// The keepalive interval in seconds. After three missed keepalives in a row, the connection counts as lost.
-const ALIVE_INTERVAL: u32 = 5;
-
-/// The time allowed for logging in, in addition to the TCP connect timeout.
-const LOGIN_TIMEOUT: Duration = Duration::from_secs(20);
-
-/// The maximum amount of ssh's log that is read to explain an error.
-const LOG_LIMIT: usize = 64 * 1024;
 
 /// The maximum length of a command line. The login shell receives it as one argument, which Linux limits to 128 KiB.
 const LINE_LIMIT: usize = 127 * 1024;
@@ -74,7 +60,7 @@ impl SshLink {
                 "make that directory writable, or choose another state directory",
             )
         })?;
-        launch_master(ssh, dir.path()).await?;
+        Box::pin(login::launch_master(ssh, dir.path())).await?;
         let socket = dir.path().join(control_dir::SOCKET);
         let anchor = UnixStream::connect(&socket).map_err(|error| {
             ConnectFailure::new(format!("ssh logged in and then exited: {error}"), "run `ssh` by hand to see the error")
@@ -293,133 +279,6 @@ impl Drop for SshLink {
         let _ = self.anchor.set_nonblocking(true);
         let _ = self.anchor.write_all(&packet);
     }
-}
-
-/// Starts the master with strict host key checking, and then with the user's more lenient setting if that fails. A
-/// known_hosts file that the spec names is always enforced.
-async fn launch_master(ssh: &Ssh, dir: &Path) -> Result<(), ConnectFailure> {
-    let log = dir.join(control_dir::LOG);
-    let linked = plain_path::link_files(ssh, dir).map_err(|error| {
-        ConnectFailure::new(
-            format!("cannot create a symbolic link in {}: {error}", dir.display()),
-            "move the spec and its SSH files to a path without spaces, quotes, % or $",
-        )
-    })?;
-    let config = read_config(&linked, dir).await.unwrap_or_default();
-    let strict = launch_with(ssh, &linked, dir, &config, "yes").await;
-    if strict.is_err()
-        && is_host_key_error(&String::from_utf8_lossy(&read_log(&log)))
-        && ssh.known_hosts_file.is_none()
-        && let Some(lenient) = config.lenient_host_key_policy()
-    {
-        let _ = std::fs::remove_file(&log);
-        return launch_with(ssh, &linked, dir, &config, lenient).await;
-    }
-    strict
-}
-
-async fn read_config(ssh: &Ssh, dir: &Path) -> Option<SshConfig> {
-    let mut command = ssh_command();
-    // ssh uses the first value of an option, so pass none in order to see the configured one.
-    let arguments = master_arguments(ssh, dir, None);
-    let query = command.arg("-G").args(arguments).stdout(Stdio::piped()).output();
-    let output = tokio::time::timeout(LOGIN_TIMEOUT, query).await.ok()?.ok()?;
-    Some(SshConfig(String::from_utf8_lossy(&output.stdout).into_owned()))
-}
-
-fn ssh_command() -> tokio::process::Command {
-    let mut command = tokio::process::Command::new("ssh");
-    command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).env("LC_ALL", "C").kill_on_drop(true);
-    command
-}
-
-/// `host_keys` is the value for `StrictHostKeyChecking`. `linked` is `ssh` with plain paths.
-async fn launch_with(
-    ssh: &Ssh,
-    linked: &Ssh,
-    dir: &Path,
-    config: &SshConfig,
-    host_keys: &str,
-) -> Result<(), ConnectFailure> {
-    let log = dir.join(control_dir::LOG);
-    let mut command = ssh_command();
-    if let Some(ciphers) = config.faster_ciphers() {
-        command.args(["-c", &ciphers]);
-    }
-    // Keep Ctrl-C away from ssh, because a reconnect in the middle of a step must survive it.
-    command.args(master_arguments(linked, dir, Some(host_keys))).process_group(0);
-    let mut master = command.spawn().map_err(|error| match error.kind() {
-        std::io::ErrorKind::NotFound => ConnectFailure::new(
-            "the program `ssh` was not found",
-            "install the OpenSSH client (package openssh-client)",
-        ),
-        _ => ConnectFailure::new(format!("cannot start ssh: {error}"), "see the reason above"),
-    })?;
-    let limit = ssh.connect_timeout.duration() + LOGIN_TIMEOUT;
-    match tokio::time::timeout(limit, master.wait()).await {
-        Ok(Ok(status)) if status.success() => Ok(()),
-        Ok(Ok(_)) => {
-            let log = plain_path::with_declared_paths(&String::from_utf8_lossy(&read_log(&log)), linked, ssh);
-            Err(explain(ssh, &log))
-        }
-        Ok(Err(error)) => Err(ConnectFailure::new(format!("waiting for ssh: {error}"), "see the reason above")),
-        Err(_) => Err(ConnectFailure::new(
-            format!("the login did not complete within {limit:?}"),
-            "run `ssh` by hand to check whether it prompts for something (a passphrase, or a touch of a security \
-             key), or raise connect_timeout",
-        )),
-    }
-}
-
-/// Returns the master's arguments. Connection settings come from here or from the user's ssh configuration, but
-/// interactive extras in that configuration (forwards, agents, commands to run) are disabled.
-fn master_arguments(ssh: &Ssh, dir: &Path, host_keys: Option<&str>) -> Vec<std::ffi::OsString> {
-    let mut args: Vec<std::ffi::OsString> = vec!["-E".into(), dir.join(control_dir::LOG).into()];
-    args.extend(["-S".into(), dir.join(control_dir::SOCKET).into()]);
-    args.extend(["-M", "-f", "-N", "-T", "-x", "-a"].map(Into::into));
-    let mut option = |text: String| args.extend(["-o".into(), text.into()]);
-    for fixed in [
-        "BatchMode=yes",
-        "LogLevel=INFO",
-        "ClearAllForwardings=yes",
-        "PermitLocalCommand=no",
-        "RemoteCommand=none",
-        "Tunnel=no",
-        "ServerAliveCountMax=3",
-    ] {
-        option(fixed.into());
-    }
-    if let Some(strictness) = host_keys {
-        option(format!("StrictHostKeyChecking={strictness}"));
-    }
-    option(format!("ServerAliveInterval={ALIVE_INTERVAL}"));
-    option(format!("ControlPersist={LINGER}s"));
-    option(format!("ConnectTimeout={}", ssh.connect_timeout.duration().as_secs().max(1)));
-    if let Some(file) = &ssh.known_hosts_file {
-        option(format!("UserKnownHostsFile={}", file.display()));
-    }
-    if let Some(file) = &ssh.identity_file {
-        option("IdentitiesOnly=yes".into());
-        args.extend(["-i".into(), file.into()]);
-    }
-    if let Some(file) = &ssh.config_file {
-        args.extend(["-F".into(), file.into()]);
-    }
-    if let Some(port) = ssh.port {
-        args.extend(["-p".into(), port.to_string().into()]);
-    }
-    if let Some(user) = &ssh.user {
-        args.extend(["-l".into(), user.into()]);
-    }
-    args.extend(["--".into(), ssh.destination.as_str().into()]);
-    args
-}
-
-/// Returns the end of ssh's log, or nothing if there is no log.
-pub(super) fn read_log(path: &Path) -> Vec<u8> {
-    let mut bytes = std::fs::read(path).unwrap_or_default();
-    let from = bytes.len().saturating_sub(LOG_LIMIT);
-    bytes.split_off(from)
 }
 
 fn refused_by_limit(error: &openssh::Error) -> bool {

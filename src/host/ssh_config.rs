@@ -12,6 +12,23 @@ impl SshConfig {
         self.0.lines().find_map(|line| line.strip_prefix(option)?.strip_prefix(' ')).map(str::trim)
     }
 
+    pub fn proxy_jump(&self) -> Option<&str> {
+        self.value("proxyjump")
+    }
+
+    pub fn proxy_command(&self) -> Option<&str> {
+        self.value("proxycommand")
+    }
+
+    /// Returns a key that is the same for hosts whose logins begin at the same sshd or proxy.
+    pub fn first_hop(&self) -> String {
+        let first_jump = self.proxy_jump().and_then(|hops| hops.split(',').next());
+        if let Some(proxy) = first_jump.or(self.proxy_command()) {
+            return proxy.to_owned();
+        }
+        format!("{}:{}", self.value("hostname").unwrap_or_default(), self.value("port").unwrap_or_default())
+    }
+
     /// Returns `StrictHostKeyChecking`, if it accepts unknown keys.
     pub fn lenient_host_key_policy(&self) -> Option<&'static str> {
         match self.value("stricthostkeychecking")? {
@@ -35,6 +52,14 @@ impl SshConfig {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn hosts_behind_one_jump_host_have_the_same_first_hop() {
+        let first_hop = |rest: &str| SshConfig(format!("hostname m1\nport 22\n{rest}")).first_hop();
+        assert_eq!(first_hop(""), "m1:22");
+        assert_eq!(first_hop("proxyjump gate,inner\n"), "gate");
+        assert_eq!(first_hop("proxycommand ssh -W %h:%p gate\n"), "ssh -W %h:%p gate");
+    }
 
     #[test]
     fn ciphers_are_only_reordered() {

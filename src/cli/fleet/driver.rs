@@ -19,7 +19,7 @@ use crate::units::{ClusterName, fix};
 use crate::view::fleet::FleetProgress;
 use crate::view::{ProgressFormat, Terminal, TerminalKind};
 
-/// The default parallelism of observations. sshd starts to drop logins at 10, which matters for a shared jump host.
+/// The default parallelism of observations.
 pub(in crate::cli) const READS: usize = 10;
 /// The default parallelism of runs. Each may test-restore a backup on this machine.
 pub(in crate::cli) const RUNS: usize = 4;

@@ -29,7 +29,8 @@ pub enum FailureKind {
     BehindEndpoint,
     /// No request got through, because SSH does not forward it.
     Tunnel,
-    /// The host is up, but does not let quorate log in or run commands.
+    /// Quorate cannot log in or run commands, but nothing shows that the host is down: it denies access, or its jump
+    /// host fails.
     HostDenied,
 }
 
