@@ -37,6 +37,9 @@ pub(super) struct SshOptions {
     /// The SSH private key to use.
     #[arg(long = "ssh-key", alias = "identity", value_name = "FILE", conflicts_with = "local")]
     pub identity: Option<PathBuf>,
+    /// Use SSH master connections that you have opened, for a login that needs a second factor.
+    #[arg(long, conflicts_with = "local")]
+    pub use_master: bool,
 }
 
 /// Returns the group's hosts, and the SSH settings that all of them share. As in Ansible, the inventory's settings

@@ -98,6 +98,14 @@ pub(super) fn explain(ssh: &Ssh, log: &str) -> ConnectFailure {
 
 /// `refused` is the line of the log, which lists the methods that the host would still accept.
 fn explain_denial(ssh: &Ssh, refused: &str) -> ConnectFailure {
+    let use_master = "set use_master = true in the `connection` block, or give `import` the option -use-master. \
+        Quorate then uses a connection that you have opened";
+    let can_prompt = refused.contains("keyboard-interactive") || refused.contains("password");
+    // Once a key is accepted as the first factor, the list has only the second.
+    if can_prompt && !refused.contains("publickey") {
+        let reason = format!("the login needs a second factor or a password, which Quorate cannot enter ({refused})");
+        return ConnectFailure::denied(reason, use_master);
+    }
     if let Some(file) = &ssh.identity_file
         && !file.exists()
     {
@@ -106,10 +114,13 @@ fn explain_denial(ssh: &Ssh, refused: &str) -> ConnectFailure {
             "correct `identity_file`",
         );
     }
-    let fix = format!(
+    let mut fix = format!(
         "add a public key to that user's authorized_keys, or unlock your key with ssh-add; test with `{}`",
         ssh_command(ssh)
     );
+    if refused.contains("keyboard-interactive") {
+        fix.push_str(&format!(". If the login needs a second factor, {use_master}"));
+    }
     ConnectFailure::denied(format!("the host accepts none of the offered keys for this user ({refused})"), fix)
 }
 
@@ -216,7 +227,12 @@ fn explain_sudo(errors: &str, message: &str) -> Option<ConnectFailure> {
 
 /// Returns the `ssh` command that a user would type for the same connection.
 pub(super) fn ssh_command(ssh: &Ssh) -> String {
+    ssh_command_with(ssh, &[])
+}
+
+pub(super) fn ssh_command_with(ssh: &Ssh, options: &[&str]) -> String {
     let mut words = vec!["ssh".to_owned()];
+    words.extend(options.iter().map(|&option| option.to_owned()));
     for (flag, file) in [("-F", &ssh.config_file), ("-i", &ssh.identity_file)] {
         if let Some(file) = file {
             words.extend([flag.to_owned(), file.display().to_string()]);
@@ -273,6 +289,7 @@ pub(super) mod tests {
             reconnect_for: Span::from_secs(30),
             become_password: None,
             dials_directly: false,
+            uses_master: false,
             become_: Become::No,
         }
     }
@@ -296,6 +313,8 @@ pub(super) mod tests {
                 "`ssh -p 2222 deploy@10.0.0.11` once",
             ),
             ("deploy@10.0.0.11: Permission denied (publickey).\n", "none of the offered keys", "authorized_keys"),
+            ("deploy@10.0.0.11: Permission denied (keyboard-interactive).\n", "second factor", "use_master = true"),
+            ("m1: Permission denied (publickey,keyboard-interactive).\n", "none of the offered keys", "use_master"),
             ("ssh: connect to host 10.0.0.11 port 2222: Connection refused\n", "nothing listens", "sshd is running"),
             ("ssh: connect to host 10.0.0.11 port 2222: No route to host\n", "no route to it", "is up"),
             ("ssh: connect to host 10.0.0.11 port 2222: Connection timed out\n", "firewall", "waited 5s"),

@@ -21,8 +21,32 @@ use crate::spec::model::Ssh;
 use crate::units::Problem;
 
 /// The local sockets that forward to an address and port as the host sees them.
+pub(super) type ForwardPaths = HashMap<(String, u16), PathBuf>;
+
 #[derive(Default)]
-pub(super) struct Forwards(Mutex<HashMap<(String, u16), PathBuf>>);
+pub(super) struct Forwards(Mutex<ForwardPaths>);
+
+impl Forwards {
+    pub(super) fn paths(&mut self) -> &ForwardPaths {
+        self.0.get_mut()
+    }
+}
+
+impl SshLink {
+    /// Returns the local socket that leads to this address, and asks the master for it on first use.
+    pub(super) async fn forward(&self, address: &str, port: u16) -> Result<PathBuf, openssh::Error> {
+        let mut forwards = self.forwards().0.lock().await;
+        let key = (address.to_owned(), port);
+        if let Some(path) = forwards.get(&key) {
+            return Ok(path.clone());
+        }
+        let path = self.dir().join(format!("f{}", forwards.len()));
+        let listen = Socket::UnixSocket { path: path.as_path().into() };
+        self.session().request_port_forward(ForwardType::Local, listen, Socket::new(address, port)).await?;
+        forwards.insert(key, path.clone());
+        Ok(path)
+    }
+}
 
 impl Host {
     pub(super) async fn dial_within(
@@ -121,36 +145,21 @@ impl Host {
             command: format!("dial {address}:{port}"),
             reason,
         };
-        let path = {
-            let mut forwards = link.forwards().0.lock().await;
-            let key = (address.to_owned(), port);
-            match forwards.get(&key) {
-                Some(path) => path.clone(),
-                None => {
-                    let path = link.dir().join(format!("f{}", forwards.len()));
-                    let listen = Socket::UnixSocket { path: path.as_path().into() };
-                    link.session()
-                        .request_port_forward(ForwardType::Local, listen, Socket::new(address, port))
-                        .await
-                        .map_err(|error| match error {
-                        openssh::Error::Disconnected => lost(link.why_lost()),
-                        other => HostError::Dial {
-                            host: self.label().to_owned(),
-                            address: address.to_owned(),
-                            port,
-                            reason: format!("ssh cannot set up the forward: {}", chain(&other)),
-                        },
-                    })?;
-                    forwards.insert(key, path.clone());
-                    path
-                }
-            }
-        };
+        let path = link.forward(address, port).await.map_err(|error| match error {
+            openssh::Error::Disconnected => lost(link.why_lost()),
+            other => HostError::Dial {
+                host: self.label().to_owned(),
+                address: address.to_owned(),
+                port,
+                reason: format!("ssh cannot set up the forward: {}", chain(&other)),
+            },
+        })?;
         let log = link.log();
         let log_from = read_log(&log).len();
         let stream = UnixStream::connect(&path).await.map_err(|_| lost(link.why_lost()))?;
         let target = format!("{address}:{port} on {}", self.label());
-        Ok(Box::new(Forwarded { stream, has_received: false, target, log, log_from }))
+        let is_prohibited = link.refuses_forwards();
+        Ok(Box::new(Forwarded { stream, has_received: false, target, log, log_from, is_prohibited }))
     }
 }
 
@@ -167,6 +176,8 @@ struct Forwarded {
     target: String,
     log: PathBuf,
     log_from: usize,
+    /// It is known without the log that sshd forwards nothing.
+    is_prohibited: bool,
 }
 
 impl Forwarded {
@@ -174,13 +185,9 @@ impl Forwarded {
         let log = read_log(&self.log);
         let log = String::from_utf8_lossy(log.get(self.log_from..).unwrap_or_default()).into_owned();
         let reason = match log.lines().rev().find_map(|line| line.split_once("open failed: ")) {
-            Some((_, why)) if why.contains("prohibited") => {
-                let message = format!("{}: sshd on the host does not allow forwarding", sanitize(why.as_bytes()));
-                let hint = "set forward = false in the `connection` block, so that the controller connects to etcd itself. Or set \
-                    `AllowTcpForwarding local` in its sshd_config, without DisableForwarding or a PermitOpen that excludes the port";
-                Problem::observed(message).fix(hint)
-            }
+            Some((_, why)) if why.contains("prohibited") => prohibited(&sanitize(why.as_bytes())),
             Some((_, why)) => sanitize(why.as_bytes()).into(),
+            None if self.is_prohibited => prohibited("a forward to the SSH port fails too"),
             None => "the connection was closed before the first byte".to_owned().into(),
         };
         io::Error::new(
@@ -188,6 +195,12 @@ impl Forwarded {
             Problem { observed: format!("{}: {reason}", self.target), ..reason },
         )
     }
+}
+
+fn prohibited(evidence: &str) -> Problem {
+    let hint = "set forward = false in the `connection` block, so that the controller connects to etcd itself. Or set \
+        `AllowTcpForwarding local` in its sshd_config, without DisableForwarding or a PermitOpen that excludes the port";
+    Problem::observed(format!("{evidence}: sshd on the host does not allow forwarding")).fix(hint)
 }
 
 impl AsyncRead for Forwarded {

@@ -60,6 +60,7 @@ pub fn stream(bytes: &[u8]) {
         reconnect_for: Span::from_secs(30),
         become_password: None,
         dials_directly: false,
+        uses_master: false,
         become_: Become::No,
     };
     assert_displayable(&explain(&ssh, &String::from_utf8_lossy(bytes)));

@@ -200,6 +200,10 @@ fn master_arguments(ssh: &Ssh, dir: &Path) -> Vec<OsString> {
     }
     option(format!("ServerAliveInterval={ALIVE_INTERVAL}"));
     option(format!("ControlPersist={LINGER}s"));
+    if ssh.uses_master {
+        // This login only shows whether the host answers, and must not start the user's second factor.
+        option("PreferredAuthentications=none".into());
+    }
     if let Some(file) = &ssh.known_hosts_file {
         option(format!("UserKnownHostsFile={}", file.display()));
     }

@@ -25,6 +25,7 @@ mod link;
 mod lock;
 mod login;
 mod login_shell;
+mod mux;
 mod pace;
 mod perform;
 mod plain_path;
@@ -37,6 +38,7 @@ pub(crate) mod sudo;
 #[cfg(test)]
 mod tests;
 mod transfer;
+mod user_master;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -9,6 +9,7 @@ use tokio::sync::Mutex;
 
 use super::connect_errors::ConnectFailure;
 use super::ssh::SshLink;
+use super::user_master;
 use crate::spec::model::Ssh;
 
 /// The pause after the first failed attempt. It doubles up to [`MAX_PAUSE`].
@@ -25,7 +26,15 @@ pub(super) struct Reconnecting {
 
 impl Reconnecting {
     pub(super) async fn connect(ssh: &Ssh, socket_dir: &Path) -> Result<Self, ConnectFailure> {
-        let link = SshLink::connect(ssh, socket_dir).await?;
+        let link = match SshLink::connect(ssh, socket_dir).await {
+            Ok(link) => link,
+            // A reconnect does not ask this, because the host would count each attempt as a failed login.
+            Err(failure) if ssh.uses_master => {
+                let unanswered = Box::pin(user_master::why_unanswered(ssh, socket_dir)).await;
+                return Err(unanswered.unwrap_or(failure));
+            }
+            Err(failure) => return Err(failure),
+        };
         link.check_password().await?;
         Ok(Self {
             ssh: ssh.clone(),

@@ -1,6 +1,5 @@
 //! One SSH connection: the system's `ssh` runs as a master in the background, and sessions use its control socket.
 
-use std::io::Write;
 use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -18,7 +17,8 @@ use super::framing::SUDO;
 use super::link::{Exit, LinkError, Running};
 use super::spare::Slot;
 use super::sudo::{Dialog, SudoLogin};
-use super::{login, login_shell};
+use super::user_master::UserMaster;
+use super::{login, login_shell, mux};
 use crate::spec::model::{Become, Ssh};
 
 /// The maximum number of concurrent sessions on one connection, below sshd's usual `MaxSessions 10`. It is lowered if
@@ -38,8 +38,12 @@ pub(super) struct SshLink {
     session: Arc<openssh::Session>,
     sessions: Arc<Semaphore>,
     session_limit: AtomicUsize,
-    /// Keeps the master alive while quorate runs, even when idle, and ends it when quorate exits.
+    /// Keeps the master alive while quorate runs, even when idle, and ends quorate's own when quorate exits.
     anchor: UnixStream,
+    /// The user has opened the master, which must outlive this connection.
+    is_borrowed: bool,
+    /// A test has shown that sshd forwards nothing. It is made only for a borrowed master, which has no log here.
+    refuses_forwards: bool,
     dir: TempDir,
     forwards: Forwards,
     sudo: Option<SudoLogin>,
@@ -60,8 +64,18 @@ impl SshLink {
                 "make that directory writable, or choose another state directory",
             )
         })?;
-        Box::pin(login::launch_master(ssh, dir.path())).await?;
-        let socket = dir.path().join(control_dir::SOCKET);
+        if !ssh.uses_master {
+            Box::pin(login::launch_master(ssh, dir.path())).await?;
+            return Self::attach(ssh, dir.path().join(control_dir::SOCKET), dir);
+        }
+        let master = Box::pin(UserMaster::find(ssh)).await?;
+        let mut link = Self::attach(ssh, master.socket.clone(), dir)?;
+        let refuses_forwards = Box::pin(master.refuses_forwards(&link, ssh)).await?;
+        link.refuses_forwards = refuses_forwards;
+        Ok(link)
+    }
+
+    fn attach(ssh: &Ssh, socket: PathBuf, dir: TempDir) -> Result<Self, ConnectFailure> {
         let anchor = UnixStream::connect(&socket).map_err(|error| {
             ConnectFailure::new(format!("ssh logged in and then exited: {error}"), "run `ssh` by hand to see the error")
         })?;
@@ -70,6 +84,8 @@ impl SshLink {
             sessions: Arc::new(Semaphore::new(MAX_SESSIONS)),
             session_limit: AtomicUsize::new(MAX_SESSIONS),
             anchor,
+            is_borrowed: ssh.uses_master,
+            refuses_forwards: false,
             dir,
             forwards: Forwards::default(),
             sudo: SudoLogin::of(ssh),
@@ -83,6 +99,10 @@ impl SshLink {
 
     pub(super) fn forwards(&self) -> &Forwards {
         &self.forwards
+    }
+
+    pub(super) fn refuses_forwards(&self) -> bool {
+        self.refuses_forwards
     }
 
     pub(super) fn dir(&self) -> &Path {
@@ -270,14 +290,14 @@ impl SshLink {
 }
 
 impl Drop for SshLink {
-    /// Tells the master to exit. If that fails, it exits by itself once the anchor is closed.
     fn drop(&mut self) {
-        // See OpenSSH's PROTOCOL.mux: MUX_MSG_HELLO version 4, then MUX_C_TERMINATE with a request ID. Each packet is
-        // its length followed by its words, in big-endian order.
-        let words: [u32; 6] = [8, 0x0000_0001, 4, 8, 0x1000_0005, 0];
-        let packet: Vec<u8> = words.iter().flat_map(|word| word.to_be_bytes()).collect();
-        let _ = self.anchor.set_nonblocking(true);
-        let _ = self.anchor.write_all(&packet);
+        // After a failure, quorate's own master exits once the anchor is closed, and the user's keeps a socket that
+        // nothing can reach.
+        let _ = if self.is_borrowed {
+            mux::cancel_forwards(&mut self.anchor, self.forwards.paths())
+        } else {
+            mux::terminate(&mut self.anchor)
+        };
     }
 }
 

@@ -12,6 +12,10 @@ impl SshConfig {
         self.0.lines().find_map(|line| line.strip_prefix(option)?.strip_prefix(' ')).map(str::trim)
     }
 
+    pub fn control_path(&self) -> Option<&str> {
+        self.value("controlpath")
+    }
+
     pub fn proxy_jump(&self) -> Option<&str> {
         self.value("proxyjump")
     }

@@ -88,6 +88,8 @@ pub struct ImportRequest {
     pub certificates: Vec<(&'static str, String)>,
     /// A host has refused to forward, so the spec gets `forward = false`.
     pub(crate) dials_directly: bool,
+    /// The user has opened the SSH connections, so the spec gets `use_master = true`.
+    pub(crate) uses_master: bool,
 }
 
 impl ImportRequest {

@@ -18,6 +18,7 @@ fn target(text: &str) -> Target {
 fn request(targets: &[&str]) -> ImportRequest {
     ImportRequest {
         dials_directly: false,
+        uses_master: false,
         cluster: "prod".parse().unwrap(),
         reach: Reach::Ssh {
             user: Some("deploy".to_owned()),
@@ -85,6 +86,13 @@ fn endpoint_url_names_its_host() {
     }
     let port = "[fd00::1]:2379".parse::<Target>().unwrap_err().to_string();
     assert!(port.contains("is an etcd port") && port.ends_with("http://[fd00::1]:2379"), "{port}");
+}
+
+#[test]
+fn every_member_uses_the_master_if_the_import_does() {
+    let request = ImportRequest { uses_master: true, ..request(&["10.0.0.11", "m2=root@10.0.0.12:2222"]) };
+    let cluster = declared(&draft(&request, "/tmp/state"));
+    assert!(cluster.members.iter().all(|member| member.ssh().is_some_and(|ssh| ssh.uses_master)));
 }
 
 #[test]

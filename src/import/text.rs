@@ -144,6 +144,9 @@ pub(super) fn connection(request: &ImportRequest) -> String {
             if *become_sudo == BecomeSudo::Yes {
                 out.push_str("    become = \"sudo\"\n");
             }
+            if request.uses_master {
+                out.push_str("    use_master = true\n");
+            }
             if request.dials_directly {
                 out.push_str("    # sshd does not allow forwarding, so Quorate connects to etcd from this machine.\n    forward = false\n");
             }

@@ -72,6 +72,7 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
                 reconnect_for: Span::from_secs(30),
                 become_password: None,
                 dials_directly: false,
+                uses_master: false,
                 become_: Become::Sudo,
             }),
             address,

@@ -235,7 +235,8 @@ fn require_password(has_user: bool, environment: &[(String, String)]) -> Result<
 
 fn has_ssh_options(args: &ImportArgs) -> bool {
     let ssh = &args.ssh;
-    ssh.user.is_some() || ssh.sudo || ssh.ssh_config.is_some() || ssh.identity.is_some() || args.inventory.is_some()
+    let has_file = ssh.ssh_config.is_some() || ssh.identity.is_some() || args.inventory.is_some();
+    has_file || ssh.user.is_some() || ssh.sudo || ssh.use_master
 }
 
 fn request(args: &ImportArgs, etcdctl: &Etcdctl, screen: &Screen) -> Result<ImportRequest, Failure> {
@@ -291,6 +292,7 @@ fn request(args: &ImportArgs, etcdctl: &Etcdctl, screen: &Screen) -> Result<Impo
     };
     Ok(ImportRequest {
         dials_directly: false,
+        uses_master: args.ssh.use_master,
         cluster: args.name.clone(),
         reach,
         run_by,

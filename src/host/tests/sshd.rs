@@ -83,6 +83,7 @@ impl Sshd {
             reconnect_for: Span::from_secs(30),
             become_password: None,
             dials_directly: false,
+            uses_master: false,
             become_: Become::No,
         }
     }

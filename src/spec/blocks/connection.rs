@@ -27,6 +27,7 @@ pub const SSH: Schema = Schema {
         "become",
         "become_password",
         "forward",
+        "use_master",
     ],
     blocks: &[],
 };
@@ -51,6 +52,7 @@ pub struct ConnectionConfig {
     become_: Option<Become>,
     become_password: Option<Password>,
     forward: Option<bool>,
+    use_master: Option<bool>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -74,6 +76,7 @@ impl Default for ConnectionConfig {
             become_: None,
             become_password: None,
             forward: None,
+            use_master: None,
         }
     }
 }
@@ -110,6 +113,7 @@ impl ConnectionConfig {
             become_: self.become_.or(base.become_),
             become_password: self.become_password.or_else(|| base.become_password.clone()),
             forward: self.forward.or(base.forward),
+            use_master: self.use_master.or(base.use_master),
         }
     }
 
@@ -129,6 +133,7 @@ impl ConnectionConfig {
                 become_,
                 become_password: self.become_password,
                 dials_directly: self.forward == Some(false),
+                uses_master: self.use_master == Some(true),
             }),
         }
     }
@@ -172,6 +177,7 @@ pub fn read(file: FileId, block: &Block, cx: &mut Cx) -> ConnectionConfig {
         become_,
         become_password: become_password(&section, cx),
         forward: section.flag("forward", cx).map(|flag| flag.value),
+        use_master: section.flag("use_master", cx).map(|flag| flag.value),
     }
 }
 

@@ -43,6 +43,9 @@ pub struct Ssh {
     /// `forward = false`: the controller connects to etcd itself.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) dials_directly: bool,
+    /// `use_master = true`: the user opens the SSH connection, as a master.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) uses_master: bool,
 }
 
 /// Whether commands run as the login user or through `sudo -n`.
