@@ -140,6 +140,7 @@ pub(super) async fn observe<T>(context: &Context, session: &Session, task: impl 
     let reporter = context.screen.reporter(None);
     let events = |event| reporter.event(&event);
     let result = with_wait_notice(&context.screen, &reporter, session.describe_timeouts(), task(&events)).await;
+    session.report_timers(&events);
     reporter.close();
     result
 }

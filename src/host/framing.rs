@@ -140,12 +140,10 @@ impl MarkerFinder {
     }
 }
 
-/// Wraps a script so that the shell reads all of it before running any of it, and no command in it can read the rest as
-/// input. Nothing is left unread, wherever the script exits. That matters because some shells read byte by byte, and in
-/// a persistent session the next script's arguments follow it.
-pub(super) fn whole_script(text: &str) -> Vec<u8> {
-    format!("{{\n{{\n{text}\n}} </dev/null\nexit\n}}\n").into_bytes()
-}
+/// These two enclose a script, so that the shell reads all of it before running any of it, and no command in it can read the
+/// rest as input.
+pub(super) const SCRIPT_START: &str = "{\n{\n";
+pub(super) const SCRIPT_END: &str = "\n} </dev/null\nexit\n}\n";
 
 #[cfg(test)]
 mod tests {

@@ -3,6 +3,7 @@
 //! arrives for too long.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
@@ -11,7 +12,7 @@ use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
 use super::command::Privilege;
-use super::connect_errors::explain_not_started;
+use super::connect_errors::{ConnectFailure, explain_not_started};
 use super::error::sanitize;
 use super::framing::{FrameProgress, Marker, MarkerFinder, words};
 use super::link::{Exit, Link, LinkError, Running};
@@ -111,15 +112,16 @@ pub struct HostLock {
     host: String,
     path: String,
     kind: LockKind,
-    state: watch::Receiver<State>,
-    heartbeat_request: Arc<Notify>,
+    pulse: LockPulse,
     task: JoinHandle<()>,
 }
 
-#[derive(Debug)]
 enum LockKind {
     Script {
+        host: Host,
         request: LockRequest,
+        /// An earlier run had left a restart timer when this lock was taken.
+        found_timer: bool,
         /// Dropping this releases the lock.
         hold: Option<oneshot::Sender<()>>,
     },
@@ -128,9 +130,78 @@ enum LockKind {
     },
 }
 
+impl std::fmt::Debug for LockKind {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Script { request, .. } => request.fmt(f),
+            Self::Lease { _held: lease } => lease.fmt(f),
+        }
+    }
+}
+
+/// The heartbeats of a lock. They also show whether the link to its host works.
+#[derive(Debug, Clone)]
+pub(crate) struct LockPulse {
+    state: watch::Receiver<State>,
+    request: Arc<Notify>,
+}
+
+impl LockPulse {
+    /// Sends a heartbeat now, and waits for its response.
+    pub async fn echo(&self) -> Result<(), String> {
+        self.confirm_since(since_boot()).await
+    }
+
+    /// Returns the time since the last heartbeat that got a response was sent, or `None` if the lock is lost.
+    pub fn age(&self) -> Option<Duration> {
+        match &*self.state.borrow() {
+            State::LockProcess { at } => Some(since_boot().saturating_sub(*at)),
+            State::Lost { .. } => None,
+        }
+    }
+
+    /// Waits for the response to a heartbeat that was sent after `since`.
+    async fn confirm_since(&self, since: Duration) -> Result<(), String> {
+        let mut state = self.state.clone();
+        let confirmed = async {
+            loop {
+                match &*state.borrow_and_update() {
+                    State::Lost { why } => return Err(why.clone()),
+                    State::LockProcess { at } if *at >= since => return Ok(()),
+                    State::LockProcess { .. } => {}
+                }
+                self.request.notify_one();
+                if state.changed().await.is_err() {
+                    return Err("it was released".to_owned());
+                }
+            }
+        };
+        let limit = HEARTBEAT_TIMEOUT + HEARTBEAT_INTERVAL;
+        timeout(limit, confirmed).await.unwrap_or_else(|_| Err(format!("its host did not respond within {limit:?}")))
+    }
+}
+
+/// The result of an attempt to keep a lock through a lost connection. A failure has its reason.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Relocked {
+    Held,
+    Unreachable(String),
+    /// Another run holds it, or has held it meanwhile.
+    Taken(String),
+    /// The host no longer knows this run.
+    Lost(String),
+}
+
+/// Whether a run takes a lock for the first time.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Attempt {
+    First,
+    Resumed,
+}
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum State {
-    /// The time of the last heartbeat response, since boot.
+    /// When the last heartbeat that got a response was sent, since boot.
     LockProcess {
         at: Duration,
     },
@@ -144,8 +215,9 @@ impl HostLock {
     pub(crate) fn of_lease(lease: Lease, host: String, path: String) -> Self {
         let (sender, state) = watch::channel(State::LockProcess { at: since_boot() });
         let lease = Arc::new(lease);
-        let task = tasks::spawn(keep_renewed(Arc::downgrade(&lease), sender));
-        Self { host, path, state, task, heartbeat_request: Arc::default(), kind: LockKind::Lease { _held: lease } }
+        let pulse = LockPulse { state, request: Arc::default() };
+        let task = tasks::spawn(keep_renewed(Arc::downgrade(&lease), sender, Arc::clone(&pulse.request)));
+        Self { host, path, pulse, task, kind: LockKind::Lease { _held: lease } }
     }
 
     pub fn host(&self) -> &str {
@@ -164,22 +236,35 @@ impl HostLock {
 
     /// Checks that the lock is still held. This only sends a heartbeat if the last response is too old.
     pub async fn check(&self) -> Result<(), String> {
-        let mut state = self.state.clone();
-        let confirmed = async {
-            loop {
-                match &*state.borrow_and_update() {
-                    State::Lost { why } => return Err(why.clone()),
-                    State::LockProcess { at } if since_boot().saturating_sub(*at) < MAX_HEARTBEAT_AGE => return Ok(()),
-                    State::LockProcess { .. } => {}
-                }
-                self.heartbeat_request.notify_one();
-                if state.changed().await.is_err() {
-                    return Err("it was released".to_owned());
-                }
-            }
+        self.pulse.confirm_since(since_boot().saturating_sub(MAX_HEARTBEAT_AGE)).await
+    }
+
+    pub(crate) fn pulse(&self) -> LockPulse {
+        self.pulse.clone()
+    }
+
+    /// Returns whether an earlier run had left a restart timer on the host when this lock was taken.
+    pub(crate) fn found_timer(&self) -> bool {
+        matches!(self.kind, LockKind::Script { found_timer: true, .. })
+    }
+
+    /// Checks the lock, and takes it again if it was lost with its connection.
+    pub(crate) async fn restore(&mut self) -> Relocked {
+        let Err(why) = self.pulse.echo().await else { return Relocked::Held };
+        let LockKind::Script { host, request, .. } = &self.kind else {
+            // A Lease goes on trying to renew itself until another run has taken it.
+            return if self.pulse.age().is_some() { Relocked::Unreachable(why) } else { Relocked::Taken(why) };
         };
-        let limit = HEARTBEAT_TIMEOUT + HEARTBEAT_INTERVAL;
-        timeout(limit, confirmed).await.unwrap_or_else(|_| Err(format!("its host did not respond within {limit:?}")))
+        match host.resume_lock(request).await {
+            Ok(lock) => {
+                *self = lock;
+                Relocked::Held
+            }
+            Err(LockError::Taken { .. }) => Relocked::Taken("another run has taken it".to_owned()),
+            Err(LockError::Failed { reason, .. }) => Relocked::Lost(reason),
+            Err(LockError::Host(HostError::Connect { reason, .. })) => Relocked::Unreachable(reason),
+            Err(LockError::Host(error)) => Relocked::Unreachable(error.to_string()),
+        }
     }
 
     /// Releases the lock, and waits for the host to do so.
@@ -201,14 +286,35 @@ impl Host {
     /// Takes a lock on this host. If the host allows only one session per connection, the lock gets a dedicated
     /// connection.
     pub async fn lock(&self, request: &LockRequest) -> Result<HostLock, LockError> {
-        let process = self.start_lock(self.link(), request).await?;
+        self.set_timer_dir(format!("{}/{}.timer", request.folder, request.name));
+        self.take_lock(request, Attempt::First).await
+    }
+
+    async fn resume_lock(&self, request: &LockRequest) -> Result<HostLock, LockError> {
+        let Link::Ssh(ssh) = self.link() else { return self.take_lock(request, Attempt::Resumed).await };
+        let link = ssh.current();
+        match self.take_lock(request, Attempt::Resumed).await {
+            Err(LockError::Host(HostError::Lost { .. })) => {}
+            taken => return taken,
+        }
+        let not_connected = |failure: ConnectFailure| HostError::Connect {
+            host: self.label().to_owned(),
+            reason: failure.reason,
+            fix: failure.fix,
+        };
+        ssh.reconnect(&link).await.map_err(not_connected)?;
+        self.take_lock(request, Attempt::Resumed).await
+    }
+
+    async fn take_lock(&self, request: &LockRequest, attempt: Attempt) -> Result<HostLock, LockError> {
+        let process = self.start_lock(self.link(), request, attempt).await?;
         let Link::Ssh(link) = self.link() else { return Ok(self.keep(request, process, None)) };
         if link.current().can_open_another_session(self.become_()).await {
             return Ok(self.keep(request, process, None));
         }
         process.end().await;
         let own = self.another_link().await?;
-        let process = self.start_lock(&own, request).await?;
+        let process = self.start_lock(&own, request, attempt).await?;
         Ok(self.keep(request, process, Some(own)))
     }
 
@@ -225,7 +331,7 @@ impl Host {
         Ok(Link::Ssh(Box::new(link)))
     }
 
-    async fn start_lock(&self, link: &Link, request: &LockRequest) -> Result<LockProcess, LockError> {
+    async fn start_lock(&self, link: &Link, request: &LockRequest, attempt: Attempt) -> Result<LockProcess, LockError> {
         let command = "script lock".to_owned();
         let host = || self.label().to_owned();
         let start_error = |reason: String| HostError::Start { host: host(), command: command.clone(), reason };
@@ -239,7 +345,8 @@ impl Host {
         let marker = Marker::new().map_err(|error| start_error(format!("cannot generate random numbers: {error}")))?;
         let tries = request.place.tries().to_string();
         let ttl = LOCK_TTL.as_secs().to_string();
-        let args = ["-s", "--", &request.folder, &request.name, &request.record, &tries, &ttl];
+        let resumes = if attempt == Attempt::Resumed { "yes" } else { "no" };
+        let args = ["-s", "--", &request.folder, &request.name, &request.record, &tries, &ttl, resumes];
         let words = words(self.become_(), Privilege::Elevated, &marker, "sh", &args);
         self.count_round_trip();
         let running = link.spawn_resident(&words).await.map_err(|error| match error {
@@ -251,7 +358,7 @@ impl Host {
         match timeout(ACQUIRE_TIMEOUT, process.start()).await {
             Err(_) => Err(HostError::Deadline { host: host(), command, deadline: ACQUIRE_TIMEOUT }.into()),
             Ok(Some(line)) => match line.split_once(' ').unwrap_or((&line, "")) {
-                ("held", _) => Ok(process),
+                ("held", rest) => Ok(LockProcess { found_timer: rest == "timer", ..process }),
                 ("taken", record) => Err(LockError::Taken { host: host(), path, record: record.to_owned() }),
                 ("failed", reason) => {
                     Err(LockError::Failed { host: host(), path, reason: sanitize(reason.as_bytes()) })
@@ -269,14 +376,18 @@ impl Host {
     fn keep(&self, request: &LockRequest, process: LockProcess, own: Option<Link>) -> HostLock {
         let (sender, state) = watch::channel(State::LockProcess { at: since_boot() });
         let (hold, released) = oneshot::channel();
-        let heartbeat_request = Arc::new(Notify::new());
-        let task = tasks::spawn(keep_alive(process, own, sender, Arc::clone(&heartbeat_request), released));
+        let pulse = LockPulse { state, request: Arc::default() };
+        // The first heartbeat measures the link.
+        pulse.request.notify_one();
+        let found_timer = process.found_timer;
+        let heartbeats =
+            Heartbeats { state: sender, request: Arc::clone(&pulse.request), latency: Arc::clone(&self.0.latency) };
+        let task = tasks::spawn(keep_alive(process, own, heartbeats, released));
         HostLock {
             host: self.label().to_owned(),
             path: request.path(),
-            kind: LockKind::Script { request: request.clone(), hold: Some(hold) },
-            state,
-            heartbeat_request,
+            kind: LockKind::Script { host: self.clone(), request: request.clone(), found_timer, hold: Some(hold) },
+            pulse,
             task,
         }
     }
@@ -288,12 +399,13 @@ impl LockRequest {
     }
 }
 
-async fn keep_renewed(lease: std::sync::Weak<Lease>, state: watch::Sender<State>) {
+async fn keep_renewed(lease: std::sync::Weak<Lease>, state: watch::Sender<State>, request: Arc<Notify>) {
     loop {
-        tokio::time::sleep(HEARTBEAT_INTERVAL).await;
+        let _ = timeout(HEARTBEAT_INTERVAL, request.notified()).await;
         let Some(lease) = lease.upgrade() else { return };
         let at = since_boot();
-        match lease.renew().await {
+        let Ok(renewed) = timeout(HEARTBEAT_TIMEOUT, lease.renew()).await else { continue };
+        match renewed {
             Ok(true) => drop(state.send(State::LockProcess { at })),
             Ok(false) => return drop(state.send(State::Lost { why: "another run has taken it".to_owned() })),
             // Until a renewal succeeds, a check of the lock waits, and then fails.
@@ -302,18 +414,25 @@ async fn keep_renewed(lease: std::sync::Weak<Lease>, state: watch::Sender<State>
     }
 }
 
+/// What the task that keeps a lock shares with the run.
+struct Heartbeats {
+    state: watch::Sender<State>,
+    request: Arc<Notify>,
+    /// The shortest round trip so far, in microseconds.
+    latency: Arc<AtomicU64>,
+}
+
 /// Sends heartbeats and reads the responses, until the lock is released or lost.
 async fn keep_alive(
     mut process: LockProcess,
     own: Option<Link>,
-    state: watch::Sender<State>,
-    heartbeat_request: Arc<Notify>,
+    Heartbeats { state, request, latency }: Heartbeats,
     mut released: oneshot::Receiver<()>,
 ) {
     let why = loop {
         tokio::select! {
             () = tokio::time::sleep(HEARTBEAT_INTERVAL) => {}
-            () = heartbeat_request.notified() => {}
+            () = request.notified() => {}
             // The script prints nothing unprompted, so this means that it has ended.
             _ = process.line() => break "its process on the host has exited, or the connection was lost".to_owned(),
             _ = &mut released => {
@@ -322,9 +441,12 @@ async fn keep_alive(
                 return;
             }
         }
+        let at = since_boot();
         match timeout(HEARTBEAT_TIMEOUT, process.heartbeat()).await {
             Ok(true) => {
-                let _ = state.send(State::LockProcess { at: since_boot() });
+                let took = since_boot().saturating_sub(at);
+                latency.fetch_min(u64::try_from(took.as_micros()).unwrap_or(u64::MAX), Ordering::Relaxed);
+                let _ = state.send(State::LockProcess { at });
             }
             Ok(false) => break "its process on the host has exited, or the connection was lost".to_owned(),
             Err(_) => break format!("its host did not respond within {HEARTBEAT_TIMEOUT:?}"),
@@ -342,13 +464,22 @@ struct LockProcess {
     /// Bytes that have been read but not yet returned as a line.
     read: Vec<u8>,
     errors: JoinHandle<Vec<u8>>,
+    found_timer: bool,
 }
 
 impl LockProcess {
     fn new(running: Running, marker: &Marker) -> Self {
         let Running { stdin, stdout, stderr, ended } = running;
         let errors = tokio::spawn(read_tail(stderr));
-        Self { stdin, stdout, ended, finder: Some(MarkerFinder::new(marker)), read: Vec::new(), errors }
+        Self {
+            stdin,
+            stdout,
+            ended,
+            finder: Some(MarkerFinder::new(marker)),
+            read: Vec::new(),
+            errors,
+            found_timer: false,
+        }
     }
 
     /// Sends the script, and returns its first line of output.

@@ -1,9 +1,12 @@
 # shellcheck shell=sh disable=SC2317,SC2034
 # Holds a lock for as long as heartbeats arrive on standard input.
 #
-# Arguments: DIR NAME RECORD TRIES TIMEOUT. RECORD is one line that identifies the holder to other runs. Prints "held",
-# "taken RECORD" or "failed REASON" on the first line, then "beat" for each line that it reads. Exits and releases the
-# lock at the end of its input, after TIMEOUT seconds without input, or when it is killed.
+# Arguments: DIR NAME RECORD TRIES TIMEOUT RESUMES. RECORD is one line that identifies the holder to other runs. Prints "held",
+# "taken RECORD" or "failed REASON" on the first line, then "beat" for each line that it reads. "held timer" means that an earlier
+# run has left a restart timer. Exits and releases the lock at the end of its input, after TIMEOUT seconds without input, or when it
+# is killed.
+#
+# If RESUMES is `yes`, this run has held the lock before, and gets it only if no other run has had it since.
 set -uf
 LC_ALL=C
 export LC_ALL
@@ -11,26 +14,35 @@ PATH=${PATH:-/usr/bin:/bin}:/usr/sbin:/sbin:/usr/bin:/bin
 export PATH
 unset CDPATH
 umask 022
-directory=$1 name=$2 record=$3 tries=$4 idle_timeout=$5
+directory=$1 name=$2 record=$3 tries=$4 idle_timeout=$5 resumes=$6
 lock=$directory/$name.lock
+timer=$directory/$name.timer
+# The record and the process of the last holder. It stays after the release.
+last=$directory/$name.last
 own=''
 
 main() {
     make_directory
     touch_errors=$({ : >>"$lock"; } 2>&1) || fail "$touch_errors"
+    [ "$resumes" = no ] || end_earlier_holder
     if command -v flock >/dev/null 2>&1; then
         take_by_flock
     else
         take_by_link
     fi
     trap release_lock EXIT
-    trap 'exit 0' HUP INT TERM PIPE
+    trap 'exit 0' HUP INT PIPE
+    [ "$resumes" = no ] || require_last_holder
+    # A user who ends this process wants the run to lose its lock.
+    trap 'rm -f -- "$last"; exit 0' TERM
     printf '%s\n' "$record" >"$lock" || fail "cannot write $lock"
-    echo held
+    { printf '%s\n' "$record" "$$:$(start_of "$$")" >"$last"; } 2>/dev/null
+    if [ -d "$timer" ]; then echo held timer; else echo held; fi
     # Without timeout(1), the lock is released only when the connection closes.
     clock=
     without_lock timeout 5 true 2>/dev/null && clock=yes
     while beat; do
+        [ ! -d "$timer" ] || { true >"$timer/contact"; } 2>/dev/null
         echo beat || exit 0
     done
     exit 0
@@ -51,11 +63,34 @@ beat() {
     fi
 }
 
+read_last_holder() {
+    last_record='' last_process=''
+    { IFS= read -r last_record && read -r last_process; } 2>/dev/null <"$last"
+}
+
+# The host may not have noticed yet that the connection of this run's earlier process is lost.
+end_earlier_holder() {
+    read_last_holder
+    [ "$last_record" = "$record" ] && is_alive "$last_process" || return 0
+    kill -KILL "${last_process%%:*}"
+    while is_alive "$last_process"; do sleep 0.1 2>/dev/null || sleep 1; done
+}
+
+require_last_holder() {
+    read_last_holder
+    [ -n "$last_record" ] || fail "the host was rebooted, or the lock's process was ended there"
+    [ "$last_record" != "$record" ] || return 0
+    printf 'taken %s\n' "$last_record" | cut -b 1-4000
+    exit 0
+}
+
 make_directory() {
     [ -d "$directory" ] || output=$(mkdir -p -- "$directory" 2>&1) || fail "$output"
     # In another user's directory the lock file could be anything, including a link to another file.
     [ -O "$directory" ] || [ "$(id -u)" = 0 ] || fail "$directory is owned by another user"
-    [ ! -L "$lock" ] || fail "$lock is a symbolic link"
+    for file in "$lock" "$last"; do
+        [ ! -L "$file" ] || fail "$file is a symbolic link"
+    done
 }
 
 release_lock() {

@@ -16,6 +16,7 @@ mod compression;
 mod connect_errors;
 mod control_dir;
 mod error;
+mod fence;
 mod forward;
 mod framing;
 #[cfg(any(test, feature = "fuzz"))]
@@ -30,6 +31,7 @@ mod pace;
 mod perform;
 mod plain_path;
 mod reconnect;
+mod script;
 mod session_script;
 mod spare;
 mod ssh;
@@ -43,20 +45,22 @@ mod user_master;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 pub use command::{Command, OUTPUT_LIMIT, Output, Privilege, STDERR_LIMIT, Script};
 pub use error::HostError;
+pub(crate) use fence::Fence;
 pub(crate) use forward::is_loopback;
 pub use lock::{HostLock, LockError, LockPlace, LockRequest};
+pub(crate) use lock::{LockPulse, Relocked};
+pub(crate) use script::part_separator;
 use tokio::io::{AsyncRead, AsyncWrite};
 pub use transfer::{Sent, Stored, TRANSFER_STALL};
 
-use self::framing::whole_script;
+use self::fence::SharedFence;
 use self::link::Link;
 use self::perform::{CommandInput, Job};
 use self::reconnect::Reconnecting;
-use self::spare::Loan;
 use crate::kubernetes::{Helper, KubeError};
 use crate::spec::model::{Become, Connection, Ssh};
 use crate::units::{Bytes, Hinted};
@@ -76,6 +80,23 @@ struct Inner {
     /// The settings for opening another connection to the same machine.
     ssh_settings: Option<(Ssh, PathBuf)>,
     round_trips: AtomicU64,
+    fence: SharedFence,
+    /// The shortest time that the lock's process has taken to respond, in microseconds.
+    latency: Arc<AtomicU64>,
+}
+
+impl Inner {
+    fn new(label: String, become_: Become, link: Link, ssh_settings: Option<(Ssh, PathBuf)>) -> Self {
+        Self {
+            label,
+            become_,
+            link,
+            ssh_settings,
+            round_trips: AtomicU64::new(0),
+            fence: SharedFence::default(),
+            latency: Arc::new(AtomicU64::new(u64::MAX)),
+        }
+    }
 }
 
 pub(crate) struct NotConnected {
@@ -109,14 +130,13 @@ impl Host {
             Connection::Local { .. } => None,
             Connection::Ssh(ssh) => Some((ssh.clone(), socket_dir.to_owned())),
         };
-        let round_trips = AtomicU64::new(0);
-        Ok(Self(Arc::new(Inner { label, become_, link, ssh_settings, round_trips })))
+        Ok(Self(Arc::new(Inner::new(label, become_, link, ssh_settings))))
     }
 
     pub(crate) fn of_helper(helper: Helper) -> Self {
         let label = format!("{}/{}", helper.set.namespace.name, helper.member);
         let link = Link::Pod(Box::new(helper));
-        Self(Arc::new(Inner { label, become_: Become::No, link, ssh_settings: None, round_trips: AtomicU64::new(0) }))
+        Self(Arc::new(Inner::new(label, Become::No, link, None)))
     }
 
     pub(crate) fn is_pod(&self) -> bool {
@@ -151,48 +171,6 @@ impl Host {
         Ok(Output { stdout, ..output })
     }
 
-    /// Runs a constant POSIX sh script, which is fed to `sh -s -- ARGS` on stdin. Over SSH, it uses the session that is
-    /// kept open for scripts, if that is free.
-    pub async fn script(&self, script: &Script, args: &[&str]) -> Result<Output, HostError> {
-        let started = Instant::now();
-        let output = self.run_script(script, args).await;
-        tracing::debug!(host = self.label(), script = script.name, took = ?started.elapsed(), "ran a script");
-        output
-    }
-
-    async fn run_script(&self, script: &Script, args: &[&str]) -> Result<Output, HostError> {
-        let mut words = vec!["-s", "--"];
-        words.extend(args);
-        let text = whole_script(script.text);
-        let mut stdout = Vec::new();
-        if let Some((mut loan, mut input)) = self.spare(script, args).await {
-            input.extend_from_slice(&text);
-            match self.perform_in(&mut loan, script_job(script, &words, &[]), &input, &mut stdout).await {
-                // That session had already ended, so nothing ran in it.
-                Err(HostError::Access { .. }) => stdout.clear(),
-                output => return output.map(|output| Output { stdout, ..output }),
-            }
-        }
-        let output = self.perform(script_job(script, &words, &text), &mut stdout).await?;
-        Ok(Output { stdout, ..output })
-    }
-
-    /// Opens the script session in advance, for when the latency of the next script matters.
-    pub fn prepare_script_session(&self) {
-        if let Link::Ssh(ssh) = self.link() {
-            ssh.current().keep_spare(self.become_());
-        }
-    }
-
-    async fn spare(&self, script: &Script, args: &[&str]) -> Option<(Loan, Vec<u8>)> {
-        let (Link::Ssh(ssh), Privilege::Elevated) = (self.link(), script.privilege) else { return None };
-        let link = ssh.current();
-        let opened = tokio::time::timeout(script.deadline, link.take_spare(self.become_())).await;
-        let loan = opened.ok()??;
-        let header = loan.header(args)?;
-        Some((loan, header))
-    }
-
     /// Runs a command and streams its stdout into `sink`. The `stdout` of the [`Output`] stays empty.
     pub async fn receive(
         &self,
@@ -200,10 +178,16 @@ impl Host {
         sink: &mut (dyn AsyncWrite + Send + Unpin),
         limit: Bytes,
     ) -> Result<Output, HostError> {
-        let args: Vec<&str> = command.args.iter().map(String::as_str).collect();
+        let fence = self.fence_for(command.privilege);
+        let fenced_exec = format!("{}; exec \"$@\"", fence::CHECK);
+        let (program, mut args) = match &fence {
+            Some(fence) => ("sh", vec!["-c", &fenced_exec, "sh", &fence.dir, &fence.token, &command.program]),
+            None => (command.program.as_str(), Vec::new()),
+        };
+        args.extend(command.args.iter().map(String::as_str));
         let job = Job {
             what: command.program.clone(),
-            program: &command.program,
+            program,
             args: &args,
             privilege: command.privilege,
             input: CommandInput::Bytes(&command.stdin),
@@ -211,7 +195,22 @@ impl Host {
             stall: None,
             max_output: limit,
         };
-        self.perform(job, sink).await
+        let output = self.perform(job, sink).await?;
+        match &fence {
+            Some(fence) => self.unless_refused(fence, &command.program, output),
+            None => Ok(output),
+        }
+    }
+
+    /// Returns whether commands reach the host without a network.
+    pub(crate) fn is_local(&self) -> bool {
+        matches!(self.link(), Link::Local)
+    }
+
+    /// Returns the round-trip time of the link, if the host's lock has measured it.
+    fn latency(&self) -> Option<Duration> {
+        let micros = self.0.latency.load(Ordering::Relaxed);
+        (micros != u64::MAX).then(|| Duration::from_micros(micros))
     }
 
     /// Connects to `address`:`port` as seen from the host. Over SSH, only the first read shows whether anything is
@@ -257,17 +256,4 @@ fn label(ssh: &Ssh) -> String {
         label.push_str(&format!(" port {port}"));
     }
     label
-}
-
-fn script_job<'a>(script: &Script, words: &'a [&'a str], input: &'a [u8]) -> Job<'a> {
-    Job {
-        what: format!("script {}", script.name),
-        program: "sh",
-        args: words,
-        privilege: script.privilege,
-        input: CommandInput::Bytes(input),
-        deadline: script.deadline,
-        stall: None,
-        max_output: OUTPUT_LIMIT,
-    }
 }

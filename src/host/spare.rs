@@ -9,17 +9,18 @@ use super::link::Running;
 use super::ssh::SshLink;
 use crate::erased::tasks;
 use crate::spec::model::Become;
+use crate::units::Sha256;
 
-/// The session's loop. For each script it reads a line with the marker and an argument count from stdin, and then that
-/// many arguments, one per line. It then lets a shell read the script from stdin, and reports its exit status. The
-/// marker is only printed once all arguments have arrived, so until then nothing has started. quorate sends nothing
-/// more until the exit status is reported, so the shell cannot read into the next request. If anything other than a
-/// marker arrives, the session ends without running it. As in the wrapper for other commands, nothing in this text is
-/// special to a login shell inside single quotes.
+/// The session's loop. A request is a line with the marker and an argument count, that many arguments on a line each, a line with a
+/// size, and that many bytes of assignments. These define the parts of the script that the session does not have yet, and join the
+/// script in `t`. They consist of constants only. The marker is only printed once the whole request has arrived, so until then nothing
+/// has started. quorate sends nothing more until the exit status is reported, so `head` cannot read into the next request. If anything
+/// other than a marker arrives, the session ends without running it.
 const SESSION_LOOP: &str = "LC_ALL=C; export LC_ALL; m=$1; { read -r s < /proc/$$/stat; } 2> /dev/null; \
     while IFS= read -r n; do case $n in \"$m \"*) n=${n#* } ;; *) exit 0 ;; esac; set --; \
     while [ $n -gt 0 ]; do IFS= read -r a || exit 0; set -- \"$@\" \"$a\"; n=$((n-1)); done; \
-    echo \"$m $s\"; echo \"$m\" >&2; sh -s -- \"$@\"; r=$?; \
+    read -r n || exit 0; t=; eval \"$(head -c $n)\"; [ -n \"$t\" ] || exit 0; \
+    echo \"$m $s\"; echo \"$m\" >&2; printf %s \"$t\" | sh -s -- \"$@\"; r=$?; \
     echo; echo \"$m-end $r\"; { echo; echo \"$m-end\"; } >&2; done";
 
 /// If the host allows fewer concurrent sessions than this, none is kept open, because other commands need them.
@@ -29,6 +30,8 @@ const MIN_SESSIONS: usize = 4;
 pub(super) struct Spare {
     pub marker: Marker,
     pub running: Running,
+    /// The digests of the parts of scripts that the session has. Each is in the variable `p` and its index.
+    parts: Vec<Sha256>,
 }
 
 /// The state of a connection's persistent session. There is at most one.
@@ -60,9 +63,10 @@ impl Loan {
         self.spare.take()
     }
 
-    /// Returns the header that the session reads before a script with these arguments.
-    pub(super) fn header(&self, args: &[&str]) -> Option<Vec<u8>> {
-        header(&self.spare.as_ref()?.marker, args)
+    /// Returns the request for a script, which must then be sent.
+    pub(super) fn request(&mut self, args: &[&str], parts: &[&str]) -> Option<Vec<u8>> {
+        let spare = self.spare.as_mut()?;
+        request(&spare.marker, &mut spare.parts, args, parts)
     }
 
     pub(super) fn link(&self) -> Arc<SshLink> {
@@ -83,17 +87,31 @@ impl Drop for Loan {
     }
 }
 
-/// Returns the header that an idle session reads before the script, or `None` if an argument does not fit on one line.
-fn header(marker: &Marker, args: &[&str]) -> Option<Vec<u8>> {
+/// Returns the request for a script, and adds its parts to the `known` ones. Returns `None` if an argument does not fit on one line.
+fn request(marker: &Marker, known: &mut Vec<Sha256>, args: &[&str], parts: &[&str]) -> Option<Vec<u8>> {
     if args.iter().any(|arg| arg.contains(['\n', '\0'])) {
         return None;
     }
-    let mut header = format!("{} {}\n", marker.text(), args.len()).into_bytes();
-    for arg in args {
-        header.extend_from_slice(arg.as_bytes());
-        header.push(b'\n');
+    let mut assignments = String::new();
+    let mut joined = String::new();
+    for part in parts {
+        let digest = Sha256::of(part.as_bytes());
+        let index = known.iter().position(|other| *other == digest).unwrap_or(known.len());
+        if index == known.len() {
+            known.push(digest);
+            assignments.push_str(&format!("p{index}='{}'\n", part.replace('\'', r"'\''")));
+        }
+        joined.push_str(&format!("$p{index}"));
     }
-    Some(header)
+    // The closing quote comes last, so a request that is cut short assigns no script.
+    assignments.push_str(&format!("t=\"{joined}\""));
+    let mut request = format!("{} {}\n", marker.text(), args.len());
+    for arg in args {
+        request.push_str(arg);
+        request.push('\n');
+    }
+    request.push_str(&format!("{}\n{assignments}", assignments.len()));
+    Some(request.into_bytes())
 }
 
 impl SshLink {
@@ -187,7 +205,7 @@ impl SshLink {
         let words =
             super::framing::prefixed(become_, Privilege::Elevated, &["sh", "-c", SESSION_LOOP, "sh", marker.text()]);
         let running = self.try_spawn(&words).await?;
-        Ok(running.map(|running| Spare { marker, running }))
+        Ok(running.map(|running| Spare { marker, running, parts: Vec::new() }))
     }
 }
 
@@ -214,8 +232,16 @@ mod tests {
     #[test]
     fn multi_line_arguments_are_rejected() {
         let marker = Marker::fixed("quorate-00ff");
-        assert_eq!(header(&marker, &["a b", "", "$(x)\\"]).unwrap(), b"quorate-00ff 3\na b\n\n$(x)\\\n");
-        assert_eq!(header(&marker, &["a\nb"]), None);
+        assert_eq!(request(&marker, &mut Vec::new(), &["a\nb"], &["true"]), None);
+    }
+
+    #[test]
+    fn a_part_is_sent_only_once() {
+        let marker = Marker::fixed("quorate-00ff");
+        let mut known = Vec::new();
+        let mut sent = |parts| String::from_utf8(request(&marker, &mut known, &["$(x)"], parts).unwrap()).unwrap();
+        assert_eq!(sent(&["it's", "b"]), "quorate-00ff 1\n$(x)\n30\np0='it'\\''s'\np1='b'\nt=\"$p0$p1\"");
+        assert_eq!(sent(&["c", "it's"]), "quorate-00ff 1\n$(x)\n17\np2='c'\nt=\"$p2$p0\"");
     }
 
     /// Returns the output of a session of this shell (which must not be named `sh`) for `input`. Its `sh` is the same
@@ -235,29 +261,22 @@ mod tests {
         Some(String::from_utf8(output.stdout).unwrap())
     }
 
-    /// Bash reads a script byte by byte, and other shells read in blocks. Neither may leave part of a script that exits
-    /// early to be read as the next script's arguments.
     #[test]
-    fn nothing_of_a_script_is_left_for_the_next_in_any_shell() {
+    fn only_a_whole_request_runs_in_any_shell() {
         let marker = Marker::fixed("quorate-00ff");
-        let script = super::super::framing::whole_script("echo \"got $1\"; exit 3\necho never");
-        let one = |arg: &str| [header(&marker, &[arg]).unwrap(), script.clone()].concat();
+        let parts = ["printf '%s\\n' \"got $1\"", "; exit 3\necho never"];
+        let whole = request(&marker, &mut Vec::new(), &["first"], &parts).unwrap();
         let mut tried = 0;
         for shell in [&["bash"][..], &["dash"], &["busybox", "sh"]] {
-            let Some(output_text) = session_of(shell, &one("first")) else { continue };
+            let Some(output_text) = session_of(shell, &whole) else { continue };
             tried += 1;
             assert!(output_text.ends_with("got first\n\nquorate-00ff-end 3\n"), "{shell:?}: {output_text}");
-            // A shell that reads in blocks would swallow a second request that is sent too early. Bash runs both.
-            if shell[0] == "bash" {
-                let output_text = session_of(shell, &[one("first"), one("second")].concat()).unwrap();
-                assert!(
-                    output_text.ends_with("got second\n\nquorate-00ff-end 3\n") && !output_text.contains("never"),
-                    "{output_text}"
-                );
+            for missing in [1, 4, 20] {
+                assert_eq!(session_of(shell, &whole[..whole.len() - missing]).unwrap(), "", "{shell:?}: {missing}");
             }
             // An invalid header ends the session, and nothing is run.
             for garbage in ["exit\n", "2\necho ran\necho ran\n", "quorate-00f 0\necho ran\n", "\n"] {
-                let output_text = session_of(shell, &[garbage.as_bytes(), &one("first")].concat()).unwrap();
+                let output_text = session_of(shell, &[garbage.as_bytes(), &whole].concat()).unwrap();
                 assert_eq!(output_text, "", "{shell:?}: {garbage}");
             }
         }

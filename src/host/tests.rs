@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
+use super::framing::{SCRIPT_END, SCRIPT_START};
 use super::*;
 use crate::host::tests::sshd::Sshd;
 use crate::spec::model::Ssh;
@@ -181,7 +182,7 @@ async fn a_script_has_no_input_and_runs_whole_or_not_at_all() {
         let last = Script { text: "false # a comment", ..ECHO };
         assert_eq!(host.script(&last, &[]).await.unwrap().status, Some(1));
         // A script that a lost connection has truncated.
-        let whole = whole_script("echo one\necho two");
+        let whole = [SCRIPT_START, "echo one\necho two", SCRIPT_END].concat().into_bytes();
         for cut in 1..whole.len() - 20 {
             let output = host.run(&Command::new("sh", &["-s"]).stdin(&whole[..cut])).await.unwrap();
             assert_eq!(output.stdout, b"", "truncated at {cut}");

@@ -6,10 +6,9 @@ use std::time::{Duration, Instant};
 
 use tokio::io::{AsyncReadExt, AsyncWrite};
 
-use super::command::{Output, Privilege};
+use super::command::{DEADLINE, Output, Privilege, Script};
 use super::compression::{self, Encoding};
 use super::error::last_line;
-use super::link::Link;
 use super::pace::{CHUNK_SIZE, pace, paced_chunks};
 use super::perform::{CommandInput, Job};
 use super::{Host, HostError};
@@ -38,8 +37,11 @@ const STORE: &str = "t=$1; p=$2; fail() { rm -f \"$p\"; exit \"$1\"; }; trap \"f
     [ \"${s%% *}\" = \"$3\" ] || fail 8; }; chmod \"$4\" \"$p\" || fail 11; \
     mv -f \"$p\" \"$t\" || fail 10; LC_ALL=C stat -c %d:%i:%s:%y:%z \"$t\" 2>/dev/null; exit 0";
 
-/// Acknowledges and discards chunks, and fails if the host has no gzip. Arguments: their number and size.
-const MEASURE: &str = "command -v gzip > /dev/null || exit; n=$1; while [ \"$n\" -gt 0 ]; do \
+const FIND_GZIP: Script =
+    Script { name: "find gzip", text: "command -v gzip", privilege: Privilege::Elevated, deadline: DEADLINE };
+
+/// Acknowledges and discards chunks. Arguments: their number and size.
+const MEASURE: &str = "n=$1; while [ \"$n\" -gt 0 ]; do \
     dd bs=\"$2\" count=1 iflag=fullblock status=none > /dev/null || exit; echo; n=$((n-1)); done; cat > /dev/null";
 
 /// The first one also waits for the command to start.
@@ -49,7 +51,7 @@ const MEASURED_CHUNKS: u64 = 3;
 enum Content {
     Any,
     /// It ends in its digest, which the program that restores it verifies. So it is neither hashed nor synced.
-    Snapshot(Encoding),
+    Snapshot,
 }
 
 /// The slowest connection that a transfer's timeout allows for, in bytes per second.
@@ -128,15 +130,25 @@ impl Host {
         digest: Sha256,
         progress: &(dyn Fn(Bytes) + Send + Sync),
     ) -> Result<(), HostError> {
-        let content = Content::Snapshot(self.choose_encoding(local, remote).await?);
-        self.store(local, remote, 0o600, digest, content, progress).await.map(drop)
+        self.store(local, remote, 0o600, digest, Content::Snapshot, progress).await.map(drop)
     }
 
     async fn choose_encoding(&self, local: &Path, remote: &str) -> Result<Encoding, HostError> {
         let (file, size) = self.open_local(local, remote).await?;
-        if size < compression::MIN_SIZE || matches!(self.link(), Link::Local) {
+        if size < compression::MIN_SIZE || self.is_local() {
             return Ok(Encoding::Plain);
         }
+        let is_far = self.latency().is_some_and(|latency| latency > compression::FAR);
+        let is_slow = is_far || self.is_link_slow(file, size, remote).await?;
+        let pays = is_slow && compression::is_compressible(local, size).await.unwrap_or(false);
+        Ok(if pays && self.has_gzip().await? { Encoding::Gzip } else { Encoding::Plain })
+    }
+
+    async fn has_gzip(&self) -> Result<bool, HostError> {
+        Ok(self.script(&FIND_GZIP, &[]).await?.success())
+    }
+
+    async fn is_link_slow(&self, file: tokio::fs::File, size: Bytes, remote: &str) -> Result<bool, HostError> {
         // A chunk begins once the one before is acknowledged.
         let beginnings = Mutex::new(Vec::new());
         let progress = |sent: Bytes| {
@@ -153,9 +165,7 @@ impl Host {
         let measured =
             self.transfer_step("measure the link for", &args, input, &mut acks, remote, deadline(size)).await?;
         let beginnings = beginnings.into_inner().unwrap_or_default();
-        let is_slow = compression::is_slow(beginnings.windows(2).map(|pair| pair[1] - pair[0]));
-        let pays = measured.success() && is_slow && compression::is_compressible(local, size).await.unwrap_or(false);
-        Ok(if pays { Encoding::Gzip } else { Encoding::Plain })
+        Ok(measured.success() && compression::is_slow(beginnings.windows(2).map(|pair| pair[1] - pair[0])))
     }
 
     async fn store(
@@ -171,12 +181,16 @@ impl Host {
         let suffix = random_suffix()
             .map_err(|error| self.transfer(remote, format!("cannot generate random numbers: {error}")))?;
         let part = format!("{remote}.part-{suffix}");
-        let (content, encoding, chunks) = match content {
-            // A local transfer does not go through sshd, so it needs no pacing.
-            Content::Any if matches!(self.link(), Link::Local) => ("any", Encoding::Plain, 0),
-            Content::Any => ("any", Encoding::Plain, paced_chunks(size)),
-            // Pacing protects a running member, and this one is about to be replaced.
-            Content::Snapshot(encoding) => ("snapshot", encoding, 0),
+        let encoding = self.choose_encoding(local, remote).await?;
+        let chunks = match (content, encoding) {
+            // A local transfer does not go through sshd, and a slow link cannot outrun the host.
+            (Content::Any, Encoding::Plain) if !self.is_local() => paced_chunks(size),
+            // Pacing protects a running member, and the one that gets a snapshot is about to be replaced.
+            _ => 0,
+        };
+        let content = match content {
+            Content::Any => "any",
+            Content::Snapshot => "snapshot",
         };
         let decoder = match encoding {
             Encoding::Plain => "cat",

@@ -53,10 +53,27 @@ pub struct Causes {
 
 /// A timeline of responses for each member, with one character per `cell_ms` since the start of the run. Each cell
 /// shows its worst result: `.` responded, `o` took 100 ms or more, `O` took 500 ms or more, `x` did not respond, `-`
-/// not probed.
+/// not probed, `?` unknown because the controller could not measure.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Strip {
     pub cell_ms: u64,
     pub members: BTreeMap<MemberName, String>,
+}
+
+impl Strip {
+    pub(crate) const UNKNOWN: char = '?';
+
+    /// Returns for how long nothing is known about most members.
+    pub(crate) fn unknown_ms(&self) -> u64 {
+        let mut counts: Vec<usize> = Vec::new();
+        for letters in self.members.values() {
+            counts.resize(counts.len().max(letters.len()), 0);
+            for (index, _) in letters.match_indices(Self::UNKNOWN) {
+                counts[index] += 1;
+            }
+        }
+        let cells = counts.into_iter().filter(|count| count * 2 > self.members.len()).count();
+        self.cell_ms.saturating_mul(cells as u64)
+    }
 }

@@ -54,6 +54,7 @@ pub(super) enum Request<'a> {
     Delete {
         name: &'a str,
         uid: &'a str,
+        awaits_dependents: bool,
     },
     Log {
         pod: &'a str,
@@ -147,8 +148,14 @@ impl Namespace {
 
     /// Leaves a later pod of the same name alone.
     pub(super) async fn delete_pod(&self, pod: &Pod) -> Result<(), KubeError> {
-        let deleted = self.request(ObjectKind::Pod, Request::Delete { name: pod.name(), uid: pod.uid() }).await;
-        unless_overtaken(deleted).map(drop)
+        let request = Request::Delete { name: pod.name(), uid: pod.uid(), awaits_dependents: false };
+        unless_overtaken(self.request(ObjectKind::Pod, request).await).map(drop)
+    }
+
+    /// The containers stop at once, but the object stays for as long as one that it owns.
+    pub(super) async fn delete_pod_after_dependents(&self, pod: &Pod) -> Result<(), KubeError> {
+        let request = Request::Delete { name: pod.name(), uid: pod.uid(), awaits_dependents: true };
+        unless_overtaken(self.request(ObjectKind::Pod, request).await).map(drop)
     }
 
     async fn request_json(&self, kind: ObjectKind, request: Request<'_>) -> Result<Value, KubeError> {

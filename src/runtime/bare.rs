@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::Refusal;
 use super::response::sanitize;
+use super::restart_timer::{SavedScript, timer_dir};
 use crate::facts::inventory::Engine;
 use crate::formats::bare_container::{Definition, Inspection, defined_by, listed_mounts};
 use crate::host::{Command, Host};
@@ -95,6 +96,13 @@ impl<'a> Bare<'a> {
         let model: Inspection =
             crate::erased::json::from_str(description).map_err(|_| self.failure("its record is invalid"))?;
         self.create(&model, &model.definition(), (self.name, &model.restart_policy())).await
+    }
+
+    /// Returns the script with which a restart timer finds out which container the member has.
+    pub async fn check_for_timer(&self) -> Result<SavedScript, RuntimeError> {
+        let State { container, policy, .. } = self.state().await?;
+        let args = [&timer_dir(self.host)?, self.engine.word(), self.name, container.id(), &policy];
+        Ok(SavedScript::new(scripts::CHECK_BARE, &args))
     }
 
     /// Writes the file, unless it was written for this container.

@@ -7,6 +7,7 @@ use super::create::CREATE_DEADLINE;
 use super::data_swap::{RENAME_DEADLINE, check_id, checked};
 use super::image::ImageInstaller;
 use super::response::{Response, run_script};
+use super::restart_timer::{self, Comeback, SavedScript, TimerRequest};
 use super::scripts::Text;
 use super::service::{LAST_LINES, MARGIN, parse_state, start_deadline, started, stopped};
 use super::systemd::SystemdMember;
@@ -106,6 +107,18 @@ impl MemberRuntime for ContainerMember<'_> {
             }
             let args = [&START_TIMEOUT.as_secs().to_string(), LAST_LINES];
             started(&self.run(scripts::START_CONTAINER, &args, start_deadline(START_TIMEOUT)).await?)
+        })
+    }
+
+    fn arm_timer<'a>(&'a self, request: &'a TimerRequest<'a>) -> HostCall<'a, ()> {
+        Box::pin(async move {
+            let timeout = START_TIMEOUT.as_secs().to_string();
+            let args = [&self.arguments()[..], &[&timeout, LAST_LINES]].concat();
+            let mut comeback = Comeback::of_image(SavedScript::new(scripts::START_CONTAINER, &args));
+            if let Some(bare) = self.bare() {
+                comeback.check = Some(bare.check_for_timer().await?);
+            }
+            restart_timer::arm(self.installer.host, self.site, request, comeback).await
         })
     }
 

@@ -46,6 +46,10 @@ impl MemberRuntime for ExternalMember<'_> {
         Box::pin(async move { refuse() })
     }
 
+    fn arm_timer<'a>(&'a self, _request: &'a super::restart_timer::TimerRequest<'a>) -> HostCall<'a, ()> {
+        Box::pin(async move { refuse() })
+    }
+
     fn start_joining<'a>(&'a self, _more: &'a [String], _watch: Duration) -> HostCall<'a, StartOutcome> {
         Box::pin(async move { refuse() })
     }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 
+use super::restart_timer::{TimerOrder, TimerState};
 use super::{
     Aside, CopyProgress, CopyRequest, DataPaths, DataState, KeepSettings, Listener, PortState, RaftSnapshot, Replaced,
     RestoreRequest, RollbackPoint, SettingsState, StagedCopy, StagedRestore, Trial, TrialOutcome, TrialProgram,
@@ -22,6 +23,11 @@ interface! {
         fn label(&self) -> &str => Host::label(self);
         fn answers_within(&self) -> Duration => Host::response_timeout(self);
         fn be_ready(&self) => Host::prepare_script_session(self);
+        /// Whether this run has armed a restart timer here, and does not know of its end.
+        fn has_timer(&self) -> bool => Host::fence(self).is_some();
+        fn is_fenced_off(&self) -> bool => Host::is_fenced_off(self);
+        async fn settle_timer(&self, order: TimerOrder) -> Result<TimerState, RuntimeError>
+            => super::restart_timer::settle(self, order).await;
         async fn stage_settings(&self, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError>
             => super::stage_settings(self, edit, keep).await;
         async fn place_settings(&self, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError>

@@ -6,6 +6,7 @@ use super::container::ContainerMember;
 use super::external::ExternalMember;
 use super::image::ImageInstaller;
 use super::process::ProcessMember;
+use super::restart_timer::TimerRequest;
 use super::stateful_set::SetMember;
 use super::static_pod::PodMember;
 use super::systemd::SystemdMember;
@@ -51,6 +52,9 @@ pub(crate) trait MemberRuntime: Send + Sync {
     fn enable(&self) -> HostCall<'_, ()>;
     /// Makes a trial start with the member's own binary, account and environment.
     fn try_start<'a>(&'a self, trial: &'a Trial, timeout: Duration) -> HostCall<'a, TrialOutcome>;
+
+    /// Arms the member's [restart timer](super::restart_timer). Call it just before a stop that a start is to follow.
+    fn arm_timer<'a>(&'a self, request: &'a TimerRequest<'a>) -> HostCall<'a, ()>;
 
     /// Keeps a reboot from starting the member, if its stop does not already do that.
     fn disable(&self) -> HostCall<'_, ()> {

@@ -42,6 +42,7 @@ mod process;
 mod raft_snapshot;
 mod readd;
 mod response;
+pub(crate) mod restart_timer;
 mod restore;
 mod rollback_point;
 mod scripts;

@@ -53,7 +53,11 @@ pub(super) fn run_script<'a>(
                 output => break output?,
             }
         };
-        Response::read(host.label(), script.name, &nonce, &output.stdout, &output.stderr)
+        let response = Response::read(host.label(), script.name, &nonce, &output.stdout, &output.stderr)?;
+        if response.get("timer") == Some("disarmed") {
+            host.set_fence(None);
+        }
+        Ok(response)
     })
 }
 
@@ -73,7 +77,7 @@ pub(super) fn run_script_with_input<'a>(
     })
 }
 
-fn nonce(host: &Host, script: Text) -> Result<String, RuntimeError> {
+pub(super) fn nonce(host: &Host, script: Text) -> Result<String, RuntimeError> {
     let mut bytes = [0; 12];
     getrandom::fill(&mut bytes).map_err(|error| RuntimeError::Answer {
         host: host.label().to_owned(),

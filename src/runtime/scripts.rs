@@ -7,7 +7,8 @@ macro_rules! scripts {
             name: $word,
             text: concat!(
                 include_str!("scripts/lib-common.sh"),
-                $(include_str!(concat!("scripts/", $part)),)+
+                crate::host::part_separator!(),
+                $(include_str!(concat!("scripts/", $part)), crate::host::part_separator!(),)+
                 "main \"$@\" </dev/null\n",
             ),
         };)+
@@ -36,8 +37,8 @@ scripts! {
     FIND_KEPT = "find a saved binary", ["find-saved-binary.sh"];
     PREPARE_SWAP = "prepare the swap", ["lib-save.sh", "lib-package.sh", "lib-label.sh", "prepare-swap.sh"];
     PACKAGE = "find the owning package", ["lib-package.sh", "package.sh"];
-    COMMIT_SWAP = "swap the binary", ["commit-swap.sh"];
-    RESTORE_BINARY = "restore the old binary", ["lib-label.sh", "rollback-binary.sh"];
+    COMMIT_SWAP = "swap the binary", ["lib-undo.sh", "commit-swap.sh"];
+    RESTORE_BINARY = "restore the old binary", ["lib-label.sh", "lib-undo.sh", "rollback-binary.sh"];
     DISCARD_SWAP = "discard a prepared swap", ["discard-swap.sh"];
     CHECK_BOOT = "check the next boot", ["lib-boot.sh", "lib-activity.sh", "lib-mounts.sh", "check-boot.sh"];
     CHECK_ACTIVITY = "check what the host is doing", ["lib-activity.sh", "check-activity.sh"];
@@ -47,7 +48,7 @@ scripts! {
     FIND_TOOL = "check a tool", ["lib-tools.sh", "find-tool.sh"];
     INSTALL_TOOL = "install a tool", ["lib-tools.sh", "lib-label.sh", "install-tool.sh"];
     RESTORE_TOOL = "restore a tool", ["lib-tools.sh", "restore-tool.sh"];
-    EDIT_SETTINGS = "change the settings", ["write-settings.sh"];
+    EDIT_SETTINGS = "change the settings", ["lib-undo.sh", "write-settings.sh"];
     COPY_DATA = "copy the data directory", ["lib-patch.sh", "copy-data.sh"];
     COPY_AHEAD = "copy the data ahead of the stop", ["lib-patch.sh", "copy-ahead.sh"];
     INSPECT_TARGET = "inspect the new directory", ["lib-data-swap.sh", "lib-mounts.sh", "inspect-target.sh"];
@@ -66,6 +67,12 @@ scripts! {
     REPLACE_DATA = "replace the data", ["lib-data-swap.sh", "swap-data.sh"];
     EMPTY_READY = "inspect the data", ["lib-data-swap.sh", "stage-empty.sh"];
     UNMARK_REPLACEMENT = "remove the marker file", ["lib-data-swap.sh", "unmark-replacement.sh"];
+    ARM_TIMER = "arm the restart timer", ["lib-timer.sh", "arm-timer.sh"];
+    SETTLE_TIMER = "check the restart timer", ["lib-timer.sh", "settle-timer.sh"];
+    CHECK_TIMER = "check the restart timer", ["check-timer.sh"];
+    RESTART_TIMER = "restart timer", ["lib-data-swap.sh", "lib-timer.sh", "restart-timer.sh"];
+    CHECK_BARE = "check the container", ["check-bare.sh"];
+    RELEASE_POD = "release the pod", ["release-pod.sh"];
     STOP_SYSTEMD = "stop", ["lib-systemd.sh", "stop-systemd.sh"];
     START_SYSTEMD = "start", ["lib-systemd.sh", "lib-once.sh", "start-systemd.sh"];
     END_JOINING = "remove the join options", ["lib-systemd.sh", "end-joining.sh"];

@@ -53,6 +53,9 @@ pub struct ActiveRun<'a> {
     /// The state of the model at the driver's last observation.
     pub observed: Truth,
     pub notes: EffectNotes,
+    /// The hosts on which the controller believes that its restart timer is armed, and those that have refused a command since.
+    pub fenced: [bool; MAX_MEMBERS],
+    pub fenced_off: [bool; MAX_MEMBERS],
     /// Set once the controller has crashed or an invariant has failed. No call returns after that.
     pub halt: Option<Halt>,
     stop: watch::Sender<Option<String>>,
@@ -248,6 +251,8 @@ impl Sim {
     /// Executes a plan with the production driver. `inventory` is the observation that the run starts from.
     pub(super) fn execute(&mut self, plan: &Plan, inventory: &Inventory, hand: CurrentRun) -> Result<Ending, Halt> {
         let number = self.past.start_run(plan);
+        self.world.awake_run = Some(number);
+        self.world.has_lost_locks = false;
         self.held = None;
         self.cut_off = true;
         self.world.invariants.excused = [false; MAX_MEMBERS];
@@ -282,6 +287,8 @@ impl Sim {
             journal: Vec::new(),
             effect: None,
             notes: EffectNotes::default(),
+            fenced: [false; MAX_MEMBERS],
+            fenced_off: [false; MAX_MEMBERS],
             halt: None,
             stop,
             next_timer: None,

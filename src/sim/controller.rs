@@ -106,6 +106,7 @@ impl Sim {
     pub fn new(scenario: Scenario, mut world: World, mutation: Option<Mutation>) -> Self {
         world.learners_respond_early = mutation == Some(Mutation::PromotesEarly);
         world.shows_join_options = mutation == Some(Mutation::JoinOptionsSeen);
+        world.mutation = mutation;
         Self {
             world,
             scenario,
@@ -158,7 +159,9 @@ impl Sim {
         let span = std::mem::take(&mut self.world.suspended_for);
         if span > 0 {
             self.world.log(|_| format!("the controller is suspended for {} s", span / 1000));
+            let awake_run = self.world.awake_run.take();
             self.world.advance(span);
+            self.world.awake_run = awake_run;
         }
     }
 
@@ -189,6 +192,9 @@ impl Sim {
         self.world.invariants.controllers += 1;
         if self.world.invariants.controllers > 1 {
             self.world.violate("one-controller", "two controllers are running".to_owned());
+        }
+        if !self.nested {
+            self.expire_earlier_timers();
         }
         let applied = self.run_rungs(command);
         self.world.invariants.controllers -= 1;
@@ -279,7 +285,10 @@ impl Sim {
             }
         }
         hand.instruction = hand.instruction.min(self.world.instructions);
-        let ending = self.execute(&plan, &inventory, hand)?;
+        let outer_run = self.world.awake_run;
+        let ending = self.execute(&plan, &inventory, hand);
+        self.world.awake_run = outer_run;
+        let ending = ending?;
         self.counts.rungs += u32::from(ending == Ending::Succeeded);
         *replace = plan.replaces_later;
         Ok((Applied::Ended(ending), !plan.later.is_empty() || plan.precedes_refusal))

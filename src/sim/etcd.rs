@@ -11,7 +11,7 @@ use crate::etcd::{
 };
 use crate::execute::ExecuteError;
 use crate::execute::gates::GateObservation;
-use crate::execute::interfaces::environment::Observer;
+use crate::execute::interfaces::environment::{LinkState, Observer};
 use crate::facts::inventory::{EtcdFacts, Observed};
 use crate::observe::QuickOptions;
 use crate::sim::bridge::{ActiveRun, Bridge, SimMember};
@@ -92,7 +92,6 @@ impl Observer for Bridge<'_> {
         Err(self.unmodeled_request(reference.as_str(), "compare page by page").into())
     }
 
-    /// A lock is held for as long as its controller lives.
     async fn broken_links(&self, members: &[(&MemberName, &EtcdFacts)]) -> Vec<[MemberName; 2]> {
         self.with(|run| {
             let world = &run.sim.world;
@@ -118,8 +117,30 @@ impl Observer for Bridge<'_> {
         is_open.then_some(()).ok_or_else(|| "connection refused".to_owned())
     }
 
+    /// A lock is lost only with the link.
     async fn check_locks(&self) -> Result<(), String> {
-        Ok(())
+        if self.world(|world| world.has_lost_locks) { Err("the link was lost".to_owned()) } else { Ok(()) }
+    }
+
+    async fn is_link_steady(&self) -> bool {
+        self.with(|run| {
+            // The driver asks this after an effect, which may never get an outcome.
+            run.effect = None;
+            !run.sim.world.has_lost_locks || run.sim.mutated(Mutation::LinkIgnored)
+        })
+    }
+
+    fn is_link_silent(&self) -> bool {
+        self.world(|world| world.now < world.link_down_until)
+    }
+
+    async fn restore_link(&self) -> LinkState {
+        self.pass(UNRESPONSIVE_OBSERVATION_TIME).await;
+        if self.is_link_silent() {
+            return LinkState::Down("the link is lost".to_owned());
+        }
+        self.world(|world| world.has_lost_locks = false);
+        LinkState::Up
     }
 }
 

@@ -22,6 +22,10 @@ pub enum FaultKind {
     HostCut {
         duration: u64,
     },
+    /// The controller reaches no host.
+    LinkLost {
+        duration: u64,
+    },
     PortClosed {
         duration: u64,
     },
@@ -96,7 +100,7 @@ pub fn draw(rng: &mut Rng, members: usize, new: ReleaseNo) -> Fault {
         1 => Behavior::NeverServes,
         _ => Behavior::DiesAfter(rng.between(1, 80) * TICK),
     };
-    let kind = match rng.below(29) {
+    let kind = match rng.below(32) {
         0 | 1 => FaultKind::HostReboots { takes: duration },
         2 | 3 => FaultKind::HostCut { duration },
         4 => FaultKind::PortClosed { duration },
@@ -117,7 +121,8 @@ pub fn draw(rng: &mut Rng, members: usize, new: ReleaseNo) -> Fault {
         23 => FaultKind::StopHangs { duration },
         24 => rng.pick(&[FaultKind::BackupFails, FaultKind::PreflightRejects]),
         25 => rng.pick(&[FaultKind::FileReplaced { by: new }, FaultKind::SavedBinariesRemoved]),
-        26 => FaultKind::Suspended { duration: rng.between(1, 600) * 1000 },
+        28 | 29 => FaultKind::LinkLost { duration: duration * rng.between(1, 3) },
+        26 | 30 => FaultKind::Suspended { duration: rng.between(1, 600) * 1000 },
         27 => FaultKind::StopRequested,
         _ => FaultKind::SecondController,
     };
@@ -191,10 +196,15 @@ impl World {
                 self.members[no].process = None;
                 self.members[no].cancel_restart();
                 self.members[no].next_start_args.clear();
+                self.members[no].watch = Default::default();
                 self.members[no].boots_at = Some(now + takes.max(TICK));
                 self.invariants.killed_by_fault[no] = true;
             }
             FaultKind::HostCut { duration } => self.cut_until[no] = now + duration,
+            FaultKind::LinkLost { duration } => {
+                self.link_down_until = now + duration;
+                self.has_lost_locks = true;
+            }
             FaultKind::PortClosed { duration } => self.port_closed_until[no] = now + duration,
             FaultKind::ResultLost { duration } => self.loses_next[no] = Some(duration),
             FaultKind::Killed => {
@@ -259,6 +269,7 @@ impl World {
                 until[no] = 0;
             }
         }
+        self.link_down_until = 0;
         self.loses_next = [None; MAX_MEMBERS];
         self.moved = [false; MAX_MEMBERS];
         self.added_voters = 0;

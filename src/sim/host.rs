@@ -10,6 +10,7 @@ use crate::facts::settings::FileEdit;
 use crate::knowledge::RestoreMeans;
 use crate::observe::wal::WalTail;
 use crate::plan::model::Action;
+use crate::runtime::restart_timer::{TimerOrder, TimerState};
 use crate::runtime::{
     Aside, CopyProgress, CopyRequest, DataPaths, DataState, KeepSettings, Listener, MemberHost, PortState,
     RaftSnapshot, Refusal, Replaced, RestoreRequest, RollbackPoint, RuntimeError, SettingsState, Site, StagedCopy,
@@ -37,6 +38,15 @@ impl World {
 impl<'a> SimMember<'a> {
     /// Runs one command on a host. It takes time, and either the command or its response may be lost.
     pub async fn command<T: Send>(
+        &self,
+        operation: &'static str,
+        act: impl FnOnce(&mut ActiveRun<'a>) -> Result<T, Refusal> + Send,
+    ) -> Result<T, RuntimeError> {
+        self.bridge.with(|run| run.maybe_freeze(self.no));
+        self.command_outside_fence(operation, |run| run.behind_fence(self.no, act)).await
+    }
+
+    pub async fn command_outside_fence<T: Send>(
         &self,
         operation: &'static str,
         act: impl FnOnce(&mut ActiveRun<'a>) -> Result<T, Refusal> + Send,
@@ -147,6 +157,18 @@ impl MemberHost for SimMember<'_> {
 
     fn be_ready(&self) {}
 
+    fn has_timer(&self) -> bool {
+        self.bridge.with(|run| run.fenced[self.no])
+    }
+
+    fn is_fenced_off(&self) -> bool {
+        self.bridge.with(|run| run.fenced_off[self.no])
+    }
+
+    async fn settle_timer(&self, order: TimerOrder) -> Result<TimerState, RuntimeError> {
+        self.settle(order).await
+    }
+
     async fn stage_settings(&self, edit: &FileEdit, keep: &KeepSettings) -> Result<SettingsState, RuntimeError> {
         let no = self.no;
         self.change("prepare the settings", |world| {
@@ -199,7 +221,8 @@ impl MemberHost for SimMember<'_> {
         _progress: CopyProgress<'_>,
     ) -> Result<RollbackPoint, RuntimeError> {
         let no = self.no;
-        self.command("copy the data directory", |run| {
+        let copying = self.command("copy the data directory", |run| {
+            Self::prolong_script(run, no);
             let careless = run.sim.mutated(Mutation::CopyWhileItRuns);
             let world = &mut run.sim.world;
             if world.members[no].process.is_some() && !careless {
@@ -217,8 +240,10 @@ impl MemberHost for SimMember<'_> {
             let path = point_path(&world.releases, &point);
             world.members[no].points.push(point);
             Ok(RollbackPoint { path, wal_path: None, size: DATA_SIZE, took: Duration::ZERO, copied: true })
-        })
-        .await
+        });
+        let point = copying.await?;
+        self.await_script().await;
+        Ok(point)
     }
 
     /// Simulated disks lose nothing.

@@ -71,6 +71,11 @@ impl<'a> ActiveRun<'a> {
 
     fn check_entry(&mut self, entry: &Entry) {
         let plan = self.plan;
+        let is_failure =
+            matches!(entry, Entry::GateFailed { .. } | Entry::Outcome { result: EffectResult::Failed { .. }, .. });
+        if is_failure && self.sim.world.has_lost_locks {
+            self.sim.world.violate("unseen-is-unknown", "a failure counts although the link was lost".to_owned());
+        }
         match entry {
             Entry::ReadyFor { step, .. } => {
                 plan.step(*step).into_iter().for_each(|step| self.gates_passed_before(step))
@@ -183,6 +188,9 @@ impl<'a> ActiveRun<'a> {
         self.sim.world.stop_requested = false;
         if let Ending::Held { before } = ending {
             self.sim.held = Held::from_run("held", self.plan, *before);
+        }
+        if matches!(ending, Ending::Failed { .. }) {
+            self.note_failure();
         }
         self.sim.check_end(self.plan, &self.hand, ending);
         if *ending == Ending::Succeeded {

@@ -4,6 +4,7 @@ use crate::sim::member_list::member_id;
 use crate::sim::raft::{Data, Node};
 use crate::sim::replacement_files::ReplacementFiles;
 use crate::sim::settings::{Settings, bypasses_config_file};
+use crate::sim::timer::Watch;
 use crate::sim::world::ReleaseNo;
 use crate::units::{MemberId, MemberName, RaftIndex};
 
@@ -122,6 +123,7 @@ pub struct Member {
     pub stop_hangs_until: u64,
     pub next_pid: u32,
     pub settings: Settings,
+    pub watch: Watch,
 }
 
 impl Member {
@@ -158,6 +160,7 @@ impl Member {
             stop_hangs_until: 0,
             next_pid: 700,
             settings: Settings::default(),
+            watch: Watch::default(),
         }
     }
 

@@ -43,6 +43,7 @@ mod rollbacks;
 mod runtime;
 mod scenario;
 mod settings;
+mod timer;
 mod truth;
 mod world;
 
@@ -192,7 +193,10 @@ impl Sim {
         for fuse in std::mem::take(&mut self.scenario.crash_points) {
             self.fuse = fuse;
             match self.run_command(command) {
-                Err(Halt::Died) => self.counts.deaths += 1,
+                Err(Halt::Died) => {
+                    self.counts.deaths += 1;
+                    self.stay_away();
+                }
                 Err(Halt::Broken) => return,
                 Ok(_) => {}
             }

@@ -121,6 +121,26 @@ mutations! {
     PointsWithoutCatchUp = ("points-without-catch-up", Upgrade, ["nothing-lost", "points-put-back"]),
     /// rollback points are restored and all members are started at once
     PointsAllAtOnce = ("points-all-at-once", Upgrade, ["nothing-lost", "points-put-back"]),
+    /// a member is stopped without a restart timer
+    NoTimer = ("no-timer", Upgrade, ["comes-back"]),
+    /// the restart timer does not wait for a script that still runs
+    TimerIgnoresScripts = ("timer-ignores-scripts", Upgrade, ["timer-waits"]),
+    /// the restart timer restores the old settings, but not the old binary
+    TimerUndoesHalf = ("timer-undoes-half", Upgrade, ["settings-belong", "rollback-point"]),
+    /// the restart timer stays armed after a run has halted
+    TimerAfterHalt = ("timer-after-halt", Upgrade, ["stays-down"]),
+    /// a member that is being removed gets a restart timer
+    TimerInRemoval = ("timer-in-removal", Replace, ["stays-down"]),
+    /// the members of a restore get restart timers
+    TimerInRestore = ("timer-in-restore", Restore, ["stays-down"]),
+    /// the members of a recovery get restart timers
+    TimerInRecovery = ("timer-in-recovery", Recover, ["stays-down"]),
+    /// members get restart timers while their rollback points are restored
+    TimerWithPoints = ("timer-with-points", Rollback, ["stays-down"]),
+    /// a controller that returns late goes on as if its member were still stopped
+    NoFence = ("no-fence", Upgrade, ["fenced"]),
+    /// a failure counts although the link was lost
+    LinkIgnored = ("link-ignored", Upgrade, ["unseen-is-unknown"]),
     /// the old binaries are restored one by one after the cluster version has changed
     SwapBackTooLate = ("swap-back-too-late", Rollback, ["too-late"]),
     /// the planner mistakes the oldest rollback point for the newest

@@ -131,7 +131,9 @@ impl Sim {
             let others_healthy = world.present().all(|other| other == no || healthy(other));
             let by_fault =
                 by_fault || (world.members[no].process.is_some() && !(others_healthy && world.alarm.is_none()));
-            if !hand.touched[no] || world.is_up(no) || by_fault {
+            // The invariant `comes-back` covers a member that is left to its timer.
+            let is_timed = world.members[no].watch.timer.is_some();
+            if !hand.touched[no] || world.is_up(no) || by_fault || is_timed {
                 continue;
             }
             let excused = failed

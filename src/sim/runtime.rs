@@ -8,6 +8,7 @@ use crate::execute::wait::millis;
 use crate::host::Sent;
 use crate::journal::Effect;
 use crate::plan::model::Operation;
+use crate::runtime::restart_timer::TimerRequest;
 use crate::runtime::{
     CreateSpec, Death, Digest, Exit, HostCall, Installer, Keep, Kept, LogCursor, LogLines, MemberNow, MemberRuntime,
     Preflight, PreflightOutcome, PreparedSwap, ProcessNow, Program, Refusal, Room, RuntimeError, START_WATCH,
@@ -89,11 +90,13 @@ impl ActiveRun<'_> {
             self.hand.touched[no] = true;
             self.hand.finished[no] = false;
         }
+        self.note_stop(no);
         Ok(pid)
     }
 
     /// Starts the member. Returns whether it was already running.
     fn launch(&mut self, no: MemberNo) -> bool {
+        self.disarm_at_start(no);
         let undoes_stop_all = self.effect() == Some(&Effect::StopAll);
         if self.is_faked() || (undoes_stop_all && self.sim.mutated(Mutation::StopAllHalfway)) {
             return false;
@@ -204,6 +207,10 @@ impl MemberRuntime for SimMember<'_> {
 
     fn start(&self, watch: Duration) -> HostCall<'_, StartOutcome> {
         Box::pin(self.start_with(ExtraArgs::None, watch))
+    }
+
+    fn arm_timer<'a>(&'a self, request: &'a TimerRequest<'a>) -> HostCall<'a, ()> {
+        Box::pin(self.arm(request))
     }
 
     fn start_joining<'a>(&'a self, more: &'a [String], watch: Duration) -> HostCall<'a, StartOutcome> {

@@ -7,6 +7,7 @@ use crate::sim::faults::Fault;
 use crate::sim::history::History;
 use crate::sim::invariants::Invariants;
 use crate::sim::member::{Behavior, Declared, Member, Process, Publication, State};
+use crate::sim::mutation::Mutation;
 use crate::sim::raft::{Data, Node};
 use crate::sim::rng::Rng;
 use crate::sim::settings::accepts_cluster_version;
@@ -79,6 +80,12 @@ pub struct World {
     /// The time until which the controller cannot reach a host at all, or only its client port.
     pub cut_until: [u64; MAX_MEMBERS],
     pub port_closed_until: [u64; MAX_MEMBERS],
+    /// The time until which the controller reaches no host, and whether it has yet to take its locks again.
+    pub link_down_until: u64,
+    pub has_lost_locks: bool,
+    /// The run whose controller is alive and not suspended.
+    pub awake_run: Option<u32>,
+    pub mutation: Option<Mutation>,
     /// If set, the result of the next command on the host is lost, and the connection stays down for this long.
     pub loses_next: [Option<u64>; MAX_MEMBERS],
     pub version_hidden_until: [u64; MAX_MEMBERS],
@@ -141,6 +148,7 @@ impl World {
         for no in 0..self.members.len() {
             self.boot(no);
             self.advance_process(no);
+            self.advance_timer(no);
             if self.changes_members {
                 self.exit_if_removed(no);
                 self.publish(no);
@@ -171,7 +179,7 @@ impl World {
     }
 
     pub fn reachable(&self, no: MemberNo) -> bool {
-        self.members[no].boots_at.is_none() && self.now >= self.cut_until[no]
+        self.members[no].boots_at.is_none() && self.now >= self.cut_until[no].max(self.link_down_until)
     }
 
     /// Returns whether the member responds to the controller.
@@ -262,6 +270,7 @@ impl World {
         self.invariants.down_by_us[no] = false;
         let member = &mut self.members[no];
         member.restart_at = None;
+        member.watch.note_start();
         let Some(release) = member.binary else { return };
         member.next_pid += 1;
         member.has_run = true;

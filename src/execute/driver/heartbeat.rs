@@ -70,6 +70,12 @@ impl Heartbeat<'_> {
         loop {
             let activity_before = self.activity.count();
             self.world.clock.sleep(READ_INTERVAL).await;
+            let is_reboot = matches!(effect, Effect::Operate { operation: Operation::Reboot(_), .. });
+            if self.world.observer.is_link_silent() && !is_reboot {
+                let timeout = self.world.cluster.rollout.link_timeout().duration();
+                self.report(vec![super::link::AWAITED.to_owned()], clock.elapsed(), timeout);
+                continue;
+            }
             let Some(AwaitedMember { member, goal, timeout }) = &awaited else {
                 if self.activity.count() == activity_before {
                     self.report(Vec::new(), clock.elapsed(), Duration::ZERO);

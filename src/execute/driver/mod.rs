@@ -1,6 +1,9 @@
 //! The driver performs the engine's directives. It only journals the intent, acts, and journals the outcome.
 
+mod gates;
 mod heartbeat;
+mod link;
+mod timer;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,14 +11,14 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use crate::execute::driver::heartbeat::{Activity, AwaitedMember, Heartbeat};
-use crate::execute::effects::log_watch::{LogWatch, READ_INTERVAL};
-use crate::execute::effects::logs::Logs;
+use crate::execute::driver::link::LinkWatch;
+use crate::execute::driver::timer::TimerWatch;
 use crate::execute::effects::stale_voters::{self, Cleared, NotCleared};
 use crate::execute::effects::{Performer, rollback_point};
 use crate::execute::engine::{Directive, Engine};
+use crate::execute::gates::Judgement;
 use crate::execute::gates::observer::Observer;
-use crate::execute::gates::wait::{Verdict, Wait, gates_failed_entry, gates_passed_entry, is_stale};
-use crate::execute::gates::{GateObservation, Judgement, judge};
+use crate::execute::gates::wait::{Wait, gates_failed_entry, is_stale};
 use crate::execute::interfaces::clock::{Clock, Stopwatch, millis};
 use crate::execute::interfaces::environment::{
     AvailabilityProbe, Environment, Events, FinalStats, JournalWriter, TurnMoment,
@@ -26,11 +29,6 @@ use crate::journal::{Effect, EffectResult, Ending, Entry, GateStage};
 use crate::plan::model::{Gate, Plan, Step, StepId};
 use crate::spec::hooks::HookPoint;
 use crate::units::{Span, quorate};
-
-/// If an observation takes longer than this, the driver reports what it is waiting for.
-const SLOW_OBSERVATION: Duration = Duration::from_secs(1);
-
-const LOG_READ_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The interval between checks for a client stall while an effect runs.
 const STALL_POLL_INTERVAL: Duration = Duration::from_millis(200);
@@ -81,6 +79,8 @@ pub(crate) async fn drive(
         stall_written: false,
         suspended_wait: None,
         terminated_at: None,
+        link: LinkWatch::default(),
+        timer: TimerWatch::default(),
         activity: &activity,
         events,
     };
@@ -127,6 +127,8 @@ struct Driver<'a> {
     suspended_wait: Option<(StepId, GateStage, Wait)>,
     /// When SIGTERM was journaled.
     terminated_at: Option<Duration>,
+    link: LinkWatch,
+    timer: TimerWatch<'a>,
     activity: &'a Activity,
     events: &'a (dyn Fn(Event) + Send + Sync),
 }
@@ -135,6 +137,13 @@ impl<'a> Driver<'a> {
     /// Performs all steps, then the cleanup that belongs to no step.
     async fn perform_and_clean_up(&mut self, stop: &mut StopSignal) -> Result<Ending, ExecuteError> {
         let ending = self.perform_all(stop).await?;
+        if self.link.ending.is_none() && self.world.observer.is_link_silent() {
+            self.is_link_at_fault(StepId(0), stop).await;
+        }
+        if self.link.ending.is_some() {
+            return Ok(ending);
+        }
+        self.end_timer(&ending).await;
         if matches!(ending, Ending::Succeeded | Ending::Held { .. }) && stop.borrow().is_none() {
             tokio::select! {
                 biased;
@@ -147,15 +156,22 @@ impl<'a> Driver<'a> {
         self.performer.clean_up().await;
         self.performer.report_unexpected_log_lines().await;
         if ending == Ending::Succeeded && !self.performer.plan.kind.ends_cluster() {
-            self.report_late_problems().await?;
+            self.report_late_problems(stop).await?;
         }
         Ok(ending)
     }
 
     /// Makes sure that the step's member does not restart on a log that can give it stale voters.
-    async fn clear_log(&mut self, step: &Step) -> Result<(), ExecuteError> {
+    async fn clear_log(&mut self, step: &Step, stop: &mut StopSignal, stop_known: bool) -> Result<(), ExecuteError> {
         let started = self.clock.elapsed();
-        let cleared = stale_voters::clear_before(&self.performer, step, &mut self.observer).await;
+        let cleared = tokio::select! {
+            biased;
+            cleared = stale_voters::clear_before(&self.performer, step, &mut self.observer) => cleared,
+            _ = stop_requested(stop), if !stop_known => return Ok(()),
+        };
+        if cleared.is_err() && self.is_link_at_fault(step.id, stop).await {
+            return Ok(());
+        }
         self.log_cleared_for = Some(step.id);
         match cleared {
             Ok(cleared) => {
@@ -172,7 +188,7 @@ impl<'a> Driver<'a> {
 
     /// Reports stalls and unresponsive members that appeared after the last step. They need no rollback, but the user
     /// must hear about them.
-    async fn report_late_problems(&mut self) -> Result<(), ExecuteError> {
+    async fn report_late_problems(&mut self, stop: &mut StopSignal) -> Result<(), ExecuteError> {
         if let Some((_, longest, limit)) = self.watcher.stalled()
             && !self.stall_written
         {
@@ -200,7 +216,10 @@ impl<'a> Driver<'a> {
                 members.insert(member, why.to_owned());
             }
         }
-        if members.is_empty() { Ok(()) } else { self.write(Entry::FellSilent { members }) }
+        if members.is_empty() || self.is_link_at_fault(StepId(0), stop).await {
+            return Ok(());
+        }
+        self.write(Entry::FellSilent { members })
     }
 
     async fn perform_all(&mut self, stop: &mut StopSignal) -> Result<Ending, ExecuteError> {
@@ -215,6 +234,9 @@ impl<'a> Driver<'a> {
                 self.terminated_at = (signal == TERMINATE).then(|| self.clock.elapsed());
                 self.write(Entry::StopRequested { signal })?;
                 stop_written = true;
+            }
+            if let Some(ending) = &self.link.ending {
+                return Ok(ending.clone());
             }
             match self.engine.directive() {
                 Directive::End(ending) => return Ok(ending),
@@ -246,23 +268,31 @@ impl<'a> Driver<'a> {
                 }
                 Directive::Perform { step, effect } => {
                     self.watcher.turn_to(step.id);
-                    if !lock_lost && let Err(reason) = self.world.observer.check_locks().await {
+                    if !self.has_kept_locks(step.id, stop).await {
+                        continue;
+                    }
+                    if !lock_lost && let Some(reason) = self.link.lost_lock.clone() {
                         lock_lost = true;
                         self.write(Entry::LockLost { reason })?;
                         continue;
                     }
+                    self.check_timer(step, &effect, stop).await;
+                    if self.link.ending.is_some() {
+                        continue;
+                    }
+                    if self.timer.must_repeat_step {
+                        self.repeat_step(step, stop, stop_written).await?;
+                        continue;
+                    }
                     if self.engine.is_before_a_stop() && self.log_cleared_for != Some(step.id) {
-                        tokio::select! {
-                            biased;
-                            cleared = self.clear_log(step) => cleared?,
-                            _ = stop_requested(stop), if !stop_written => {}
-                        }
+                        self.clear_log(step, stop, stop_written).await?;
                         continue;
                     }
                     if let Some(moment) = self.engine.turn_moment(&effect)
                         && self.unopposed != Some((step.id, moment))
                     {
                         match self.find_objection(step, moment).await {
+                            Some(_) if self.is_link_at_fault(step.id, stop).await => {}
                             Some(reason) => return Ok(self.engine.yielding(step.id, reason)),
                             None => self.unopposed = Some((step.id, moment)),
                         }
@@ -298,15 +328,26 @@ impl<'a> Driver<'a> {
                     match self.write(Entry::Intent { step: step.id, effect: effect.clone() }) {
                         // A shared state renews its lock with each intent.
                         Err(ExecuteError::State(error)) if !lock_lost && error.is_lost_lock() => {
-                            lock_lost = true;
-                            self.write(Entry::LockLost { reason: error.to_string() })?;
+                            self.link.lost_lock = Some(error.to_string());
                             continue;
                         }
+                        // The store of a shared state may be behind the same link as the hosts.
+                        Err(_) if self.is_link_at_fault(step.id, stop).await => continue,
                         written => written?,
                     }
+                    self.note_effect(&effect);
                     let started = self.world.clock.stopwatch();
                     let result = self.perform(step, &effect, stop, &mut stop_written).await;
-                    self.write(Entry::Outcome { step: step.id, effect, result, took_ms: millis(started.elapsed()) })?;
+                    let took_ms = millis(started.elapsed());
+                    if matches!(result, EffectResult::Failed { .. } | EffectResult::Refused { .. }) {
+                        self.timer.is_in_doubt = true;
+                        // The intent stays without an outcome, and the engine asks for the same effect again.
+                        if self.is_link_at_fault(step.id, stop).await || self.is_fenced_off() {
+                            continue;
+                        }
+                    }
+                    self.link.excuses = 0;
+                    self.write(Entry::Outcome { step: step.id, effect, result, took_ms })?;
                 }
             }
         }
@@ -417,7 +458,9 @@ impl<'a> Driver<'a> {
 
     /// Warns about a member that is left stopped when the run aborts because the journal cannot be written.
     fn warn_member_down(&self) {
-        if let Some(member) = self.engine.stopped_member() {
+        if self.performer.timed_member().is_some() {
+            self.performer.announce_timer();
+        } else if let Some(member) = self.engine.stopped_member() {
             (self.events)(Event::Notice {
                 text: format!(
                     "{member} was stopped and has not been restarted; once the journal is writable, run {} to \
@@ -440,157 +483,6 @@ impl<'a> Driver<'a> {
         self.engine.record(&line.entry);
         (self.events)(Event::Journal(line));
         Ok(())
-    }
-
-    /// Polls until the gates pass or a failing gate times out. Returns `None` if a stop was requested or clients
-    /// stalled, in which case the engine must be asked for a new directive.
-    async fn await_gates(
-        &mut self,
-        step: &Step,
-        stage: GateStage,
-        gates: &[Gate],
-        stop: &mut StopSignal,
-        stop_known: bool,
-    ) -> Option<Entry> {
-        if gates.is_empty() {
-            self.must_observe_again = false;
-            return Some(gates_passed_entry(stage, step, &GateObservation::default(), None, Duration::ZERO));
-        }
-        let mut wait = match self.suspended_wait.take().filter(|(id, at, _)| *id == step.id && *at == stage) {
-            Some((_, _, wait)) => wait.resume(gates, self.clock.elapsed()),
-            None => Wait::new(gates, self.clock.elapsed()),
-        };
-        let awaits_cluster_version = gates.iter().any(|gate| matches!(gate, Gate::ClusterVersion { .. }));
-        let mut logs: Option<Logs> = None;
-        let mut member_logs: Option<LogWatch> = None;
-        let mut next_read = self.clock.elapsed() + READ_INTERVAL;
-        loop {
-            let ask_health = wait.should_check_health(self.clock.elapsed());
-            let observed_at = self.world.clock.stopwatch();
-            // A step's preceding gates are often the same as the previous step's final gates.
-            let may_reuse = ask_health && stage == GateStage::Before;
-            let unresponsive = self.observer.pending_host();
-            let poll_started = self.clock.elapsed();
-            let timeout = wait.timeout();
-            let observer = &mut self.observer;
-            let observing = async {
-                if may_reuse { observer.fresh_for(gates).await } else { observer.observation(gates, ask_health).await }
-            };
-            let observation = self
-                .world
-                .clock
-                .report_while(SLOW_OBSERVATION, observing, || {
-                    let (for_what, timeout) = match unresponsive.now() {
-                        Some((member, within)) => {
-                            (format!("the host of {member} to respond"), wait.elapsed(poll_started) + within)
-                        }
-                        None if wait.has_reported() => return,
-                        None => ("the members to respond".to_owned(), timeout),
-                    };
-                    (self.events)(Event::Waiting {
-                        step: step.id,
-                        for_what: vec![for_what],
-                        waited_ms: millis(wait.elapsed(self.clock.elapsed())),
-                        bound_ms: millis(timeout),
-                        soaking: false,
-                    });
-                })
-                .await;
-            let now = self.clock.elapsed();
-            let mut judgement = judge(gates, &observation, wait.steady(now));
-            let soaking = judgement.soaking;
-            if let Some(member_logs) = &member_logs {
-                explain(&mut judgement, member_logs, stage);
-            }
-            let has_culprit = !judgement.culprits.is_empty();
-            if stage == GateStage::Undo && has_culprit && self.is_grace_over() {
-                judgement.waiting.push(format!("{TERMINATE} has ended the wait"));
-                return Some(gates_failed_entry(stage, step.id, judgement, wait.elapsed(now)));
-            }
-            match wait.update(judgement, ask_health, now) {
-                Verdict::Holds => {
-                    if stage == GateStage::Before {
-                        self.ready_at = Some(observed_at);
-                        self.must_observe_again = false;
-                    }
-                    return Some(gates_passed_entry(
-                        stage,
-                        step,
-                        &observation,
-                        observation.leader().cloned(),
-                        wait.elapsed(now),
-                    ));
-                }
-                Verdict::Failed(mut judgement) => {
-                    if let Some(logs) = &logs {
-                        judgement.waiting.extend(logs.unreachable_peers(self.world, &observation).await);
-                    }
-                    return Some(gates_failed_entry(stage, step.id, judgement, wait.elapsed(now)));
-                }
-                Verdict::Wait { tell: report } => {
-                    if let Some(for_what) = report {
-                        // If the cluster version does not change, the leader's log from this point on will say why.
-                        if awaits_cluster_version && logs.is_none() {
-                            let mut from_here = Logs::default();
-                            from_here.mark(self.world).await;
-                            logs = Some(from_here);
-                        }
-                        (self.events)(Event::Waiting {
-                            step: step.id,
-                            for_what,
-                            waited_ms: millis(wait.elapsed(now)),
-                            bound_ms: millis(wait.timeout()),
-                            soaking,
-                        });
-                    }
-                }
-            }
-            let is_terminated = stage == GateStage::After && self.is_grace_over();
-            if is_terminated || (!self.stall_written && self.watcher.stalled().is_some()) {
-                self.suspended_wait = Some((step.id, stage, wait));
-                return None;
-            }
-            if has_culprit && now >= next_read {
-                let mut watch = match member_logs.take() {
-                    Some(watch) => watch,
-                    None => self.performer.watch_logs().await,
-                };
-                // A host that does not respond must not hold up the gates.
-                tokio::select! {
-                    biased;
-                    () = watch.read(self.world) => {}
-                    () = self.world.clock.sleep(LOG_READ_TIMEOUT) => {}
-                }
-                member_logs = Some(watch);
-                next_read = self.clock.elapsed() + READ_INTERVAL;
-            }
-            let pause = wait.pause();
-            if stop_known {
-                self.world.clock.sleep(pause).await;
-            } else {
-                tokio::select! {
-                    biased;
-                    _ = stop.changed() => {
-                        self.suspended_wait = Some((step.id, stage, wait));
-                        return None;
-                    }
-                    () = self.world.clock.sleep(pause) => {}
-                }
-            }
-        }
-    }
-}
-
-/// Adds what the members at fault have logged, and gives up on a step whose members cannot become healthy.
-fn explain(judgement: &mut Judgement, logs: &LogWatch, stage: GateStage) {
-    if stage == GateStage::After
-        && !judgement.unwell.is_empty()
-        && let Some(why) = logs.why_hopeless()
-    {
-        judgement.waiting.push(why);
-        judgement.hopeless = true;
-    } else if let Some(quote) = judgement.culprits.iter().find_map(|member| logs.quote(member)) {
-        judgement.waiting.push(quote);
     }
 }
 

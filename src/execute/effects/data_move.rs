@@ -2,7 +2,7 @@
 
 use crate::execute::effects::member::{copy_timeout, start_member};
 use crate::execute::effects::rollback::stop_for_rollback;
-use crate::execute::effects::{Performer, done};
+use crate::execute::effects::{Performer, done, restart_timer};
 use crate::execute::gates::observer::Observer;
 use crate::execute::interfaces::environment::{MovePhase, MovingMember};
 use crate::execute::interfaces::error::{ExecuteError, Performed};
@@ -59,6 +59,15 @@ pub(super) async fn catch_up(performer: &Performer<'_>, step: &Step) {
     if let Err(error) = moving.copy(CopyMoment::WhileRunning).await {
         tracing::debug!(%error, "the copy will be updated while the member is stopped");
     }
+}
+
+/// Replaces the copy of a member that its restart timer has started at the source again.
+pub(super) async fn begin_again(performer: &Performer<'_>, step: &Step) -> Result<(), ExecuteError> {
+    let Some((moving, _)) = Move::of_step(performer, step) else { return Ok(()) };
+    moving.member.enter(MovePhase::Copying);
+    moving.end(MoveSide::Source).await?;
+    moving.begin().await?;
+    moving.copy(CopyMoment::WhileRunning).await
 }
 
 /// Removes the copies of the members whose turn never came.
@@ -166,11 +175,13 @@ impl<'a> Move<'a> {
             return self.start_at_source(action, observer).await;
         }
         observer.forget(&action.member);
-        stop_for_rollback(self.performer, &action.member).await?;
+        stop_for_rollback(self.performer, action).await?;
         let old_settings = action.settings.as_ref().map(SettingsChange::reversed);
         if self.member.mover.newer_side(&self.planned.record).await? == MoveSide::Source {
             self.edit(old_settings.as_ref()).await?;
             self.member.enter(MovePhase::Copying);
+            // The copy at the target is about to be removed, so the timer must not lead back there.
+            restart_timer::arm_again(self.performer, action).await?;
             return self.start_at_source(action, observer).await;
         }
         // It may have voted or acknowledged writes at the new place, so its old data must never run again.

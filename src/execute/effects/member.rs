@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::erased::join_all;
 use crate::execute::effects::pending::PendingResponses;
-use crate::execute::effects::{Performer, done, settings, skipped, stale_voters};
+use crate::execute::effects::{Performer, done, restart_timer, settings, skipped, stale_voters};
 use crate::execute::gates::observer::Observer;
 use crate::execute::gates::{GateObservation, QUORUM_LAG, is_healthy, runs_older};
 use crate::execute::interfaces::environment::{Environment, MemberHandle};
@@ -252,6 +252,7 @@ pub(in crate::execute) async fn stop_member(
     if performer.stopped_at.is_empty() {
         disarm_scripts_of_all(performer).await?;
     }
+    restart_timer::arm_for_turn(performer, action).await?;
     let away = member.disconnect().await;
     observer.forget(&action.member);
     performer.stopped_at.insert(action.member.clone(), performer.timestamp());

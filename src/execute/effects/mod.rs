@@ -18,6 +18,7 @@ mod peer_ports;
 mod pending;
 mod raft_snapshots;
 mod repair;
+pub(super) mod restart_timer;
 mod restore;
 pub(crate) mod restore_keys;
 mod rollback;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::execute::effects::member::{refuse_if_unexpected_version, start_member};
 use crate::execute::effects::membership::readd::{self, Readd};
-use crate::execute::effects::{Performer, settings, skipped};
+use crate::execute::effects::{Performer, restart_timer, settings, skipped};
 use crate::execute::gates::observer::Observer;
 use crate::execute::gates::rollback_blocker;
 use crate::execute::interfaces::error::{ExecuteError, Performed};
@@ -43,7 +43,7 @@ pub async fn roll_back(performer: &mut Performer<'_>, action: &MemberAction, obs
     if let Some(refused) = runs.and_then(|runs| refuse_if_unexpected_version(action, &runs)) {
         return Ok(refused);
     }
-    stop_for_rollback(performer, &action.member).await?;
+    stop_for_rollback(performer, action).await?;
     // Check only after the stop, because the cluster version cannot change while this member is down.
     if let Some(error) = await_rollback_blocker(performer, action, observer).await {
         let ready = performer.world.cluster.rollout.ready_timeout;
@@ -56,6 +56,8 @@ pub async fn roll_back(performer: &mut Performer<'_>, action: &MemberAction, obs
         }
         // The new binary creates the database before it touches the log.
         if Readd::new(performer, action)?.data().await?.has_database {
+            // A member that leaves the cluster must not start on its old data.
+            restart_timer::disarm(performer, action).await?;
             let result = readd::roll_back(performer, action, observer).await;
             if let Err(error @ ExecuteError::NotHeldBack { .. }) = result {
                 let ready = performer.world.cluster.rollout.ready_timeout;
@@ -82,8 +84,10 @@ async fn start_dependent_units(performer: &Performer<'_>, name: &MemberName) {
 }
 
 /// Stops a member for a rollback. Disk space is not checked, because the member only restarts with what it had before.
-pub(super) async fn stop_for_rollback(performer: &Performer<'_>, name: &MemberName) -> Result<(), ExecuteError> {
+pub(super) async fn stop_for_rollback(performer: &Performer<'_>, action: &MemberAction) -> Result<(), ExecuteError> {
+    let name = &action.member;
     let member = performer.world.member(name)?;
+    restart_timer::arm_for_rollback(performer, action).await?;
     let away = member.disconnect().await;
     let timeout = performer.world.cluster.rollout.stop_timeout;
     let stopped = member.runtime.stop(timeout.duration(), Room::Whatever).await;
@@ -111,7 +115,7 @@ async fn restart_with_old_settings(
         ));
     }
     observer.forget(&action.member);
-    stop_for_rollback(performer, &action.member).await?;
+    stop_for_rollback(performer, action).await?;
     settings::roll_back(performer, action).await?;
     let ready = performer.world.cluster.rollout.ready_timeout;
     let started = start_member(performer, action, ready, observer).await;

@@ -2,6 +2,7 @@
 
 use super::{Engine, Failure, can_roll_back};
 use crate::execute::engine::manual_recovery;
+use crate::journal::Ending;
 use crate::plan::model::{Action, Gate, Kind, ReplacementKind, Step, StepId};
 use crate::units::{Fix, Invocation, MemberName, Span, fix, mention, quorate};
 
@@ -74,6 +75,12 @@ impl Engine<'_> {
             format!("check the host, process and log of {named}, and fix the problem")
         };
         vec![Fix::from(first), self.rerun_hint()]
+    }
+
+    /// Returns how a run ends that can no longer act on its hosts. Nothing is known about the cluster, so there is no other advice.
+    pub(in crate::execute) fn cut_off(&self, step: StepId, reason: String) -> Ending {
+        let again = fix!("once the hosts are reachable and no other run is active, run ", self.command());
+        Ending::failure(self.plan.step(step).map(|step| step.id), reason, None, vec![again])
     }
 
     pub(super) fn command(&self) -> Invocation {

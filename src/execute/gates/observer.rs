@@ -142,6 +142,11 @@ impl<'a> Observer<'a> {
         self.files.insert(member.clone(), digest);
     }
 
+    /// Discards the digest of a binary that was replaced outside the run.
+    pub(in crate::execute) fn forget_binary(&mut self, member: &MemberName) {
+        self.files.remove(member);
+    }
+
     /// Records the process of a member that was just started. If it runs the verified binary, its digest need not be
     /// queried again.
     pub fn record_started(&mut self, member: &MemberName, started: &Started) {

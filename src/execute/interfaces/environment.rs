@@ -145,6 +145,27 @@ pub(crate) trait Observer: Send + Sync {
     async fn broken_links(&self, members: &[(&MemberName, &EtcdFacts)]) -> Vec<[MemberName; 2]>;
     /// Fails with the reason if the run has lost a host lock.
     async fn check_locks(&self) -> Result<(), String>;
+    /// Returns whether every locked host responds promptly.
+    async fn is_link_steady(&self) -> bool;
+    /// Returns whether no host has responded lately, without asking any.
+    fn is_link_silent(&self) -> bool;
+    /// Makes one attempt to reach all hosts, and takes the locks again that were lost with their connection.
+    async fn restore_link(&self) -> LinkState;
+}
+
+/// The controller's link to the hosts, and its locks there. Anything but `Up` has a reason.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum LinkState {
+    /// Every host responds, and no other run has had its lock.
+    Up,
+    /// No host responds.
+    Down(String),
+    /// Some hosts respond, and others do not.
+    Partial(String),
+    /// A host responds, but no longer knows this run.
+    LockLost(String),
+    /// Another run holds a lock, or has held it meanwhile.
+    LockTaken(String),
 }
 
 /// The members' certificate files. Replaced files are kept under the ID of `run`.

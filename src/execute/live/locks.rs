@@ -1,11 +1,19 @@
 //! A run's host locks, which are checked before each effect.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::sync::Mutex;
 
 use crate::erased::join_all;
-use crate::host::{Host, HostLock, LockError};
+use crate::execute::interfaces::environment::LinkState;
+use crate::host::{Host, HostLock, LockError, LockPulse, Relocked};
+
+/// A host that takes longer to answer a heartbeat may have been out of reach.
+const MAX_STEADY_DELAY: Duration = Duration::from_secs(5);
+
+/// Two heartbeats are missing after this long.
+const MIN_SILENCE: Duration = Duration::from_secs(12);
 
 /// One lock for each host and path. All are released when the last clone is dropped.
 #[derive(Debug, Clone, Default)]
@@ -44,9 +52,65 @@ impl Locks {
     pub async fn check(&self) -> Result<(), String> {
         let checks = self.0.iter().map(async |lock| {
             let lock = lock.lock().await;
-            lock.check().await.map_err(|why| format!("lost the lock on {} ({}): {why}", lock.host(), lock.path()))
+            lock.check().await.map_err(|why| describe_loss(&lock, &why))
         });
         join_all(checks).await.into_iter().collect()
+    }
+
+    pub(super) async fn are_steady(&self) -> bool {
+        let echoes = self.0.iter().map(async |lock| {
+            let pulse = lock.lock().await.pulse();
+            matches!(tokio::time::timeout(MAX_STEADY_DELAY, pulse.echo()).await, Ok(Ok(())))
+        });
+        !join_all(echoes).await.contains(&false)
+    }
+
+    /// Returns whether no host has answered a heartbeat lately.
+    pub(crate) fn are_silent(&self) -> bool {
+        let is_silent = |lock: &Mutex<HostLock>| {
+            lock.try_lock().is_ok_and(|lock| lock.pulse().age().is_none_or(|age| age > MIN_SILENCE))
+        };
+        !self.is_empty() && self.0.iter().all(is_silent)
+    }
+
+    /// Returns the heartbeats that use the same link as a host. A Lease stands for all pods.
+    pub(super) async fn pulse_of(&self, host: &Host) -> Option<LockPulse> {
+        for lock in self.0.iter() {
+            // Taking a lock again can hold it for long, so only the one that may be this host's is awaited.
+            let is_other = lock.try_lock().is_ok_and(|lock| lock.request().is_some() && lock.host() != host.label());
+            if is_other {
+                continue;
+            }
+            let lock = lock.lock().await;
+            if lock.request().is_none() || lock.host() == host.label() {
+                return Some(lock.pulse());
+            }
+        }
+        None
+    }
+
+    /// Returns whether an earlier run had left a restart timer on the host when it was locked.
+    pub(crate) async fn found_timer_on(&self, host: &Host) -> bool {
+        for lock in self.0.iter() {
+            let lock = lock.lock().await;
+            if lock.host() == host.label() && lock.found_timer() {
+                return true;
+            }
+        }
+        false
+    }
+
+    pub(super) async fn restore(&self) -> LinkState {
+        let attempts = self.0.iter().map(async |lock| {
+            let mut lock = lock.lock().await;
+            match lock.restore().await {
+                Relocked::Held => LinkState::Up,
+                Relocked::Unreachable(why) => LinkState::Down(format!("{}: {why}", lock.host())),
+                Relocked::Lost(why) => LinkState::LockLost(describe_loss(&lock, &why)),
+                Relocked::Taken(why) => LinkState::LockTaken(describe_loss(&lock, &why)),
+            }
+        });
+        combined(join_all(attempts).await)
     }
 
     /// Releases the locks and waits for the hosts to confirm. If another clone still exists, they are released when it
@@ -54,5 +118,40 @@ impl Locks {
     pub async fn release(self) {
         let Ok(locks) = Arc::try_unwrap(self.0) else { return };
         join_all(locks.into_iter().map(|lock| lock.into_inner().release())).await;
+    }
+}
+
+fn describe_loss(lock: &HostLock, why: &str) -> String {
+    format!("lost the lock on {} ({}): {why}", lock.host(), lock.path())
+}
+
+/// Returns the state of the whole link from that of each host.
+fn combined(hosts: Vec<LinkState>) -> LinkState {
+    let any_responds = hosts.iter().any(|state| !matches!(state, LinkState::Down(_)));
+    let gravity = |state: &LinkState| match state {
+        LinkState::Up => 0,
+        LinkState::Down(_) | LinkState::Partial(_) => 1,
+        LinkState::LockLost(_) => 2,
+        LinkState::LockTaken(_) => 3,
+    };
+    // Of equally grave states, the first host's is kept.
+    match hosts.into_iter().rev().max_by_key(gravity) {
+        Some(LinkState::Down(why)) if any_responds => LinkState::Partial(format!("lost the lock on {why}")),
+        Some(gravest) => gravest,
+        None => LinkState::Up,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_link_is_down_only_if_no_host_responds() {
+        let down = |host: &str| LinkState::Down(host.to_owned());
+        assert_eq!(combined(vec![down("h1"), down("h2")]), down("h1"));
+        assert_eq!(combined(vec![LinkState::Up, down("h2")]), LinkState::Partial("lost the lock on h2".to_owned()));
+        let taken = LinkState::LockTaken("h2".to_owned());
+        assert_eq!(combined(vec![down("h1"), taken.clone(), LinkState::Up]), taken);
     }
 }

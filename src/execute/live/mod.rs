@@ -31,8 +31,8 @@ use crate::execute::effects::member::copy_timeout;
 use crate::execute::interfaces::availability::{Answers, Stalled};
 use crate::execute::interfaces::clock::{Clock, SystemClock, millis};
 use crate::execute::interfaces::environment::{
-    AvailabilityProbe, Environment, Events, HostWork, JournalWriter, MemberHandle, MovingMember, Observer, Turn,
-    TurnMoment,
+    AvailabilityProbe, Environment, Events, HostWork, JournalWriter, LinkState, MemberHandle, MovingMember, Observer,
+    Turn, TurnMoment,
 };
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
@@ -183,6 +183,18 @@ impl Observer for World {
 
     async fn check_locks(&self) -> Result<(), String> {
         self.locks.check().await
+    }
+
+    async fn is_link_steady(&self) -> bool {
+        self.locks.are_steady().await
+    }
+
+    fn is_link_silent(&self) -> bool {
+        self.locks.are_silent()
+    }
+
+    async fn restore_link(&self) -> LinkState {
+        self.locks.restore().await
     }
 }
 

@@ -1,5 +1,7 @@
 //! Sends small requests to every member, one at a time, and writes each outcome to the [`Record`].
 
+mod link;
+
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -10,12 +12,13 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval_at, timeout};
 
+use self::link::{EchoSource, ProbedLink};
 use crate::erased::CollectMap as _;
 use crate::etcd::{Client, EtcdError};
 use crate::execute::interfaces::availability::{Answers, Cause, LIVE_CELL, Record, RequestOutcome, Stalled};
 pub use crate::execute::interfaces::environment::FinalStats;
 use crate::execute::interfaces::event::Event;
-use crate::execute::live::world::World;
+use crate::execute::live::world::{MemberWorld, World};
 use crate::knowledge::{ClientApi, Knowledge};
 use crate::observe::served_as;
 use crate::plan::model::{Action, Gate, Plan, StepId};
@@ -33,8 +36,8 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 /// The timeout for a request that must first connect, and possibly authenticate.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
-/// How often the clock is recorded. An ongoing stall grows in steps of this size.
-const TICK_INTERVAL: Duration = Duration::from_millis(50);
+/// A request with TLS and a login takes this many round trips, which its timeout allows for.
+const ROUND_TRIPS_TO_CONNECT: u32 = 8;
 
 /// After this many consecutive failures, a member is probed only once a second.
 const BACKOFF_AFTER: u32 = 50;
@@ -139,7 +142,10 @@ impl Watcher {
             let client = member.client.detached(CONNECT_TIMEOUT);
             let away = member.quiet.begin(&client);
             let requester = Requester { client: client.clone(), probe: policy.probe, api: None, is_connected: false };
+            let link = Arc::new(ProbedLink::new(watched.shared.clone(), name.clone(), echo_source(world, member)));
+            watched.tasks.spawn(link.clone().watch().boxed());
             let member_probe = MemberProbe {
+                link,
                 shared: watched.shared.clone(),
                 name: name.clone(),
                 requester,
@@ -151,20 +157,17 @@ impl Watcher {
             watched.tasks.spawn(member_probe.run().boxed());
             watched.clients.insert(name.clone(), client);
         }
-        watched.tasks.spawn(run_clock(watched.shared.clone()).boxed());
         Self { watched: Some(watched) }
     }
 
     /// Attributes the following requests to this step.
     pub fn enter_step(&self, step: StepId) {
         if let Some(watched) = &self.watched {
-            watched.shared.update(|record, now| {
-                record.tick(now);
-                record.enter_step(step);
-                if let Some(voters) = watched.voters_during.get(&step) {
-                    record.restrict_to(voters);
-                }
-            });
+            let mut record = watched.shared.record();
+            record.enter_step(step);
+            if let Some(voters) = watched.voters_during.get(&step) {
+                record.restrict_to(voters);
+            }
         }
     }
 
@@ -194,7 +197,7 @@ impl Watcher {
     /// notice.
     pub async fn end(&mut self, events: &(dyn Fn(Event) + Send + Sync)) -> FinalStats {
         let Some(mut watched) = self.watched.take() else { return FinalStats::default() };
-        watched.shared.update(Record::tick);
+        watched.shared.update(|record, now| record.close(now, link::MAX_GAP));
         watched.tasks.shutdown().await;
         let left = timeout(CLEANUP_TIMEOUT, watched.clean_up()).await.unwrap_or(Cleanup::KeyLeft);
         if left == Cleanup::KeyLeft {
@@ -278,12 +281,13 @@ fn probe_stopped_notice(error: &str) -> String {
     )
 }
 
-async fn run_clock(shared: Arc<Shared>) {
-    let mut ticks = tokio::time::interval(TICK_INTERVAL);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    while shared.denied.borrow().is_none() {
-        ticks.tick().await;
-        shared.update(Record::tick);
+fn echo_source(world: &World, member: &MemberWorld) -> EchoSource {
+    if world.cluster.runtime.has_hosts() && member.host.is_local() {
+        EchoSource::Nothing
+    } else if world.locks.is_empty() {
+        EchoSource::Version(member.client.detached(CONNECT_TIMEOUT))
+    } else {
+        EchoSource::Lock(world.locks.clone(), member.host.clone())
     }
 }
 
@@ -291,6 +295,7 @@ async fn run_clock(shared: Arc<Shared>) {
 struct MemberProbe {
     shared: Arc<Shared>,
     name: MemberName,
+    link: Arc<ProbedLink>,
     requester: Requester,
     away: watch::Receiver<bool>,
     pause: Duration,
@@ -323,18 +328,17 @@ impl MemberProbe {
             let result = tokio::select! {
                 biased;
                 true = is_away(&mut self.away) => None,
-                result = self.requester.request(&self.shared.knowledge) => Some(result),
+                result = self.requester.request(&self.shared.knowledge, self.link.latency()) => Some(result),
             };
             let Some(result) = result else {
                 self.requester.forget();
                 continue;
             };
-            let took = started.elapsed();
             let outcome = match &result {
                 Ok(()) => RequestOutcome::Answered,
                 Err(failure) => RequestOutcome::Failed(failure.cause()),
             };
-            self.shared.update(|record, now| record.record_attempt(&self.name, outcome, took, now));
+            self.link.record(outcome, started).await;
             failures = if result.is_ok() { 0 } else { failures + 1 };
             match result {
                 Err(ProbeError::Etcd(error @ EtcdError::Denied { .. })) => {
@@ -414,8 +418,11 @@ struct Requester {
 }
 
 impl Requester {
-    async fn request(&mut self, knowledge: &Knowledge) -> Result<(), ProbeError> {
-        let limit = if self.is_connected { REQUEST_TIMEOUT } else { CONNECT_TIMEOUT };
+    async fn request(&mut self, knowledge: &Knowledge, latency: Duration) -> Result<(), ProbeError> {
+        let limit = match self.is_connected {
+            true => REQUEST_TIMEOUT + latency * 2,
+            false => CONNECT_TIMEOUT + latency * ROUND_TRIPS_TO_CONNECT,
+        };
         let result = match timeout(limit, self.once(knowledge)).await {
             Ok(result) => result.map_err(ProbeError::Etcd),
             Err(_) => {

@@ -42,6 +42,8 @@ pub(super) async fn reboot(world: &World, turn: &Turn<'_>, reboot: &Reboot) -> P
     if let Some(obstacle) = turn.wait_for(format!("the host of {name} to be idle"), MAX_BUSY_WAIT, requesting).await? {
         return Ok(not_rebooted(name, &obstacle));
     }
+    // The reboot ends the member's restart timer.
+    host.set_fence(None);
     let timeout = reboot.timeout.duration();
     let restarting = tokio::time::timeout(timeout, await_new_boot(host, &reboot.boot_id));
     let Ok(boot_id) = turn.wait_for(format!("the host of {name} to reboot"), timeout, restarting).await else {

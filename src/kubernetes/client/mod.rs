@@ -86,9 +86,10 @@ fn to_http(
         Request::Patch { name, part: Some(part), patch } => {
             collection.patch_subresource(part, name, &patch_params, &Patch::Strategic(patch))
         }
-        Request::Delete { name, uid } => {
+        Request::Delete { name, uid, awaits_dependents } => {
             let same_object = Preconditions { uid: Some(uid.to_owned()), resource_version: None };
-            collection.delete(name, &DeleteParams::default().preconditions(same_object))
+            let params = if awaits_dependents { DeleteParams::foreground() } else { DeleteParams::default() };
+            collection.delete(name, &params.preconditions(same_object))
         }
         Request::Log { pod, container, run, max_lines, has_times } => {
             let params = LogParams {

@@ -15,6 +15,9 @@ pub(super) const SHELL: &str = "shell";
 pub(super) const SET_LABEL: &str = "quorate/helper-of";
 pub(super) const LOCKED_LABEL: &str = "quorate/holds-lock";
 
+/// The longest that a holder pod keeps a member stopped.
+const MAX_HOLD_SECONDS: u32 = 24 * 60 * 60;
+
 const SCRATCH: &str = "quorate-scratch";
 /// Where the helper finds the directory `.quorate` of the member's volume.
 const OWN_DIR: &str = "/quorate/volume";
@@ -113,6 +116,28 @@ impl Blueprint<'_> {
             "ownerReferences": [self.set.owner_reference(false)],
         });
         json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec})
+    }
+
+    /// Returns a holder for the member's pod. See [`super::holder`].
+    pub fn holder_manifest(&self) -> Value {
+        let mut pod = self.manifest();
+        let data = data_mount(self.member, self.data_dir).unwrap_or_default();
+        let mut holder = self.script(SHELL, include_str!("hold.sh"), &data.mount_path);
+        holder["volumeMounts"] = pod["spec"]["containers"][0]["volumeMounts"].take();
+        holder["resources"] = self.size.for_idle_container(self.member.etcd());
+        pod["spec"]["containers"] = json!([holder]);
+        // The helper has done their work.
+        pod["spec"]["initContainers"] = Value::Null;
+        pod["spec"]["terminationGracePeriodSeconds"] = json!(MAX_HOLD_SECONDS);
+        pod["metadata"]["generateName"] = json!(format!("quorate-hold-{}-", self.member.name()));
+        pod["metadata"]["ownerReferences"] = json!([{
+            "apiVersion": "v1",
+            "kind": "Pod",
+            "name": self.member.name(),
+            "uid": self.member.uid(),
+            "blockOwnerDeletion": true,
+        }]);
+        pod
     }
 
     /// Returns a helper without the member's volumes, whose image runs under its own account.

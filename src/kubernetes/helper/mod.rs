@@ -1,6 +1,7 @@
 //! A helper pod is the host of a member of a StatefulSet. It has a shell, the member's volumes and the files of its images,
 //! and stays while the member's own pod is replaced. It keeps nothing, so another can take its place at any time.
 
+mod holder;
 mod manifest;
 mod size;
 
@@ -23,7 +24,8 @@ const DEFAULT_IMAGE: &str = "docker.io/library/debian:13-slim";
 /// Allows for pulling an image.
 const START_TIMEOUT: Duration = Duration::from_secs(180);
 const SCHEDULING_TIMEOUT: Duration = Duration::from_secs(15);
-const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(20);
+/// A restart timer expires after four of these.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Account {
@@ -50,6 +52,7 @@ pub(crate) struct Helper {
     /// The StatefulSet when the command began.
     first_read: SetObject,
     current: Mutex<Option<HelperPod>>,
+    holder: Mutex<Option<HelperPod>>,
 }
 
 /// It is deleted on drop.
@@ -61,6 +64,11 @@ struct HelperPod {
 }
 
 impl Helper {
+    /// The directory of the restart timer. It is on the member's volume, which the holder pod has too.
+    pub const TIMER_DIR: &str = "/quorate/volume/timer";
+    /// The file that the controller touches.
+    pub const CONTACT_FILE: &str = "/quorate/alive";
+
     pub async fn start(set: Arc<PodSet>, request: HelperRequest<'_>) -> Result<Self, KubeError> {
         let HelperRequest { member, data_dir, holds_lock, size } = request;
         let first_read = set.read().await?;
@@ -73,6 +81,7 @@ impl Helper {
             size,
             first_read,
             current: Mutex::new(None),
+            holder: Mutex::new(None),
         };
         helper.running_pod().await?;
         Ok(helper)
@@ -154,6 +163,16 @@ impl Helper {
                 missing_claims.insert(claim.to_owned());
             }
         }
+        let mut pod = self.start_pod(self.blueprint(member, &missing_claims).await?.manifest()).await?;
+        pod.lacks_claims = !missing_claims.is_empty();
+        Ok(pod)
+    }
+
+    async fn blueprint<'a>(
+        &'a self,
+        member: &'a SetPod,
+        missing_claims: &'a BTreeSet<String>,
+    ) -> Result<Blueprint<'a>, KubeError> {
         let mut blueprint = Blueprint {
             set: &self.first_read,
             member,
@@ -162,12 +181,10 @@ impl Helper {
             holds_lock: self.holds_lock,
             size: self.size,
             account: NOBODY,
-            missing_claims: &missing_claims,
+            missing_claims,
         };
         blueprint.account = self.account(&blueprint).await?;
-        let mut pod = self.start_pod(blueprint.manifest()).await?;
-        pod.lacks_claims = !missing_claims.is_empty();
-        Ok(pod)
+        Ok(blueprint)
     }
 
     /// Returns the account that the member runs under. Only recent nodes report that of an image.
@@ -253,13 +270,12 @@ impl Drop for HelperPod {
 }
 
 async fn keep_alive(namespace: Namespace, pod: String) {
-    let words = ["touch", "/quorate/alive"].map(str::to_owned);
+    let words = ["touch", Helper::CONTACT_FILE].map(str::to_owned);
     loop {
         tokio::time::sleep(HEARTBEAT_INTERVAL).await;
-        if let Ok(process) = namespace.exec(&pod, SHELL, &words).await {
-            // A helper that has ended is replaced at its next use.
-            let _ = tokio::time::timeout(HEARTBEAT_INTERVAL, process.exit_code).await;
-        }
+        let touch = async { namespace.exec(&pod, SHELL, &words).await?.exit_code.await };
+        // A helper that has ended is replaced at its next use.
+        let _ = tokio::time::timeout(HEARTBEAT_INTERVAL, touch).await;
     }
 }
 

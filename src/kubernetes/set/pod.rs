@@ -12,6 +12,9 @@ use crate::units::image::STOPPED_SUFFIX;
 /// Keeps a stopped pod from being replaced by a running one, if it is evicted or deleted.
 pub(super) const FINALIZER: &str = "quorate/stopped";
 
+/// Kubernetes removes this one by itself, once the pod's holder is gone.
+pub(super) const HELD_FINALIZER: &str = "foregroundDeletion";
+
 /// The pod as it is or, if it does not exist, as it would be created.
 #[derive(Debug, Clone)]
 pub(crate) struct SetPod {
@@ -59,7 +62,7 @@ impl SetPod {
     }
 
     pub fn has_finalizer(&self) -> bool {
-        self.metadata().has_finalizer(FINALIZER)
+        self.metadata().has_finalizer(FINALIZER) || self.metadata().has_finalizer(HELD_FINALIZER)
     }
 
     pub fn is_running(&self) -> bool {

@@ -2,12 +2,14 @@
 //!
 //! An invalid image stops etcd's container, while the pod keeps its node and its address. Where a policy rejects such an image,
 //! the pod is deleted instead. In both cases a finalizer keeps the controller from replacing it.
+//!
+//! Only a run can undo either. So the pod of a rolling pass is deleted in the foreground, and lasts as long as its holder pod.
 
 use std::time::Duration;
 
 use serde_json::json;
 
-use super::pod::FINALIZER;
+use super::pod::{FINALIZER, HELD_FINALIZER};
 use super::{Launch, PodSet, REACTION_TIMEOUT, SetPod};
 use crate::kubernetes::objects::{ObjectKind, unless_overtaken};
 use crate::kubernetes::{KubeError, Wait};
@@ -36,6 +38,24 @@ impl PodSet {
                 }
             } else if !pod.is_terminating() {
                 unless_overtaken(self.request_stop(&pod).await)?;
+            }
+            wait.pause(|| format!("the kubelet has not stopped {}", pod.name())).await?;
+        }
+    }
+
+    /// Deletes a pod that has a holder, and waits until its containers have ended.
+    pub async fn stop_while_held(&self, pod: &SetPod) -> Result<(), KubeError> {
+        let set = self.update(&|set| set.set_launch(pod, set.launch_of(pod))).await?;
+        self.ward_off_autoscalers(&self.pods(&set).await?).await?;
+        self.namespace.delete_pod_after_dependents(pod).await?;
+        let wait = Wait::up_to(pod.grace_period() + REACTION_TIMEOUT);
+        loop {
+            let current = self.pod(&set, pod.name()).await?;
+            if current.uid() != pod.uid() {
+                return Err(KubeError::Failed(format!("pod {} was replaced while it was to stay stopped", pod.name())));
+            }
+            if current.has_ended() {
+                return Ok(());
             }
             wait.pause(|| format!("the kubelet has not stopped {}", pod.name())).await?;
         }
@@ -71,7 +91,7 @@ impl PodSet {
     }
 
     pub(super) async fn remove_finalizer(&self, pod: &SetPod) -> Result<(), KubeError> {
-        let patch = json!({"metadata": {"$deleteFromPrimitiveList/finalizers": [FINALIZER]}});
+        let patch = json!({"metadata": {"$deleteFromPrimitiveList/finalizers": [FINALIZER, HELD_FINALIZER]}});
         unless_overtaken(self.namespace.patch_pod(pod.name(), patch).await).map(drop)
     }
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::create::CREATE_DEADLINE;
 use super::data_swap::{RENAME_DEADLINE, check_id, checked};
+use super::restart_timer::{self, Comeback, SavedScript, TimerRequest};
 use super::service::{LAST_LINES, parse_state, start_deadline, started, stopped};
 use super::{
     CreateSpec, DataPaths, Digest, Installer, LogLines, MemberNow, MemberRuntime, RetiredService, Room, START_WATCH,
@@ -13,6 +14,9 @@ use crate::host::Host;
 use crate::runtime::response::run_script;
 use crate::runtime::service::MARGIN;
 use crate::runtime::{HostCall, RuntimeError, Site, scripts};
+
+/// How long a restart timer watches the process. No gate follows its start.
+const TIMER_WATCH: Duration = Duration::from_secs(1);
 
 pub(super) struct ProcessMember<'a> {
     pub host: &'a Host,
@@ -55,6 +59,14 @@ impl MemberRuntime for ProcessMember<'_> {
 
     fn start(&self, watch: Duration) -> HostCall<'_, StartOutcome> {
         Box::pin(async move { self.start_joining(&[], watch).await })
+    }
+
+    fn arm_timer<'a>(&'a self, request: &'a TimerRequest<'a>) -> HostCall<'a, ()> {
+        Box::pin(async move {
+            let args = [self.dir, &hundredths(TIMER_WATCH), LAST_LINES, &self.site.data_dir, self.wal_dir()];
+            let start = SavedScript::new(scripts::START_PROCESS, &args);
+            restart_timer::arm(self.host, self.site, request, Comeback::of_binary(start, self.site)).await
+        })
     }
 
     fn start_joining<'a>(&'a self, more: &'a [String], watch: Duration) -> HostCall<'a, StartOutcome> {

@@ -22,6 +22,7 @@ main() {
         digest "$staged_file"
         [ "$digest" = "$new" ] || refuse digest "$staged_file has digest ${digest:-unreadable}"
     fi
+    keep_for_timer "$path"
     # The directory is not synced. After a power loss the old binary may be back, and the next observation detects that.
     output=$(mv -f -- "$staged_file" "$path" 2>&1) || refuse_failed "renaming $staged_file to $path" "$output"
     emit state swapped

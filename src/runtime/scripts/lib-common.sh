@@ -35,7 +35,41 @@ emit_lines() {
     awk -v before="$nonce $1 " "$shortened"' { print before shortened($0) }'
 }
 
+# The directory of the member's restart timer, if this script runs under one (restart-timer.sh).
+timer=${quorate_timer:-} disarms_timer=no
+
+# Call this before a start. The member may then run with its changed files, so the timer must leave them. The end of the
+# script disarms the timer.
+commit_to_start() {
+    [ -n "$timer" ] || return 0
+    mv -f -- "$timer/changed" "$timer/committed" 2>/dev/null
+    disarms_timer=yes
+}
+
+# Sets $timer_pid to the timer's process. Fails if that has ended.
+find_timer_process() {
+    { read -r timer_pid timer_started <"$timer/process"; } 2>/dev/null &&
+        read_process "$timer_pid" && [ "$started" = "$timer_started" ]
+}
+
+# Removes the timer, its process, and the previous files that it has kept.
+remove_timer() {
+    ! find_timer_process || kill "$timer_pid" 2>/dev/null
+    cat -- "$timer/changed" "$timer/committed" 2>/dev/null | while IFS= read -r changed; do
+        changed=${changed#* }
+        rm -f -- "${changed%/*}/.${changed##*/}.quorate-old"
+        # That file may have been all that was left in the directory of a drop-in.
+        case $changed in *.service.d/*) rmdir -- "${changed%/*}" 2>/dev/null ;; esac
+    done
+    # A script may register itself during the first attempt.
+    rm -rf -- "$timer" 2>/dev/null || rm -rf -- "$timer"
+}
+
 finish() {
+    if [ "$disarms_timer" = yes ]; then
+        remove_timer
+        emit timer disarmed
+    fi
     emit end "$1"
     exit 0
 }

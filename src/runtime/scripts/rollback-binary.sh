@@ -24,6 +24,7 @@ main() {
     else
         link_saved || copy_saved || link_saved_anyway
     fi
+    keep_for_timer "$path"
     output=$(mv -f -- "$staged_file" "$path" 2>&1) || {
         rm -f -- "$staged_file"
         refuse_failed "renaming $staged_file to $path" "$output"

@@ -1,5 +1,6 @@
 # Starts the container, and waits until etcd runs in it or it has failed. Further arguments: SECONDS LINES.
 main() {
+    commit_to_start
     [ -z "$unit" ] || enable_if_first_start "$unit"
     seconds=$1 lines=$2 since=$(date +%s.%N | sed 's/\.[^0-9].*//; s/\.$//; s/\(\.......\).*/\1/')
     now

@@ -2,6 +2,7 @@
 #
 # ONCE, if not empty, is a manifest for this start only. The folder then gets a link to a file under /run, which a reboot removes.
 main() {
+    commit_to_start
     open_pod "$1" "$2"
     seconds=$3 lines=$4 once_text=$5
     [ -f "$definition" ] || refuse missing "$manifest does not exist"

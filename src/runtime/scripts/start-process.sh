@@ -4,6 +4,7 @@
 # its own session, so it outlives the connection and has no terminal. A supervisor waits for it and records its exit
 # status.
 main() {
+    commit_to_start
     dir=$(cd -P -- "$1" 2>/dev/null && pwd) || refuse missing "$1 does not exist"
     max=$2 lines=$3 data=$4 wal=$5
     shift 5

@@ -8,6 +8,7 @@
 #   ended     until end-joining.sh
 main() {
     unit=$1 seconds=$2 lines=$3 until=${5-}
+    commit_to_start
     [ -n "$until" ] || enable_if_first_start "$unit"
     if [ -n "$until" ]; then
         # A lost connection must not leave the drop-in behind.

@@ -45,6 +45,7 @@ main() {
     [ "$digest" = "$before" ] || refuse digest "$requested has digest ${digest:-unreadable}"
     [ -z "$saved" ] || save_settings
     if [ "$after" = "$empty_digest" ]; then
+        keep_for_timer "$path"
         output=$(rm -f -- "$staged_file" "$path" 2>&1) || refuse_failed "removing $path" "$output"
         remove_drop_in_dir
         reload_systemd
@@ -58,6 +59,7 @@ main() {
         emit state ready
         finish ok
     fi
+    keep_for_timer "$path"
     output=$(mv -f -- "$staged_file" "$path" 2>&1) || refuse_failed "renaming $staged_file to $path" "$output"
     reload_systemd
     emit state changed

@@ -48,6 +48,9 @@ impl Orchestrator for Helper {
             if !installs {
                 return Ok(SettingsState::Ready);
             }
+            if host.fence().is_some() {
+                run_script(host, scripts::CHECK_TIMER, &[], MARGIN).await?;
+            }
             self.set.set_launch(&pod, &with_text(launch, kind, &edited)).await.map_err(failed)?;
             Ok(SettingsState::Changed)
         })

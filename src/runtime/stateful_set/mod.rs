@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use super::data_swap::{RENAME_DEADLINE, check_id, checked};
 use super::image::{ImageInstaller, usable_image};
 use super::response::{run_script, sanitize};
+use super::restart_timer::{self, Comeback, SavedScript, TimerOrder, TimerRequest};
 use super::service::{LAST_LINES, MARGIN};
 use super::{
     CreateSpec, DataPaths, Death, Digest, Exit, Installer, LogCursor, LogLines, MemberNow, MemberRuntime, ProcessNow,
@@ -48,16 +49,37 @@ impl SetMember<'_> {
     /// A restore carries the scripts' files over to the new data.
     async fn start_disarmed(&self, options: &[String], watch: Duration) -> Result<StartOutcome, RuntimeError> {
         self.disarm_scripts().await?;
-        self.start_pod(options, watch).await.map_err(|error| self.error(error))
+        self.check_timer().await?;
+        let already = self.replace_pod(options).await.map_err(|error| self.error(error))?;
+        // Only now, because Kubernetes replaces the pod once its timer is gone, with whatever the template has then.
+        restart_timer::settle(self.installer.host, TimerOrder::Disarm).await?;
+        match already {
+            Some(pod) => Ok(self.started(&pod, true)),
+            None => self.watch_pod(options, watch).await.map_err(|error| self.error(error)),
+        }
     }
 
-    async fn start_pod(&self, options: &[String], watch: Duration) -> Result<StartOutcome, KubeError> {
+    /// Fails if the restart timer has expired. Requests to the API server are not fenced off by it, unlike scripts.
+    async fn check_timer(&self) -> Result<(), RuntimeError> {
+        let host = self.installer.host;
+        if host.fence().is_some() {
+            run_script(host, scripts::CHECK_TIMER, &[], MARGIN).await?;
+        }
+        Ok(())
+    }
+
+    /// Returns the pod if it stays, because it already runs what it should.
+    async fn replace_pod(&self, options: &[String]) -> Result<Option<SetPod>, KubeError> {
         let set = &self.helper.set;
         let pod = self.helper.member_pod().await?;
         if options.is_empty() && set.runs_its_launch(&set.read().await?, &pod).await? {
-            return Ok(self.started(&pod, true));
+            return Ok(Some(pod));
         }
         set.recreate(pod.name(), options).await?;
+        Ok(None)
+    }
+
+    async fn watch_pod(&self, options: &[String], watch: Duration) -> Result<StartOutcome, KubeError> {
         let wait = Wait::up_to(START_TIMEOUT + watch);
         let is_joining = !options.is_empty();
         let mut running_since = None;
@@ -191,7 +213,11 @@ impl MemberRuntime for SetMember<'_> {
             }
             self.disarm_scripts().await?;
             let since = Instant::now();
-            self.helper.set.stop(&pod).await.map_err(|error| self.error(error))?;
+            let stopped = match self.helper.is_holding(&pod).await {
+                true => self.helper.set.stop_while_held(&pod).await,
+                false => self.helper.set.stop(&pod).await,
+            };
+            stopped.map_err(|error| self.error(error))?;
             let exit = last_exit(&self.pod().await?);
             Ok(match pod.is_running() {
                 true => StopOutcome::Stopped { exit, took: since.elapsed() },
@@ -202,6 +228,20 @@ impl MemberRuntime for SetMember<'_> {
 
     fn start(&self, watch: Duration) -> HostCall<'_, StartOutcome> {
         Box::pin(self.start_disarmed(&[], watch))
+    }
+
+    /// The timer runs in the helper, which has no rights in the cluster. All that it does is to end the holder pod.
+    fn arm_timer<'a>(&'a self, request: &'a TimerRequest<'a>) -> HostCall<'a, ()> {
+        Box::pin(async move {
+            let host = self.installer.host;
+            let release = SavedScript::new(scripts::RELEASE_POD, &[&restart_timer::timer_dir(host)?]);
+            restart_timer::arm(host, self.site, request, Comeback::of_image(release)).await?;
+            if let Err(error) = self.helper.start_holder().await {
+                restart_timer::settle(host, TimerOrder::Disarm).await?;
+                return Err(self.error(error));
+            }
+            Ok(())
+        })
     }
 
     /// The options stay in this pod, where etcd no longer reads them. A learner may fail its probe, so that is not awaited.

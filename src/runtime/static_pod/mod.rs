@@ -6,6 +6,7 @@ use super::create::CREATE_DEADLINE;
 use super::data_swap::{RENAME_DEADLINE, check_id, checked};
 use super::image::ImageInstaller;
 use super::response::{Response, run_script};
+use super::restart_timer::{self, Comeback, SavedScript, TimerRequest};
 use super::scripts::Text;
 use super::service::{LAST_LINES, MARGIN, parse_state, start_deadline, started, stopped};
 use super::{
@@ -68,6 +69,15 @@ impl MemberRuntime for PodMember<'_> {
     /// There is no process to watch until the kubelet has started it, so this waits for that, however short `watch` is.
     fn start(&self, _watch: Duration) -> HostCall<'_, StartOutcome> {
         Box::pin(self.start_from(""))
+    }
+
+    fn arm_timer<'a>(&'a self, request: &'a TimerRequest<'a>) -> HostCall<'a, ()> {
+        Box::pin(async move {
+            let timeout = START_TIMEOUT.as_secs().to_string();
+            let args = [self.site.binary.as_str(), &self.site.data_dir, &timeout, LAST_LINES, ""];
+            let start = SavedScript::new(scripts::START_POD, &args);
+            restart_timer::arm(self.installer.host, self.site, request, Comeback::of_image(start)).await
+        })
     }
 
     /// The options stay in the manifest, as they do after `kubeadm join`, because removing them would restart the member.

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use super::create::CREATE_DEADLINE;
 use super::data_swap::{RENAME_DEADLINE, check_id, checked};
+use super::restart_timer::{self, Comeback, SavedScript, TIMER_WATCH, TimerRequest};
 use super::service::{LAST_LINES, parse_state, start_deadline, started, stopped};
 use super::{
     CreateSpec, DataPaths, Digest, Installer, LogLines, MemberNow, MemberRuntime, RetiredService, Room, START_WATCH,
@@ -69,6 +70,13 @@ impl MemberRuntime for SystemdMember<'_> {
         Box::pin(async move {
             let args = [self.unit, &seconds(watch), LAST_LINES];
             started(&run_script(self.host, scripts::START_SYSTEMD, &args, start_deadline(watch)).await?)
+        })
+    }
+
+    fn arm_timer<'a>(&'a self, request: &'a TimerRequest<'a>) -> HostCall<'a, ()> {
+        Box::pin(async move {
+            let start = SavedScript::new(scripts::START_SYSTEMD, &[self.unit, &seconds(TIMER_WATCH), LAST_LINES]);
+            restart_timer::arm(self.host, self.site, request, Comeback::of_binary(start, self.site)).await
         })
     }
 

@@ -47,6 +47,8 @@ pub struct Session {
     pub(in crate::session) backups_by_name: Option<Arc<backups_by_name::BackupsByName>>,
     /// The cluster's record as of the latest observation.
     pub(in crate::session) identified: Mutex<Option<IdentityRecord>>,
+    /// What the restart timers of earlier runs have done, until that has been reported.
+    pub(in crate::session) timer_reports: Mutex<Vec<crate::runtime::restart_timer::TimerReport>>,
     /// The branch that the user has named, for when the members show none.
     pub(crate) chosen_branch: Option<BranchId>,
     /// The record of the copy that this session builds.
@@ -117,6 +119,7 @@ impl Session {
             until: None,
             backups_by_name: None,
             identified: Mutex::default(),
+            timer_reports: Mutex::default(),
             chosen_branch: None,
             new_copy: OnceLock::new(),
             is_copy_source: false,

@@ -45,6 +45,7 @@ impl Session {
         events: Events<'_>,
     ) -> Result<Ran, SessionError> {
         tracing::debug!("starting the run");
+        self.report_timers(events);
         let lock = self.lock.as_ref().ok_or(SessionError::NotLocked)?;
         if !live.locks.missing.is_empty() {
             return Err(SessionError::from_causes(&live.locks.missing, |missing| SessionError::HostsNotLocked {
@@ -86,6 +87,10 @@ impl Session {
                 execute(plan, &world, &run, &controller(), stop, &on_event),
             )
             .await?;
+        // Whatever follows would only add its own errors to the one cause.
+        if ending != Ending::Succeeded && live.locks.held.are_silent() {
+            return Ok(Ran { run, ending });
+        }
         if ending == Ending::Succeeded {
             Box::pin(self.mark_after_run(plan, live, &run.id, events)).await;
             self.report_lost_passwords(plan, live, events).await;

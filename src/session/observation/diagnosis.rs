@@ -75,6 +75,10 @@ impl Session {
         if !plan.kind.is_phase_of_apply() && !plan.kind.is_maintenance() {
             return;
         }
+        // Without a link, every host would look dead.
+        if live.locks.held.are_silent() {
+            return;
+        }
         let observation = self.observe_again(Purpose::Check, &self.cluster, &live.hosts).await;
         let mut causes = self.diagnose(&observation.inventory);
         let situation = causes::situation(&self.cluster, &observation.inventory, &causes);

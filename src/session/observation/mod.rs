@@ -8,4 +8,5 @@ pub(crate) mod identity;
 pub(super) mod kubeadm;
 pub(super) mod observe;
 pub(super) mod stateful_set;
-pub(super) mod tools;
+pub(super) mod timers;
+mod tools;

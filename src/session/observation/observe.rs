@@ -162,6 +162,9 @@ impl Session {
         let (hosts, locks, observations) = self.connector().connect(&cluster, needs_files, observe_on).await?;
         let mut observations: Vec<_> = observations.into_iter().flatten().collect();
         let options = options();
+        if Box::pin(self.expire_earlier_timers(&cluster, &hosts, &locks, &options)).await? {
+            observations.clear();
+        }
         let is_observed = |name: &MemberName| observations.iter().any(|observed| observed.view.name == *name);
         let remaining = cluster.members.iter().filter(|member| !is_observed(&member.name));
         let each = remaining.filter_map(|member| {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::execute::availability::{Answers, Measured};
+use crate::execute::availability::{Answers, Measured, Strip};
 use crate::execute::event::MemberStrip;
 use crate::plan::model::{Plan, StepId};
 use crate::spec::model::Probe;
@@ -42,7 +42,11 @@ pub(in crate::view) fn answers_sentence(answers: &Answers) -> String {
         errors => format!("{} failed ({})", grouped(errors), each.join(", ")),
     };
     let latency = latency(cluster).map(|latency| format!("; {latency}")).unwrap_or_default();
-    format!("{} {} through {through}, {failures}{latency}", grouped(cluster.tries), noun(*probe))
+    let unknown = match answers.strip.as_ref().map_or(0, Strip::unknown_ms) {
+        short if short < MIN_STALL_MS => String::new(),
+        long => format!("; unknown for about {}, in which the controller could not measure", milliseconds(long)),
+    };
+    format!("{} {} through {through}, {failures}{latency}{unknown}", grouped(cluster.tries), noun(*probe))
 }
 
 fn latency(measured: &Measured) -> Option<String> {

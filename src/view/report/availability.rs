@@ -55,7 +55,8 @@ fn lanes(strip: &Strip, took_ms: u64) -> Vec<Value> {
     // The strip and the journal both start with the run. Anything after the last entry is not drawn.
     let percent = |ms: u64| (ms.min(took_ms) as f64) * 100.0 / (took_ms.max(1) as f64);
     let lane = |(name, letters): (&crate::units::MemberName, &String)| {
-        let marks: Vec<Mark> = letters.chars().filter_map(Mark::of_letter).collect();
+        // Unknown time stays blank.
+        let marks: Vec<Mark> = letters.chars().map(|letter| Mark::of_letter(letter).unwrap_or_default()).collect();
         let mut spans = Vec::new();
         let mut place = 0;
         for same in marks.chunk_by(|one, next| one == next) {

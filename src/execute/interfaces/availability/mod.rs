@@ -10,8 +10,8 @@
 //! notices if it fails over to the next member, and the benchmarks' writing client measures it the same way. A stall of
 //! one member is the time between two of its responses. The time before the first response is not a stall, and an
 //! ongoing stall counts with its length so far. Stalls include the probe's own pauses, so values around the probe
-//! interval (by default 200 ms for one member) are meaningless. Time during which the controller was suspended and sent
-//! no requests does not count.
+//! interval (by default 200 ms for one member) are meaningless. Time in which the controller could not measure, because
+//! it was suspended or its link was slow or lost, is unknown and does not count.
 
 mod histogram;
 mod quiet;

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use crate::erased::CollectMap as _;
+use crate::erased::{CollectMap as _, Order as _};
 use crate::execute::interfaces::availability::histogram::Histogram;
 use crate::execute::interfaces::availability::strip::{LIVE_CELL, Mark, RecentStrip, RunStrip};
 use crate::execute::interfaces::availability::{Answers, Causes, Measured, Strip};
@@ -61,9 +61,9 @@ impl Tally {
         }
     }
 
-    fn update_stall(&mut self, last: Option<Duration>, now: Duration) {
-        let Some(last) = last else { return };
-        let gap = now.saturating_sub(last);
+    fn update_stall(&mut self, silence: Silence) {
+        let Some(last) = silence.last else { return };
+        let gap = silence.measured_until.saturating_sub(last);
         if gap > self.stall {
             self.stall = gap;
             self.stalled_at = Some(last);
@@ -98,10 +98,54 @@ struct Tallies {
 struct Member {
     /// It has not joined yet, or has left.
     is_left_out: bool,
-    last: Option<Duration>,
+    silence: Silence,
     took: Option<Duration>,
     whole: RunStrip,
+    /// Has a mark wherever the controller could not measure.
+    unmeasured: RunStrip,
     recent: RecentStrip,
+}
+
+impl Member {
+    fn advance(&mut self, now: Duration, max_gap: Duration) {
+        if let Some(since) = self.silence.advance(now, max_gap) {
+            self.unmeasured.note(Mark::Failed, since, now);
+        }
+    }
+
+    fn letters(&self, cell: Duration) -> String {
+        let mut letters: Vec<char> = self.whole.letters(cell).chars().collect();
+        let not_asked = Mark::NotAsked.letter();
+        for (index, _) in self.unmeasured.letters(cell).chars().enumerate().filter(|(_, mark)| *mark != not_asked) {
+            letters.resize(letters.len().max(index + 1), not_asked);
+            if letters[index] == not_asked {
+                letters[index] = Strip::UNKNOWN;
+            }
+        }
+        letters.into_iter().collect()
+    }
+}
+
+/// The time since the last response, without the time in which the controller could not measure.
+#[derive(Debug, Default, Clone, Copy)]
+struct Silence {
+    /// The last response, moved later by the unmeasured time since.
+    last: Option<Duration>,
+    measured_until: Duration,
+}
+
+impl Silence {
+    /// Notes that the controller can measure now. After a longer gap than `max_gap`, returns since when it could not.
+    fn advance(&mut self, now: Duration, max_gap: Duration) -> Option<Duration> {
+        let since = self.measured_until;
+        self.measured_until = since.max(now);
+        let gap = now.saturating_sub(since);
+        if gap <= max_gap {
+            return None;
+        }
+        self.last = Some(self.last? + gap);
+        Some(since)
+    }
 }
 
 /// The statistics of a run, for each member and each unfinished step.
@@ -110,9 +154,8 @@ pub struct Record {
     probe: Probe,
     max_stall: Option<Duration>,
     members: BTreeMap<MemberName, Member>,
-    /// The time of the last response from any member.
-    last: Option<Duration>,
-    last_tick: Duration,
+    /// The time since the last response from any member.
+    silence: Silence,
     step: Option<StepId>,
     steps: BTreeMap<StepId, Tallies>,
     all: Tallies,
@@ -126,8 +169,7 @@ impl Record {
             probe,
             max_stall,
             members: members.into_iter().map(|name| (name, Member::default())).collect_map(),
-            last: None,
-            last_tick: Duration::ZERO,
+            silence: Silence::default(),
             step: None,
             steps: BTreeMap::new(),
             all: Tallies::default(),
@@ -145,7 +187,7 @@ impl Record {
         for (name, member) in &mut self.members {
             member.is_left_out = !voters.contains(name);
             if member.is_left_out {
-                member.last = None;
+                member.silence.last = None;
                 member.took = None;
             }
         }
@@ -158,6 +200,40 @@ impl Record {
     /// Records a request that ended at `now`.
     pub fn record_attempt(&mut self, name: &MemberName, outcome: RequestOutcome, took: Duration, now: Duration) {
         self.tick(now);
+        self.count(name, outcome, took, now);
+    }
+
+    /// Like [`Self::record_attempt`], for a request over a link that is known to have worked. See [`Self::confirm_link`].
+    pub(in crate::execute) fn record_over_link(
+        &mut self,
+        name: &MemberName,
+        (outcome, took): (RequestOutcome, Duration),
+        now: Duration,
+        max_gap: Duration,
+    ) {
+        if outcome == RequestOutcome::Answered {
+            self.silence.advance(now, max_gap);
+        }
+        self.confirm_link(name, now, max_gap);
+        self.count(name, outcome, took, now);
+    }
+
+    /// Advances the time for a member whose link is known to work now. A longer gap than `max_gap` since the last such moment
+    /// is unknown. The cluster is silent only for as long as the links to most members work.
+    pub(in crate::execute) fn confirm_link(&mut self, name: &MemberName, now: Duration, max_gap: Duration) {
+        if let Some(member) = self.members.get_mut(name) {
+            member.advance(now, max_gap);
+        }
+        let measured = self.members.values().filter(|member| !member.is_left_out);
+        let mut moments: Vec<Duration> = measured.map(|member| member.silence.measured_until).collect();
+        moments.order();
+        if let Some(&for_most) = moments.get(moments.len().saturating_sub(1) / 2) {
+            self.silence.advance(for_most, max_gap);
+        }
+        self.update_stalls();
+    }
+
+    fn count(&mut self, name: &MemberName, outcome: RequestOutcome, took: Duration, now: Duration) {
         let Some(member) = self.members.get_mut(name).filter(|member| !member.is_left_out) else { return };
         let mark = match outcome {
             RequestOutcome::Answered => Mark::of_answer(took),
@@ -170,33 +246,41 @@ impl Record {
             tallies.members.entry(name.clone()).or_default().count(outcome, took);
         }
         if outcome == RequestOutcome::Answered {
-            self.last = self.last.max(Some(now));
-            member.last = member.last.max(Some(now));
+            self.silence.last = self.silence.last.max(Some(now));
+            member.silence.last = member.silence.last.max(Some(now));
             member.took = Some(took);
         }
     }
 
     /// Advances the time, which extends ongoing stalls. Call it many times a second.
     pub fn tick(&mut self, now: Duration) {
-        let gap = now.saturating_sub(self.last_tick);
-        self.last_tick = self.last_tick.max(now);
-        if gap > SUSPEND_THRESHOLD {
-            let later = |last: &mut Option<Duration>| *last = last.map(|last| last + gap);
-            later(&mut self.last);
-            self.members.values_mut().for_each(|member| later(&mut member.last));
+        self.silence.advance(now, SUSPEND_THRESHOLD);
+        for member in self.members.values_mut() {
+            member.advance(now, SUSPEND_THRESHOLD);
         }
+        self.update_stalls();
+    }
+
+    fn update_stalls(&mut self) {
         for tallies in active_tallies(&mut self.all, &mut self.steps, self.step) {
-            tallies.cluster.update_stall(self.last, now);
+            tallies.cluster.update_stall(self.silence);
             for (name, member) in &self.members {
-                if member.last.is_some() {
-                    tallies.members.entry(name.clone()).or_default().update_stall(member.last, now);
+                if member.silence.last.is_some() {
+                    tallies.members.entry(name.clone()).or_default().update_stall(member.silence);
                 }
             }
         }
-        if let (Some(max_stall), Some(last), None) = (self.max_stall, self.last, self.stalled)
-            && now.saturating_sub(last) > max_stall
+        if let (Some(max_stall), Some(last), None) = (self.max_stall, self.silence.last, self.stalled)
+            && self.silence.measured_until.saturating_sub(last) > max_stall
         {
             self.stalled = Some(Stalled { step: self.step, began: last });
+        }
+    }
+
+    /// Marks the time since each member's link last worked as unknown, if that is longer than `max_gap`. Call it at the end.
+    pub(in crate::execute) fn close(&mut self, now: Duration, max_gap: Duration) {
+        for member in self.members.values_mut().filter(|member| !member.is_left_out) {
+            member.advance(now, max_gap);
         }
     }
 
@@ -225,8 +309,8 @@ impl Record {
 
     /// Returns the statistics of the whole run, or `None` if no request was sent.
     pub fn whole(&self) -> Option<Answers> {
-        let cell = self.members.values().map(|member| member.whole.cell()).max()?;
-        let letters = self.members.iter().map(|(name, member)| (name.clone(), member.whole.letters(cell)));
+        let cell = self.members.values().map(|member| member.whole.cell().max(member.unmeasured.cell())).max()?;
+        let letters = self.members.iter().map(|(name, member)| (name.clone(), member.letters(cell)));
         let strip = Strip { cell_ms: millis(cell), members: letters.collect_map() };
         (self.all.cluster.tries > 0).then(|| self.answers(&self.all, Some(strip)))
     }
@@ -243,7 +327,7 @@ impl Record {
             letters: member.recent.letters(now),
             cell_ms: millis(LIVE_CELL),
             took_ms: member.took.map(|took| millis(took + ROUND_UP)),
-            silent_ms: member.last.map(|last| millis(now.saturating_sub(last))),
+            silent_ms: member.silence.last.map(|last| millis(member.silence.measured_until.saturating_sub(last))),
         });
         each.collect()
     }

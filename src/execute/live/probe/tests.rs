@@ -58,6 +58,7 @@ fn one(shared: &Arc<Shared>, name: MemberName, client: Client, quiet: &Quiet) ->
     let away = quiet.begin(&client);
     let requester = Requester { client, probe: Probe::Read, api: None, is_connected: false };
     MemberProbe {
+        link: Arc::new(ProbedLink::new(shared.clone(), name.clone(), EchoSource::Nothing)),
         shared: shared.clone(),
         name,
         requester,

@@ -1,0 +1,135 @@
+//! Waits out a lost link. What the controller could not see is unknown, so a failure during that time does not count.
+
+use std::time::Duration;
+
+use super::{Driver, StopSignal, stop_requested};
+use crate::execute::interfaces::clock::millis;
+use crate::execute::interfaces::environment::LinkState;
+use crate::execute::interfaces::event::Event;
+use crate::journal::Ending;
+use crate::plan::model::StepId;
+use crate::units::Span;
+
+/// What a run waits for while no host responds.
+pub(super) const AWAITED: &str = "the link to the hosts";
+
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+
+/// How long the other hosts get once the first responds again.
+const MAX_PARTIAL_WAIT: Duration = Duration::from_secs(30);
+
+/// How often in a row a failure is blamed on the link. One that is always slow must not hide a real failure forever.
+const MAX_EXCUSES: u32 = 10;
+
+/// What the driver knows about its link.
+#[derive(Default)]
+pub(super) struct LinkWatch {
+    /// The run must end like this, and without another command to any host.
+    pub ending: Option<Ending>,
+    /// Why a lock is lost for good. The link is not waited for after that.
+    pub lost_lock: Option<String>,
+    /// The failures that were blamed on the link since the last success.
+    pub excuses: u32,
+}
+
+/// How a wait for the link has ended.
+enum LinkWait {
+    Regained,
+    /// [`LinkWatch::ending`] is set.
+    GaveUp,
+    LockLost(String),
+    LockTaken(String),
+}
+
+impl Driver<'_> {
+    /// Checks the locks before an effect. Returns whether nothing has happened to them.
+    pub(super) async fn has_kept_locks(&mut self, step: StepId, stop: &mut StopSignal) -> bool {
+        if self.link.lost_lock.is_some() || self.world.observer.check_locks().await.is_ok() {
+            return true;
+        }
+        if let LinkWait::LockLost(reason) | LinkWait::LockTaken(reason) = self.await_link(step, stop).await {
+            self.link.lost_lock = Some(reason);
+        }
+        false
+    }
+
+    /// Call this before a failure is journaled. Returns whether the link may have caused it. If so, the link is back, or the run
+    /// has its ending.
+    pub(super) async fn is_link_at_fault(&mut self, step: StepId, stop: &mut StopSignal) -> bool {
+        let may_wait = self.link.lost_lock.is_none() && self.link.excuses < MAX_EXCUSES;
+        if !may_wait || self.world.observer.is_link_steady().await {
+            return false;
+        }
+        self.link.excuses += 1;
+        match self.await_link(step, stop).await {
+            LinkWait::Regained | LinkWait::GaveUp => true,
+            LinkWait::LockLost(reason) => {
+                self.link.lost_lock = Some(reason);
+                false
+            }
+            // The other run may have changed the member, so this one must not roll it back.
+            LinkWait::LockTaken(reason) => {
+                self.link.ending = Some(self.engine.cut_off(step, reason));
+                true
+            }
+        }
+    }
+
+    async fn await_link(&mut self, step: StepId, stop: &mut StopSignal) -> LinkWait {
+        self.must_observe_again = true;
+        self.timer.is_in_doubt = true;
+        let timeout = self.world.cluster.rollout.link_timeout();
+        let since = self.world.clock.stopwatch();
+        let mut last_down = None;
+        loop {
+            let state = tokio::select! {
+                biased;
+                state = self.try_link(step, || since.elapsed(), timeout) => state,
+                signal = stop_requested(stop), if last_down.is_some() && self.engine.may_end_a_wait() => {
+                    return self.give_up(Ending::Interrupted { signal });
+                }
+            };
+            match state {
+                LinkState::Up => {
+                    if last_down.is_some() {
+                        self.performer.notice("the link is back, so the run observes again and continues".to_owned());
+                    }
+                    return LinkWait::Regained;
+                }
+                LinkState::Down(why) if since.elapsed() >= timeout.duration() => {
+                    let reason = format!("the link to the hosts is lost, and was not back within {timeout} ({why})");
+                    return self.give_up(self.engine.cut_off(step, reason));
+                }
+                LinkState::Down(why) => {
+                    if last_down.is_none() {
+                        self.performer.notice(format!("no host responds, so the run waits up to {timeout} ({why})"));
+                        self.performer.announce_timer();
+                    }
+                    last_down = Some(self.world.clock.stopwatch());
+                }
+                LinkState::Partial(_) if last_down.is_some_and(|at| at.elapsed() < MAX_PARTIAL_WAIT) => {}
+                LinkState::Partial(reason) | LinkState::LockLost(reason) => return LinkWait::LockLost(reason),
+                LinkState::LockTaken(reason) => return LinkWait::LockTaken(reason),
+            }
+            self.world.clock.sleep(RETRY_INTERVAL).await;
+        }
+    }
+
+    async fn try_link(&self, step: StepId, waited: impl Fn() -> Duration, timeout: Span) -> LinkState {
+        let report = || {
+            (self.events)(Event::Waiting {
+                step,
+                for_what: vec![AWAITED.to_owned()],
+                waited_ms: millis(waited()),
+                bound_ms: millis(timeout.duration()),
+                soaking: false,
+            });
+        };
+        self.world.clock.report_while(RETRY_INTERVAL, self.world.observer.restore_link(), report).await
+    }
+
+    fn give_up(&mut self, ending: Ending) -> LinkWait {
+        self.link.ending = Some(ending);
+        LinkWait::GaveUp
+    }
+}

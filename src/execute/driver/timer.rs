@@ -1,0 +1,105 @@
+//! Makes a controller that returns late find out what the restart timer has done, before its next effect.
+
+use std::time::Duration;
+
+use super::{Driver, StopSignal};
+use crate::execute::effects::restart_timer::{Continuation, TurnPhase};
+use crate::execute::gates::Judgement;
+use crate::execute::gates::wait::gates_failed_entry;
+use crate::execute::interfaces::clock::Stopwatch;
+use crate::execute::interfaces::error::ExecuteError;
+use crate::journal::{Effect, Ending, Entry, GateStage};
+use crate::plan::model::{Operation, Step};
+use crate::runtime::restart_timer::{TIMER_DELAY, TimerOrder};
+
+/// What the driver knows about the timer of the current member.
+#[derive(Default)]
+pub(super) struct TimerWatch<'a> {
+    /// The link was lost or an effect has failed, so the timer may have expired or be gone.
+    pub is_in_doubt: bool,
+    /// The member runs again, so its step must begin with its gates again.
+    pub must_repeat_step: bool,
+    /// The latest effect's phase, and when it began.
+    latest: Option<(TurnPhase, Stopwatch<'a>)>,
+}
+
+fn phase_before(effect: &Effect) -> TurnPhase {
+    match effect {
+        Effect::Operate { operation: Operation::Stop { .. }, .. } => TurnPhase::Stopping,
+        Effect::Operate { operation: Operation::Start { .. }, .. } | Effect::PutBack { .. } => TurnPhase::Starting,
+        _ => TurnPhase::Stopped,
+    }
+}
+
+impl Driver<'_> {
+    pub(super) fn note_effect(&mut self, effect: &Effect) {
+        self.timer.is_in_doubt = false;
+        self.timer.latest = Some((phase_before(effect), self.world.clock.stopwatch()));
+    }
+
+    /// Checks the timer if it may have expired. Its fence would refuse a script, but not a hook on the controller.
+    pub(super) async fn check_timer(&mut self, step: &Step, effect: &Effect, stop: &mut StopSignal) {
+        let is_long_ago = |at: Stopwatch<'_>| at.elapsed().max(at.wall_elapsed().unwrap_or_default()) > TIMER_DELAY / 2;
+        let may_have_expired = self.timer.is_in_doubt || self.timer.latest.is_some_and(|(_, at)| is_long_ago(at));
+        let is_stop_repeated = phase_before(effect) == TurnPhase::Stopping
+            && self.timer.latest.is_some_and(|(phase, _)| phase == TurnPhase::Stopping);
+        // Without a timer, nothing starts a member that has stopped after all, so the gates of its stop cannot pass again.
+        if is_stop_repeated && self.performer.timed_member().is_none() && self.performer.is_member_stopped(step).await {
+            self.must_observe_again = false;
+            self.ready_at = None;
+        }
+        while may_have_expired && self.performer.timed_member().is_some() && self.link.ending.is_none() {
+            match self.performer.check_timer(step, phase_before(effect), &mut self.observer).await {
+                // A rollback begins with whatever it finds.
+                Ok(Continuation::RepeatStep) if !matches!(effect, Effect::PutBack { .. }) => {
+                    self.timer.must_repeat_step = true;
+                }
+                Ok(_) => {}
+                Err(_) if self.is_link_at_fault(step.id, stop).await => continue,
+                // The effect is left to the fence, and reports what is wrong with the host.
+                Err(_) => {}
+            }
+            return;
+        }
+    }
+
+    /// Returns whether an effect has failed only because the timer had expired.
+    pub(super) fn is_fenced_off(&self) -> bool {
+        self.performer.timed_member().is_some_and(|member| member.host.is_fenced_off())
+    }
+
+    /// Waits for the step's gates again, whose entry returns the engine to the start of the step.
+    pub(super) async fn repeat_step(
+        &mut self,
+        step: &Step,
+        stop: &mut StopSignal,
+        stop_known: bool,
+    ) -> Result<(), ExecuteError> {
+        self.log_cleared_for = None;
+        let entry = match self.performer.prepare_to_repeat(step).await {
+            Ok(()) => self.await_gates(step, GateStage::Before, &step.before, stop, stop_known).await,
+            Err(_) if self.is_link_at_fault(step.id, stop).await => None,
+            Err(error) => Some(not_ready(step, &error)),
+        };
+        let Some(entry) = entry else { return Ok(()) };
+        self.timer.must_repeat_step = false;
+        self.write(entry)
+    }
+
+    /// Leaves no timer behind.
+    pub(super) async fn end_timer(&self, ending: &Ending) {
+        match self.timer.latest {
+            // The member may have stopped, although the run has ended as if it had not.
+            Some((TurnPhase::Stopping, _)) => self.performer.end_timer(TimerOrder::Expire).await,
+            // The start goes on without the controller, and disarms the timer itself.
+            Some((TurnPhase::Starting, _)) if matches!(ending, Ending::Interrupted { .. }) => {}
+            // The member stays as the failure has left it, which is what the run reports.
+            _ => self.performer.end_timer(TimerOrder::Disarm).await,
+        }
+    }
+}
+
+fn not_ready(step: &Step, error: &ExecuteError) -> Entry {
+    let judgement = Judgement { waiting: vec![error.to_string()], ..Judgement::default() };
+    gates_failed_entry(GateStage::Before, step.id, judgement, Duration::ZERO)
+}

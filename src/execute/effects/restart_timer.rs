@@ -1,0 +1,171 @@
+//! Arms a member's [restart timer](crate::runtime::restart_timer) at its stop, and deals with what the timer has done.
+
+use crate::execute::effects::{Performer, data_move};
+use crate::execute::gates::observer::Observer;
+use crate::execute::interfaces::environment::MemberHandle;
+use crate::execute::interfaces::error::ExecuteError;
+use crate::host::HostError;
+use crate::plan::model::{Action, MemberAction, Operation, Step};
+use crate::runtime::restart_timer::{TIMER_DELAY, TimerOrder, TimerRequest, TimerState};
+use crate::runtime::{Digest, MemberNow, RuntimeError};
+use crate::units::{Hinted, Sha256, Span};
+
+/// Arms the timer for the stop with which a member's turn begins.
+pub(super) async fn arm_for_turn(performer: &Performer<'_>, action: &MemberAction) -> Result<(), ExecuteError> {
+    if !starts_again(action) {
+        return Ok(());
+    }
+    let member = performer.world.member(&action.member)?;
+    let new = action.binary.new_sha256;
+    let binaries = match action.binary.old_sha256 {
+        // Without a change of options, the member is whole with either binary.
+        Some(old) if action.settings.is_none() => vec![old, new],
+        Some(old) => vec![old],
+        None => vec![new],
+    };
+    let on_disk = member.facts.and_then(|facts| facts.binary.sha256);
+    if action.from != action.to && on_disk.is_some_and(|digest| !binaries.contains(&digest)) {
+        warn_of_no_timer(performer, action, "its binary was replaced already, and does not fit its present options");
+        return Ok(());
+    }
+    arm(performer, action, binaries).await
+}
+
+/// Arms the timer for the stop of a rollback. If that of the turn is still armed, it already leads back to the member as it was.
+pub(super) async fn arm_for_rollback(performer: &Performer<'_>, action: &MemberAction) -> Result<(), ExecuteError> {
+    if performer.world.member(&action.member)?.host.has_timer() || !starts_again(action) {
+        return Ok(());
+    }
+    arm(performer, action, vec![action.binary.new_sha256]).await
+}
+
+/// Makes the member's present files the ones that its timer returns to.
+pub(super) async fn arm_again(performer: &Performer<'_>, action: &MemberAction) -> Result<(), ExecuteError> {
+    disarm(performer, action).await?;
+    arm_for_rollback(performer, action).await
+}
+
+pub(super) async fn disarm(performer: &Performer<'_>, action: &MemberAction) -> Result<(), ExecuteError> {
+    let host = performer.world.member(&action.member)?.host;
+    match host.settle_timer(TimerOrder::Disarm).await? {
+        TimerState::Expired(report) => Err(RuntimeError::from(HostError::Start {
+            host: host.label().to_owned(),
+            command: "roll back".to_owned(),
+            reason: report.to_string(),
+        })
+        .into()),
+        TimerState::Armed | TimerState::Gone | TimerState::Lost => Ok(()),
+    }
+}
+
+/// Returns whether the step ends with the same member running. One that leaves the cluster must stay down.
+fn starts_again(action: &MemberAction) -> bool {
+    action.operations.iter().any(|operation| matches!(operation, Operation::Start { .. })) && action.readds().is_none()
+}
+
+async fn arm(performer: &Performer<'_>, action: &MemberAction, binaries: Vec<Sha256>) -> Result<(), ExecuteError> {
+    // These runs start their members in an order of their own.
+    if performer.plan.replacement().is_some() || performer.plan.kind.recovers() {
+        return Ok(());
+    }
+    let new_dir = performer.plan.move_by(action).map(|planned| planned.record.to.as_str());
+    let request = TimerRequest { member: &action.member, run: performer.run, binaries, new_dir };
+    match performer.world.member(&action.member)?.runtime.arm_timer(&request).await {
+        // A full disk or a quota must not keep a member from its repair.
+        Err(error @ (RuntimeError::Refused { .. } | RuntimeError::Host(HostError::Kubernetes { .. }))) => {
+            warn_of_no_timer(performer, action, &error.with_inline_hints());
+            Ok(())
+        }
+        armed => Ok(armed?),
+    }
+}
+
+fn warn_of_no_timer(performer: &Performer<'_>, action: &MemberAction, why: &str) {
+    let member = &action.member;
+    performer.notice(format!("{member} has no restart timer, so it stays down if this run is cut off now: {why}"));
+}
+
+/// What a step can do after its controller was out of touch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::execute) enum Continuation {
+    /// The member is as the run has left it.
+    GoOn,
+    /// The member has been started meanwhile, or was given its previous files.
+    RepeatStep,
+}
+
+/// How far a member's turn has come.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::execute) enum TurnPhase {
+    /// The stop has no outcome, so the member may or may not run.
+    Stopping,
+    Stopped,
+    /// The next effect starts the member or rolls it back. Either begins with what it finds.
+    Starting,
+}
+
+impl<'a> Performer<'a> {
+    /// Returns a member on whose host this run has a timer.
+    pub(in crate::execute) fn timed_member(&self) -> Option<&'a MemberHandle<'a>> {
+        self.world.members.values().find(|member| member.host.has_timer())
+    }
+
+    /// Finds out what the timer of the step's member has done.
+    pub(in crate::execute) async fn check_timer(
+        &mut self,
+        step: &Step,
+        phase: TurnPhase,
+        observer: &mut Observer<'_>,
+    ) -> Result<Continuation, ExecuteError> {
+        let Action::Member(action) = &step.action else { return Ok(Continuation::GoOn) };
+        let member = self.world.member(&action.member)?;
+        // The gates of a stop need a running member.
+        let order = if phase == TurnPhase::Stopping { TimerOrder::Expire } else { TimerOrder::Resume };
+        let was_undone = match member.host.settle_timer(order).await? {
+            TimerState::Armed => return Ok(Continuation::GoOn),
+            TimerState::Expired(report) => {
+                self.notice(report.to_string());
+                report.is_undone
+            }
+            TimerState::Gone | TimerState::Lost => false,
+        };
+        observer.forget(&action.member);
+        if !was_undone && (phase == TurnPhase::Starting || self.is_member_stopped(step).await) {
+            return Ok(Continuation::GoOn);
+        }
+        self.swapped.remove(&action.member);
+        observer.forget_binary(&action.member);
+        Ok(Continuation::RepeatStep)
+    }
+
+    /// Returns whether the step's member is known to be stopped.
+    pub(in crate::execute) async fn is_member_stopped(&self, step: &Step) -> bool {
+        let Some(Ok(member)) = step.action.disrupts().map(|name| self.world.member(name)) else { return false };
+        matches!(member.runtime.is_running(Digest::Skip).await, Ok(MemberNow::Stopped { .. }))
+    }
+
+    /// Discards what the first attempt at a step has made of the member's data, which has changed since.
+    pub(in crate::execute) async fn prepare_to_repeat(&mut self, step: &Step) -> Result<(), ExecuteError> {
+        self.unflushed.retain(|(member, _)| Some(member) != step.action.disrupts());
+        data_move::begin_again(self, step).await
+    }
+
+    /// Ends a timer that is still armed when its run ends.
+    pub(in crate::execute) async fn end_timer(&self, order: TimerOrder) {
+        let Some(member) = self.timed_member() else { return };
+        match member.host.settle_timer(order).await {
+            Ok(TimerState::Expired(report)) if order == TimerOrder::Disarm => self.notice(report.to_string()),
+            Ok(_) => {}
+            Err(_) => self.announce_timer(),
+        }
+    }
+
+    /// Reports that a stopped member is left to its timer.
+    pub(in crate::execute) fn announce_timer(&self) {
+        if let Some(member) = self.timed_member() {
+            let host = member.host.label();
+            let delay = Span::from(TIMER_DELAY);
+            self.notice(format!("the stopped member on {host} starts by itself {delay} after the last contact"));
+        }
+    }
+}

@@ -1,0 +1,4 @@
+# Does nothing. Like every script, it is refused if the restart timer has expired.
+main() {
+    finish ok
+}
