@@ -1,6 +1,7 @@
 //! Tests the whole module, locally and through a real sshd.
 
 mod lock;
+mod logins;
 pub(crate) mod sshd;
 
 use std::collections::HashSet;

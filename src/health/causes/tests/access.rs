@@ -55,6 +55,13 @@ fn a_host_that_denies_the_login_is_not_lost() {
 }
 
 #[test]
+fn a_jump_host_that_hides_all_hosts_is_one_cause() {
+    let situation = NAMES.iter().fold(cluster(), |all, name| all.denying_login(name));
+    let causes = status(&situation).causes;
+    assert_eq!(Vec::from_iter(causes.iter().map(cures)), ["MakeReachable"]);
+}
+
+#[test]
 fn an_ssh_timeout_is_judged_by_what_the_other_hosts_reach() {
     let timed_out = || cluster().metrics("m2", |_| ()).unreachable("m1");
     let reached = timed_out().dialed("m2", "m1", DialOutcome::Reached);
