@@ -24,10 +24,10 @@ use crate::view::Again;
 use crate::view::testing::schema::Schema;
 
 /// The releases whose fixtures `record` made, and those whose fixtures `record-shared` made.
-const RELEASES: [&str; 4] = ["28efd354", "fe23b9b6", "fb0c7155", "bb56b655"];
-const RELEASES_WITH_FLEETS: [&str; 4] = ["ed257fed", "fe23b9b6", "fb0c7155", "bb56b655"];
+const RELEASES: [&str; 5] = ["28efd354", "fe23b9b6", "fb0c7155", "bb56b655", "8452b4d8"];
+const RELEASES_WITH_FLEETS: [&str; 5] = ["ed257fed", "fe23b9b6", "fb0c7155", "bb56b655", "8452b4d8"];
 /// The folders that `record-identity` made.
-const IDENTITY_FIXTURES: [&str; 1] = ["bb56b655/identity"];
+const IDENTITY_FIXTURES: [&str; 2] = ["bb56b655/identity", "8452b4d8/identity"];
 
 fn fixture(release: &str, name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/compat").join(release).join(name)
