@@ -1,16 +1,20 @@
 //! Decides whether a file is compressed on its way to a host. That pays only if the link is slower than gzip.
 
+use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::os::unix::fs::FileExt;
 use std::path::Path;
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::Duration;
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
+use tokio::sync::OnceCell;
 
 use super::pace::CHUNK_SIZE;
 use crate::erased::tasks::spawn_blocking;
-use crate::units::Bytes;
+use crate::units::{Bytes, Sha256};
 
 /// A smaller file does not repay the measuring of the link.
 pub(super) const MIN_SIZE: Bytes = Bytes::mebi(8);
@@ -24,11 +28,67 @@ const SLOW_BYTES_PER_SECOND: u64 = 16 * 1024 * 1024;
 const SAMPLES: u64 = 32;
 const SAMPLE_SIZE: usize = 64 * 1024;
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// Up to this size, a file is compressed thoroughly and only once for all hosts, which keeps the result in memory.
+const MAX_SHARED_SIZE: Bytes = Bytes::mebi(64);
+
+#[derive(Clone)]
 pub(super) enum Encoding {
     Plain,
     /// Each chunk is a gzip file of its own. `gzip -d` joins them.
     Gzip,
+    /// The same, with chunks that the transfers to other hosts also use.
+    SharedGzip(Arc<SharedChunks>),
+}
+
+/// The compressed chunks of a file, by their offset and length.
+#[derive(Default)]
+pub(super) struct SharedChunks(Mutex<BTreeMap<(u64, usize), Arc<OnceCell<Vec<u8>>>>>);
+
+/// The files that are being sent, by their digest.
+static IN_TRANSFER: Mutex<Vec<(Sha256, Weak<SharedChunks>)>> = Mutex::new(Vec::new());
+
+impl Encoding {
+    pub fn gzip_for(digest: Sha256, size: Bytes) -> Self {
+        if size > MAX_SHARED_SIZE {
+            return Self::Gzip;
+        }
+        let mut files = IN_TRANSFER.lock().unwrap_or_else(PoisonError::into_inner);
+        files.retain(|(_, chunks)| chunks.strong_count() > 0);
+        if let Some(chunks) =
+            files.iter().filter(|(other, _)| *other == digest).find_map(|(_, chunks)| chunks.upgrade())
+        {
+            return Self::SharedGzip(chunks);
+        }
+        let chunks = Arc::default();
+        files.push((digest, Arc::downgrade(&chunks)));
+        Self::SharedGzip(chunks)
+    }
+
+    pub async fn encode<'c>(&self, offset: u64, chunk: &'c [u8]) -> io::Result<Cow<'c, [u8]>> {
+        let packed = match self {
+            Self::Plain => return Ok(Cow::Borrowed(chunk)),
+            Self::Gzip => gzip(chunk, Compression::fast()).await?,
+            Self::SharedGzip(chunks) => {
+                let cell = chunks.at(offset, chunk.len());
+                cell.get_or_try_init(|| gzip(chunk, Compression::new(5))).await?.clone()
+            }
+        };
+        Ok(Cow::Owned(packed))
+    }
+
+    /// Returns the command with which the host restores the file.
+    pub fn decoder(&self) -> &'static str {
+        match self {
+            Self::Plain => "cat",
+            Self::Gzip | Self::SharedGzip(_) => "gzip -dc",
+        }
+    }
+}
+
+impl SharedChunks {
+    fn at(&self, offset: u64, length: usize) -> Arc<OnceCell<Vec<u8>>> {
+        Arc::clone(self.0.lock().unwrap_or_else(PoisonError::into_inner).entry((offset, length)).or_default())
+    }
 }
 
 /// `chunk_times` has how long the host took to receive each paced chunk. A busy machine delays some, so the fastest counts.
@@ -46,13 +106,13 @@ pub(super) async fn is_compressible(path: &Path, size: Bytes) -> io::Result<bool
         file.read_exact_at(&mut sample, size.0 / SAMPLES * number)?;
         samples.append(&mut sample);
     }
-    Ok(gzip(&samples).await?.len() < samples.len() / 5 * 4)
+    Ok(gzip(&samples, Compression::fast()).await?.len() < samples.len() / 5 * 4)
 }
 
-pub(super) async fn gzip(chunk: &[u8]) -> io::Result<Vec<u8>> {
+async fn gzip(chunk: &[u8], level: Compression) -> io::Result<Vec<u8>> {
     let chunk = chunk.to_vec();
     let compress = move || {
-        let mut encoder = GzEncoder::new(Vec::new(), Compression::fast());
+        let mut encoder = GzEncoder::new(Vec::new(), level);
         encoder.write_all(&chunk)?;
         encoder.finish()
     };
@@ -68,6 +128,16 @@ mod tests {
         assert!(is_slow([90, 250].map(Duration::from_millis)));
         assert!(!is_slow([400, 10].map(Duration::from_millis)));
         assert!(!is_slow([]));
+    }
+
+    #[tokio::test]
+    async fn transfers_of_one_file_share_its_chunks() {
+        let size = Bytes::mebi(1);
+        let [first, same, other] = [b"a", b"a", b"b"].map(|file| Encoding::gzip_for(Sha256::of(file), size));
+        let packed = first.encode(0, b"text").await.unwrap();
+        assert_eq!(same.encode(0, b"read").await.unwrap(), packed);
+        assert_ne!(other.encode(0, b"read").await.unwrap(), packed);
+        assert_ne!(same.encode(4, b"read").await.unwrap(), packed);
     }
 
     #[tokio::test]

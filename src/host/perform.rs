@@ -8,7 +8,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::sync::OnceCell;
 
 use super::command::{Output, Privilege, STDERR_LIMIT};
-use super::compression::{Encoding, gzip};
+use super::compression::Encoding;
 use super::connect_errors::explain_not_started;
 use super::error::reconnect_failed;
 use super::framing::{FrameProgress, Marker, MarkerFinder, RemoteProcess, STOP, words};
@@ -417,14 +417,11 @@ async fn feed(
                 match file.read(&mut chunk).await {
                     Ok(0) => break,
                     Ok(length) => {
-                        let written = match encoding {
-                            Encoding::Plain => stdin.write_all(&chunk[..length]).await,
-                            Encoding::Gzip => match gzip(&chunk[..length]).await {
-                                Ok(packed) => stdin.write_all(&packed).await,
-                                Err(error) => return StreamError::Source(error),
-                            },
+                        let encoded = match encoding.encode(sent, &chunk[..length]).await {
+                            Ok(encoded) => encoded,
+                            Err(error) => return StreamError::Source(error),
                         };
-                        if written.is_err() {
+                        if stdin.write_all(&encoded).await.is_err() {
                             break;
                         }
                         sent += length as u64;

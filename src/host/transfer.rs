@@ -133,7 +133,7 @@ impl Host {
         self.store(local, remote, 0o600, digest, Content::Snapshot, progress).await.map(drop)
     }
 
-    async fn choose_encoding(&self, local: &Path, remote: &str) -> Result<Encoding, HostError> {
+    async fn choose_encoding(&self, local: &Path, remote: &str, digest: Sha256) -> Result<Encoding, HostError> {
         let (file, size) = self.open_local(local, remote).await?;
         if size < compression::MIN_SIZE || self.is_local() {
             return Ok(Encoding::Plain);
@@ -141,7 +141,7 @@ impl Host {
         let is_far = self.latency().is_some_and(|latency| latency > compression::FAR);
         let is_slow = is_far || self.is_link_slow(file, size, remote).await?;
         let pays = is_slow && compression::is_compressible(local, size).await.unwrap_or(false);
-        Ok(if pays && self.has_gzip().await? { Encoding::Gzip } else { Encoding::Plain })
+        Ok(if pays && self.has_gzip().await? { Encoding::gzip_for(digest, size) } else { Encoding::Plain })
     }
 
     async fn has_gzip(&self) -> Result<bool, HostError> {
@@ -181,8 +181,8 @@ impl Host {
         let suffix = random_suffix()
             .map_err(|error| self.transfer(remote, format!("cannot generate random numbers: {error}")))?;
         let part = format!("{remote}.part-{suffix}");
-        let encoding = self.choose_encoding(local, remote).await?;
-        let chunks = match (content, encoding) {
+        let encoding = self.choose_encoding(local, remote, digest).await?;
+        let chunks = match (content, &encoding) {
             // A local transfer does not go through sshd, and a slow link cannot outrun the host.
             (Content::Any, Encoding::Plain) if !self.is_local() => paced_chunks(size),
             // Pacing protects a running member, and the one that gets a snapshot is about to be replaced.
@@ -191,10 +191,6 @@ impl Host {
         let content = match content {
             Content::Any => "any",
             Content::Snapshot => "snapshot",
-        };
-        let decoder = match encoding {
-            Encoding::Plain => "cat",
-            Encoding::Gzip => "gzip -dc",
         };
         let (mut acks, pace) = pace(chunks);
         let digest = digest.to_string();
@@ -209,7 +205,7 @@ impl Host {
             &mode,
             &chunks.to_string(),
             &CHUNK_SIZE.0.to_string(),
-            decoder,
+            encoding.decoder(),
             content,
         ];
         let input = CommandInput::File { file: file.take(size.0), pace, encoding, progress };

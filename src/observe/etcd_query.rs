@@ -151,9 +151,12 @@ async fn query_v3(
 ) -> Result<EtcdFacts, EtcdError> {
     // Which health requests are safe depends on the actual member and cluster versions, not on the expected one.
     let version_and_health = async {
-        let version = version.await?;
+        // This is asked in case it is needed, which saves a round trip.
+        let may_need_v2 = if features.has(Feature::HealthProposesEntryWithV2) { depth.health } else { Toggle::Off };
+        let (version, is_v2_served) = tokio::join!(version, when(may_need_v2, client.v2_is_served()));
+        let version = version?;
         let request = when(depth.health, async {
-            tokio::join!(health(client, &version, depth, knowledge), alarms(client, &version, knowledge))
+            tokio::join!(health(client, &version, is_v2_served, depth, knowledge), alarms(client, &version, knowledge))
         });
         let (health, alarms) = request.await.unzip();
         Ok((version, health, alarms.flatten()))
@@ -262,6 +265,7 @@ fn v2_key_count(content: Content) -> Option<Result<u64, EtcdError>> {
 async fn health(
     client: &Client,
     version: &VersionAnswer,
+    is_v2_served: Option<Result<bool, EtcdError>>,
     depth: Depth,
     knowledge: &Knowledge,
 ) -> Result<Health, EtcdError> {
@@ -273,7 +277,10 @@ async fn health(
     let writes = if known {
         false
     } else if features.has(Feature::HealthProposesEntryWithV2) {
-        client.v2_is_served().await?
+        match is_v2_served {
+            Some(is_served) => is_served?,
+            None => client.v2_is_served().await?,
+        }
     } else {
         features.has(Feature::HealthProposesEntry)
     };

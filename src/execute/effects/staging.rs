@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use tokio::sync::Notify;
+
 use crate::erased::join_all;
 use crate::execute::effects::pending::PendingResponses;
 use crate::execute::effects::take_backup::EarlyBackup;
@@ -37,11 +39,15 @@ impl Performer<'_> {
         }
         let has_preflight = self.plan.steps().any(|step| matches!(step.action, Action::Preflight { .. }));
         let shared: &Self = self;
+        let has_hosts = !hosts.is_empty();
+        let halfway = Notify::new();
         let each = hosts.into_values().map(async |names| {
             let staged = match names.first() {
-                Some(name) => shared.stage_on(step, name, version, dir, programs).await?,
-                None => Vec::new(),
+                Some(name) => shared.stage_on(step, name, version, (dir, programs), &halfway).await,
+                None => Ok(Vec::new()),
             };
+            halfway.notify_one();
+            let staged = staged?;
             let fingerprint =
                 staged.iter().find(|program| program.path.ends_with("/etcd")).map(|etcd| etcd.print.clone());
             let fingerprints: Vec<_> =
@@ -59,7 +65,14 @@ impl Performer<'_> {
             let sent: Vec<Sent> = staged.iter().map(|program| program.sent).collect();
             Ok::<_, ExecuteError>((sent, fingerprints, preflighted))
         });
-        let (results, early_backup) = tokio::join!(join_all(each), Box::pin(EarlyBackup::take(shared, step)));
+        // A backup from the beginning of a slow transfer would be too old at its own step.
+        let early_backup = async {
+            if has_hosts {
+                halfway.notified().await;
+            }
+            Box::pin(EarlyBackup::take(shared, step)).await
+        };
+        let (results, early_backup) = tokio::join!(join_all(each), early_backup);
         self.early_backup = early_backup;
         let mut bytes = 0;
         let mut already_there = 0;
@@ -85,8 +98,8 @@ impl Performer<'_> {
         step: &Step,
         name: &MemberName,
         version: &Version,
-        remote_dir: &str,
-        wanted: &[String],
+        (remote_dir, wanted): (&str, &[String]),
+        halfway: &Notify,
     ) -> Result<Vec<Staged>, ExecuteError> {
         let member = self.world.member(name)?;
         let pin = pin(self.plan, version, member.arch)?;
@@ -107,6 +120,9 @@ impl Performer<'_> {
             let Ok(mut sent) = sent.lock() else { return };
             sent.insert(program.to_owned(), bytes.0);
             let done = Bytes(sent.values().sum());
+            if done.0 >= total.0 / 2 {
+                halfway.notify_one();
+            }
             let what = format!("etcd {version} to {name}");
             (self.events)(Event::transfer(step.id, Some(name), what, done, Some(total), Some(TRANSFER_STALL)));
         };

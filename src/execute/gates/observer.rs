@@ -160,6 +160,12 @@ impl<'a> Observer<'a> {
     /// Takes a new observation of all members.
     pub async fn observation(&mut self, gates: &[Gate], ask_health: bool) -> GateObservation {
         let started = self.world.clock.stopwatch();
+        // With an expected version, all requests to a member that has just started are sent at once.
+        for gate in gates {
+            if let Gate::RunsVersion { member, version, .. } = gate {
+                self.versions.entry(member.clone()).or_insert_with(|| version.clone());
+            }
+        }
         let options = QuickOptions {
             knowledge: self.world.knowledge,
             health: if ask_health { Toggle::On } else { Toggle::Off },
