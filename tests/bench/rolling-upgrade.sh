@@ -10,6 +10,8 @@
 #
 # OTHER_BUILDS="PATH..." adds other binaries of quorate to each round. NO_SHA=1 hides the SHA instructions of an x86 processor
 # from quorate and from openssl on the hosts.
+#
+# ROUND_TRIP=100 puts that many milliseconds between the hosts and both the tool and the client. RATE=10mbit also limits that link.
 set -euo pipefail
 QUORATE_PROFILE=release
 # shellcheck source=tests/lib.sh
@@ -35,6 +37,11 @@ if [[ -n ${NO_SHA:-} ]]; then
   assert_eq "$("${IN_NET[@]}" ssh -F "$LAB_DIR/ssh_config" h1 printenv OPENSSL_ia32cap)" "$OPENSSL_ia32cap" "the mask on a host"
 fi
 "$TESTS/fixtures/release-dir" "$WORK/releases" "$to" >/dev/null
+link=br0
+if [[ -n ${ROUND_TRIP:-} ]]; then
+  "$TESTS/lab/distance" "$ROUND_TRIP"
+  link=controller
+fi
 
 # Installs the cluster without quorate, and loads ENDPOINTS and the other variables from its env file.
 install() {
@@ -143,9 +150,18 @@ by_quorate() {
   MEMORY=$(<"$WORK/memory")
 }
 
-# measure KIND: adds a row with the time, the time until the cluster version changed, the longest stall and the memory.
+# limited CMD...: runs CMD with the link's limit, which the installation does not need.
+limited() {
+  [[ -z ${RATE:-} ]] || "$TESTS/lab/limit" "$RATE"
+  "$@"
+  [[ -z ${RATE:-} ]] || "$TESTS/lab/limit" none
+}
+bytes_sent() { net ip -json -statistics link show "$link" | jq '.[0].stats64.tx.bytes'; }
+
+# measure KIND: adds a row with the time, the time until the cluster version changed, the longest stall, the memory, and the
+# kilobytes that the tool and the client have sent.
 measure() {
-  local tool=$1 QUORATE=$QUORATE downtime_of=()
+  local tool=$1 QUORATE=$QUORATE downtime_of=() sent_before
   [[ $1 != */* ]] || tool=quorate QUORATE=$1
   [[ -z $megabytes ]] || downtime_of=(downtimes "$1-down" 2379 "h1 h2 h3")
   MEMORY=0
@@ -154,8 +170,9 @@ measure() {
   # Plans first, as a user would, which also caches the release. The members have only just started.
   sleep 2
   [[ $tool != quorate ]] || net "$QUORATE" -chdir="$WORK/spec" plan >/dev/null
-  "${downtime_of[@]}" under_writer "$tool" "by_$tool"
-  echo "$1 $TOTAL $MOVED $STALL $MEMORY" | tee -a "$WORK/rows"
+  sent_before=$(bytes_sent)
+  limited "${downtime_of[@]}" under_writer "$tool" "by_$tool"
+  echo "$1 $TOTAL $MOVED $STALL $MEMORY $((($(bytes_sent) - sent_before) / 1000))" | tee -a "$WORK/rows"
 }
 
 [[ -z $megabytes ]] || make_snapshot "$from" "$megabytes"
@@ -165,10 +182,10 @@ done
 
 echo
 echo "rolling upgrade $from -> $to, three hosts, $runs runs, medians"
-printf '%-10s %8s %8s %16s\n' "" "upgrade" "+ bump" "stall (max)"
+printf '%-10s %8s %8s %16s %8s\n' "" "upgrade" "+ bump" "stall (max)" sent
 for kind in "${kinds[@]}"; do
-  printf '%-10s %6.2f s %6.2f s %6.0f (%4.0f) ms\n' "$kind" "$(median "$kind" 2)" "$(median "$kind" 3)" "$(median "$kind" 4)" \
-    "$(largest "$kind" 4)"
+  printf '%-10s %6.2f s %6.2f s %6.0f (%4.0f) ms %5.0f MB\n' "$kind" "$(median "$kind" 2)" "$(median "$kind" 3)" "$(median "$kind" 4)" \
+    "$(largest "$kind" 4)" "$(median "$kind" 6)e-3"
 done
 echo "ratio quorate / script: $(ratio quorate script 2); peak memory $(($(largest quorate 5) / 1024)) MB"
 [[ -z $megabytes ]] ||

@@ -116,3 +116,21 @@ lab_processes() {
   find /sys/fs/cgroup -type d -path "*/quorate-$lab_id${1:+/$1}" 2>/dev/null |
     while read -r dir; do find "$dir" -name cgroup.procs -exec cat {} + 2>/dev/null; done | sort -un
 }
+
+# lab_relay NAME TAP TAP MILLISECONDS: creates two interfaces, and passes frames between them with that delay each way. It works in
+# user space, because a kernel may lack netem.
+lab_relay() {
+  local name=$1 first=$2 second=$3 milliseconds=$4 tap
+  if ! type vde_switch wirefilter >/dev/null 2>&1; then
+    apt-get -qq update
+    DEBIAN_FRONTEND=noninteractive apt-get -qq -o "DPkg::Lock::Timeout=$lab_install_seconds" \
+      install -y --no-install-recommends vde-switch vde-wirefilter >/dev/null
+  fi
+  for tap in "$first" "$second"; do lab_net ip tuntap add "$tap" mode tap; done
+  # Shutting the lab down ends the processes in its cgroup.
+  lab_cgroup_enter "$name"
+  lab_net vde_switch --daemon --hub --tap "$first" --sock "$lab_dir/$name.vde" </dev/null >"$lab_dir/$name.log" 2>&1
+  # shellcheck disable=SC2016 # the inner shell expands these
+  lab_net setsid -f sh -c 'sleep infinity | wirefilter -v "$1" -d "$2"' - "$lab_dir/$name.vde:tap://$second" "$milliseconds" \
+    </dev/null >>"$lab_dir/$name.log" 2>&1
+}
