@@ -5,6 +5,7 @@ use std::fmt;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
+use std::time::Duration;
 
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
@@ -258,6 +259,16 @@ impl Hosts {
              add rule bridge mtu path ip daddr {{ {addresses} }} meta length > 1400 drop"
         );
         shell::output(self.command("nft").arg(rules)).map(drop)
+    }
+
+    /// Drops this machine's SSH packets for so long, beginning just before `act`. Clients still reach the members.
+    pub fn without_link(&self, duration: Duration, act: impl FnOnce() -> Checked) -> Checked {
+        let rules = "add table inet link; add chain inet link output { type filter hook output priority 0; }; \
+                     add rule inet link output tcp dport 22 drop";
+        shell::output(self.command("nft").arg(rules))?;
+        act()?;
+        std::thread::sleep(duration);
+        shell::output(self.command("nft").arg("delete table inet link")).map(drop)
     }
 
     /// Returns whether any link dropped packets.

@@ -3,6 +3,7 @@
 //! A walk is a list of random steps, which depends only on its seed. The checker asks etcd and the hosts. It deliberately uses no
 //! code from the quorate library. The exit status is 0 if every walk passes, 1 if one finds a fault, and 2 if one cannot be set up.
 
+mod absence;
 mod advice;
 mod checker;
 mod client;
@@ -88,6 +89,8 @@ pub enum FailureKind {
     Hang,
     LostWrite,
     Stall,
+    /// A member or a run has not outlasted an absent controller.
+    LeftDown,
     /// The second cluster has changed, or was taken for the first.
     OtherCluster,
 }

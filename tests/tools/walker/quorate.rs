@@ -15,6 +15,9 @@ use crate::{Checked, FailureKind, shell};
 /// The longest apply has eight stages, and every timeout in the spec is below a minute.
 const MAX_TIME: Duration = Duration::from_secs(600);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
+const LINK_LOST_FOR: Duration = Duration::from_secs(55);
+/// The hosts release the locks of a silent controller within this time.
+const VANISHED_FOR: Duration = Duration::from_secs(75);
 const PANIC_STATUS: i32 = 101;
 pub const RUN_STARTED: &str = "started on cluster";
 
@@ -31,7 +34,9 @@ pub struct Ran {
     pub status: Option<i32>,
     /// Both streams.
     pub output: String,
+    /// A signal has told it to end.
     pub was_cut: bool,
+    pub signal: Option<Signal>,
 }
 
 impl Ran {
@@ -100,10 +105,12 @@ impl Quorate<'_> {
             if let Some(status) = child.try_wait()? {
                 break status;
             }
-            if let Some(Cut { signal, .. }) = cut.take_if(|cut| self.journal_entries() >= entries_before + cut.entries)
-            {
-                let name = if signal == Signal::Kill { "-KILL" } else { "-INT" };
-                shell::output(Command::new("kill").args([name, &child.id().to_string()]))?;
+            let is_due = |cut: &mut Cut| {
+                self.journal_entries() >= entries_before + cut.entries
+                    && (!cut.signal.is_absence() || self.is_member_stopped())
+            };
+            if let Some(Cut { signal, .. }) = cut.take_if(is_due) {
+                self.send(signal, child.id())?;
                 sent = Some(signal);
             }
             if started.elapsed() > MAX_TIME {
@@ -124,16 +131,43 @@ impl Quorate<'_> {
         {
             return Err(FailureKind::Crash.because(format!("`{line}` ended with {status}")));
         }
-        Ok(Ran { status: status.code(), output, was_cut: sent.is_some() })
+        let was_cut = sent.is_some_and(|signal| signal != Signal::LoseLink);
+        Ok(Ran { status: status.code(), output, was_cut, signal: sent })
+    }
+
+    fn send(&self, signal: Signal, pid: u32) -> Checked {
+        let kill = |name: &str| shell::output(Command::new("kill").args([name, &pid.to_string()])).map(drop);
+        match signal {
+            Signal::Interrupt => kill("-INT"),
+            Signal::Kill => kill("-KILL"),
+            Signal::Vanish if self.hosts.is_adopted() => self.hosts.without_link(VANISHED_FOR, || kill("-KILL")),
+            Signal::Vanish => kill("-KILL"),
+            Signal::LoseLink if self.hosts.is_adopted() => self.hosts.without_link(LINK_LOST_FOR, || Ok(())),
+            Signal::LoseLink => {
+                kill("-STOP")?;
+                std::thread::sleep(LINK_LOST_FOR);
+                kill("-CONT")
+            }
+        }
+    }
+
+    /// Returns whether the newest journal has a stop with no start after it.
+    fn is_member_stopped(&self) -> bool {
+        let journal = self.journals().max().and_then(|path| std::fs::read_to_string(path).ok()).unwrap_or_default();
+        journal.rfind(r#""type":"stop""#) > journal.rfind(r#""type":"start""#)
     }
 
     pub fn state_dir(&self) -> PathBuf {
         self.spec_dir.join(".quorate")
     }
 
-    fn journal_entries(&self) -> usize {
+    fn journals(&self) -> impl Iterator<Item = PathBuf> {
         let runs = std::fs::read_dir(self.state_dir().join("runs")).into_iter().flatten().flatten();
-        let journals = runs.filter_map(|run| std::fs::read(run.path().join("journal.jsonl")).ok());
+        runs.map(|run| run.path().join("journal.jsonl"))
+    }
+
+    fn journal_entries(&self) -> usize {
+        let journals = self.journals().filter_map(|path| std::fs::read(path).ok());
         journals.map(|journal| memchr::memchr_iter(b'\n', &journal).count()).sum()
     }
 }

@@ -109,6 +109,17 @@ pub struct Cut {
 pub enum Signal {
     Interrupt,
     Kill,
+    /// A kill that the hosts of a lab do not notice, as when a laptop is closed.
+    Vanish,
+    /// The link is lost for longer than a restart timer waits. Among plain processes, the controller is suspended.
+    LoseLink,
+}
+
+impl Signal {
+    /// Such a signal also waits for a member to be stopped.
+    pub fn is_absence(self) -> bool {
+        matches!(self, Self::Vanish | Self::LoseLink)
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -225,7 +236,11 @@ fn apply(random: &mut Random) -> Step {
 
 fn maybe_cut(random: &mut Random) -> Option<Cut> {
     // A rolling pass over three members has about 60 entries.
-    let cut = Cut { signal: random.pick(&[Signal::Interrupt, Signal::Kill]), entries: 1 + random.below(90) };
+    use Signal::{Interrupt, Kill, LoseLink, Vanish};
+    let cut = Cut {
+        signal: random.pick(&[Interrupt, Kill, Interrupt, Kill, Vanish, LoseLink]),
+        entries: 1 + random.below(90),
+    };
     random.percent(45).then_some(cut)
 }
 

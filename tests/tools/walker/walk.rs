@@ -301,7 +301,9 @@ impl Walk<'_> {
         let started = SystemTime::now();
         let minor_before = self.cluster_version();
         let words: Vec<&str> = [args[0], "-auto-approve"].into_iter().chain(args[1..].iter().copied()).collect();
+        let outlasting = self.members_to_outlast(args[0], cut);
         let ran = self.quorate.run_until(&words, cut)?;
+        self.check_absence(&outlasting, &ran)?;
         self.counts.changes += 1;
         if ran.says("~ version") {
             self.first_upgrade.get_or_insert(started);
