@@ -5,6 +5,7 @@
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use super::link::Link;
 use super::{Host, HostError, Output};
 use crate::kubernetes::Helper;
 
@@ -60,6 +61,14 @@ impl Host {
         let mut state = self.fence_state();
         state.fence = fence;
         state.has_refused = false;
+    }
+
+    /// Lifts the fence of a timer that has ended, and deletes the pod that has served it.
+    pub(crate) async fn forget_timer(&self) {
+        self.set_fence(None);
+        if let Link::Pod(helper) = self.link() {
+            helper.drop_holder().await;
+        }
     }
 
     /// Returns whether a command was refused, because the timer is no longer armed.

@@ -41,7 +41,7 @@ impl UserMaster {
                 format!("run `{}`, and likewise for the other hosts", master.command),
             ));
         }
-        // Whoever listens there would get the scripts, the files and the sudo password.
+        // An account that listens there would get the scripts, the files and the sudo password.
         if owner(&master.socket) != owner(Path::new("/proc/self")) {
             return Err(ConnectFailure::denied(
                 format!("the master connection at {socket} belongs to another account"),

@@ -183,10 +183,7 @@ pub(super) async fn settle(host: &Host, order: TimerOrder) -> Result<TimerState,
     let Some(Fence { dir, token }) = host.fence() else { return Ok(TimerState::Gone) };
     let state = give_order(host, &dir, &token, order).await?;
     if state != TimerState::Armed {
-        host.set_fence(None);
-        if let Some(helper) = host.helper() {
-            helper.drop_holder().await;
-        }
+        host.forget_timer().await;
     }
     Ok(state)
 }

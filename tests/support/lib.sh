@@ -87,8 +87,12 @@ assert_no_changes() {
   assert_contains "$OUT" "No changes."
 }
 
-# Succeeds once no host script is running. They outlive a killed controller.
-scripts_exited() { ! pgrep -f "sh -s -- [0-9a-f]{24} $SPEC/members" >/dev/null; }
+# Succeeds once no host script is running, since they outlive a killed controller. Then removes the restart timer, as a reboot
+# does, so that the next run finds the member as the killed one has left it.
+scripts_exited() {
+  ! pgrep -f "sh -s -- (.*[.]timer [^ ]+ )?[0-9a-f]{24} $SPEC/members" >/dev/null || return
+  rm -rf "$SPEC"/members/.quorate/*.timer
+}
 
 # refused VERSION RULE WORD...: checks that plan and apply exit with 1, print RULE and every WORD, and change no
 # process.

@@ -15,6 +15,9 @@ pub(super) const AWAITED: &str = "the link to the hosts";
 
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
+/// A shorter wait needs no notice at its end.
+const MIN_NOTABLE_WAIT: Duration = Duration::from_secs(5);
+
 /// How long the other hosts get once the first responds again.
 const MAX_PARTIAL_WAIT: Duration = Duration::from_secs(30);
 
@@ -91,7 +94,7 @@ impl Driver<'_> {
             };
             match state {
                 LinkState::Up => {
-                    if last_down.is_some() {
+                    if last_down.is_some() || since.elapsed() > MIN_NOTABLE_WAIT {
                         self.performer.notice("the link is back, so the run observes again and continues".to_owned());
                     }
                     return LinkWait::Regained;

@@ -82,7 +82,7 @@ async fn arm(performer: &Performer<'_>, action: &MemberAction, binaries: Vec<Sha
 
 fn warn_of_no_timer(performer: &Performer<'_>, action: &MemberAction, why: &str) {
     let member = &action.member;
-    performer.notice(format!("{member} has no restart timer, so it stays down if this run is cut off now: {why}"));
+    performer.notice(format!("{member} has no restart timer, so it stays down if this run is interrupted now: {why}"));
 }
 
 /// What a step can do after its controller was out of touch.

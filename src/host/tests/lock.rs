@@ -142,10 +142,20 @@ struct Scripted {
 impl Scripted {
     /// Returns `None` if the shell is not installed.
     fn start(shell: &[&str], script: &str, dir: &Path, record: &str, ttl: &str) -> Option<Self> {
+        Self::start_with(shell, script, dir, [record, "3", ttl, "no"])
+    }
+
+    /// Asks for a lock that this run has held before.
+    fn resume(dir: &Path, record: &str) -> Self {
+        Self::start_with(&["sh"], SCRIPT, dir, [record, "3", "60", "yes"]).unwrap()
+    }
+
+    fn start_with(shell: &[&str], script: &str, dir: &Path, arguments: [&str; 4]) -> Option<Self> {
         let folder = dir.join("a/b").display().to_string();
         let mut child = Process::new(shell[0])
             .args(&shell[1..])
-            .args(["-s", "--", &folder, "m1", record, "3", ttl])
+            .args(["-s", "--", &folder, "m1"])
+            .args(arguments)
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
@@ -254,4 +264,19 @@ fn shellcheck_finds_nothing() {
     child.stdin.take().unwrap().write_all(SCRIPT.as_bytes()).unwrap();
     let output = child.wait_with_output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
+}
+
+#[test]
+fn a_run_gets_its_lock_again_unless_another_has_had_it() {
+    let dir = tempfile::tempdir().unwrap();
+    // The host has not noticed yet that this connection is lost.
+    let stale = Scripted::start(&["sh"], SCRIPT, dir.path(), "alice", "60").unwrap();
+    let resumed = Scripted::resume(dir.path(), "alice");
+    assert_eq!(resumed.first, "held");
+    stale.end();
+    resumed.end();
+    Scripted::start(&["sh"], SCRIPT, dir.path(), "bob", "60").unwrap().end();
+    let late = Scripted::resume(dir.path(), "alice");
+    assert_eq!(late.first, "taken bob");
+    late.end();
 }

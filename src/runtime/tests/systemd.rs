@@ -38,6 +38,7 @@ impl Lab {
             reconnect_for: Span::from_secs(30),
             become_password: None,
             dials_directly: false,
+            uses_master: false,
             become_: Become::Sudo,
         };
         let host = Host::connect(&Connection::Ssh(ssh), sockets.path()).await.unwrap();

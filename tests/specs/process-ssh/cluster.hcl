@@ -55,6 +55,16 @@ variable "reconnect_for" {
   default = "30s"
 }
 
+variable "link_timeout" {
+  type    = string
+  default = "10m"
+}
+
+variable "on_failure" {
+  type    = string
+  default = "rollback-member"
+}
+
 variable "ssh_config" {
   type = string
 }
@@ -101,6 +111,8 @@ cluster "test" {
     v2_settle     = var.v2_settle
     ready_timeout = var.ready_timeout
     gate_timeout  = var.gate_timeout
+    link_timeout  = var.link_timeout
+    on_failure    = var.on_failure
   }
 
   backup {

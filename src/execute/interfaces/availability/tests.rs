@@ -245,3 +245,55 @@ fn members_count_only_between_joining_and_leaving() {
     assert_eq!((answers.members[&name(1)].errors, answers.members[&name(3)].errors), (0, 1));
     assert_eq!(answers.members[&name(1)].stall_ms, 50);
 }
+
+const MAX_GAP: Duration = Duration::from_millis(750);
+
+fn all_answer_over_link(record: &mut Record, now: u64) {
+    for member in 1..=3 {
+        record.record_over_link(&name(member), (RequestOutcome::Answered, ms(100)), ms(now), MAX_GAP);
+    }
+}
+
+/// The links to these members answer echoes, while no member responds.
+fn echo(record: &mut Record, members: &[usize], from: u64, to: u64) {
+    for now in (from..=to).step_by(250) {
+        members.iter().for_each(|member| record.confirm_link(&name(*member), ms(now), MAX_GAP));
+    }
+}
+
+#[test]
+fn a_lost_link_is_unknown_time_and_no_stall() {
+    let mut record = record(Some(2000));
+    all_answer_over_link(&mut record, 100);
+    all_answer_over_link(&mut record, 20_100);
+    assert_eq!(record.stalled(), None);
+    let unknown_ms = whole(&record).strip.unwrap().unknown_ms();
+    assert!((19_000..=20_000).contains(&unknown_ms), "{unknown_ms}");
+}
+
+#[test]
+fn silence_behind_a_working_link_is_a_stall() {
+    let mut record = record(Some(2000));
+    all_answer_over_link(&mut record, 100);
+    echo(&mut record, &[1, 2, 3], 350, 2600);
+    assert_eq!(record.stalled().map(|stalled| stalled.began), Some(ms(100)));
+}
+
+#[test]
+fn one_working_link_proves_no_stall() {
+    let mut record = record(Some(2000));
+    all_answer_over_link(&mut record, 100);
+    echo(&mut record, &[1], 350, 10_000);
+    assert_eq!(record.stalled(), None);
+}
+
+#[test]
+fn a_stall_counts_on_both_sides_of_a_lost_link() {
+    let mut record = record(Some(2000));
+    all_answer_over_link(&mut record, 100);
+    echo(&mut record, &[1, 2, 3], 350, 1600);
+    echo(&mut record, &[1, 2, 3], 30_000, 30_250);
+    assert_eq!(record.stalled(), None);
+    echo(&mut record, &[1, 2, 3], 30_500, 31_000);
+    assert!(record.stalled().is_some());
+}

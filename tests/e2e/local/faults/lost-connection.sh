@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
-# The host drops the SSH connections while a bad binary is being rolled back, and right after a stop. Quorate reconnects
-# and starts the member. The lock was lost with the connection, so the run ends there and the next apply continues. A
-# host that stays unreachable is given up after a timeout.
+# The host drops the SSH connections while a bad binary is being rolled back, and right after a stop. Quorate reconnects,
+# takes its lock again and continues. A host that stays unreachable is given up after a timeout.
 # suite: sampled
 # runs: first
 # shellcheck source=tests/lib.sh
@@ -25,7 +24,7 @@ begin() {
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
 start_sshd sshd m1 m2 m3
 use_spec lost process-ssh < <(process_variables "ssh_config = \"$WORK/sshd/ssh_config\"" "dir = \"$WORK/members/hosts\"" \
-  'reconnect_for = "10s"')
+  'reconnect_for = "10s"' 'link_timeout = "15s"')
 on_exit "$TESTS/cluster/stop" "$WORK/members/hosts"
 apply 3.1.20
 put_data_v3
@@ -44,20 +43,14 @@ done
 log "disconnected right after a stop"
 begin stop -var release=3.2.32
 kill_sessions
-run_ended 1
-assert_contains "$(cat "$WORK/run")" "lost the lock on"
-assert_contains "$(cat "$WORK/run")" " apply -var release=3.2.32"
-assert_eq "$(jq -c 'select(.entry == "lock-lost")' "$(journal)" | wc -l)" 1 "lock-lost entries"
-for member in m1 m2 m3; do
-  assert_contains "$(curl -fsS -m 2 "$(endpoint "$member")/health")" true
-done
+journal_reaches "$RUN" 2 "$(entry_of intent copy-data-dir)"
+assert_eq "$(jq -c 'select(.entry == "lock-lost" or .entry == "run-ended")' "$(journal)")" "" "entries of a run that has given up"
 
-log "a host stays unreachable while a member is down"
-begin copy-data-dir -var release=3.2.32
+log "the host stays unreachable while the next member is down"
 "$TESTS/sshd/stop" "$WORK/sshd"
 run_ended 1
-assert_contains "$(cat "$WORK/run")" "could not reconnect within"
-assert_contains "$(cat "$WORK/run")" "make sure that the host is reachable"
+assert_contains "$(cat "$WORK/run")" "was not back within 15s"
+assert_contains "$(cat "$WORK/run")" " apply -var release=3.2.32"
 "$TESTS/sshd/start" "$WORK/sshd" m1 m2 m3
 
 log "once the host is back, the same command finishes"

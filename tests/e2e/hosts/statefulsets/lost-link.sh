@@ -1,0 +1,42 @@
+#!/usr/bin/env bash
+# Upgrades a StatefulSet through a vanished controller and a lost link.
+# suite: sampled
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/containers.sh
+. "$TESTS/support/containers.sh"
+# shellcheck source=tests/support/statefulset.sh
+. "$TESTS/support/statefulset.sh"
+# shellcheck source=tests/support/link.sh
+. "$TESTS/support/link.sh"
+
+pod_serves() { pod_etcdctl "$1" --dial-timeout=2s --command-timeout=2s endpoint health; }
+
+start_kubernetes 3.6.18
+allow_changes
+create_statefulset kv http
+import_statefulset kv
+add_holding_hook
+declare_version 3.6.18
+write_to_pods start_writer load
+
+log "the controller vanishes while a pod is stopped"
+hold_at_stop
+in_background apply -auto-approve
+await_stop
+! pod_serves "$STOPPED" || fail "$STOPPED serves although it is stopped"
+vanishes pod_serves "$STOPPED"
+assert_eq "$(version_of_pod "$STOPPED")" 3.5.37 "the version of the pod that came back"
+
+log "a fresh checkout loses its link while a pod is stopped"
+rm -rf "${SPEC:?}/.quorate"
+hold_at_stop
+in_background apply -auto-approve -lock-timeout=3m
+await_stop
+loses_link pod_serves "$STOPPED"
+run_ended 0
+assert_contains "$(<"$WORK/run")" "the link is back"
+assert_settled 3 3.6.18
+stop_writer load
