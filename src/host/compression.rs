@@ -42,7 +42,9 @@ pub(super) enum Encoding {
 
 /// The compressed chunks of a file, by their offset and length.
 #[derive(Default)]
-pub(super) struct SharedChunks(Mutex<BTreeMap<(u64, usize), Arc<OnceCell<Vec<u8>>>>>);
+pub(super) struct SharedChunks(Mutex<BTreeMap<(u64, usize), SharedChunk>>);
+
+type SharedChunk = Arc<OnceCell<Vec<u8>>>;
 
 /// The files that are being sent, by their digest.
 static IN_TRANSFER: Mutex<Vec<(Sha256, Weak<SharedChunks>)>> = Mutex::new(Vec::new());
@@ -86,7 +88,7 @@ impl Encoding {
 }
 
 impl SharedChunks {
-    fn at(&self, offset: u64, length: usize) -> Arc<OnceCell<Vec<u8>>> {
+    fn at(&self, offset: u64, length: usize) -> SharedChunk {
         Arc::clone(self.0.lock().unwrap_or_else(PoisonError::into_inner).entry((offset, length)).or_default())
     }
 }

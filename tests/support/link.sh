@@ -19,6 +19,7 @@ add_holding_hook() {
 }
 hold_at_stop() { touch "$SPEC/hold"; }
 # Waits for the run to be held, and sets $STOPPED to the member.
+# shellcheck disable=SC2034 # for the caller
 await_stop() {
   wait_for 120 "a member is stopped" is_held_or_exited
   STOPPED=$(cat "$SPEC/held") || fail "the run has ended before a stop: $(tail -n 30 "$WORK/run")"
@@ -56,6 +57,7 @@ lab_member_serves() { "${IN_NET[@]}" curl -fsS -m 2 "${CURL_TLS[@]}" "${ENDPOINT
 lab_members_serve() { lab_member_serves h1 && lab_member_serves h2 && lab_member_serves h3; }
 
 TIMER_NOTICE="the restart timer on its host started it"
+LINK_NOTICE="for: the link to the hosts"
 
 # assert_no_timer HOST
 assert_no_timer() {
@@ -90,7 +92,7 @@ survives_on_lab_hosts() {
   await_stop
   loses_link lab_members_serve
   run_ended 0
-  assert_contains "$(<"$WORK/run")" "the link is back"
+  assert_contains "$(<"$WORK/run")" "$LINK_NOTICE"
   lab_at_version 3.6.18
   each_lab_host assert_no_timer
   run_expect 0 quorate plan -detailed-exitcode

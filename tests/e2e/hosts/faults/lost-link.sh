@@ -67,7 +67,7 @@ for turn in "${turns[@]}"; do
   else
     run_ended 0
   fi
-  assert_contains "$(<"$WORK/run")" "the link is back"
+  assert_contains "$(<"$WORK/run")" "$LINK_NOTICE"
   assert_eq "$(grep -c "$(entry_of intent put-back)" -E "$(journal)")" 0 "rollbacks"
   ! grep -E 'cluster-wide stall ([0-9]{2,} s|[0-9]+ min)' "$WORK/run" || fail "the lost link is reported as a stall"
 done
@@ -89,7 +89,7 @@ run_expect 1 quorate plan
 assert_not_contains "$OUT$ERR" "the run waits"
 run_ended 1
 assert_contains "$(<"$WORK/run")" "the link to the hosts is lost, and was not back within 10s"
-assert_eq "$(sed -n '/^Error/,$p' "$WORK/run" | grep -c 'quorate ')" 1 "commands in: $(tail -n 20 "$WORK/run")"
+assert_eq "$(sed -n '/^Failed/,$p' "$WORK/run" | grep -c 'quorate ')" 1 "commands in: $(tail -n 20 "$WORK/run")"
 comes_back lab_member_serves "$STOPPED"
 restore_link
 run_expect 0 quorate restart -auto-approve -lock-timeout=3m

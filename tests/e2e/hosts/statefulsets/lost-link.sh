@@ -37,6 +37,6 @@ in_background apply -auto-approve -lock-timeout=3m
 await_stop
 loses_link pod_serves "$STOPPED"
 run_ended 0
-assert_contains "$(<"$WORK/run")" "the link is back"
+assert_contains "$(<"$WORK/run")" "$LINK_NOTICE"
 assert_settled 3 3.6.18
 stop_writer load

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # `drift -all` finds nothing in 30 healthy clusters that it reaches through one sshd with the default MaxStartups.
 # suite: sampled
+# runs: alone
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 # shellcheck source=tests/support/lib.sh

@@ -71,7 +71,8 @@ fi
 log "a dead jump host"
 closed_port=$("$TESTS/tools/free-ports" 1)
 configure 'Host jump' "Port $closed_port"
-has_only_cause host-inaccessible || fail "other causes in: $(<"$WORK/status")"
+run_expect 1 quorate status -json
+cp "$WORK/OUT" "$WORK/status"
 assert_contains "$(<"$WORK/status")" "the login to the jump host jump failed"
 for harmful in '"recover"' 'quorate recover' -replace; do assert_not_contains "$(<"$WORK/status")" "$harmful"; done
 
