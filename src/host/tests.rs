@@ -213,13 +213,15 @@ async fn a_big_file_arrives_whole_and_is_sent_once() {
         assert!(std::fs::read(&target).unwrap() == bytes);
         assert_eq!(mode(&target), 0o750);
         assert_eq!(mode(target.parent().unwrap()), 0o755);
-        assert_eq!(host.round_trips(), 2);
+        // Over SSH, the link is measured too, and a slow one leads to the search for gzip.
+        let round_trips = host.round_trips();
+        assert!((2..=if host.is_local() { 2 } else { 4 }).contains(&round_trips), "{round_trips}");
         assert!(last.lock().unwrap().len() > 100);
         assert_eq!(last.lock().unwrap().last(), Some(&Bytes(70_000_123)));
 
         last.lock().unwrap().clear();
         let sent = host.send_file(&source, remote, 0o755, digest, &progress).await.unwrap();
-        assert_eq!((sent, host.round_trips()), (Sent::AlreadyThere, 3));
+        assert_eq!((sent, host.round_trips()), (Sent::AlreadyThere, round_trips + 1));
         assert!(last.lock().unwrap().is_empty(), "nothing was sent");
         assert_eq!(mode(&target), 0o755);
     }

@@ -113,15 +113,19 @@ const FRESH_SEED_TIME: Duration = Duration::from_secs(5);
 const MAX_SEEDS: u64 = 4_000;
 
 /// A seed that detects each mutation that early seeds miss. If it stops working, all seeds are tried.
-const FOUND_LATE: [(&str, u64); 11] = [
-    ("no-quorum-gate", 30),
-    ("no-health-gate", 30),
-    ("put-back-swallowed", 48),
-    ("settings-stay", 2_433),
-    ("stop-at-once", 822),
-    ("old-looks", 31),
-    ("put-back-too-late", 2_459),
-    ("points-without-catch-up", 73),
+const FOUND_LATE: [(&str, u64); 15] = [
+    ("no-quorum-gate", 513),
+    ("no-health-gate", 27),
+    ("put-back-swallowed", 162),
+    ("settings-stay", 2_521),
+    ("stop-at-once", 229),
+    ("old-looks", 164),
+    ("lock-ignored", 45),
+    ("put-back-too-late", 742),
+    ("timer-ignores-scripts", 30),
+    ("timer-undoes-half", 95),
+    ("no-fence", 30),
+    ("link-ignored", 71),
     ("no-joining-note", 45),
     ("stop-while-down", 359),
     ("removes-without-quorum", 454),
@@ -301,7 +305,9 @@ fn a_seed_gives_the_same_history_each_time() {
 /// A simulation that cannot detect a violation would prove nothing.
 #[test]
 fn every_mutation_is_found() {
-    for mutation in Suite::current().sample(4).map_while(|index| Mutation::ALL.get(index as usize)) {
+    let wanted = std::env::var("QUORATE_SIM_MUTATION").unwrap_or_default();
+    let sample = Suite::current().sample(4).map_while(|index| Mutation::ALL.get(index as usize));
+    for mutation in sample.filter(|mutation| mutation.name().contains(&wanted)) {
         // One of the mutation's own invariants must be violated, whatever else it breaks.
         let is_found = |seed: &u64| {
             let trial = Trial { mutation: Some(*mutation), work: mutation.work(), ..Trial::new(*seed) };

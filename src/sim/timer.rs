@@ -14,6 +14,9 @@ const MAX_TIME_ALONE: u64 = 60_000;
 /// The longest that a copy takes. It outlasts the timer's delay.
 const MAX_COPY_TIME: u64 = 90_000;
 
+/// During a longer copy, the controller is suspended until its timer has expired.
+const MIN_OUTLASTING_COPY: u64 = 70_000;
+
 #[derive(Debug, Clone)]
 pub struct Timer {
     run: u32,
@@ -315,8 +318,15 @@ impl SimMember<'_> {
     /// Makes the script that has just run under the timer take long at times, as the copy of a large database does.
     pub(super) fn prolong_script(run: &mut ActiveRun<'_>, no: MemberNo) {
         let world = &mut run.sim.world;
-        if run.fenced[no] && world.rng.percent(10) {
-            world.members[no].watch.script_ends_at = world.now + world.rng.between(1, MAX_COPY_TIME / TICK) * TICK;
+        if !run.fenced[no] || !world.rng.percent(10) {
+            return;
+        }
+        let takes = world.rng.between(1, MAX_COPY_TIME / TICK) * TICK;
+        world.members[no].watch.script_ends_at = world.now + takes;
+        // A random fault would rarely meet such a script.
+        if takes > MIN_OUTLASTING_COPY {
+            world.suspended_for = MAX_TIME_ALONE;
+            run.sim.suspend();
         }
     }
 

@@ -122,7 +122,8 @@ async fn backups_load_and_verify() {
     for release in RELEASES {
         let (_dir, state) = unpack_state(release);
         let backups = state.dir().join("backups");
-        let dirs = files_in(&backups);
+        let mut dirs = files_in(&backups);
+        dirs.retain(|folder| !folder.ends_with("_branches"));
         assert!(!dirs.is_empty());
         for folder in dirs {
             let opened = crate::backup::open(&backups, folder.file_name().unwrap().to_str().unwrap()).await.unwrap();

@@ -42,10 +42,12 @@ impl Sshd {
             let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
             // Skip the account's own rc files, which are not under test and may be slow.
             let home = if options.contains("SetEnv") { String::new() } else { format!("SetEnv HOME={}", at("")) };
+            // For this option, sshd takes the last value.
+            let startups = if options.contains("MaxStartups") { "" } else { "MaxStartups 100" };
             let config = format!(
                 "{options}\n{home}\nPort {port}\nListenAddress 127.0.0.1\nHostKey {}\nAuthorizedKeysFile {}\nStrictModes no\n\
                  UsePAM no\nPasswordAuthentication no\nKbdInteractiveAuthentication no\nPidFile none\n\
-                 PermitRootLogin yes\nPermitUserEnvironment yes\nMaxStartups 100\n",
+                 PermitRootLogin yes\nPermitUserEnvironment yes\n{startups}\n",
                 at("host"),
                 at("authorized_keys"),
             );
