@@ -18,7 +18,10 @@ apply_with_answer() {
 }
 
 # The host has at most the directory that held the lock.
-untouched() { assert_eq "$(find "$SPEC/members" -mindepth 1 ! -path "$SPEC/members/.quorate" 2>/dev/null)" "" "files left on the host"; }
+# The record of the lock's last holder stays, by which a run that has lost its link learns of this one.
+untouched() {
+  assert_eq "$(find "$SPEC/members" -mindepth 1 ! -path "$SPEC/members/.quorate" ! -name members.last 2>/dev/null)" "" "files left on the host"
+}
 
 runs() { find "$SPEC/.quorate/runs" -name journal.jsonl 2>/dev/null | wc -l; }
 
