@@ -113,7 +113,7 @@ const FRESH_SEED_TIME: Duration = Duration::from_secs(5);
 const MAX_SEEDS: u64 = 4_000;
 
 /// A seed that detects each mutation that early seeds miss. If it stops working, all seeds are tried.
-const FOUND_LATE: [(&str, u64); 15] = [
+const FOUND_LATE: [(&str, u64); 16] = [
     ("no-quorum-gate", 513),
     ("no-health-gate", 27),
     ("put-back-swallowed", 162),
@@ -124,6 +124,7 @@ const FOUND_LATE: [(&str, u64); 15] = [
     ("put-back-too-late", 742),
     ("timer-ignores-scripts", 30),
     ("timer-undoes-half", 95),
+    ("timer-after-halt", 764),
     ("no-fence", 30),
     ("link-ignored", 71),
     ("no-joining-note", 45),
