@@ -102,10 +102,11 @@ lock_holders() {
     cut -d/ -f3 | sort -u
 }
 
+# After SIGKILL, the run would take its lock again, as after a lost connection.
 kill_holder() {
   local holder
   holder=$(lock_holders)
-  [[ -n $holder ]] && kill -9 "$holder"
+  [[ -n $holder ]] && kill -TERM "$holder"
 }
 
 a_lost_lock() {
