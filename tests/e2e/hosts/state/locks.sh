@@ -54,9 +54,10 @@ suspended() {
   kill -STOP "$CONTROLLER"
   wait_for 120 "the hosts have released the locks" no_locks
   resume
-  ended 1 "lost the lock on"
+  # No other run has held the locks meanwhile, so this one takes them again.
+  ended 0
   each_lab_host wait_for 30 "all are healthy" is_healthy
-  apply 3.2.32
+  assert_no_changes 3.2.32
 }
 member_is_done() { at outcome start && each_lab_host is_healthy; }
 

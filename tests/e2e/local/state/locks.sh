@@ -102,11 +102,11 @@ lock_holders() {
     cut -d/ -f3 | sort -u
 }
 
-# After SIGKILL, the run would take its lock again, as after a lost connection.
+# With the record of the last holder, the run would take its lock again, as after a lost connection.
 kill_holder() {
   local holder
   holder=$(lock_holders)
-  [[ -n $holder ]] && kill -TERM "$holder"
+  [[ -n $holder ]] && rm -f "$SPEC/members/.quorate/members.last" && kill -9 "$holder"
 }
 
 a_lost_lock() {
