@@ -2,6 +2,7 @@
 
 use super::Purpose;
 use super::changes::{Changes, MemberChange};
+use crate::facts::inventory::FailureKind;
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::knowledge::{Feature, Knowledge};
 use crate::plan::checks::{health, quota};
@@ -24,6 +25,11 @@ pub fn replaceable(cluster: &Cluster, survey: &Survey<'_>, replace: &[MemberName
         );
     }
     if !replace.is_empty() && survey.serving_voters().next().is_none() && health::one_cluster(survey, &mut findings) {
+        // Members behind a jump host that is down may all be serving.
+        if survey.members.iter().any(|member| member.view.failure.kind == FailureKind::HostDenied) {
+            health::check_reachable(survey, &mut findings);
+            return findings.refusals;
+        }
         let text = Problem::observed("no voting member is serving")
             .expected("a member is replaced through a cluster that has quorum")
             .fix(fix!("start the members that have their data. If a majority is lost, run ", quorate!("recover")));

@@ -258,7 +258,7 @@ impl Session {
 
     pub(in crate::session) fn nothing_observed_error(&self, inventory: &Inventory) -> SessionError {
         // Strip each member's hints, because the error gives one hint for all of them.
-        let why = inventory.members.iter().filter_map(|view| Some(format!("{}: {}", view.name, view.host.why()?)));
+        let why = members_by_reason(inventory).into_iter().map(|(why, names)| format!("{}: {why}", names.join(", ")));
         let error = |why| SessionError::NothingSeen { cluster: self.cluster.name.clone(), why };
         if self.cluster.runtime.has_hosts() {
             return error(why.collect());
@@ -349,4 +349,18 @@ fn outcome(run: &StoredRun, is_under_way: bool) -> RunOutcome {
         _ if is_under_way => RunOutcome::UnderWay,
         _ => RunOutcome::Died { after_signal: stop_signal(&run.journal.lines).map(str::to_owned) },
     }
+}
+
+/// Groups the members whose host was not observed, so that a jump host that is down is reported once.
+fn members_by_reason(inventory: &Inventory) -> Vec<(&str, Vec<&str>)> {
+    let mut groups: Vec<(&str, Vec<&str>)> = Vec::new();
+    for view in &inventory.members {
+        let Some(why) = view.host.why() else { continue };
+        let reason = why.strip_prefix(&format!("{}: ", view.host_label)).unwrap_or(why);
+        match groups.iter_mut().find(|(other, _)| *other == reason) {
+            Some((_, names)) => names.push(view.name.as_str()),
+            None => groups.push((reason, vec![view.name.as_str()])),
+        }
+    }
+    groups
 }

@@ -75,6 +75,10 @@ run_expect 1 quorate status -json
 cp "$WORK/OUT" "$WORK/status"
 assert_contains "$(<"$WORK/status")" "the login to the jump host jump failed"
 for harmful in '"recover"' 'quorate recover' -replace; do assert_not_contains "$(<"$WORK/status")" "$harmful"; done
+assert_contains "$(<"$WORK/status")" "m1, m2, m3: cannot connect"
+run_expect 1 quorate plan -replace=m1
+assert_contains "$OUT$ERR" "the login to the jump host jump failed"
+assert_not_contains "$OUT$ERR" "quorate recover"
 
 log "two dead hosts behind the jump host"
 configure 'Host m2 m3' "Port $closed_port"
