@@ -1,6 +1,7 @@
 //! Copies a release to the hosts, and has its binary check the options of each member.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use tokio::sync::Notify;
 
@@ -27,6 +28,15 @@ enum Checked {
     Earlier,
 }
 
+/// The early backup starts about this long before the transfer ends.
+const BACKUP_LEAD: Duration = Duration::from_secs(1);
+
+fn is_nearly_sent(done: Bytes, total: Bytes, elapsed: Duration) -> bool {
+    let left = total.0.saturating_sub(done.0);
+    // The first half shows the rate.
+    left <= done.0 && elapsed.as_millis() * u128::from(left) <= BACKUP_LEAD.as_millis() * u128::from(done.0)
+}
+
 impl Performer<'_> {
     pub(super) async fn stage(&mut self, step: &Step) -> Performed {
         let Action::Stage { version, members, folder: dir, programs } = &step.action else {
@@ -40,13 +50,13 @@ impl Performer<'_> {
         let has_preflight = self.plan.steps().any(|step| matches!(step.action, Action::Preflight { .. }));
         let shared: &Self = self;
         let has_hosts = !hosts.is_empty();
-        let halfway = Notify::new();
+        let nearly_sent = Notify::new();
         let each = hosts.into_values().map(async |names| {
             let staged = match names.first() {
-                Some(name) => shared.stage_on(step, name, version, (dir, programs), &halfway).await,
+                Some(name) => shared.stage_on(step, name, version, (dir, programs), &nearly_sent).await,
                 None => Ok(Vec::new()),
             };
-            halfway.notify_one();
+            nearly_sent.notify_one();
             let staged = staged?;
             let fingerprint =
                 staged.iter().find(|program| program.path.ends_with("/etcd")).map(|etcd| etcd.print.clone());
@@ -68,7 +78,7 @@ impl Performer<'_> {
         // A backup from the beginning of a slow transfer would be too old at its own step.
         let early_backup = async {
             if has_hosts {
-                halfway.notified().await;
+                nearly_sent.notified().await;
             }
             Box::pin(EarlyBackup::take(shared, step)).await
         };
@@ -99,7 +109,7 @@ impl Performer<'_> {
         name: &MemberName,
         version: &Version,
         (remote_dir, wanted): (&str, &[String]),
-        halfway: &Notify,
+        nearly_sent: &Notify,
     ) -> Result<Vec<Staged>, ExecuteError> {
         let member = self.world.member(name)?;
         let pin = pin(self.plan, version, member.arch)?;
@@ -116,12 +126,13 @@ impl Performer<'_> {
         let sent = std::sync::Mutex::new(BTreeMap::<String, u64>::new());
         let sizes = pin.binaries.iter().filter(|(program, _)| wanted.contains(program));
         let total = Bytes(sizes.map(|(_, binary)| binary.size.0).sum());
+        let transfer = self.world.clock.stopwatch();
         let progress = |program: &str, bytes: Bytes| {
             let Ok(mut sent) = sent.lock() else { return };
             sent.insert(program.to_owned(), bytes.0);
             let done = Bytes(sent.values().sum());
-            if done.0 >= total.0 / 2 {
-                halfway.notify_one();
+            if is_nearly_sent(done, total, transfer.elapsed()) {
+                nearly_sent.notify_one();
             }
             let what = format!("etcd {version} to {name}");
             (self.events)(Event::transfer(step.id, Some(name), what, done, Some(total), Some(TRANSFER_STALL)));

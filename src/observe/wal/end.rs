@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::format::{EndScan, ScanProgress};
-use super::{BLOCK_SIZE, MAX_BLOCKS_PER_READ, MAX_RECORD_SIZE, files_from, list, read_blocks};
+use super::{BLOCK_SIZE, GROWTH, MAX_BLOCKS_PER_READ, MAX_RECORD_SIZE, files_from, list, read_blocks};
 use crate::erased::{CollectMap as _, join_all};
 use crate::facts::inventory::{DataDirFacts, Inventory, Unobserved};
 use crate::facts::log_end::LogEnd;
@@ -11,7 +11,7 @@ use crate::host::Host;
 use crate::units::{MemberName, RaftIndex};
 
 /// etcd starts a new file after 64 MB, and the last batch of entries may exceed that.
-const MAX_BLOCKS: u64 = 4096;
+const MAX_BLOCKS: u64 = 16 * 1024;
 
 /// Returns the end of the log of each member that has data and does not respond. Unreadable logs are left out.
 pub(crate) async fn log_ends(
@@ -39,7 +39,7 @@ async fn log_end(host: &Host, data: &DataDirFacts) -> Option<LogEnd> {
             return scan.result();
         }
         skip += count;
-        count = (count * 4).min(MAX_BLOCKS_PER_READ);
+        count = (count * GROWTH).min(MAX_BLOCKS_PER_READ);
     }
     None
 }

@@ -9,19 +9,20 @@ use std::collections::BTreeMap;
 
 pub(crate) use self::end::log_ends;
 use self::format::{Scan, ScanProgress};
-use crate::erased::{Order as _, join_all};
-use crate::facts::inventory::{Observed, Unobserved, V2Entries};
+use crate::erased::{CollectMap as _, Order as _, join_all};
+use crate::facts::inventory::{MemberView, Observed, Unobserved, V2Entries};
 use crate::host::{Command, Host};
-use crate::observe::observation::Observation;
 use crate::units::{Bytes, MemberName, RaftIndex};
 
 /// A plan must be quick, so it reads less than a run does. Its estimate then assumes that the log needs clearing.
 const MAX_READ_FOR_PLAN: Bytes = Bytes::mebi(64);
 
 /// The unit in which `dd` reads and skips.
-const BLOCK_SIZE: u64 = 256 * 1024;
+const BLOCK_SIZE: u64 = 64 * 1024;
 /// Blocks of a WAL file in one read.
-const MAX_BLOCKS_PER_READ: u64 = 16;
+const MAX_BLOCKS_PER_READ: u64 = 64;
+/// Each read is this many times as large as the one before.
+const GROWTH: u64 = 8;
 
 /// A longer record is corrupt: this is far above etcd's request size limit.
 const MAX_RECORD_SIZE: usize = 64 * 1024 * 1024;
@@ -35,22 +36,33 @@ pub(crate) struct WalTail<'a> {
     pub applied: RaftIndex,
 }
 
-/// Records the v2 entries of every member that responds.
-pub(crate) async fn look_up(observation: &mut Observation, hosts: &BTreeMap<MemberName, Result<Host, Unobserved>>) {
-    let each = observation.inventory.members.iter_mut().map(async |view| {
+/// Returns the v2 entries of every member that responds.
+pub(crate) async fn look_up(
+    members: &[MemberView],
+    hosts: &BTreeMap<MemberName, Result<Host, Unobserved>>,
+) -> BTreeMap<MemberName, V2Entries> {
+    let each = members.iter().map(async |view| {
         let host = hosts.get(&view.name)?.as_ref().ok()?;
-        let (Observed::Known(facts), Observed::Known(etcd)) = (&mut view.host, &view.etcd) else { return None };
-        let data = &mut facts.member.as_mut()?.data_dir;
+        let data = &view.host.known()?.member.as_ref()?.data_dir;
         let tail = WalTail {
             data_dir: &data.path,
             wal_dir: data.wal_dir.as_deref(),
             snapshot: data.newest_snap.as_ref().map(|snap| snap.index),
-            applied: etcd.raft_applied_index?,
+            applied: view.etcd.known()?.raft_applied_index?,
         };
-        data.wal_v2_entries = v2_entries(host, &tail, MAX_READ_FOR_PLAN).await;
-        Some(())
+        Some((view.name.clone(), v2_entries(host, &tail, MAX_READ_FOR_PLAN).await?))
     });
-    join_all(each).await;
+    join_all(each).await.into_iter().flatten().collect_map()
+}
+
+pub(crate) fn record(members: &mut [MemberView], found: &BTreeMap<MemberName, V2Entries>) {
+    for view in members {
+        if let Observed::Known(host) = &mut view.host
+            && let Some(facts) = &mut host.member
+        {
+            facts.data_dir.wal_v2_entries = found.get(&view.name).copied();
+        }
+    }
 }
 
 /// Returns the v2 entries in the tail, or `None` if the tail is unreadable, incomplete or larger than `limit`.
@@ -74,7 +86,7 @@ pub(crate) async fn v2_entries(host: &Host, tail: &WalTail<'_>, limit: Bytes) ->
             }
             remaining = remaining.checked_sub(size)?;
             skip += count;
-            count = (count * 4).min(MAX_BLOCKS_PER_READ);
+            count = (count * GROWTH).min(MAX_BLOCKS_PER_READ);
         }
     }
     scan.result(tail.applied)

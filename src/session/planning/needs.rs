@@ -11,6 +11,7 @@ use crate::plan::needs::{Gathered, Lookup, Need, NoPlan, PlanResult};
 use crate::runtime::data_move::inspect_target;
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
+use crate::session::observation::connect::Hosts;
 use crate::session::observation::kubeadm;
 use crate::session::observation::observe::{Live, PROBE_DEADLINE};
 use crate::state::new_id;
@@ -43,11 +44,12 @@ impl Session {
     }
 
     async fn gather(&self, live: &mut Live, needs: Vec<Need>, events: Events<'_>) -> Result<(), SessionError> {
+        Box::pin(self.look_up_all(live, &needs)).await;
         let mut wanted = Vec::new();
         for need in &needs {
             match need {
                 Need::Release(version, arch) => wanted.push((version.clone(), arch.clone())),
-                Need::Lookup(lookup) => self.look_up(live, *lookup).await,
+                Need::Lookup(_) => {}
                 Need::PastChanges(to) => live.gathered.past = self.past_changes(to.as_ref())?,
                 Need::Target(name, query) => {
                     let Some(Ok(host)) = live.hosts.get(name) else { continue };
@@ -71,9 +73,26 @@ impl Session {
         Ok(())
     }
 
-    async fn look_up(&self, live: &mut Live, lookup: Lookup) {
+    /// Reading the WAL takes the most round trips, and depends on no other lookup. So it runs beside them.
+    async fn look_up_all(&self, live: &mut Live, needs: &[Need]) {
         let mut hosts = live.hosts.clone();
         hosts.retain(|name, _| !self.is_absent(name));
+        let reads_wal = needs.contains(&Need::Lookup(Lookup::V2Entries));
+        let members = if reads_wal { live.observation.inventory.members.clone() } else { Vec::new() };
+        let others = async {
+            for need in needs {
+                if let Need::Lookup(lookup) = need {
+                    self.look_up(live, &hosts, *lookup).await;
+                }
+            }
+        };
+        let (entries, ()) = tokio::join!(wal::look_up(&members, &hosts), others);
+        if reads_wal {
+            wal::record(&mut live.observation.inventory.members, &entries);
+        }
+    }
+
+    async fn look_up(&self, live: &mut Live, hosts: &Hosts, lookup: Lookup) {
         let plain = hosts
             .iter()
             .map(|(name, host)| (name.clone(), host.clone().map_err(|unobserved| unobserved.why)))
@@ -83,13 +102,13 @@ impl Session {
         let timeout = PROBE_DEADLINE.duration();
         let members = &mut observation.inventory.members;
         match lookup {
-            Lookup::NewMembers => self.observe_new_members(observation, &hosts).await,
+            Lookup::NewMembers => self.observe_new_members(observation, hosts).await,
             Lookup::PeerNames => peer_names::look_up(&self.cluster, members, &plain, (&nonce, timeout)).await,
-            Lookup::Packages => packages::look_up(&self.cluster, members, &hosts, timeout).await,
+            Lookup::Packages => packages::look_up(&self.cluster, members, hosts, timeout).await,
             Lookup::V2Content => v2_left::look_up(observation, &plain, (&nonce, timeout)).await,
             Lookup::Auth => crate::observe::auth::look_up(&self.cluster, observation).await,
-            Lookup::KubeadmConfig => kubeadm::look_up(&mut observation.inventory, &hosts).await,
-            Lookup::V2Entries => wal::look_up(observation, &hosts).await,
+            Lookup::KubeadmConfig => kubeadm::look_up(&mut observation.inventory, hosts).await,
+            Lookup::V2Entries => {}
             Lookup::HiddenV2Keys => v2_left::look_up_hidden(observation, &plain, (&nonce, timeout)).await,
         }
     }
