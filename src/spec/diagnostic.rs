@@ -1,5 +1,6 @@
 //! Errors and warnings about a spec. They are collected during loading and shown together at the end.
 
+use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::ops::Range;
@@ -14,6 +15,9 @@ use crate::spec::text;
 
 /// Errors beyond this limit are counted but not shown.
 const MAX_SHOWN: usize = 100;
+
+/// Limits the search for intended names. Without it, the cost would be the number of errors times the number of names.
+const MAX_COMPARISONS: usize = 60_000;
 /// The placeholder for a secret.
 pub const REDACTED: &str = "(sensitive value)";
 /// Shorter secrets are not redacted from messages, because they would match too many ordinary words.
@@ -149,6 +153,8 @@ pub struct Reports {
     unread: BTreeSet<String>,
     /// Whether an entire file could not be read, in which case anything may be declared in it.
     incomplete: bool,
+    /// How many names have been compared with misspelled ones.
+    comparisons: Cell<usize>,
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -227,6 +233,14 @@ impl Reports {
     ) -> Failed {
         self.reports.push(Report { severity, rule, summary, detail, site });
         Failed
+    }
+
+    /// Returns those of the spec's own names that a hint may still search. Once many hints have been made, there are none.
+    pub(in crate::spec) fn names_for_hint<'n>(&self, names: impl IntoIterator<Item = &'n String>) -> Vec<&'n str> {
+        let left = MAX_COMPARISONS - self.comparisons.get();
+        let names: Vec<&str> = names.into_iter().take(left).map(String::as_str).collect();
+        self.comparisons.set(self.comparisons.get() + names.len());
+        names
     }
 
     /// Records a part of a file that was skipped.

@@ -251,7 +251,10 @@ fn convert_items<'t>(items: impl Iterator<Item = (&'t Type, Value)>) -> Result<V
 
 /// Converts an object, dropping attributes that the type does not declare, as Terraform does.
 fn convert_object(fields: &BTreeMap<String, Field>, mut items: BTreeMap<String, Value>) -> Result<Value, Mismatch> {
-    let undeclared: Vec<String> = items.keys().filter(|name| !fields.contains_key(*name)).cloned().collect();
+    /// Each missing attribute is compared with this many others.
+    const MAX_COMPARED: usize = 20;
+    let undeclared = items.keys().filter(|name| !fields.contains_key(*name));
+    let undeclared: Vec<String> = undeclared.take(MAX_COMPARED).cloned().collect();
     let converted = fields.iter().map(|(name, field)| {
         let given = items.remove(name).filter(|value| *value != Value::Null || field.default.is_none());
         let value = match (given, &field.default) {

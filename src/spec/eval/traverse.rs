@@ -183,7 +183,7 @@ impl Evaluator<'_, '_> {
             return value.clone().ok_or(Failed);
         }
         let labels = || table.keys().map(String::as_str);
-        let hint = match text::did_you_mean(name, labels()) {
+        let hint = match text::did_you_mean(name, self.cx.reports.names_for_hint(table.keys())) {
             Some(near) => format!(" Did you mean {root}.{near}?"),
             None if table.is_empty() => String::new(),
             None => format!(" The labels are {}.", text::listed(labels().take(20))),
@@ -208,8 +208,9 @@ impl Evaluator<'_, '_> {
                 let others = if root == "var" { &self.cx.scope.locals } else { &self.cx.scope.variables };
                 let has_affix =
                     |known: &&str| known.ends_with(&format!("_{name}")) || known.starts_with(&format!("{name}_"));
-                let longer = || table.keys().map(String::as_str).find(has_affix);
-                let hint = match text::did_you_mean(name, table.keys().map(String::as_str)).or_else(longer) {
+                let names = self.cx.reports.names_for_hint(table.keys());
+                let longer = || names.iter().copied().find(has_affix);
+                let hint = match text::did_you_mean(name, names.iter().copied()).or_else(longer) {
                     _ if self.cx.scope.lookup(name).is_some() => format!("Use ${{{name}}} here."),
                     _ if others.contains_key(name) => format!("Did you mean {other}.{name}?"),
                     Some(near) => format!("Did you mean {root}.{near}?"),

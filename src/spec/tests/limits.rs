@@ -158,6 +158,14 @@ fn many_errors_are_counted_and_not_all_shown() {
 }
 
 #[test]
+fn the_search_for_intended_names_ends_after_many_errors() {
+    let locals: String = (1000..3000).map(|n| format!("name{n} = local.nme{n}\n")).collect();
+    let errors = Fixture::new(&format!("locals {{\n{locals}}}\n")).errors();
+    assert!(errors[0].detail.contains("Did you mean local.name1000?"), "{}", errors[0].detail);
+    assert!(!errors[99].detail.contains("Did you mean"), "{}", errors[99].detail);
+}
+
+#[test]
 fn a_named_pipe_does_not_block() {
     let fixture = Fixture::empty();
     let path = fixture.path().join("main.hcl");

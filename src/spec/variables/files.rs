@@ -87,7 +87,7 @@ pub(super) fn from_file(file: FileId, kind: FileKind, names: &BTreeSet<String>, 
         } else if let Origin::File { site } = given.origin
             && !cx.reports.may_be_unread(&[&name])
         {
-            let detail = format!("{}{}", undeclared_variable_detail(&name, names), " The value is ignored.");
+            let detail = format!("{}{}", undeclared_variable_detail(&name, names, cx), " The value is ignored.");
             cx.reports.warning(SpecRule::VariableUndeclared, Some(site), "Value for undeclared variable", detail);
         }
     }

@@ -147,11 +147,8 @@ pub fn resolve(declared: &[Declaration], files: &Files, environment: &[(String, 
             ValueSource::Argument { name, .. } if cx.reports.may_be_unread(&[name]) => {}
             ValueSource::Argument { name, .. } => {
                 let summary = format!("-var sets undeclared variable {}", text::quoted(name));
-                cx.reports.error_outside(
-                    SpecRule::VariableUndeclared,
-                    summary,
-                    undeclared_variable_detail(name, &names),
-                );
+                let detail = undeclared_variable_detail(name, &names, cx);
+                cx.reports.error_outside(SpecRule::VariableUndeclared, summary, detail);
             }
         }
     }
@@ -187,16 +184,17 @@ pub struct Argument {
 
 /// Resolves a module's variables from the arguments of the `module` block at `call`.
 pub fn resolve_arguments(declared: &[Declaration], mut arguments: BTreeMap<String, Argument>, call: Site, cx: &mut Cx) {
-    let names = || declared.iter().map(|declaration| declaration.name.as_str());
+    let names = || declared.iter().map(|declaration| &declaration.name);
+    let known: BTreeSet<&String> = names().collect();
     let mut misspelled = BTreeSet::new();
-    for (name, argument) in arguments.iter().filter(|(name, _)| !names().any(|known| known == name.as_str())) {
-        let near = text::did_you_mean(name, names());
+    for (name, argument) in arguments.iter().filter(|(name, _)| !known.contains(name)) {
+        let near = text::did_you_mean(name, cx.reports.names_for_hint(names()));
         misspelled.extend(near);
         let hint = match near {
             Some(near) => format!("Did you mean {near}?"),
             None if name == "count" => "To repeat a module, use for_each.".to_owned(),
             None if declared.is_empty() => "It has no variables.".to_owned(),
-            None => format!("It has {}.", text::listed(names())),
+            None => format!("It has {}.", text::listed(names().take(20).map(String::as_str))),
         };
         let message = ("Unsupported argument", format!("The module has no variable {}. {hint}", text::quoted(name)));
         cx.reports.missing(SpecRule::VariableUndeclared, argument.name_site, &[name], message);
@@ -226,8 +224,8 @@ pub fn resolve_arguments(declared: &[Declaration], mut arguments: BTreeMap<Strin
     cx.scope.variables = resolved;
 }
 
-fn undeclared_variable_detail(name: &str, names: &BTreeSet<String>) -> String {
-    match text::did_you_mean(name, names.iter().map(String::as_str)) {
+fn undeclared_variable_detail(name: &str, names: &BTreeSet<String>, cx: &Cx) -> String {
+    match text::did_you_mean(name, cx.reports.names_for_hint(names)) {
         Some(near) => format!("No variable named {} is declared. Did you mean {near}?", text::quoted(name)),
         None => format!("No variable named {} is declared in this spec.", text::quoted(name)),
     }
