@@ -13,6 +13,6 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 10
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@11d5960a326750d5838078e36cf38b85af677262 # v4.4.0
       # It fails with the releases that modules/etcd lacks. docs/reference/knowledge.md says how to add one.
       - run: tests/tools/new-releases

@@ -16,23 +16,25 @@ cat >"$WORK/bin/gh" <<'GH'
 #!/bin/sh
 case "$1 $2" in
   'pr comment') cat >"$GITHUB/comment" ;;
+  'api '*/commits/merged/pulls) echo reviewed ;;
   'run list') echo 1 ;;
   'run download') cp "$GITHUB/pr.plan" "${5#--dir=}/" ;;
   *) exit 1 ;;
 esac
 GH
 chmod +x "$WORK/bin/gh"
-export GITHUB=$WORK PULL_REQUEST=1 PLAN_NAME=plan REVIEWED=commit
+export GITHUB=$WORK PULL_REQUEST=1 GITHUB_SHA=merged
 
-# job NAME: runs the step of that name, and removes its checkout.
+# job NAME: runs the step of that name, and removes its checkout. A plan may only read the store.
 job() {
-  local dir script status=0
+  local dir script status=0 account=dummy
+  [[ $1 != Plan ]] || account=reader
   dir=$(mktemp -d "$WORK/job.XXXX")
   mkdir "$dir/checkout"
   cp "$SPEC"/*.hcl "$SPEC/hook" "$dir/checkout/"
   script=$(awk -v name="$1" '/^ *- / { ours = $NF == name; runs = 0 } runs && /^          / { print } /run: \|/ { runs = ours }' \
     "$REPO/examples/github-actions/quorate.yml")
-  (cd "$dir/checkout" && PATH=$WORK/bin:$PATH RUNNER_TEMP=$dir bash -ec "${script:?}") || status=$?
+  (cd "$dir/checkout" && PATH=$WORK/bin:$PATH RUNNER_TEMP=$dir AWS_ACCESS_KEY_ID=$account bash -ec "${script:?}") || status=$?
   [[ ! -f $dir/pr.plan ]] || cp "$dir/pr.plan" "$WORK/"
   rm -r "$dir"
   return "$status"

@@ -1,9 +1,14 @@
 #!/usr/bin/env bash
-# The project's GitHub Actions workflows and the example pass actionlint.
+# The project's GitHub Actions workflows and the example pass actionlint, and pin each action by its commit.
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 
 command -v micromamba >/dev/null || skip "needs micromamba, to install actionlint from conda-forge"
 bin=$("$TESTS/fixtures/conda" actionlint=1.7.12)
 cd "$REPO"
-run_expect 0 "$bin/actionlint" .github/workflows/*.yml examples/github-actions/*.yml
+echo 'self-hosted-runner: { labels: [quorate-plan, quorate-apply] }' >"$WORK/actionlint.yaml"
+run_expect 0 "$bin/actionlint" -config-file "$WORK/actionlint.yaml" .github/workflows/*.yml examples/github-actions/*.yml
+
+# The owner of an action can move its tags.
+run_expect 0 grep -hE '^ *(- )?uses: [^.]' .github/workflows/*.yml examples/github-actions/*.yml
+run_expect 1 grep -vE '@[0-9a-f]{40} # v' <<<"$OUT"
