@@ -9,6 +9,7 @@ mod approve;
 mod args;
 mod argv;
 mod candidates;
+mod check_spec;
 mod command;
 mod commands;
 mod compat;

@@ -18,7 +18,7 @@ use crate::execute::StopSignal;
 use crate::plan::model::Plan;
 use crate::session::fleet::Fleet;
 use crate::session::lock_wait::LockWait;
-use crate::session::{CommandRule, Records, Session, SessionError};
+use crate::session::{CommandRule, Records, Session, SessionError, SpecCheck};
 pub use crate::session::{Events, Live, Planned, Ran, RollbackPlanned};
 use crate::spec::{Diagnostic, Inputs};
 use crate::state::StateError;
@@ -192,6 +192,13 @@ pub fn open_for_saved(context: &Context, plan: &Plan) -> Result<Session, Failure
     Session::of_saved(plan).map_err(|error| failure(error, context))
 }
 
+/// Opens a session that takes nothing from the saved plan but the name of its cluster.
+pub(super) fn open_for_check(context: &Context, plan: &Plan, check: SpecCheck) -> Result<Session, Failure> {
+    let mut session = open(&Context { cluster: Some(plan.cluster.to_string()), ..context.clone() })?;
+    session.spec_check = Some(check);
+    Ok(session)
+}
+
 /// Reads the spec in the context's directory, with the options that the plan was made with.
 pub(super) fn open_spec_of(context: &Context, plan: &Plan) -> Result<Session, Failure> {
     let mut context = context.clone();
@@ -204,12 +211,26 @@ pub(super) fn open_spec_of(context: &Context, plan: &Plan) -> Result<Session, Fa
 
 /// Observes the cluster again. Refuses a stale plan, and lists the differences.
 pub async fn open_saved(session: &Session, plan: &Plan, events: Events<'_>) -> Result<Live, Failure> {
-    session.reopen(plan, events).await.map_err(|error| match session_failure(error, session) {
+    session.reopen(plan, events).await.map_err(|error| saved_plan_failure(error, session, plan))
+}
+
+/// Like [`open_saved`], and returns the plan to execute, which is a new one under `-check-spec`.
+pub(super) async fn prepare_saved(context: &Context, session: &mut Session, plan: &Plan) -> Result<Planned, Failure> {
+    if session.spec_check.is_some() {
+        add_unlisted_members(context, session).await;
+        session.stop_where_saved(plan);
+    }
+    let planned = observe(context, session, async |events| Box::pin(session.prepare_saved(plan, events)).await).await;
+    planned.map_err(|error| saved_plan_failure(error, session, plan))
+}
+
+fn saved_plan_failure(error: SessionError, session: &Session, plan: &Plan) -> Failure {
+    match session_failure(error, session) {
         Failure::Stale { differences, .. } => {
             Failure::stale(differences, fix!(quorate!(plan.made_by_words(), "-out=FILE")))
         }
         other => other,
-    })
+    }
 }
 
 /// Takes a backup and verifies it.

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use crate::units::host_text::hide_secrets;
 use crate::units::{Bytes, Fix, Hinted, Revision, fix, quorate};
 
 /// The message for a port that accepts connections but fails the TLS handshake.
@@ -144,7 +145,7 @@ pub(crate) fn quote_untrusted(bytes: &[u8]) -> String {
     }
     // A character has at most four bytes, so decoding more than this would not show more characters.
     let cut = &bytes[..bytes.len().min(MAX_CHARS * 4)];
-    let text = String::from_utf8_lossy(cut);
+    let text = hide_secrets(&String::from_utf8_lossy(cut));
     let mut out = String::from("\"");
     let mut count = 0;
     for character in text.chars().take(MAX_CHARS) {

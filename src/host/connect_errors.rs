@@ -1,7 +1,8 @@
 //! Classifies the error messages of ssh and sudo, and gives each a hint. These are pure functions of the text.
 
-use super::error::{last_line, sanitize};
+use super::error::last_line;
 use crate::spec::model::{Become, Ssh};
+use crate::units::host_text::sanitize;
 use crate::units::shell_words;
 
 /// What ssh's log calls a server that it reaches through a proxy.

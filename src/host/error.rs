@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::connect_errors::ConnectFailure;
+use crate::units::host_text::sanitize;
 use crate::units::{Fix, Hinted};
 
 #[derive(Debug, thiserror::Error)]
@@ -56,27 +57,6 @@ pub(super) fn reconnect_failed(reason: &str, failure: &ConnectFailure) -> String
     format!("{reason}; {}", failure.reason)
 }
 
-/// Sanitizes text from a host for display: one line of at most 300 characters, with control characters and bidi marks
-/// escaped.
-pub(super) fn sanitize(bytes: &[u8]) -> String {
-    const MAX_CHARS: usize = 300;
-    let text = String::from_utf8_lossy(bytes);
-    let mut line = String::new();
-    for c in text.trim().chars().take(MAX_CHARS) {
-        match c {
-            '\r' => {}
-            '\n' => line.push_str(" / "),
-            '\t' => line.push(' '),
-            '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{200b}'..='\u{200f}' => {
-                line.extend(c.escape_unicode());
-            }
-            c if c.is_control() => line.extend(c.escape_unicode()),
-            c => line.push(c),
-        }
-    }
-    line
-}
-
 /// Returns the last non-blank line of `bytes`, sanitized for display.
 pub(super) fn last_line(bytes: &[u8]) -> Option<String> {
     let line = bytes.split(|&b| b == b'\n').rev().find(|line| !line.trim_ascii().is_empty())?;
@@ -88,10 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn host_output_cannot_move_the_cursor() {
-        assert_eq!(sanitize(b"a\x1b[2Jb\r\nc\xff"), "a\\u{1b}[2Jb / c\u{fffd}");
-        assert_eq!(sanitize("a\u{202e}b".as_bytes()), "a\\u{202e}b");
-        assert_eq!(sanitize(&[b'x'; 1000]).len(), 300);
+    fn the_last_line_is_not_blank() {
         assert_eq!(last_line(b"one\ntwo\n \n").as_deref(), Some("two"));
         assert_eq!(last_line(b"\n"), None);
     }

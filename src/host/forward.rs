@@ -14,11 +14,12 @@ use tokio::sync::Mutex;
 
 use super::connect_errors::ConnectFailure;
 use super::control_dir::read_log;
-use super::error::{reconnect_failed, sanitize};
+use super::error::reconnect_failed;
 use super::ssh::{SshLink, chain};
 use super::{ByteStream, Host, HostError, Link};
 use crate::spec::model::Ssh;
 use crate::units::Problem;
+use crate::units::host_text::sanitize;
 
 /// The local sockets that forward to an address and port as the host sees them.
 pub(super) type ForwardPaths = HashMap<(String, u16), PathBuf>;

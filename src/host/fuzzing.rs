@@ -1,11 +1,12 @@
 //! Entry point for [`crate::fuzzing`]: what a login on a host prints around a command's output.
 
 use super::connect_errors::{ConnectFailure, explain, explain_not_started};
-use super::error::{last_line, sanitize};
+use super::error::last_line;
 use super::framing::{FrameProgress, Marker, MarkerFinder};
 use crate::fuzzing::assert_no_control_chars;
 use crate::spec::model::{Become, Ssh};
 use crate::units::Span;
+use crate::units::host_text::sanitize;
 
 /// Returns the command's first bytes, or `None` if it never started, and the noise before them.
 fn find(chunks: &[&[u8]]) -> (Option<Vec<u8>>, Vec<u8>) {

@@ -6,9 +6,9 @@
 use std::path::Path;
 
 use super::connect_errors::{ConnectFailure, Obstacle, UNNAMED_PEER, explain, ssh_command};
-use super::error::sanitize;
 use super::ssh_config::SshConfig;
 use crate::spec::model::Ssh;
+use crate::units::host_text::sanitize;
 
 /// The ssh that connects to the host from the last jump host.
 pub(super) struct Jump {

@@ -13,7 +13,6 @@ use tokio::time::timeout;
 
 use super::command::Privilege;
 use super::connect_errors::{ConnectFailure, explain_not_started};
-use super::error::sanitize;
 use super::framing::{FrameProgress, Marker, MarkerFinder, words};
 use super::link::{Exit, Link, LinkError, Running};
 use super::reconnect::Reconnecting;
@@ -21,6 +20,7 @@ use super::{Host, HostError};
 use crate::erased::tasks;
 use crate::kubernetes::Lease;
 use crate::spec::model::Become;
+use crate::units::host_text::sanitize;
 use crate::units::{Fix, Hinted};
 
 const SCRIPT: &str = include_str!("lock.sh");

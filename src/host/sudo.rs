@@ -40,6 +40,7 @@ fn verdicts() -> MutexGuard<'static, Verdicts> {
 
 /// Sets the password for the connections that use sudo and declare none.
 pub(crate) fn use_typed_password(password: String) {
+    crate::units::sensitive::register(&password);
     TYPED.get_or_init(|| password);
 }
 

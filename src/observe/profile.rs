@@ -6,7 +6,7 @@ use super::member::Setup;
 use super::probe_output::ProbeOutput;
 use crate::facts::inventory::{CertificateFacts, MemberFacts, Vitals};
 use crate::facts::profile::{DATA_DIR, DATABASE, Facet, Profile, WAL_DIR};
-use crate::units::host_text::sanitize;
+use crate::units::host_text::identifier;
 use crate::units::{is_secret, without_secrets};
 
 pub(super) fn of(output: &ProbeOutput, setup: &Setup, facts: &MemberFacts, vitals: &Vitals) -> Profile {
@@ -46,7 +46,7 @@ pub(super) fn of(output: &ProbeOutput, setup: &Setup, facts: &MemberFacts, vital
 }
 
 fn clean(text: &str) -> String {
-    sanitize(without_secrets(text).as_bytes())
+    identifier(&without_secrets(text))
 }
 
 fn add_assignment(profile: &mut Profile, facet: Facet, assignment: &str) {

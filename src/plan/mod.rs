@@ -13,6 +13,7 @@ pub mod basis;
 pub(crate) mod certificates;
 pub(crate) mod checks;
 pub(crate) mod clients;
+pub(crate) mod comparison;
 mod compat;
 pub(crate) mod correct_voters;
 pub(crate) mod create;

@@ -23,11 +23,16 @@ pub(crate) fn relocate(plan: &mut Plan, to: Checkout<'_>) {
     plan.given.iter_mut().for_each(|word| shift.text(word));
     shift.cluster(&mut plan.declared);
     for step in plan.rungs.iter_mut().flat_map(|rung| &mut rung.steps) {
-        let Action::Member(action) = &mut step.action else { continue };
-        for operation in &mut action.operations {
-            if let Operation::Hook(call) = operation {
-                shift.hook(&mut call.hook);
+        match &mut step.action {
+            Action::EndTurn { hooks, .. } => hooks.iter_mut().for_each(|call| shift.hook(&mut call.hook)),
+            Action::Member(action) => {
+                for operation in &mut action.operations {
+                    if let Operation::Hook(call) = operation {
+                        shift.hook(&mut call.hook);
+                    }
+                }
             }
+            _ => {}
         }
     }
 }

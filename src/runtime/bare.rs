@@ -6,7 +6,6 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::Refusal;
-use super::response::sanitize;
 use super::restart_timer::{SavedScript, timer_dir};
 use crate::facts::inventory::Engine;
 use crate::formats::bare_container::{Definition, Inspection, defined_by, listed_mounts};
@@ -14,6 +13,7 @@ use crate::host::{Command, Host};
 use crate::runtime::response::run_script;
 use crate::runtime::service::MARGIN;
 use crate::runtime::{RuntimeError, scripts};
+use crate::units::host_text::sanitize_line;
 use crate::units::image;
 
 const DEADLINE: Duration = Duration::from_secs(120);
@@ -54,7 +54,7 @@ impl<'a> Bare<'a> {
 
     fn failure(&self, seen: &str) -> RuntimeError {
         let host = self.host.label().to_owned();
-        let seen = sanitize(seen.trim());
+        let seen = sanitize_line(seen.trim());
         RuntimeError::Refused { host, operation: "replace the container", refusal: Refusal::Failed, seen }
     }
 

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use super::response::sanitize;
 use crate::host::Host;
 use crate::runtime::response::run_script;
 use crate::runtime::{RuntimeError, scripts};
 use crate::site::check_path;
+use crate::units::host_text::identifier;
 use crate::units::{Sha256, Version};
 
 /// The timeout for copying and hashing a binary on its host. It allows for copying, flushing and reading 50 MB on a
@@ -162,12 +162,12 @@ pub async fn prepare_swap(host: &Host, swap: &Swap, keep: Option<&Keep<'_>>) -> 
     Ok(PreparedSwap {
         swap: Swap { path, source, ..swap.clone() },
         target,
-        package: response.get("package").filter(|name| !name.is_empty()).map(sanitize),
+        package: response.get("package").filter(|name| !name.is_empty()).map(identifier),
         kept: response.get("kept").map(str::to_owned),
         already: response.require("state")? == "already",
         old_fingerprint: response.require("old-print")?.to_owned(),
         new_fingerprint: response.get("new-print").unwrap_or_default().to_owned(),
-        unrecorded_label: response.get("unrecorded-label").map(sanitize),
+        unrecorded_label: response.get("unrecorded-label").map(identifier),
     })
 }
 

@@ -5,7 +5,6 @@ use base64::engine::general_purpose::STANDARD;
 
 use super::Refusal;
 use super::member_runtime::orchestrator;
-use super::response::sanitize;
 use super::settings::apply_edit;
 use crate::facts::settings::{FileEdit, SettingsFile, SettingsKind};
 use crate::host::Host;
@@ -13,6 +12,7 @@ use crate::runtime::response::run_script;
 use crate::runtime::service::MARGIN;
 use crate::runtime::{RuntimeError, scripts};
 use crate::site::check_path;
+use crate::units::host_text::sanitize_line;
 use crate::units::{Sha256, image};
 
 /// The image that a binary in the store was copied from.
@@ -56,7 +56,7 @@ impl<'a> Definition<'a> {
 
     pub fn refuse(&self, refusal: Refusal, seen: &str) -> RuntimeError {
         let host = self.host.label().to_owned();
-        let seen = sanitize(seen);
+        let seen = sanitize_line(seen);
         RuntimeError::Refused { host, operation: "change the member's files", refusal, seen }
     }
 

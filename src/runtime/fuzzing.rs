@@ -1,6 +1,6 @@
 //! The entry point for [`crate::fuzzing`] that takes script responses from a host.
 
-use super::response::{Response, sanitize};
+use super::response::Response;
 use super::service::{
     Death, MemberNow, ProcessNow, StartOutcome, StopOutcome, UnitState, parse_state, started, stopped,
 };
@@ -8,12 +8,13 @@ use super::stage::{PreflightOutcome, parse_preflight};
 use super::{RuntimeError, leftovers};
 use crate::fuzzing::{assert_displayable, assert_no_control_chars};
 use crate::units::Version;
+use crate::units::host_text::{MAX_LINE_CHARS, sanitize_line};
 use crate::view::{Style, error_text};
 
 const NONCE: &str = "n";
 
-/// The maximum length of sanitized host output: 2000 bytes, one more character, and the ellipsis.
-const MAX_TEXT_BYTES: usize = 2016;
+/// The maximum length of sanitized host output, if each character needs the longest escape.
+const MAX_TEXT_BYTES: usize = MAX_LINE_CHARS * "\\u{e0fff}".len() + "…".len();
 
 fn texts<'a>(texts: impl IntoIterator<Item = &'a String>) {
     for text in texts {
@@ -38,7 +39,7 @@ fn check_error<T>(result: Result<T, RuntimeError>) -> Option<T> {
 pub fn response(stdout: &[u8]) {
     let Some(response) = check_error(Response::read("m1", "stop", NONCE, stdout, stdout)) else { return };
     texts(&response.texts("log"));
-    texts([&sanitize(response.get("cursor").unwrap_or_default())]);
+    texts([&sanitize_line(response.get("cursor").unwrap_or_default())]);
     let _ = (
         response.digest("digest"),
         check_error(response.duration("took")),

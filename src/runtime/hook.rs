@@ -7,6 +7,7 @@ use tokio::io::{AsyncRead, AsyncReadExt as _};
 use crate::host::{Command, Host, HostError};
 use crate::units::Bytes;
 use crate::units::escape::escape;
+use crate::units::host_text::{hide_secrets, hide_secrets_in_tail};
 
 /// Arguments: SECONDS DIRECTORY NAME=VALUE... -- PROGRAM ARGUMENT...
 ///
@@ -67,7 +68,9 @@ async fn last_lines(mut stream: impl AsyncRead + Unpin) -> Vec<String> {
         kept.drain(..excess);
         dropped += excess as u64;
     }
-    let text = String::from_utf8_lossy(&kept).replace('\t', " ");
+    let text = String::from_utf8_lossy(&kept);
+    let text = if dropped > 0 { hide_secrets_in_tail(&text) } else { hide_secrets(&text) };
+    let text = text.replace('\t', " ");
     // A progress bar redraws its line after a carriage return.
     let lines = text.lines().filter_map(|line| line.trim_end().rsplit('\r').next()).map(escape);
     let notice = (dropped > 0).then(|| format!("({} of earlier output are not kept)", Bytes(dropped)));

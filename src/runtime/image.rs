@@ -11,7 +11,6 @@ use async_trait::async_trait;
 use super::definition::Definition;
 use super::installer::StageProgress;
 use super::member_runtime::orchestrator;
-use super::response::sanitize;
 use super::settings::apply_edit;
 use super::stage::parse_preflight;
 use super::{
@@ -25,13 +24,14 @@ use crate::host::{Command, Host};
 use crate::runtime::response::run_script;
 use crate::runtime::{RuntimeError, Site, scripts};
 use crate::site::{ImageSite, check_path};
+use crate::units::host_text::sanitize_line;
 use crate::units::{Bytes, Sha256, Version, image};
 
 const PULL_DEADLINE: Duration = Duration::from_secs(1800);
 const MAX_PROGRAM_SIZE: Bytes = Bytes::mebi(256);
 
 fn check_image(name: &str) -> Result<&str, RuntimeError> {
-    let invalid = || RuntimeError::Value { what: "image", value: sanitize(name), rule: "is not a valid name" };
+    let invalid = || RuntimeError::Value { what: "image", value: sanitize_line(name), rule: "is not a valid name" };
     image::is_valid(name).then_some(name).ok_or_else(invalid)
 }
 
@@ -92,7 +92,7 @@ pub(crate) async fn download_programs(host: &Host, from: &ImageDownload<'_>, to:
             let command = Command::new("cat", &[&format!("{dir}/{program}")]).deadline(PULL_DEADLINE);
             let output = host.receive(&command, &mut file, MAX_PROGRAM_SIZE).await?;
             if !output.success() {
-                return Err(failed(sanitize(&String::from_utf8_lossy(&output.stderr))));
+                return Err(failed(sanitize_line(&String::from_utf8_lossy(&output.stderr))));
             }
             tokio::io::AsyncWriteExt::flush(&mut file).await.map_err(local)?;
         }

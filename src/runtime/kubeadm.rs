@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::response::sanitize;
 use super::{Refusal, RuntimeError};
 use crate::facts::kubeadm::{KubeadmChange, LocalEtcd};
 use crate::formats::kubeadm;
 use crate::host::{Command, Host};
+use crate::units::host_text::sanitize_line;
 
 const KUBECTL: &str = "PATH=$PATH:/usr/local/bin:/usr/bin:/opt/bin:/snap/bin; \
     exec kubectl --kubeconfig=/etc/kubernetes/admin.conf --request-timeout=10s \"$@\"";
@@ -17,7 +17,7 @@ const CONFIGURATION: &str = "/data/ClusterConfiguration";
 const DEADLINE: Duration = Duration::from_secs(30);
 
 fn failure(host: &Host, seen: &str) -> RuntimeError {
-    let seen = sanitize(seen.trim().lines().last().unwrap_or_default());
+    let seen = sanitize_line(seen.trim().lines().last().unwrap_or_default());
     let host = host.label().to_owned();
     RuntimeError::Refused { host, operation: "access kubeadm-config", refusal: Refusal::Failed, seen }
 }

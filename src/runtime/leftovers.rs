@@ -3,12 +3,12 @@
 
 use std::time::Duration;
 
-use super::response::sanitize;
 use crate::host::Host;
 use crate::runtime::response::run_script;
 use crate::runtime::{RuntimeError, Site, scripts};
 use crate::site::{Leftover, LeftoverKind};
 use crate::units::Bytes;
+use crate::units::host_text::sanitize_line;
 
 /// The timeout for measuring large directories on a slow disk.
 const LIST_TIMEOUT: Duration = Duration::from_secs(300);
@@ -40,7 +40,8 @@ pub async fn leftovers(host: &Host, site: &Site, store: &str) -> Result<Vec<Left
     lines
         .into_iter()
         .map(|line| {
-            read(line).ok_or_else(|| response.malformed(&format!("it has an invalid line {:?}", sanitize(line)), ""))
+            read(line)
+                .ok_or_else(|| response.malformed(&format!("it has an invalid line {:?}", sanitize_line(line)), ""))
         })
         .collect()
 }

@@ -4,11 +4,11 @@
 use std::time::Duration;
 
 use super::member_runtime;
-use super::response::sanitize;
 use super::scripts::Text;
 use crate::host::Host;
 use crate::runtime::response::run_script;
 use crate::runtime::{RuntimeError, Site};
+use crate::units::host_text::identifier;
 
 /// The timeout for reading a member's log.
 pub const LOG_DEADLINE: Duration = Duration::from_secs(60);
@@ -65,6 +65,6 @@ pub(super) async fn read_with(
 ) -> Result<LogLines, RuntimeError> {
     let max_lines = max_lines.clamp(1, MAX_LINES).to_string();
     let response = run_script(host, script, &[service, &[cursor, &max_lines]].concat(), LOG_DEADLINE).await?;
-    let cursor = LogCursor(sanitize(response.require("cursor")?));
+    let cursor = LogCursor(identifier(response.require("cursor")?));
     Ok(LogLines { lines: response.texts("log"), cursor })
 }

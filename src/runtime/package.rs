@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use super::response::sanitize;
 use crate::facts::inventory::{OwningPackage, PackageManager};
 use crate::host::Host;
 use crate::runtime::response::run_script;
 use crate::runtime::{RuntimeError, scripts};
+use crate::units::host_text::identifier;
 
 /// Returns the package that installs `path`, if there is one.
 pub(crate) async fn owning_package(
@@ -22,8 +22,8 @@ pub(crate) async fn owning_package(
         other => return Err(response.malformed("it names an unknown package manager", other)),
     };
     Ok(Some(OwningPackage {
-        name: sanitize(name),
-        path: sanitize(response.require("path")?),
+        name: identifier(name),
+        path: identifier(response.require("path")?),
         manager,
         is_protected: response.require("protected")? == "yes",
     }))

@@ -7,10 +7,8 @@ use super::HostCall;
 use super::error::{Refusal, RuntimeError};
 use super::scripts::Text;
 use crate::host::{Command, Host, HostError, Privilege, Script};
-use crate::units::{Sha256, without_secrets};
-
-/// The maximum length of host output in one message.
-const MAX_SHOWN: usize = 2000;
+use crate::units::Sha256;
+use crate::units::host_text::sanitize_line;
 
 /// How often a script is attempted if the connection is lost each time.
 const MAX_ATTEMPTS: u32 = 4;
@@ -35,7 +33,7 @@ pub(super) fn run_script<'a>(
             if arg.contains('\0') {
                 return Err(RuntimeError::Value {
                     what: "argument",
-                    value: sanitize(arg),
+                    value: sanitize_line(arg),
                     rule: "contains a NUL byte",
                 });
             }
@@ -113,7 +111,7 @@ impl Response {
         }
         if let Some(word) = response.get("refused") {
             let refusal = Refusal::from_word(word).unwrap_or(Refusal::Failed);
-            let seen = sanitize(&response.all("seen").join("; "));
+            let seen = sanitize_line(&response.all("seen").join("; "));
             return Err(RuntimeError::Refused { host: response.host, operation, refusal, seen });
         }
         Ok(response)
@@ -134,7 +132,7 @@ impl Response {
 
     pub fn number<N: std::str::FromStr>(&self, key: &str) -> Result<Option<N>, RuntimeError> {
         let Some(text) = self.get(key) else { return Ok(None) };
-        text.parse().map(Some).map_err(|_| self.malformed(&format!("`{key}` is {:?}", sanitize(text)), ""))
+        text.parse().map(Some).map_err(|_| self.malformed(&format!("`{key}` is {:?}", sanitize_line(text)), ""))
     }
 
     pub fn require_number<N: std::str::FromStr>(&self, key: &str) -> Result<N, RuntimeError> {
@@ -152,7 +150,7 @@ impl Response {
 
     /// Returns lines of untrusted text, sanitized for display.
     pub fn texts(&self, key: &str) -> Vec<String> {
-        self.all(key).into_iter().map(sanitize).collect()
+        self.all(key).into_iter().map(sanitize_line).collect()
     }
 
     pub fn malformed(&self, reason: &str, stderr: &str) -> RuntimeError {
@@ -160,31 +158,9 @@ impl Response {
             host: self.host.clone(),
             operation: self.operation,
             reason: reason.to_owned(),
-            stderr: sanitize(stderr.trim()),
+            stderr: sanitize_line(stderr.trim()),
         }
     }
-}
-
-/// Sanitizes text from a host for display. It escapes control and bidirectional characters, limits the length, and
-/// hides secrets.
-pub(super) fn sanitize(text: &str) -> String {
-    let mut out = String::with_capacity(text.len().min(MAX_SHOWN));
-    for c in without_secrets(text).chars() {
-        if out.len() >= MAX_SHOWN {
-            out.push('…');
-            break;
-        }
-        let hidden =
-            matches!(c, '\u{200b}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2060}'..='\u{2069}' | '\u{feff}');
-        if c == '\t' {
-            out.push(' ');
-        } else if c.is_control() || hidden {
-            out.extend(c.escape_unicode());
-        } else {
-            out.push(c);
-        }
-    }
-    out
 }
 
 #[cfg(test)]

@@ -6,11 +6,12 @@
 
 use std::time::Duration;
 
-use super::response::{Response, nonce, sanitize};
+use super::response::{Response, nonce};
 use super::scripts::{self, Text};
 use super::service::MARGIN;
 use super::{RuntimeError, Site};
 use crate::host::{Fence, Host, HostError, part_separator};
+use crate::units::host_text::{identifier, sanitize_line};
 use crate::units::{MemberName, Sha256};
 
 /// It outlasts the 25 seconds in which a connection counts as alive, and leaves the member 20 seconds to serve within a minute.
@@ -158,7 +159,11 @@ pub(super) async fn arm(
     for (name, saved) in [("run", Some(timer)), ("start", Some(comeback.start)), ("check", comeback.check)] {
         let Some(saved) = saved else { continue };
         if let Some(arg) = saved.args.iter().find(|arg| arg.contains('\n')) {
-            return Err(RuntimeError::Value { what: "argument", value: sanitize(arg), rule: "contains a line break" });
+            return Err(RuntimeError::Value {
+                what: "argument",
+                value: sanitize_line(arg),
+                rule: "contains a line break",
+            });
         }
         text.push_str(&printing_function(name, saved.text));
         args.extend([name.to_owned(), saved.args.len().to_string()]);
@@ -219,8 +224,8 @@ fn parse_report(response: &Response) -> Result<TimerReport, RuntimeError> {
         _ => TimerOutcome::StartFailed,
     };
     Ok(TimerReport {
-        member: sanitize(response.require("member")?),
-        run: sanitize(response.require("run")?),
+        member: identifier(response.require("member")?),
+        run: identifier(response.require("run")?),
         is_undone: response.require("files")? != "changed",
         outcome,
     })

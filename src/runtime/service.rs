@@ -3,10 +3,11 @@
 use std::time::Duration;
 
 use super::member_runtime;
-use super::response::{Response, sanitize};
+use super::response::Response;
 use crate::host::Host;
 use crate::runtime::{RuntimeError, Site};
 use crate::units::Sha256;
+use crate::units::host_text::identifier;
 
 /// The extra time that a script may take beyond what it waits for.
 pub(super) const MARGIN: Duration = Duration::from_secs(30);
@@ -205,7 +206,7 @@ pub(super) fn started(response: &Response) -> Result<StartOutcome, RuntimeError>
         pid: response.require_number("pid")?,
         started: response.require_number("started")?,
         ready: response.require("ready")? == "yes",
-        exe: sanitize(response.require("exe")?),
+        exe: identifier(response.require("exe")?),
         exe_replaced: response.require("replaced")? == "yes",
         already: response.get("already").is_some(),
         unit,
@@ -225,7 +226,7 @@ pub(super) fn parse_state(response: &Response) -> Result<MemberNow, RuntimeError
     Ok(MemberNow::Running(ProcessNow {
         pid,
         started: response.require_number("started")?,
-        exe: sanitize(response.require("exe")?),
+        exe: identifier(response.require("exe")?),
         exe_replaced: response.require("replaced")? == "yes",
         exe_sha256: response.digest("digest"),
         uptime: response.duration("uptime")?,
@@ -248,12 +249,12 @@ fn unit_state(response: &Response) -> Result<Option<UnitState>, RuntimeError> {
         return Ok(None);
     }
     Ok(Some(UnitState {
-        active: sanitize(response.require("active")?),
-        sub: sanitize(response.require("sub")?),
-        result: sanitize(response.require("result")?),
+        active: identifier(response.require("active")?),
+        sub: identifier(response.require("sub")?),
+        result: identifier(response.require("result")?),
         restarts: response.require_number("restarts")?,
         need_daemon_reload: response.require("reload")? == "yes",
-        file_state: sanitize(response.require("file-state")?),
+        file_state: identifier(response.require("file-state")?),
     }))
 }
 

@@ -4,11 +4,12 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::response::{Response, sanitize};
+use super::response::Response;
 use crate::host::{Host, HostError, Sent, Stored};
 use crate::runtime::response::run_script;
 use crate::runtime::{RuntimeError, scripts};
 use crate::site::{check_path, staged_path};
+use crate::units::host_text::{identifier, sanitize_line};
 use crate::units::{Bytes, Sha256, Version};
 
 /// The timeout for reading three binaries on a slow disk.
@@ -143,7 +144,7 @@ pub async fn preflight(host: &Host, request: &Preflight) -> Result<PreflightOutc
         if arg.trim_start_matches('-').split('=').next() == Some("version") && arg.starts_with('-') {
             return Err(RuntimeError::Value {
                 what: "argument",
-                value: sanitize(arg),
+                value: sanitize_line(arg),
                 rule: "cannot be used in a preflight check",
             });
         }
@@ -160,7 +161,7 @@ pub async fn preflight(host: &Host, request: &Preflight) -> Result<PreflightOutc
 pub(super) fn parse_preflight(response: &Response, wanted: &Version) -> Result<PreflightOutcome, RuntimeError> {
     let output = response.texts("said");
     let code = response.require_number("code")?;
-    Ok(classify_preflight(code, &output, wanted, sanitize(response.require("ran-as")?)))
+    Ok(classify_preflight(code, &output, wanted, identifier(response.require("ran-as")?)))
 }
 
 fn classify_preflight(code: i32, output: &[String], wanted: &Version, ran_as: String) -> PreflightOutcome {
@@ -168,12 +169,12 @@ fn classify_preflight(code: i32, output: &[String], wanted: &Version, ran_as: St
         0 => match printed_version(output) {
             Some(version) if version.parse().as_ref() == Ok(wanted) => PreflightOutcome::Accepted { ran_as },
             Some(version) => PreflightOutcome::WrongVersion { printed: version.to_owned() },
-            None => PreflightOutcome::WrongVersion { printed: sanitize(&output.join("; ")) },
+            None => PreflightOutcome::WrongVersion { printed: sanitize_line(&output.join("; ")) },
         },
         // Exit codes of timeout, env and the shell: 124 means timed out, 125 to 127 mean not started, and higher ones
         // mean killed by a signal.
-        124..=127 => PreflightOutcome::NotRunnable { code, said: sanitize(&output.join("; ")) },
-        code if code > 128 => PreflightOutcome::NotRunnable { code, said: sanitize(&output.join("; ")) },
+        124..=127 => PreflightOutcome::NotRunnable { code, said: sanitize_line(&output.join("; ")) },
+        code if code > 128 => PreflightOutcome::NotRunnable { code, said: sanitize_line(&output.join("; ")) },
         code => PreflightOutcome::Rejected { code, complaint: parser_error(output) },
     }
 }
@@ -191,7 +192,7 @@ fn parser_error(output: &[String]) -> String {
             .any(|words| line.contains(words))
     });
     let text = named.or_else(|| output.iter().find(|line| !line.trim().is_empty()));
-    text.map_or_else(|| "it printed no error".to_owned(), |line| sanitize(line.trim()))
+    text.map_or_else(|| "it printed no error".to_owned(), |line| sanitize_line(line.trim()))
 }
 
 #[cfg(test)]

@@ -40,6 +40,7 @@ pub(crate) use observation::identity;
 pub use observation::observe::Live;
 pub(crate) use planning::certificates::ClientSubject;
 pub use planning::plan::Planned;
+pub(crate) use planning::spec_check::SpecCheck;
 #[cfg(any(test, feature = "sim"))]
 pub(crate) use stored::history::outcome_after;
 #[cfg(any(test, feature = "sim"))]

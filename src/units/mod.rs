@@ -25,6 +25,7 @@ mod problem;
 mod quantity;
 mod rule;
 mod secrets;
+pub(crate) mod sensitive;
 mod shell;
 mod sizes;
 mod timestamp;

@@ -17,12 +17,12 @@ use crate::cli::fleet::driver::Driver;
 use crate::cli::fleet::plan::FleetJob;
 use crate::cli::frontend::TerminalFrontend;
 use crate::cli::session::runtime;
-use crate::cli::{again, session};
+use crate::cli::{again, check_spec, session};
 use crate::plan::fleet::FleetPlan;
 use crate::plan::model::Plan;
 use crate::plan::relocate::{Checkout, relocate, relocate_options};
 use crate::session::rehearse::latest_of_saved;
-use crate::session::{Planned, Session};
+use crate::session::{Session, SpecCheck};
 use crate::state::plan_file::{self, Saved};
 use crate::units::{MemberName, Minor};
 use crate::view::rehearsal::with_verdict;
@@ -34,7 +34,7 @@ pub(in crate::cli) struct ApplyArgs {
     /// A plan saved by `plan -out`. It is applied without asking for approval.
     #[arg(value_name = "PLANFILE", conflicts_with_all = ["cluster", "all", "select", "shard"])]
     plan_file: Option<PathBuf>,
-    /// Refuse the saved plan unless the spec in this directory still declares what it was made for.
+    /// Plan again from the spec in this directory, and refuse the saved plan if it differs.
     #[arg(long, requires = "plan_file", conflicts_with_all = ["cluster", "all", "select", "shard"])]
     check_spec: bool,
     /// Do not ask for confirmation.
@@ -44,13 +44,13 @@ pub(in crate::cli) struct ApplyArgs {
     #[arg(long, value_name = "MINOR", value_parser = parse_minor, conflicts_with = "plan_file")]
     until: Option<Minor>,
     /// Rebuild this member from the others, in place or at its new address. Can be repeated.
-    #[arg(long, value_name = "NAME", conflicts_with = "plan_file")]
+    #[arg(long, value_name = "NAME")]
     replace: Vec<MemberName>,
     /// Refuse to create the cluster, as would happen on all new hosts if the state were lost.
     #[arg(long, conflicts_with = "plan_file")]
     no_create: bool,
     /// Create a new, empty cluster, although the store has backups of one with its name.
-    #[arg(long, conflicts_with_all = ["plan_file", "no_create"])]
+    #[arg(long, conflicts_with = "no_create")]
     new_cluster: bool,
     /// Show the plan in full, and report every operation of the run.
     #[arg(long)]
@@ -80,6 +80,10 @@ impl Command for ApplyArgs {
         let Some(path) = &self.plan_file else {
             return invocation.on_spec(&self.declared, |context| run(self, context));
         };
+        if !self.check_spec && (!self.replace.is_empty() || self.new_cluster) {
+            let message = "-replace and -new-cluster cannot be used with a saved plan, except with -check-spec";
+            return Err(Failure::Usage(message.to_owned()));
+        }
         // A saved plan contains its variable values, so there are no prompts.
         let context = &invocation.context(&self.declared)?;
         match plan_file::load_any(path)? {
@@ -133,12 +137,14 @@ fn apply_saved(mut plan: Plan, path: &Path, args: &ApplyArgs, context: &Context)
             || rehearsed_plan_json(&plan, latest.as_ref()),
             |style| applying_text(&with_verdict(&plan, latest.as_ref()), path, style),
         );
-        let mut session = session::open_for_saved(context, &plan)?;
+        let mut session = match args.check_spec {
+            true => session::open_for_check(context, &plan, SpecCheck { replace: args.replace.clone() })?,
+            false => session::open_for_saved(context, &plan)?,
+        };
+        session.is_new_cluster = args.new_cluster;
         session::lock_for_run(context, &mut session, "apply")?;
-        let live =
-            session::observe(context, &session, async |events| session::open_saved(&session, &plan, events).await)
-                .await?;
-        session.apply_approved(Planned { plan, live }, &TerminalFrontend::new(context, &session, None)).await
+        let planned = session::prepare_saved(context, &mut session, &plan).await?;
+        session.apply_approved(planned, &TerminalFrontend::new(context, &session, None)).await
     });
     applied.map(|ending| Exit::of(&ending)).map_err(|failure| again::in_failure(context, failure))
 }
@@ -153,9 +159,7 @@ fn adapt_to_checkout(plan: &mut Plan, args: &ApplyArgs, context: &Context) -> Re
         relocate(plan, checkout(context));
     }
     if args.check_spec {
-        let saved_with = Given { words: plan.given.clone(), untold: plan.untold.clone() };
-        let session = session::open_spec_of(&Context { saved_with, ..context.clone() }, plan)?;
-        session.check_declares(plan).map_err(session::failure_of)?;
+        check_spec::require_declared(plan, context)?;
     }
     Ok(())
 }
@@ -188,11 +192,15 @@ fn run_fleet(args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
 }
 
 fn apply_saved_fleet(mut plan: FleetPlan, args: &ApplyArgs, context: &Context) -> Result<Exit, Failure> {
+    if !args.replace.is_empty() || args.new_cluster {
+        return Err(Failure::Usage("-replace and -new-cluster need the plan of one cluster".to_owned()));
+    }
     for cluster in &mut plan.clusters {
         adapt_to_checkout(&mut cluster.plan, args, context)?;
     }
     if args.check_spec {
         relocate_options(&mut plan, checkout(context));
+        check_spec::require_same_variables(&plan.given, context)?;
     }
     let declared = || plan.clusters.iter().map(|cluster| &cluster.plan.declared);
     let reads_spec = args.check_spec || declared().any(|cluster| cluster.has_sealed());
@@ -206,6 +214,10 @@ fn apply_saved_fleet(mut plan: FleetPlan, args: &ApplyArgs, context: &Context) -
     }
     fleet::waves::apply(&driver, FleetJob::Apply { until: None }, &plan, others, |context, plan| {
         context.saved_with = Given { words: plan.given.clone(), untold: plan.untold.clone() };
-        session::open_for_saved(context, plan).map(Session::in_fleet)
+        let opened = match args.check_spec {
+            true => session::open_for_check(context, plan, SpecCheck::default()),
+            false => session::open_for_saved(context, plan),
+        };
+        opened.map(Session::in_fleet)
     })
 }

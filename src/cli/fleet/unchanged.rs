@@ -1,5 +1,7 @@
 //! Checks the clusters that a saved plan left out because they needed no change. They may need one by now, or be down.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::args::FleetOptions;
 use super::driver::Driver;
 use super::plan::{FleetJob, make};
@@ -8,6 +10,7 @@ use crate::cli::context::{Context, Given};
 use crate::cli::failure::Failure;
 use crate::plan::fleet::{FleetPlan, Wave};
 use crate::session::CommandRule;
+use crate::session::fleet::Fleet;
 use crate::session::fleet::waves::remove_blocked;
 use crate::units::{fix, quorate};
 use crate::view::fleet::Row;
@@ -24,7 +27,8 @@ pub(in crate::cli) fn check(driver: &Driver<'_>, saved: &mut FleetPlan) -> Resul
         ..driver.context.clone()
     };
     let mut fleet = options.open(&context)?;
-    let planned: std::collections::BTreeSet<_> = saved.clusters.iter().map(|cluster| &cluster.plan.cluster).collect();
+    require_same_waves(saved, &fleet)?;
+    let planned: BTreeSet<_> = saved.clusters.iter().map(|cluster| &cluster.plan.cluster).collect();
     fleet.clusters.retain(|selected| !planned.contains(&selected.cluster.name));
     if fleet.clusters.is_empty() {
         return Ok(Vec::new());
@@ -48,6 +52,18 @@ pub(in crate::cli) fn check(driver: &Driver<'_>, saved: &mut FleetPlan) -> Resul
         rows.push(Row::of_skipped_plan(&blocked, &why));
     }
     Ok(rows)
+}
+
+fn require_same_waves(saved: &FleetPlan, fleet: &Fleet) -> Result<(), Failure> {
+    let waves: BTreeMap<_, _> = fleet.clusters.iter().map(|selected| (&selected.cluster.name, selected.wave)).collect();
+    let moved = saved.clusters.iter().filter(|cluster| waves.get(&cluster.plan.cluster) != Some(&cluster.wave));
+    let differences: Vec<String> = moved
+        .map(|cluster| format!("the spec gives {} another wave or other labels than the plan", cluster.plan.cluster))
+        .collect();
+    if differences.is_empty() {
+        return Ok(());
+    }
+    Err(Failure::stale(differences, fix!(quorate!("plan", "-all", "-out=FILE"))))
 }
 
 fn unapproved_changes() -> Failure {

@@ -18,7 +18,7 @@ use crate::journal::Ending;
 use crate::plan::fleet::{ClusterPlan, FleetPlan, Wave};
 use crate::plan::model::Plan;
 use crate::session::fleet::waves::{self, WaveVerdict};
-use crate::session::{CommandRule, Planned, Session};
+use crate::session::{CommandRule, Session};
 use crate::units::{fix, quorate};
 use crate::view::fleet::{ClusterOutcome, Row, resume_text};
 
@@ -96,11 +96,10 @@ fn run_one(
     session.lock_wait.stop = Some(signals.stop());
     let ending = driver.run(async {
         session::lock_for_run(context, &mut session, job.command_name())?;
-        let reporter = context.screen.reporter(None);
-        let live = session::open_saved(&session, plan, &|event| reporter.event(&event)).await.map_err(as_unapproved)?;
+        let planned = session::prepare_saved(context, &mut session, plan).await.map_err(as_unapproved)?;
         has_begun = true;
         let terminal = TerminalFrontend::new(context, &session, None).with_signals(signals);
-        session.apply_approved(Planned { plan: plan.clone(), live }, &terminal).await
+        session.apply_approved(planned, &terminal).await
     });
     let verdict = match &ending {
         Ok(Ending::Succeeded) if !plan.leaves_changes() => WaveVerdict::Done,

@@ -4,14 +4,17 @@ use std::process::{Output, Stdio};
 use std::time::Duration;
 
 use time::OffsetDateTime;
-use tokio::io::AsyncWriteExt as _;
+use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
 
 use crate::pki::{Authority, Certificate, KeyAndCertificate, PkiError, SigningRequest};
+use crate::units::host_text::hide_secrets;
 use crate::units::one_line;
 
 const TIMEOUT: Duration = Duration::from_secs(120);
 /// How many characters a long message keeps of its start, and of its end.
 const KEPT_CHARS: usize = 400;
+/// Far more than a chain of certificates needs.
+const MAX_OUTPUT_BYTES: u64 = 1024 * 1024;
 
 pub(crate) async fn sign(authority: &Authority, request: &SigningRequest) -> Result<KeyAndCertificate, PkiError> {
     let Some([program, args @ ..]) = authority.sign_command() else {
@@ -28,7 +31,8 @@ pub(crate) async fn sign(authority: &Authority, request: &SigningRequest) -> Res
             // A command that exits without reading says why in its own output.
             let _ = stdin.write_all(input.as_bytes()).await;
         }
-        child.wait_with_output().await
+        let (stdout, stderr) = tokio::try_join!(read_start(child.stdout.take()), read_start(child.stderr.take()))?;
+        child.wait().await.map(|status| Output { status, stdout, stderr })
     };
     let problem = match tokio::time::timeout(TIMEOUT, run).await {
         Ok(Ok(output)) if output.status.success() => {
@@ -46,6 +50,16 @@ pub(crate) async fn sign(authority: &Authority, request: &SigningRequest) -> Res
     Err(PkiError::CommandFailed(one_line(&problem)))
 }
 
+/// Returns the start of a stream, and discards the rest.
+async fn read_start(stream: Option<impl AsyncRead + Unpin>) -> std::io::Result<Vec<u8>> {
+    let mut start = Vec::new();
+    if let Some(mut stream) = stream {
+        (&mut stream).take(MAX_OUTPUT_BYTES).read_to_end(&mut start).await?;
+        tokio::io::copy(&mut stream, &mut tokio::io::sink()).await?;
+    }
+    Ok(start)
+}
+
 /// Returns the command's own error: its standard error, or else its standard output if that is text.
 fn message_of(output: &Output) -> String {
     let errors = String::from_utf8_lossy(&output.stderr);
@@ -56,7 +70,7 @@ fn message_of(output: &Output) -> String {
     if text.contains("PRIVATE KEY") {
         return "its output has a private key, and is not shown".to_owned();
     }
-    let message = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    let message = hide_secrets(text).split_whitespace().collect::<Vec<_>>().join(" ");
     if message.is_empty() {
         return "it gave no reason".to_owned();
     }

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use super::data_swap::{RENAME_DEADLINE, check_id, checked};
 use super::image::{ImageInstaller, usable_image};
-use super::response::{run_script, sanitize};
+use super::response::run_script;
 use super::restart_timer::{self, Comeback, SavedScript, TimerOrder, TimerRequest};
 use super::service::{LAST_LINES, MARGIN};
 use super::{
@@ -19,6 +19,7 @@ use crate::facts::pod::POD_PID;
 use crate::knowledge::{fatal_message, peer_error};
 use crate::kubernetes::{ContainerRun, Helper, KubeError, SetPod, Wait};
 use crate::runtime::HostCall;
+use crate::units::host_text::sanitize_line;
 
 /// How long a new pod may take to get a node, its volume and its image.
 const START_TIMEOUT: Duration = Duration::from_secs(300);
@@ -151,9 +152,9 @@ impl SetMember<'_> {
         let run = if has_restarted { ContainerRun::Previous } else { ContainerRun::Current };
         let lines = namespace.log(pod.name(), &pod.container, run).await.unwrap_or_default();
         let log =
-            lines.iter().skip(lines.len().saturating_sub(MAX_LINES_OF_DEATH)).map(|line| sanitize(line)).collect();
+            lines.iter().skip(lines.len().saturating_sub(MAX_LINES_OF_DEATH)).map(|line| sanitize_line(line)).collect();
         let newest = namespace.warnings(pod.uid()).await.unwrap_or_default().pop();
-        let said = newest.and_then(|event| event.message).iter().map(|message| sanitize(message)).collect();
+        let said = newest.and_then(|event| event.message).iter().map(|message| sanitize_line(message)).collect();
         Death { exit: last_exit(pod), said, log, unit: None }
     }
 
@@ -315,7 +316,7 @@ impl MemberRuntime for SetMember<'_> {
             for line in lines.map_err(|error| self.error(error))? {
                 if let Some((time, line)) = split_time(&line).filter(|(time, _)| time.as_str() > cursor) {
                     read.cursor = LogCursor(time);
-                    read.lines.push(sanitize(line));
+                    read.lines.push(sanitize_line(line));
                 }
             }
             Ok(read)

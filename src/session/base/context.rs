@@ -9,13 +9,15 @@ use super::choose::{alternatives, choose_cluster};
 use super::error::SessionError;
 use super::lock_wait::LockWait;
 use super::registry::Registry;
+use super::secrets;
 use crate::facts::identity::IdentityRecord;
 use crate::knowledge::{Knowledge, KnowledgeError};
 use crate::plan::checks::external::{HostCommand, check_command};
 use crate::plan::model::Plan;
 use crate::runtime::Templates;
+use crate::session::planning::spec_check::SpecCheck;
 use crate::spec::model::{Cluster, DriftPolicy};
-use crate::spec::{Diagnostic, Inputs, VarArgument, declared_clusters, default_state_dir, load};
+use crate::spec::{Diagnostic, Inputs, declared_clusters, default_state_dir};
 use crate::state::{State, StateLock};
 use crate::units::{BranchId, ClusterName, Minor, Span};
 
@@ -43,6 +45,7 @@ pub struct Session {
     pub(in crate::session) is_rechecking: AtomicBool,
     /// The minor version at which a multi-version upgrade stops.
     pub(in crate::session) until: Option<Minor>,
+    pub(crate) spec_check: Option<SpecCheck>,
     /// Shared by the sessions of one sweep.
     pub(in crate::session) backups_by_name: Option<Arc<backups_by_name::BackupsByName>>,
     /// The cluster's record as of the latest observation.
@@ -80,14 +83,14 @@ impl Session {
 
     /// Loads the spec and selects the named cluster, or the only one.
     pub fn open(dir: &Path, inputs: &Inputs, cluster: Option<&str>) -> Result<Self, SessionError> {
-        let loaded = load(dir, inputs).map_err(SessionError::Spec)?;
+        let loaded = secrets::load_spec(dir, inputs)?;
         let registry = Arc::new(Registry::new(&loaded.spec));
         let cluster = take_cluster(loaded.spec.clusters, cluster)?;
         let state = registry.state.clone().for_one_of(&cluster.name, registry.declared.len());
         let modules = Arc::new(Modules::load(loaded.spec.settings.modules_dir.as_deref())?);
         let drift = loaded.spec.drift.get(&cluster.name).cloned().unwrap_or_default();
         let mut sensitive = loaded.sensitive;
-        sensitive.extend(possibly_secret_variables(&inputs.given, &cluster));
+        sensitive.extend(secrets::possibly_secret_variables(&inputs.given, &cluster));
         Ok(Self {
             warnings: loaded.warnings,
             sensitive,
@@ -99,6 +102,7 @@ impl Session {
 
     /// Opens a session for a saved plan, using the plan's declared cluster instead of the spec.
     pub fn of_saved(plan: &Plan) -> Result<Self, SessionError> {
+        secrets::register_without_spec(plan);
         let modules = Arc::new(Modules::load(plan.modules_dir.as_deref())?);
         Ok(Self::new(plan.declared.clone(), modules, state_of_saved(plan)))
     }
@@ -117,6 +121,7 @@ impl Session {
             etcd_timeout: ETCD_DEADLINE,
             is_rechecking: AtomicBool::new(false),
             until: None,
+            spec_check: None,
             backups_by_name: None,
             identified: Mutex::default(),
             timer_reports: Mutex::default(),
@@ -173,23 +178,6 @@ pub(in crate::session) fn state_of_saved(plan: &Plan) -> State {
     let is_elsewhere = shared.is_some() && !plan.state_dir.is_dir();
     let here = default_state_dir(&std::env::current_dir().unwrap_or_default());
     State::new(if is_elsewhere { &here } else { &plan.state_dir }, shared).for_one_of(&plan.cluster, 1)
-}
-
-/// Shorter values are too short to be secrets.
-const MIN_SECRET_LEN: usize = 4;
-
-/// Returns the variables whose values do not appear in a plan of this cluster. However they were declared, they may be
-/// part of a password or a URL token, so they are never repeated.
-pub(in crate::session) fn possibly_secret_variables(given: &[VarArgument], cluster: &Cluster) -> Vec<String> {
-    let stored = serde_json::to_string(&cluster.sealed()).unwrap_or_default();
-    let is_plain = |value: &str| value.parse::<bool>().is_ok() || value.chars().count() < MIN_SECRET_LEN;
-    let hidden = given.iter().filter_map(|given| match given {
-        VarArgument::Value { name, value } if !is_plain(value) && !stored.contains(value.as_str()) => {
-            Some(name.clone())
-        }
-        _ => None,
-    });
-    hidden.collect()
 }
 
 /// Checks that the spec in a directory declares the named cluster, without values for its variables.

@@ -8,3 +8,4 @@ pub(crate) mod lock_wait;
 pub(super) mod locks;
 pub(super) mod registry;
 pub(super) mod rules;
+pub(super) mod secrets;

@@ -8,3 +8,4 @@ pub(super) mod packages;
 pub(super) mod plan;
 pub(super) mod proof;
 pub(super) mod releases;
+pub(super) mod spec_check;

@@ -208,7 +208,9 @@ impl Session {
             // An earlier release or another checkout may have recorded the same plan with another digest.
             let same = matches!(started, Some(Entry::RunStarted { plan, .. }) if *plan == digest)
                 || run.plan.as_ref().is_ok_and(|plan| {
-                    plan.basis == saved.basis && plan.kind == saved.kind && plan.summary == saved.summary
+                    // Under -check-spec, the run has a plan of its own, with the time of the saved plan's observation.
+                    let is_dated = !saved.basis.looked_at.is_empty();
+                    plan.basis == saved.basis && plan.kind == saved.kind && (is_dated || plan.summary == saved.summary)
                 });
             same && has_succeeded(run)
         };

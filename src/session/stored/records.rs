@@ -16,11 +16,12 @@ use crate::journal::{Detail, EffectResult, Ending, Entry};
 use crate::plan::leftovers::{NeededRuns, PastRun, needed_runs};
 use crate::plan::model::Kind;
 use crate::plan::restore;
-use crate::session::base::context::{Session, knowledge_of, possibly_secret_variables, take_cluster};
+use crate::session::base::context::{Session, knowledge_of, take_cluster};
 use crate::session::base::error::SessionError;
 use crate::session::base::registry::{Registry, stand_in};
+use crate::session::base::secrets::{load_spec, possibly_secret_variables};
 use crate::spec::model::Cluster;
-use crate::spec::{Diagnostic, Inputs, Severity, SpecRule, VarArgument, default_state_dir, load};
+use crate::spec::{Diagnostic, Inputs, Severity, SpecRule, VarArgument, default_state_dir};
 use crate::state::{Holder, LockSeen, State, StateError, StoredRun};
 use crate::units::{ClusterName, Timestamp, Version};
 
@@ -402,7 +403,7 @@ impl Records {
     }
 
     pub fn open(dir: &Path, inputs: &Inputs, cluster: Option<&str>) -> Result<Self, SessionError> {
-        let loaded = load(dir, inputs).map_err(SessionError::Spec)?;
+        let loaded = load_spec(dir, inputs)?;
         let registry = Registry::new(&loaded.spec);
         let mut state = registry.state.clone();
         let declared = loaded.spec.clusters.len();

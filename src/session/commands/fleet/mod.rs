@@ -17,11 +17,12 @@ use crate::erased::CollectMap as _;
 use crate::plan::fleet::Wave;
 use crate::session::base::backups_by_name::BackupsByName;
 pub(crate) use crate::session::base::choose::{alternatives, is_glob};
-use crate::session::base::context::{Modules, Session, possibly_secret_variables};
+use crate::session::base::context::{Modules, Session};
 use crate::session::base::error::SessionError;
 use crate::session::base::registry::Registry;
+use crate::session::base::secrets::{load_spec, possibly_secret_variables};
 use crate::spec::model::{Cluster, DriftPolicy};
-use crate::spec::{Diagnostic, Inputs, VarArgument, load};
+use crate::spec::{Diagnostic, Inputs, VarArgument};
 use crate::state::State;
 
 /// The files that one member's observation or run keeps open: sockets to ssh and etcd, and the pipes of its commands.
@@ -51,7 +52,7 @@ pub(crate) struct Selected {
 
 impl Fleet {
     pub(crate) fn open(dir: &Path, inputs: &Inputs, selection: &Selection) -> Result<Self, SessionError> {
-        let loaded = load(dir, inputs).map_err(SessionError::Spec)?;
+        let loaded = load_spec(dir, inputs)?;
         let mut spec = loaded.spec;
         let labeled = spec.placement.iter().map(|(name, placement)| (name, &placement.labels));
         let names = selection.apply(labeled.collect()).map_err(SessionError::Cluster)?;

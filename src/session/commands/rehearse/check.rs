@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::worker::WORKER_VARIABLE;
 use crate::spec::model::{Cluster, Pem};
-use crate::units::{HIDDEN, Span};
+use crate::units::Span;
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Check {
@@ -72,10 +72,6 @@ impl Check {
             }
             Err(_) => Some(format!("the check did not finish within {} (-check-timeout)", self.timeout)),
         };
-        let output = super::tail(&output);
-        Ok(match password.filter(|password| !password.is_empty()) {
-            Some(password) => (failure, output.replace(password, HIDDEN)),
-            None => (failure, output),
-        })
+        Ok((failure, super::tail(&output)))
     }
 }

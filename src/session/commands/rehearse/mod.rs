@@ -31,6 +31,7 @@ use crate::session::planning::releases::get;
 pub(crate) use crate::session::stored::rehearsals::{Phase, Rehearsal, latest_of_saved};
 use crate::spec::model::{Cluster, Verify};
 use crate::state::{State, StateError, make_private_dir, new_id, timestamp, write_private};
+use crate::units::host_text::hide_secrets_in_tail;
 use crate::units::{Fix, Version, fix, quorate};
 
 /// How much of a check's output or of a log is kept.
@@ -268,9 +269,13 @@ impl Session {
         sandbox.send(job).await.map_err(|error| RehearseError::WorkerLost { why: error.to_string() })?;
         let mut phases: Vec<Phase> = Vec::new();
         let clone_id = loop {
-            let Some(message) = sandbox.receive().await else {
+            let Some(mut message) = sandbox.receive().await else {
                 return Err(RehearseError::WorkerLost { why: sandbox.errors() });
             };
+            if let Message::Finished(phase) = &mut message {
+                // The worker has inherited the environment, but does not know which values are sensitive.
+                phase.output = hide_secrets_in_tail(&phase.output);
+            }
             match &message {
                 Message::Done { clone_id } => break *clone_id,
                 Message::Finished(phase) => match (phase.kind, &phase.failure) {

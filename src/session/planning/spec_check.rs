@@ -1,0 +1,55 @@
+//! Replaces a saved plan by the one that the spec gives now, if the two make the same changes.
+//!
+//! Anyone who can write a plan file can put any step into it. So the saved plan only shows what was reviewed.
+
+use super::plan::Planned;
+use crate::plan::model::Plan;
+use crate::plan::{basis, comparison};
+use crate::session::base::context::{Events, Session};
+use crate::session::base::error::SessionError;
+use crate::units::MemberName;
+
+/// Marks a session that was opened from the spec, to apply a saved plan with `-check-spec`.
+#[derive(Default)]
+pub(crate) struct SpecCheck {
+    /// The members that the command line asks to replace.
+    pub replace: Vec<MemberName>,
+}
+
+impl Session {
+    /// A plan that was saved with `-until` does less than the spec declares.
+    pub(crate) fn stop_where_saved(&mut self, saved: &Plan) {
+        let goal = saved.goal().minor();
+        self.until = (goal != self.cluster.version.minor()).then_some(goal);
+    }
+
+    /// Observes the cluster for a saved plan, and returns the plan to execute.
+    pub(crate) async fn prepare_saved(&self, saved: &Plan, events: Events<'_>) -> Result<Planned, SessionError> {
+        match &self.spec_check {
+            Some(check) => Box::pin(self.plan_again(saved, check, events)).await,
+            None => Ok(Planned { plan: saved.clone(), live: Box::pin(self.reopen(saved, events)).await? }),
+        }
+    }
+
+    async fn plan_again(&self, saved: &Plan, check: &SpecCheck, events: Events<'_>) -> Result<Planned, SessionError> {
+        // This goes first, so that a changed cluster is reported as such, and not by whatever the planner makes of it.
+        Box::pin(self.reopen(saved, events)).await?.close().await;
+
+        let releases = saved.later.iter().map(|later| later.to.clone()).chain([saved.summary.to.clone()]);
+        let Planned { mut plan, live } = Box::pin(self.plan_rest(&check.replace, releases.collect(), events)).await?;
+        if let Some(minor) = self.until {
+            plan.stop_at(minor);
+        }
+
+        let mut differences = basis::differences(&saved.basis, &plan.basis);
+        differences.extend(comparison::differences(saved, &plan));
+        if !differences.is_empty() {
+            live.close().await;
+            return Err(SessionError::Stale(differences));
+        }
+        self.attach_rehearsal(&mut plan)?;
+        // A later apply of the same file is recognized by the time of its observation.
+        plan.basis.looked_at.clone_from(&saved.basis.looked_at);
+        Ok(Planned { plan, live })
+    }
+}
