@@ -45,6 +45,7 @@ pub mod plan;
 pub mod runtime;
 #[doc(hidden)]
 pub mod s3;
+mod sandbox;
 pub mod session;
 pub mod settings;
 #[cfg(any(test, feature = "sim"))]

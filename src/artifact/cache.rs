@@ -1,5 +1,5 @@
-//! The cache of verified releases. Each release has one directory, which is completed first and then renamed into
-//! place.
+//! The cache of releases. Each release has one directory, which is completed first and then renamed into place. Its
+//! record only describes it: [`super::search`] decides whether the programs are those that the spec pins.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read};
@@ -11,14 +11,18 @@ use serde::{Deserialize, Serialize};
 use tempfile::TempDir;
 
 use super::digests::DIGESTS;
+use super::unpack::{PROGRAMS, Presence};
 use super::{Platform, Release};
 use crate::erased::json;
-use crate::units::Version;
+use crate::units::{Bytes, Version};
 
 /// The format version of `release.json`. A release that is recorded in another format is fetched again.
 const FORMAT: u32 = 1;
 
 const RECORD: &str = "release.json";
+
+/// The archive that the programs were unpacked from. With it, a cache can be checked against a pin offline.
+pub(super) const ARCHIVE: &str = "archive.tar.gz";
 
 /// The maximum size of a record. A typical one has about 1,000 bytes.
 const RECORD_LIMIT: u64 = 64 * 1024;
@@ -72,11 +76,20 @@ pub(super) fn load(place: &Path, version: &Version, platform: &Platform) -> Opti
     if (&release.version, &release.platform) != (version, platform) {
         return None;
     }
+    // Programs are run by their names, so the record must list exactly those that are there.
+    for (program, presence) in PROGRAMS {
+        let is_needed = presence == Presence::Always || place.join(program).symlink_metadata().is_ok();
+        if is_needed && !release.binaries.contains_key(program) {
+            return None;
+        }
+    }
     for (name, binary) in &mut release.binaries {
-        if !super::unpack::PROGRAMS.iter().any(|(program, _)| program == name) {
+        if !PROGRAMS.iter().any(|(program, _)| program == name) {
             return None;
         }
         binary.path = place.join(name);
+        let file = binary.path.symlink_metadata().ok().filter(std::fs::Metadata::is_file)?;
+        binary.size = Bytes(file.len());
         if DIGESTS.digest(&binary.path).ok()? != binary.sha256 {
             tracing::warn!(path = %binary.path.display(), "a cached program does not match its recorded digest; fetching it again");
             return None;
@@ -103,6 +116,10 @@ pub(super) fn install(prepared: &Path, place: &Path, mut release: Release) -> io
     while let Err(error) = std::fs::rename(prepared, place) {
         // Another process installed it first.
         if load(place, &release.version, &release.platform).is_some_and(|existing| same_release(&existing, &release)) {
+            // An earlier release of quorate kept no archive.
+            if prepared.join(ARCHIVE).exists() {
+                std::fs::rename(prepared.join(ARCHIVE), place.join(ARCHIVE))?;
+            }
             return Ok(release);
         }
         // The existing entry differs, so move it aside atomically. Another process may be doing the same.

@@ -45,6 +45,13 @@ impl Default for DownloadLimits {
     }
 }
 
+impl DownloadLimits {
+    /// Returns the limits for a download that only confirms the cache, so that a user who is offline hardly waits.
+    pub(super) fn impatient(&self) -> Self {
+        Self { connect: self.connect.min(Duration::from_secs(3)), attempts: 1, ..self.clone() }
+    }
+}
+
 /// Release pages redirect once or twice.
 const MAX_REDIRECTS: usize = 5;
 

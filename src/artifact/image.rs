@@ -1,10 +1,20 @@
-//! Caches the programs that were copied from an image, so that they serve like those of any other release.
+//! Caches the programs that a host has copied from an image. They have a directory of their own, so that they never take the
+//! place of a verified release, and so that their path shows where they came from.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
+use super::digests::{DIGESTS, Origin};
 use super::unpack::{self, Limits, UnpackError};
 use super::{Checked, Platform, Release, cache};
 use crate::units::{Sha256, Version};
+
+/// Ends the name of the directory.
+const SUFFIX: &str = "image";
+
+/// Returns whether only a host has supplied the programs in the directory of a [`Release`].
+pub(crate) fn is_from_host(release_dir: &Path) -> bool {
+    release_dir.extension().is_some_and(|extension| extension == SUFFIX)
+}
 
 /// An image of one release.
 #[derive(Clone)]
@@ -16,11 +26,34 @@ pub(crate) struct Image {
 }
 
 impl Image {
+    fn place(&self, cache: &Path) -> PathBuf {
+        cache::release_dir(cache, &self.version, &self.platform).with_added_extension(SUFFIX)
+    }
+
+    fn load(&self, place: &Path) -> Option<Release> {
+        let release = cache::load(place, &self.version, &self.platform)?;
+        let is_this_image = release.source == self.name && release.archive_sha256 == Some(self.digest);
+        is_this_image.then_some(Release { checked: Checked::Image, ..release })
+    }
+
     /// Reads and hashes files.
     pub(crate) fn cached(&self, cache: &Path) -> Option<Release> {
-        let place = cache::release_dir(cache, &self.version, &self.platform);
-        let release = cache::load(&place, &self.version, &self.platform)?;
-        (release.source == self.name && release.archive_sha256 == Some(self.digest)).then_some(release)
+        DIGESTS.load(cache);
+        let place = self.place(cache);
+        // Up to 0.3.0, they were cached in the place of the archive's programs.
+        let former_place = cache::release_dir(cache, &self.version, &self.platform);
+        if !place.exists() && self.load(&former_place).is_some() {
+            std::fs::rename(&former_place, &place).ok()?;
+        }
+        // Behind a link, the directory would have another name.
+        let release = self.load(&place).filter(|release| is_from_host(&release.dir));
+        DIGESTS.save(cache);
+        release
+    }
+
+    /// Returns whether this account has put exactly these programs into the cache.
+    pub(crate) fn was_installed_as(&self, cached: &Release) -> bool {
+        DIGESTS.came_from(Origin::Image(self.digest), cached)
     }
 
     /// Copies the programs in `dir` into the cache. The error is a sentence for the user.
@@ -34,12 +67,15 @@ impl Image {
             Err(UnpackError::Content(why)) => return Err(format!("{}: {why}", self.name)),
             Err(UnpackError::Local(error)) => return Err(local(error)),
         };
-        let place = cache::release_dir(&cache.canonicalize().map_err(local)?, &self.version, &self.platform);
+        let place = self.place(&cache.canonicalize().map_err(local)?);
         let Self { name, digest, version, platform } = self;
         let dir = place.clone();
         let archive_sha256 = Some(digest);
         let checked = Checked::Image;
         let release = Release { version, platform, dir, binaries, source: name, archive_sha256, checked };
-        cache::install(&prepared, &place, release).map_err(local)
+        let release = cache::install(&prepared, &place, release).map_err(local)?;
+        DIGESTS.remember_programs(Origin::Image(digest), &release);
+        DIGESTS.save(cache);
+        Ok(release)
     }
 }

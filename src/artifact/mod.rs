@@ -3,6 +3,7 @@
 //! The input is the declared sources, a version and a platform. The output is a [`Release`] (the cached programs, their
 //! digests and how they were verified), or an error that lists each source and why it failed. An archive's digest is
 //! checked before it is unpacked, only etcd's own programs are extracted, and they must match the requested platform.
+//! Cached programs are checked against the declared digest too.
 //! This module never runs what it fetches, and knows nothing about hosts or plans.
 
 mod cache;
@@ -13,6 +14,7 @@ mod fetch;
 pub(crate) mod fuzzing;
 mod image;
 mod platform;
+mod seal;
 mod search;
 #[cfg(test)]
 mod tests;
@@ -21,18 +23,15 @@ mod wanted;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
 
 pub use error::{ArtifactError, Attempt};
 pub use fetch::FETCH_STALL;
-pub(crate) use image::Image;
+pub(crate) use image::{Image, is_from_host};
 pub use platform::Platform;
 use serde::{Deserialize, Serialize};
 
 use self::digests::DIGESTS;
-use self::fetch::DownloadLimits;
 use self::search::Search;
-use self::unpack::Limits;
 use crate::spec::model::ReleaseSource;
 use crate::units::{Bytes, Sha256, Version};
 
@@ -73,6 +72,14 @@ pub enum Checked {
     Image,
 }
 
+/// A release that a search has found.
+#[derive(Debug)]
+pub(crate) struct Found {
+    pub release: Release,
+    /// It is from the cache, and nothing could be reached to check it against the declared checksum.
+    pub is_unproved: bool,
+}
+
 /// The progress of a download.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Fetched {
@@ -95,10 +102,7 @@ pub async fn in_cache(
     platform: &Platform,
     cache: &Path,
 ) -> Option<Release> {
-    let bounds = DownloadLimits::default();
-    let client = OnceLock::new();
-    let search = Search { version, platform, cache, client, download_limits: bounds, limits: Limits::default() };
-    let found = search.in_cache(sources).await;
+    let found = Search::new(version, platform, cache).in_cache(sources).await;
     DIGESTS.save(cache);
     found
 }
@@ -113,16 +117,19 @@ pub async fn resolve(
     known: impl Fn(&str) -> Option<Sha256>,
     progress: &(dyn Fn(Fetched) + Send + Sync),
 ) -> Result<Release, ArtifactError> {
-    let bounds = DownloadLimits::default();
-    let search = Search {
-        version,
-        platform,
-        cache,
-        client: OnceLock::new(),
-        download_limits: bounds,
-        limits: Limits::default(),
-    };
-    let found = search.run(sources, &known, progress).await;
+    Ok(find(sources, version, platform, cache, known, progress).await?.release)
+}
+
+/// Like [`resolve`], but also reports whether the cache had to be believed.
+pub(crate) async fn find(
+    sources: &[ReleaseSource],
+    version: &Version,
+    platform: &Platform,
+    cache: &Path,
+    known: impl Fn(&str) -> Option<Sha256>,
+    progress: &(dyn Fn(Fetched) + Send + Sync),
+) -> Result<Found, ArtifactError> {
+    let found = Search::new(version, platform, cache).run(sources, &known, progress).await;
     DIGESTS.save(cache);
     found
 }

@@ -1,15 +1,19 @@
 //! Searches for a release in the cache, then in each source in order.
+//!
+//! A cached release is used if its programs are known to be those of an archive with the declared digest. Otherwise they
+//! are unpacked again: from the archive in the cache, or else from a source. Only if there is neither, or if the checksum
+//! file cannot be read, are they used unproved.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
-use super::digests::DIGESTS;
+use super::digests::{DIGESTS, Listed, Origin, SumsEntry};
 use super::fetch::{self, DownloadError, DownloadLimits};
 use super::unpack::{self, Limits, UnpackError};
 use super::wanted::{Location, ResolvedSource, Sums, find_in_sums, redact_url, top_dir};
-use super::{ArtifactError, Attempt, Binary, Checked, Fetched, Platform, Release, cache};
+use super::{ArtifactError, Attempt, Binary, Checked, Fetched, Found, Platform, Release, cache};
 use crate::erased::tasks;
 use crate::spec::model::ReleaseSource;
 use crate::units::{Bytes, Sha256, Version};
@@ -30,21 +34,67 @@ enum SearchOutcome {
     Missing(String),
 }
 
-impl Search<'_> {
+/// What the cache has for the declared sources.
+enum Cached {
+    Nothing,
+    /// It matches its checksum, or there is none.
+    Usable(Release),
+    Unproved(Release),
+}
+
+/// The digest that an archive must have.
+enum Expected {
+    Digest(Sha256, Checked),
+    /// No digest is available.
+    Any,
+    /// Why the checksum file could not be read.
+    Unknown(String),
+}
+
+/// Where the content of a checksum file on the web is taken from.
+#[derive(Clone, Copy)]
+enum WebSums {
+    Remembered,
+    RememberedOrFetched,
+    Fetched,
+}
+
+impl<'a> Search<'a> {
+    pub(super) fn new(version: &'a Version, platform: &'a Platform, cache: &'a Path) -> Self {
+        let download_limits = DownloadLimits::default();
+        Self { version, platform, cache, client: OnceLock::new(), download_limits, limits: Limits::default() }
+    }
+
     pub(super) async fn run(
         &self,
         sources: &[ReleaseSource],
         known: &dyn Fn(&str) -> Option<Sha256>,
         progress: &(dyn Fn(Fetched) + Send + Sync),
-    ) -> Result<Release, ArtifactError> {
+    ) -> Result<Found, ArtifactError> {
         if !self.platform.is_known() {
             return Err(ArtifactError::UnknownPlatform(self.platform.clone()));
         }
         let all: Vec<_> =
             sources.iter().map(|source| ResolvedSource::new(source, self.version, self.platform, known)).collect();
-        if let Some(release) = self.find_cached(all.iter().flatten()).await? {
-            return Ok(release);
-        }
+        let declared: Vec<_> = all.iter().flatten().cloned().collect();
+        let impatient =
+            Search { client: self.client.clone(), download_limits: self.download_limits.impatient(), ..*self };
+        let release = match impatient.find_cached(&declared, WebSums::RememberedOrFetched).await? {
+            Cached::Usable(release) => release,
+            Cached::Nothing => self.fetch_from_first(all, progress).await?,
+            Cached::Unproved(release) => match impatient.fetch_from_first(all, progress).await {
+                Err(ArtifactError::NoSource { .. }) => return Ok(Found { release, is_unproved: true }),
+                fetched => fetched?,
+            },
+        };
+        Ok(Found { release, is_unproved: false })
+    }
+
+    async fn fetch_from_first(
+        &self,
+        all: Vec<Result<ResolvedSource, (String, String)>>,
+        progress: &(dyn Fn(Fetched) + Send + Sync),
+    ) -> Result<Release, ArtifactError> {
         let mut attempts = Vec::new();
         for wanted in all {
             let (source, reason) = match wanted {
@@ -75,15 +125,15 @@ impl Search<'_> {
     pub(super) async fn in_cache(&self, sources: &[ReleaseSource]) -> Option<Release> {
         let all = sources.iter().map(|source| ResolvedSource::new(source, self.version, self.platform, &|_| None));
         let all: Vec<_> = all.flatten().collect();
-        self.find_cached(all.iter()).await.ok().flatten()
+        match self.find_cached(&all, WebSums::Remembered).await.ok()? {
+            Cached::Nothing => None,
+            Cached::Usable(release) | Cached::Unproved(release) => Some(release),
+        }
     }
 
-    /// Returns the cached release if it came from a source that is still declared, and has the digest that the source
-    /// pins. A local source is compared with the cache every time.
-    async fn find_cached(
-        &self,
-        wanted: impl Iterator<Item = &ResolvedSource>,
-    ) -> Result<Option<Release>, ArtifactError> {
+    /// Returns the cached release if it came from a source that is still declared. A local source is compared with the
+    /// cache every time.
+    async fn find_cached(&self, declared: &[ResolvedSource], web_sums: WebSums) -> Result<Cached, ArtifactError> {
         let place = cache::release_dir(self.cache, self.version, self.platform);
         let version = self.version.clone();
         let platform = self.platform.clone();
@@ -92,11 +142,10 @@ impl Search<'_> {
             DIGESTS.load(&cache);
             Ok(cache::load(&place, &version, &platform))
         };
-        let Some(mut release) = self.blocking(load).await? else { return Ok(None) };
-        for wanted in wanted.filter(|wanted| wanted.name == release.source) {
-            if wanted.pin.is_some() && wanted.pin != release.archive_sha256 {
-                continue;
-            }
+        let Some(recorded) = self.blocking(load).await? else { return Ok(Cached::Nothing) };
+        // What the record says about its own verification counts for nothing.
+        let release = Release { checked: Checked::FirstUse, ..recorded };
+        for wanted in declared.iter().filter(|wanted| wanted.name == release.source) {
             if let Location::File(path) = &wanted.place {
                 let path = path.clone();
                 let known = release.clone();
@@ -104,12 +153,56 @@ impl Search<'_> {
                     continue;
                 }
             }
-            if wanted.pin.is_some() {
-                release.checked = Checked::Pinned;
+            match self.expected(wanted, web_sums).await? {
+                Expected::Any => return Ok(Cached::Usable(release)),
+                Expected::Unknown(_) => return Ok(Cached::Unproved(release)),
+                Expected::Digest(digest, checked) if release.archive_sha256 == Some(digest) => {
+                    return self.prove(wanted, release, digest, checked).await;
+                }
+                Expected::Digest(..) => {}
             }
-            return Ok(Some(release));
         }
-        Ok(None)
+        Ok(Cached::Nothing)
+    }
+
+    /// Checks that the cached programs are those of the archive with `digest`, and replaces them if they may not be.
+    async fn prove(
+        &self,
+        wanted: &ResolvedSource,
+        release: Release,
+        digest: Sha256,
+        checked: Checked,
+    ) -> Result<Cached, ArtifactError> {
+        if DIGESTS.came_from(Origin::Archive(digest), &release) {
+            return Ok(Cached::Usable(Release { checked, ..release }));
+        }
+        let kept = release.dir.join(cache::ARCHIVE);
+        if !kept.exists() {
+            return Ok(Cached::Unproved(release));
+        }
+        let staging_dir = self.create_staging_dir().await?;
+        if self.copy_archive(&kept, &staging_dir).await? != Ok(digest) {
+            tracing::warn!(path = %kept.display(), "a cached archive does not have the declared digest; fetching it again");
+            return Ok(Cached::Nothing);
+        }
+        self.unpack_and_install(wanted, staging_dir, digest, checked).await.map(Cached::Usable)
+    }
+
+    async fn create_staging_dir(&self) -> Result<tempfile::TempDir, ArtifactError> {
+        let cache = self.cache.to_owned();
+        self.blocking(move || cache::create_staging_dir(&cache)).await
+    }
+
+    /// Returns the digest of the copy. The inner error says why the archive could not be read.
+    async fn copy_archive(
+        &self,
+        from: &Path,
+        staging_dir: &tempfile::TempDir,
+    ) -> Result<Result<Sha256, String>, ArtifactError> {
+        let from = from.to_owned();
+        let to = staging_dir.path().join(cache::ARCHIVE);
+        let max_size = self.download_limits.archive;
+        self.blocking(move || Ok(copy_in(&from, &to, max_size))).await
     }
 
     async fn obtain(
@@ -117,18 +210,12 @@ impl Search<'_> {
         wanted: &ResolvedSource,
         progress: &(dyn Fn(Fetched) + Send + Sync),
     ) -> Result<SearchOutcome, ArtifactError> {
-        let cache = self.cache.to_owned();
-        let staging_dir = self.blocking(move || cache::create_staging_dir(&cache)).await?;
-        let archive = staging_dir.path().join("archive.part");
+        let staging_dir = self.create_staging_dir().await?;
         let fetched = match &wanted.place {
             Location::File(path) if path.is_dir() => return self.import_directory(wanted, path, staging_dir).await,
-            Location::File(path) => {
-                let from = path.clone();
-                let to = archive.clone();
-                let max_size = self.download_limits.archive;
-                self.blocking(move || Ok(copy_in(&from, &to, max_size))).await?
-            }
+            Location::File(path) => self.copy_archive(path, &staging_dir).await?,
             Location::Web(url) => {
+                let archive = staging_dir.path().join(cache::ARCHIVE);
                 let mut file = tokio::fs::File::create(&archive).await.map_err(|error| self.cache_error(&error))?;
                 match self.client() {
                     Ok(client) => fetch::download(client, &self.download_limits, url, &mut file, progress).await,
@@ -141,26 +228,42 @@ impl Search<'_> {
             Ok(digest) => digest,
             Err(reason) => return Ok(SearchOutcome::Missing(reason)),
         };
-        let checked = match self.expected(wanted).await? {
-            Err(reason) => return Ok(SearchOutcome::Missing(reason)),
-            Ok(None) => Checked::FirstUse,
-            Ok(Some((expected, checked))) if expected == digest => {
+        let checked = match self.expected(wanted, WebSums::Fetched).await? {
+            Expected::Unknown(reason) => return Ok(SearchOutcome::Missing(reason)),
+            Expected::Any => Checked::FirstUse,
+            Expected::Digest(expected, checked) if expected == digest => {
                 tracing::debug!(source = wanted.name, %digest, "the digest matches");
                 checked
             }
-            Ok(Some((expected, checked))) => return Err(wrong_digest(wanted, digest, expected, checked)),
+            Expected::Digest(expected, checked) => return Err(wrong_digest(wanted, digest, expected, checked)),
         };
+        self.unpack_and_install(wanted, staging_dir, digest, checked).await.map(SearchOutcome::Found)
+    }
+
+    /// `digest` is that of the archive in `staging_dir`.
+    async fn unpack_and_install(
+        &self,
+        wanted: &ResolvedSource,
+        staging_dir: tempfile::TempDir,
+        digest: Sha256,
+        checked: Checked,
+    ) -> Result<Release, ArtifactError> {
+        let archive = staging_dir.path().join(cache::ARCHIVE);
         let top = top_dir(self.version, self.platform);
         let platform = self.platform.clone();
         let limits = self.limits;
         let dir = staging_dir.path().join("release");
         let unpacking = tasks::spawn_blocking(move || {
             std::fs::DirBuilder::new().mode(0o700).create(&dir).map_err(UnpackError::Local)?;
-            let archive = std::fs::File::open(&archive).map_err(UnpackError::Local)?;
+            let kept = dir.join(cache::ARCHIVE);
+            std::fs::rename(&archive, &kept).map_err(UnpackError::Local)?;
+            let archive = std::fs::File::open(&kept).map_err(UnpackError::Local)?;
             unpack::unpack(archive, &top, &platform, &dir, limits)
         });
         let binaries = self.check_unpacked(wanted, unpacking.await)?;
-        self.install(wanted, staging_dir, binaries, Some(digest), checked).await.map(SearchOutcome::Found)
+        let release = self.install(wanted, staging_dir, binaries, Some(digest), checked).await?;
+        DIGESTS.remember_programs(Origin::Archive(digest), &release);
+        Ok(release)
     }
 
     async fn import_directory(
@@ -216,36 +319,61 @@ impl Search<'_> {
         .await
     }
 
-    /// Returns the digest that the archive must have and where it comes from, or `None` if no digest is available. The
-    /// inner error says why the checksum file could not be read.
-    async fn expected(
+    async fn expected(&self, wanted: &ResolvedSource, web_sums: WebSums) -> Result<Expected, ArtifactError> {
+        if let Some(pin) = wanted.pin {
+            return Ok(Expected::Digest(pin, Checked::Pinned));
+        }
+        match &wanted.sums {
+            Sums::None => Ok(Expected::Any),
+            Sums::Optional(url) | Sums::Declared(Location::Web(url)) => {
+                self.expected_by_web(wanted, url, web_sums).await
+            }
+            Sums::Declared(Location::File(path)) => {
+                let sums_name = path.display().to_string();
+                match read_sums(path, self.download_limits.sums).await {
+                    Ok(text) => Ok(Expected::Digest(self.digest_in(&text, &sums_name, wanted)?, Checked::Sums)),
+                    Err(error) => Ok(Expected::Unknown(format!("{sums_name}: {error}"))),
+                }
+            }
+        }
+    }
+
+    async fn expected_by_web(
         &self,
         wanted: &ResolvedSource,
-    ) -> Result<Result<Option<(Sha256, Checked)>, String>, ArtifactError> {
-        if let Some(pin) = wanted.pin {
-            return Ok(Ok(Some((pin, Checked::Pinned))));
+        url: &reqwest::Url,
+        web_sums: WebSums,
+    ) -> Result<Expected, ArtifactError> {
+        let entry = SumsEntry { sums: redact_url(url), archive: wanted.name.clone() };
+        let is_optional = matches!(wanted.sums, Sums::Optional(_));
+        match (web_sums, DIGESTS.listing(&entry)) {
+            (WebSums::Fetched, _) => {}
+            (_, Some(Listed::Digest(digest))) => return Ok(Expected::Digest(digest, Checked::Sums)),
+            (_, Some(Listed::NoFile)) if is_optional => return Ok(Expected::Any),
+            (WebSums::Remembered, _) => return Ok(Expected::Unknown(format!("{} has not been read", entry.sums))),
+            (WebSums::RememberedOrFetched, _) => {}
         }
-        let (text, sums_name) = match &wanted.sums {
-            Sums::None => return Ok(Ok(None)),
-            Sums::Optional(url) => match self.fetch_text(url).await {
-                Ok(text) => (text, redact_url(url)),
-                Err(DownloadError::NotFound(_)) => return Ok(Ok(None)),
-                Err(miss) => return Ok(Err(format!("{}: {}", redact_url(url), miss.into_message()))),
-            },
-            Sums::Declared(Location::Web(url)) => match self.fetch_text(url).await {
-                Ok(text) => (text, redact_url(url)),
-                Err(miss) => return Ok(Err(format!("{}: {}", redact_url(url), miss.into_message()))),
-            },
-            Sums::Declared(Location::File(path)) => match read_sums(path, self.download_limits.sums).await {
-                Ok(text) => (text, path.display().to_string()),
-                Err(error) => return Ok(Err(format!("{}: {error}", path.display()))),
-            },
-        };
+        match self.fetch_text(url).await {
+            Ok(text) => {
+                let digest = self.digest_in(&text, &entry.sums, wanted)?;
+                DIGESTS.remember_listing(entry, Listed::Digest(digest));
+                Ok(Expected::Digest(digest, Checked::Sums))
+            }
+            Err(DownloadError::NotFound(_)) if is_optional => {
+                DIGESTS.remember_listing(entry, Listed::NoFile);
+                Ok(Expected::Any)
+            }
+            Err(miss) => Ok(Expected::Unknown(format!("{}: {}", entry.sums, miss.into_message()))),
+        }
+    }
+
+    /// Returns the archive's digest in the text of a checksum file.
+    fn digest_in(&self, text: &str, sums_name: &str, wanted: &ResolvedSource) -> Result<Sha256, ArtifactError> {
         // A mirror may have renamed the archive, so its checksum file may list either name.
         let upstream = format!("{}.tar.gz", top_dir(self.version, self.platform));
         let own = wanted.name.rsplit('/').next().unwrap_or_default();
-        match find_in_sums(&text, own).or_else(|| find_in_sums(&text, &upstream)) {
-            Some(digest) => Ok(Ok(Some((digest, Checked::Sums)))),
+        match find_in_sums(text, own).or_else(|| find_in_sums(text, &upstream)) {
+            Some(digest) => Ok(digest),
             None => Err(ArtifactError::Refused {
                 source_name: wanted.name.clone(),
                 reason: format!("{sums_name} does not list {own}"),

@@ -9,6 +9,8 @@ use std::time::{Duration, Instant};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
+use super::fetch::DownloadLimits;
+use super::unpack::Limits;
 use super::unpack::tests::good_archive;
 use super::*;
 use crate::spec::model::UrlSource;
@@ -32,6 +34,10 @@ async fn get(cache: &Path, sources: &[ReleaseSource]) -> Result<Release, Artifac
 }
 
 async fn get_for(cache: &Path, sources: &[ReleaseSource], platform: &Platform) -> Result<Release, ArtifactError> {
+    Ok(search(cache, sources, platform).await?.release)
+}
+
+async fn search(cache: &Path, sources: &[ReleaseSource], platform: &Platform) -> Result<Found, ArtifactError> {
     let bounds = download_limits();
     let client = fetch::client(&bounds).no_proxy().build().unwrap();
     let search = Search {
@@ -393,4 +399,128 @@ async fn no_secret_of_a_url_is_shown_or_stored() {
     assert!(!error.contains("hush") && error.contains("refused"), "{error}");
     let wrong = get(&cache.path().join("new"), &[pinned(&url, Sha256::of(b""))]).await.unwrap_err().to_string();
     assert!(!wrong.contains("hush"), "{wrong}");
+}
+
+/// Appends to a cached program, and corrects the record. Returns the program's new digest.
+fn edit_cached(release: &Release, program: &str) -> Sha256 {
+    let binary = &release.binaries[program];
+    let edited = [std::fs::read(&binary.path).unwrap(), b"marker".to_vec()].concat();
+    std::fs::write(&binary.path, &edited).unwrap();
+    let digest = Sha256::of(&edited);
+    let record = release.dir.join("release.json");
+    let mut text: serde_json::Value = serde_json::from_slice(&std::fs::read(&record).unwrap()).unwrap();
+    text["release"]["binaries"][program]["sha256"] = digest.to_string().into();
+    std::fs::write(record, text.to_string()).unwrap();
+    digest
+}
+
+/// Returns the digest of the etcd in the cache.
+fn etcd_on_disk(release: &Release) -> Sha256 {
+    Sha256::of(&std::fs::read(release.dir.join("etcd")).unwrap())
+}
+
+#[tokio::test]
+async fn an_edited_cache_is_repaired_from_its_archive_or_from_the_source() {
+    let archive = good_archive();
+    let server = Server::start([("/etcd.tar.gz", Reply::Whole(ok(&archive)))]).await;
+    let cache = tempfile::tempdir().unwrap();
+    let sources = [pinned(&server.url("/etcd.tar.gz"), Sha256::of(&archive))];
+    let release = get(cache.path(), &sources).await.unwrap();
+    let kept = release.dir.join(cache::ARCHIVE);
+    let assert_repaired = async |requests: usize| {
+        assert_eq!(get(cache.path(), &sources).await.unwrap(), release);
+        assert_eq!(etcd_on_disk(&release), release.binaries["etcd"].sha256);
+        assert_eq!(server.requests(), requests);
+    };
+
+    edit_cached(&release, "etcd");
+    assert_repaired(1).await;
+
+    edit_cached(&release, "etcd");
+    std::fs::write(&kept, "another archive").unwrap();
+    assert_repaired(2).await;
+
+    edit_cached(&release, "etcd");
+    std::fs::remove_file(&kept).unwrap();
+    assert_repaired(3).await;
+
+    // The record leaves out a program that is there.
+    edit_cached(&release, "etcdutl");
+    let record = release.dir.join("release.json");
+    let mut text: serde_json::Value = serde_json::from_slice(&std::fs::read(&record).unwrap()).unwrap();
+    text["release"]["binaries"].as_object_mut().unwrap().remove("etcdutl").unwrap();
+    std::fs::write(record, text.to_string()).unwrap();
+    assert_repaired(4).await;
+}
+
+#[tokio::test]
+async fn a_cache_that_cannot_be_proved_is_used_only_without_a_source() {
+    let archive = good_archive();
+    let dir = tempfile::tempdir().unwrap();
+    let cache = dir.path().join("cache");
+    let path = dir.path().join("etcd.tar.gz");
+    let sums = dir.path().join("SHA256SUMS");
+    let url = format!("file://{}", path.display());
+    let by_sums = UrlSource { sha256sums: Some(format!("file://{}", sums.display())), ..source(&url) };
+    let platform = Platform::linux("amd64");
+    for sources in [[pinned(&url, Sha256::of(&archive))], [ReleaseSource::Url(by_sums)]] {
+        std::fs::write(&path, &archive).unwrap();
+        std::fs::write(&sums, format!("{}  etcd.tar.gz\n", Sha256::of(&archive))).unwrap();
+        let release = get(&cache, &sources).await.unwrap();
+        let edited = edit_cached(&release, "etcd");
+        std::fs::remove_file(release.dir.join(cache::ARCHIVE)).unwrap();
+        std::fs::remove_file(&path).unwrap();
+        let offline = search(&cache, &sources, &platform).await.unwrap();
+        assert!(offline.is_unproved);
+        assert_eq!((offline.release.checked, etcd_on_disk(&release)), (Checked::FirstUse, edited));
+
+        std::fs::write(&path, &archive).unwrap();
+        let online = search(&cache, &sources, &platform).await.unwrap();
+        assert!(!online.is_unproved);
+        assert_eq!(online.release, release);
+    }
+}
+
+#[tokio::test]
+async fn a_cached_release_is_checked_against_the_checksum_file_as_it_is_now() {
+    let archive = good_archive();
+    let dir = tempfile::tempdir().unwrap();
+    let cache = dir.path().join("cache");
+    let path = dir.path().join("etcd.tar.gz");
+    let sums = dir.path().join("SHA256SUMS");
+    let url = format!("file://{}", path.display());
+    let sources =
+        [ReleaseSource::Url(UrlSource { sha256sums: Some(format!("file://{}", sums.display())), ..source(&url) })];
+    std::fs::write(&path, &archive).unwrap();
+    std::fs::write(&sums, format!("{}  etcd.tar.gz\n", Sha256::of(&archive))).unwrap();
+    assert_eq!(get(&cache, &sources).await.unwrap().checked, Checked::Sums);
+    std::fs::write(&sums, format!("{}  etcd.tar.gz\n", Sha256::of(b"other"))).unwrap();
+    let error = get(&cache, &sources).await.unwrap_err().to_string();
+    assert!(error.contains("the digest in its SHA256SUMS is"), "{error}");
+    std::fs::remove_file(&sums).unwrap();
+    assert!(search(&cache, &sources, &Platform::linux("amd64")).await.unwrap().is_unproved);
+}
+
+#[test]
+fn the_programs_of_an_image_move_out_of_the_place_of_an_archive() {
+    let dir = tempfile::tempdir().unwrap();
+    let cache = dir.path().join("cache");
+    for name in ["etcd", "etcdctl"] {
+        std::fs::write(dir.path().join(name), platform::tests::elf("amd64")).unwrap();
+    }
+    let platform = Platform::linux("amd64");
+    let former_place = cache::release_dir(&cache, &VERSION, &platform);
+    let image = Image { name: "etcd:3.5.33".into(), digest: Sha256::of(b"image"), version: VERSION, platform };
+    let release = image.clone().install(dir.path(), &cache).unwrap();
+    assert!(is_from_host(&release.dir) && !is_from_host(&former_place));
+
+    std::fs::rename(&release.dir, &former_place).unwrap();
+    assert_eq!(image.cached(&cache).as_ref(), Some(&release));
+    assert!(image.was_installed_as(&release));
+    edit_cached(&release, "etcd");
+    assert!(!image.was_installed_as(&image.cached(&cache).unwrap()));
+
+    std::fs::rename(&release.dir, &former_place).unwrap();
+    std::os::unix::fs::symlink(&former_place, &release.dir).unwrap();
+    assert_eq!(image.cached(&cache), None);
 }

@@ -59,7 +59,7 @@ use crate::session::CommandRule;
 
 /// The program's entry point.
 pub fn main() -> ExitCode {
-    if let Some(code) = crate::session::rehearse::work_if_asked() {
+    if let Some(code) = crate::sandbox::confine_if_asked().or_else(crate::session::rehearse::work_if_asked) {
         return code;
     }
     guard::protect(|| run(std::env::args_os().collect())).into()

@@ -280,12 +280,31 @@ fn dated(
     Ok(params)
 }
 
-/// Creates a self-signed certificate for both ends of a connection to `localhost`.
-pub(crate) fn for_local_user(user: &str) -> Result<KeyAndCertificate, PkiError> {
+/// A certificate for both ends of a connection on loopback, and its CA, in PEM.
+pub(crate) struct LocalUser {
+    pub ca: String,
+    pub certificate: String,
+    pub key: String,
+}
+
+/// The CA's key is discarded. The oldest releases of etcd accept no self-signed certificate in place of a CA.
+pub(crate) fn for_local_user(user: &str) -> Result<LocalUser, PkiError> {
+    let ca_key = KeyPair::generate()?;
+    let mut ca_params = named("quorate temporary CA");
+    ca_params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
+    ca_params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
+    let ca = ca_params.self_signed(&ca_key)?.pem();
+
     let key = KeyPair::generate()?;
     let mut params = named(user);
-    params.subject_alt_names = vec![rcgen::SanType::DnsName("localhost".try_into()?)];
-    Ok(KeyAndCertificate { certificate: params.self_signed(&key)?.pem(), key: key.serialize_pem() })
+    params.subject_alt_names = vec![
+        rcgen::SanType::DnsName("localhost".try_into()?),
+        rcgen::SanType::IpAddress(std::net::Ipv4Addr::LOCALHOST.into()),
+    ];
+    params.extended_key_usages =
+        vec![rcgen::ExtendedKeyUsagePurpose::ServerAuth, rcgen::ExtendedKeyUsagePurpose::ClientAuth];
+    let certificate = params.signed_by(&key, &Issuer::new(ca_params, ca_key))?.pem();
+    Ok(LocalUser { ca, certificate, key: key.serialize_pem() })
 }
 
 /// Creates a self-signed CA with an ECDSA P-256 key.

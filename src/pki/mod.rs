@@ -7,7 +7,7 @@ mod request;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use authority::{Authorities, Authority, KeyAndCertificate, Usage, for_local_user, new_ca};
+pub(crate) use authority::{Authorities, Authority, KeyAndCertificate, LocalUser, Usage, for_local_user, new_ca};
 pub(crate) use certificate::{Certificate, to_pem};
 pub(crate) use request::{KeyType, SigningRequest};
 

@@ -47,6 +47,7 @@ pub(crate) mod path;
 pub(crate) mod preparation;
 pub(crate) mod prepare_stop;
 mod projection;
+pub(crate) mod provenance;
 pub mod readd;
 pub(crate) mod reboot;
 pub(crate) mod rebuild;

@@ -7,6 +7,7 @@ use crate::facts::inventory::Damage;
 use crate::plan::input::Input;
 use crate::plan::model::{Plan, Refusal, ReleasePin};
 use crate::plan::past_changes::PastChanges;
+use crate::plan::provenance::Provenance;
 use crate::plan::releases;
 use crate::plan::releases::MissingRelease;
 use crate::plan::rules::PlanRule;
@@ -102,6 +103,7 @@ pub(crate) struct Gathered {
     pub met: Vec<Need>,
     pub releases: Vec<ReleasePin>,
     pub missing: Vec<MissingRelease>,
+    pub provenance: Provenance,
     /// The releases of the approved plan, if one of its later stages is being planned.
     pub approved: Vec<Version>,
     pub past: PastChanges,
@@ -174,6 +176,7 @@ impl Gathered {
         let arch = &self.controller_arch;
         let wanted = releases::test_restore_releases(&plan, arch);
         self.with_releases(input, &wanted, |input| releases::pin_test_restore_releases(input, &mut plan, arch))??;
+        self.provenance.review(input.cluster, &mut plan)?;
         Ok(plan)
     }
 }

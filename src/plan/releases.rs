@@ -92,14 +92,18 @@ pub(in crate::plan) fn why_missing(input: &Input<'_>, version: &Version, arch: &
     }
 }
 
+/// Returns the version of each test restore in the plan.
+pub(in crate::plan) fn test_restore_versions(plan: &Plan) -> impl Iterator<Item = &Version> {
+    plan.steps_of_all_stages().filter_map(|step| match &step.action {
+        Action::Backup(backup) if backup.verify == Verify::Restore => Some(&backup.tools),
+        _ => None,
+    })
+}
+
 /// Returns the releases that the plan's test restores need on a controller of architecture `arch`, and that it has not
 /// pinned yet.
 pub(crate) fn test_restore_releases(plan: &Plan, arch: &str) -> BTreeSet<(Version, String)> {
-    let steps = plan.steps_of_all_stages();
-    let tools = steps.filter_map(|step| match &step.action {
-        Action::Backup(backup) if backup.verify == Verify::Restore => Some(&backup.tools),
-        _ => None,
-    });
+    let tools = test_restore_versions(plan);
     let is_pinned = |version: &Version| plan.releases.iter().any(|pin| pin.version == *version && pin.arch == arch);
     tools.filter(|version| !is_pinned(version)).map(|version| (version.clone(), arch.to_owned())).collect()
 }

@@ -91,6 +91,7 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
         version: version(declared),
         via: BTreeMap::new(),
         tools: Default::default(),
+        requires_sandbox: false,
         hooks: Vec::new(),
         updates_kubeadm: false,
         maintenance: None,

@@ -280,6 +280,7 @@ fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
         version: declared.clone(),
         via: BTreeMap::new(),
         tools: Default::default(),
+        requires_sandbox: false,
         hooks: Vec::new(),
         updates_kubeadm: false,
         maintenance: None,

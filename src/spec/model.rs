@@ -88,6 +88,9 @@ pub struct Cluster {
     pub releases: Vec<ReleaseSource>,
     #[serde(default, skip_serializing_if = "ToolPolicy::is_keep")]
     pub(crate) tools: ToolPolicy,
+    /// A program that only a host has supplied may run on the controller only in a complete sandbox.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) requires_sandbox: bool,
     pub client: ClientAccess,
     /// The declared etcd options, keyed by flag name without dashes, with values as etcd reads them. Other options are
     /// left unchanged.

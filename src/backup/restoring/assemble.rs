@@ -14,32 +14,25 @@
 //! - Peer URLs are changed while the members are still connected, the leader's last. Each member must report all new
 //!   URLs before it is stopped.
 
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
-use tokio::io::AsyncWriteExt as _;
-use tokio::process::{Child, Command};
 use tokio::time::Instant;
 
 use super::examine::{Examined, unpack};
 use crate::backup::error::BackupError;
 use crate::backup::formats::opened::Opened;
 use crate::backup::formats::pack::{Packed, pack};
-use crate::backup::taking::request::Tools;
-use crate::backup::taking::test_restore::{
-    Release, TOOL_TIMEOUT, WRAPPER_HEAD, WRAPPER_SCRIPT, block_outgoing_connections, clean_command, deadline_for,
-    dialer_to, enable_v2, path_text, run_v2, tail,
-};
+use crate::backup::taking::launcher::{Addresses, Launch, Launcher, PORT_ATTEMPTS, TemporaryEtcd};
+use crate::backup::taking::network::Network;
+use crate::backup::taking::programs::{Release, deadline_for, require_only_files};
+use crate::backup::taking::request::{Tools, TrialListens};
 use crate::backup::taking::v2_compare;
 use crate::erased::Order as _;
-use crate::etcd::{Client, Consistency, Endpoint, EtcdError, ListedMember};
+use crate::etcd::{Client, Consistency, EtcdError, ListedMember};
 use crate::units::{MemberId, MemberName, Revision};
 
-/// How many times the assembly is attempted if another process takes one of its ports.
-const PORT_ATTEMPTS: u32 = 3;
 /// The number of raft entries between snapshots. It is low so that a snapshot comes soon.
 const SNAPSHOT_COUNT: &str = "10";
 /// The maximum number of quorum reads, each of which appends an entry, that are made to trigger a raft snapshot.
@@ -90,7 +83,13 @@ async fn attempt_in(
 ) -> Result<Vec<Assembled>, BackupError> {
     let unpacked = work_dir.join("backup");
     let size = unpack(assembly.opened, &unpacked).await?;
-    let mut cluster = Scratch { release, work_dir, limit: deadline_for(size), nodes: Vec::new() };
+    let network = match release.listens_on {
+        // Each member can have a network of its own, because they meet through the sockets in their directory.
+        TrialListens::UnixSocket => Network::isolate(release.listens_on).await,
+        TrialListens::Loopback => Network::UNISOLATED,
+    };
+    let launcher = Launcher::new(release, network, false)?;
+    let mut cluster = Scratch { release, launcher, work_dir, limit: deadline_for(size), nodes: Vec::new() };
     cluster.bootstrap(assembly, &unpacked).await?;
     for (name, _) in assembly.members.iter().skip(1) {
         cluster.join(name).await?;
@@ -101,15 +100,17 @@ async fn attempt_in(
     let data_dirs = cluster.stop_all().await?;
     let mut assembled = Vec::new();
     for (member, data_dir) in data_dirs {
+        require_only_files(&data_dir)?;
         let packed = pack(&data_dir, &assembly.out.join(format!("{member}.tar.gz"))).await?;
         assembled.push(Assembled { member, packed });
     }
     Ok(assembled)
 }
 
-/// The temporary cluster during assembly. Only quorate knows its addresses.
+/// The temporary cluster during assembly.
 struct Scratch<'a> {
     release: &'a Release,
+    launcher: Launcher,
     work_dir: &'a Path,
     limit: Duration,
     nodes: Vec<Node>,
@@ -140,11 +141,9 @@ async fn set_peer_urls(client: &Client, member: MemberId, peer_urls: &[String]) 
 struct Node {
     name: MemberName,
     data_dir: PathBuf,
-    client_address: SocketAddr,
-    peer_url: String,
+    addresses: Addresses,
     client: Client,
-    process: Option<Child>,
-    log: PathBuf,
+    etcd: Option<TemporaryEtcd>,
 }
 
 impl Scratch<'_> {
@@ -161,38 +160,22 @@ impl Scratch<'_> {
         self.await_barrier(&mut node).await?;
         // It advertises http://localhost:2380, and a member that is added before this is corrected crashes.
         let id = node.client.v2_status().await?.member_id;
-        set_peer_urls(&node.client, id, std::slice::from_ref(&node.peer_url)).await?;
+        set_peer_urls(&node.client, id, std::slice::from_ref(&node.addresses.peer_url)).await?;
         self.nodes.push(node);
         Ok(())
     }
 
     fn node(&self, name: &MemberName) -> Result<Node, BackupError> {
-        let file_error = |error: std::io::Error| BackupError::file(self.work_dir, &error);
-        // Bind both ports at once, so that they differ.
-        let listeners = [(Ipv4Addr::LOCALHOST, 0); 2].map(TcpListener::bind);
-        let [client, peer] = listeners;
-        let client = client.map_err(file_error)?;
-        let peer = peer.map_err(file_error)?;
-        let client_address = client.local_addr().map_err(file_error)?;
-        let peer_url = format!("http://{}", peer.local_addr().map_err(file_error)?);
-        let client = Client::new(Endpoint {
-            label: format!("{name} of the temporary cluster"),
-            dial: dialer_to(client_address),
-            tls: None,
-            http: Vec::new(),
-            login: self.release.login.clone(),
-            deadline: self.limit,
-        });
+        let addresses = self.launcher.addresses(self.nodes.len())?;
+        let label = format!("{name} of the temporary cluster");
+        let client = self.launcher.client(self.release, &addresses, label, self.limit);
         let data_dir = self.work_dir.join(name.as_str());
-        let log = self.work_dir.join(format!("{name}.log"));
-        Ok(Node { name: name.clone(), data_dir, client_address, peer_url, client, process: None, log })
+        Ok(Node { name: name.clone(), data_dir, addresses, client, etcd: None })
     }
 
     /// Copies the backup with new IDs, and moves the database along because etcdctl omits it.
     async fn renew_identity(&self, from: &Path, to: &Path) -> Result<(), BackupError> {
-        let args = ["backup", "--data-dir", path_text(from)?, "--backup-dir", path_text(to)?];
-        let etcdctl = self.release.dir.join("etcdctl");
-        run_v2(&etcdctl, &args, self.limit).await?;
+        self.release.copy_v2(from, to, self.limit).await?;
         let snap = to.join("member/snap");
         tokio::fs::create_dir_all(&snap).await.map_err(|error| BackupError::file(&snap, &error))?;
         let db = from.join("member/snap/db");
@@ -254,13 +237,13 @@ impl Scratch<'_> {
             first.check_running(self.release)?;
             // This is refused while there is no leader, which can happen because adding a member changes the quorum
             // size.
-            match first.client.v2_add_member(std::slice::from_ref(&node.peer_url)).await {
+            match first.client.v2_add_member(std::slice::from_ref(&node.addresses.peer_url)).await {
                 Ok(()) => break,
                 Err(error) if Instant::now() >= stop_all => return Err(first.error(self.release, &error.to_string())),
                 Err(_) => {}
             }
         }
-        self.await_listed(&node.peer_url).await?;
+        self.await_listed(&node.addresses.peer_url).await?;
         node.launch(self, Join::Existing)?;
         self.nodes.push(node);
         self.await_agreement().await
@@ -410,7 +393,7 @@ impl Scratch<'_> {
     /// Returns `--initial-cluster` for the next member.
     fn initial_cluster(&self, next: &Node) -> String {
         let all = self.nodes.iter().chain(std::iter::once(next));
-        all.map(|node| format!("{}={}", node.name, node.peer_url)).collect::<Vec<_>>().join(",")
+        all.map(|node| format!("{}={}", node.name, node.addresses.peer_url)).collect::<Vec<_>>().join(",")
     }
 }
 
@@ -447,40 +430,28 @@ fn newest_raft_snapshot(dir: &Path) -> Option<u64> {
 
 impl Node {
     fn launch(&mut self, cluster: &Scratch<'_>, join: Join) -> Result<(), BackupError> {
-        let file_error = |error: std::io::Error| BackupError::file(&self.log, &error);
-        let log_file = std::fs::OpenOptions::new().create(true).append(true).open(&self.log).map_err(file_error)?;
-        let mut command: Command = clean_command(Path::new("/bin/sh"));
-        let client_url = format!("http://{}", self.client_address);
-        command
-            .args(["-c", &[WRAPPER_HEAD, "beside=\n", WRAPPER_SCRIPT].concat(), "quorate-assembly", ""])
-            .arg(cluster.release.dir.join("etcd"))
-            .args(["--name", self.name.as_str(), "--data-dir"])
-            .arg(&self.data_dir)
-            .args(["--listen-client-urls", &client_url, "--advertise-client-urls", &client_url])
-            .args(["--listen-peer-urls", &self.peer_url, "--initial-advertise-peer-urls", &self.peer_url])
-            .args(["--initial-cluster", &cluster.initial_cluster(self), "--initial-cluster-state", "existing"])
-            .args(["--snapshot-count", SNAPSHOT_COUNT]);
+        let initial_cluster = cluster.initial_cluster(self);
+        let mut options = vec!["--initial-advertise-peer-urls", self.addresses.peer_url.as_str()];
+        options.extend(["--initial-cluster", &initial_cluster, "--initial-cluster-state", "existing"]);
+        options.extend(["--snapshot-count", SNAPSHOT_COUNT]);
         if join == Join::ForceNewCluster {
-            command.arg("--force-new-cluster");
+            options.push("--force-new-cluster");
         }
-        block_outgoing_connections(&mut command);
-        enable_v2(&mut command);
-        command
-            .current_dir(cluster.work_dir)
-            .stdin(Stdio::piped())
-            .stdout(log_file.try_clone().map_err(file_error)?)
-            .stderr(log_file);
-        let process = command
-            .spawn()
-            .map_err(|error| BackupError::CannotRun { program: "/bin/sh".into(), reason: error.to_string() })?;
-        self.process = Some(process);
+        let launch = Launch {
+            name: self.name.as_str(),
+            data_dir: &self.data_dir,
+            addresses: &self.addresses,
+            options: &options,
+            serves_v2: true,
+        };
+        self.etcd = Some(cluster.launcher.launch(cluster.release, &launch)?);
         Ok(())
     }
 
     fn check_running(&mut self, release: &Release) -> Result<(), BackupError> {
-        match self.process.as_mut().map(Child::try_wait) {
-            Some(Ok(Some(status))) => Err(self.error(release, &format!("it exited ({status})"))),
-            _ => Ok(()),
+        match self.etcd.as_mut().and_then(TemporaryEtcd::exit_status) {
+            Some(status) => Err(self.error(release, &format!("it exited ({status})"))),
+            None => Ok(()),
         }
     }
 
@@ -489,26 +460,16 @@ impl Node {
             member: self.name.clone(),
             version: release.version.clone(),
             reason: reason.to_owned(),
-            log: tail(&self.log),
+            log: self.etcd.as_ref().map(TemporaryEtcd::log_tail).unwrap_or_default(),
         }
     }
 
-    /// Stops the member with SIGTERM, so that everything is flushed to disk. If it hangs, it is killed together with
-    /// its wrapper script.
     async fn stop(&mut self, limit: Duration) -> Result<(), BackupError> {
         self.client.close().await;
-        let Some(mut process) = self.process.take() else { return Ok(()) };
-        let mut stdin = process.stdin.take();
-        if let Some(stdin) = &mut stdin {
-            // If it has already exited, the write fails harmlessly.
-            let _ = stdin.write_all(b"end\n").await;
-            let _ = stdin.flush().await;
-        }
-        if tokio::time::timeout(limit, process.wait()).await.is_ok() {
+        let Some(etcd) = self.etcd.take() else { return Ok(()) };
+        if etcd.stop(limit).await {
             return Ok(());
         }
-        drop(stdin);
-        let _ = tokio::time::timeout(TOOL_TIMEOUT, process.wait()).await;
         Err(BackupError::File { path: self.data_dir.clone(), reason: format!("etcd did not stop within {limit:?}") })
     }
 }

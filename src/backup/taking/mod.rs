@@ -1,6 +1,8 @@
 //! Takes a backup, and verifies it by a test restore.
 
+pub(super) mod launcher;
 pub(super) mod network;
+pub(super) mod programs;
 pub(super) mod relay;
 pub(super) mod request;
 mod root_login;

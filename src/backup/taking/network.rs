@@ -1,6 +1,7 @@
 //! The network of a restored copy. At startup a v2 copy briefly dials its old peers, before `--force-new-cluster`
 //! removes them. So it runs in an isolated network namespace.
 
+use std::ffi::OsString;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -9,6 +10,7 @@ use tokio::process::Command;
 use super::relay;
 use super::request::TrialListens;
 use crate::etcd::quote_untrusted;
+use crate::sandbox::PATH;
 
 /// The timeout of the command that tests whether a network namespace can be created.
 const UNSHARE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -28,6 +30,9 @@ pub(in crate::backup) enum Network {
 }
 
 impl Network {
+    /// For an etcd that needs no isolation, or cannot have it.
+    pub(in crate::backup) const UNISOLATED: Self = Self::Shared { why: String::new() };
+
     /// Returns the best isolation that this machine offers for a copy that would dial its old peers.
     pub(in crate::backup) async fn isolate(listens_on: TrialListens) -> Self {
         let (script, relay) = match listens_on {
@@ -59,9 +64,11 @@ impl Network {
     }
 
     /// Returns the arguments that precede the wrapper script's command.
-    pub(in crate::backup) fn prefix(&self) -> Vec<&'static str> {
+    pub(in crate::backup) fn prefix(&self) -> Vec<OsString> {
         match self {
-            Self::Isolated { unshare, .. } => std::iter::once("unshare").chain(unshare.iter().copied()).collect(),
+            Self::Isolated { unshare, .. } => {
+                std::iter::once("unshare").chain(unshare.iter().copied()).map(OsString::from).collect()
+            }
             Self::Shared { .. } => Vec::new(),
         }
     }
@@ -98,6 +105,3 @@ async fn try_unshare(flags: &[&str], script: &str) -> Result<(), String> {
         Err(_) => Err(format!("unshare did not finish within {UNSHARE_TIMEOUT:?}")),
     }
 }
-
-/// The search path for this machine's tools. Some systems keep the network tools in sbin.
-pub(in crate::backup) const PATH: &str = "/usr/local/bin:/usr/bin:/bin:/usr/local/sbin:/usr/sbin:/sbin";

@@ -3,8 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
+use super::programs::Release;
 use super::request::{Request, V2Part, V3Part};
-use super::test_restore::Release;
 use super::v2::{self, TakeOutcome};
 use super::v3;
 use super::v3_compare::LiveMember;

@@ -9,8 +9,9 @@ use std::time::Duration;
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 
 use super::network::Network;
+use super::programs::{Release, deadline_for};
 use super::request::{Progress, Request, V2Part};
-use super::test_restore::{Release, Start, TestRestore, deadline_for};
+use super::test_restore::{Start, TestRestore};
 use super::{v2_compare, v3};
 use crate::backup::error::BackupError;
 use crate::backup::formats::archive::{self, Contents, Destination, PACKED_LIMIT};

@@ -5,8 +5,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt, BufWriter};
 
+use super::programs::{Release, deadline_for};
 use super::request::{Progress, Request, V3Part};
-use super::test_restore::{Release, Start, TestRestore, deadline_for};
+use super::test_restore::{Start, TestRestore};
 use super::v3_compare::{LiveMember, LiveSummary, ReadPlan, Verified};
 use crate::backup::error::BackupError;
 use crate::backup::formats::directory;

@@ -238,7 +238,8 @@ fn local_release<'w>(world: &'w World, version: &Version, arch: &str) -> Result<
     let own = crate::artifact::Platform::of_controller().arch;
     [own, arch.to_owned()]
         .into_iter()
-        .find_map(|arch| world.release_dirs.get(&(version.clone(), arch)))
+        .map(|arch| (version.clone(), arch))
+        .find_map(|key| world.archive_dirs.get(&key).or_else(|| world.release_dirs.get(&key)))
         .map(std::path::PathBuf::as_path)
         .ok_or_else(|| ExecuteError::NoRelease { version: version.clone(), arch: arch.to_owned() })
 }

@@ -25,6 +25,8 @@ pub struct World {
     pub members: BTreeMap<MemberName, MemberWorld>,
     /// Where releases are unpacked on the controller, by version and architecture.
     pub release_dirs: BTreeMap<(Version, String), PathBuf>,
+    /// The releases from archives that run on the controller in place of those from images.
+    pub(crate) archive_dirs: BTreeMap<(Version, String), PathBuf>,
     /// Scratch space of this run on the controller.
     pub scratch_dir: PathBuf,
     /// The backups that must be kept regardless of retention, with the reason for each.

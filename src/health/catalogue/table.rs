@@ -689,6 +689,11 @@ catalogue! {
         "The cluster must keep quorum while one member is stopped.",
         "Writes must continue while members are upgraded one at a time.",
         "Add members until there are three, or accept the downtime with allow_downtime = true in the `rollout` block.";
+    HostPrograms: "host-programs", plan Check,
+        "A program that only a host has supplied should run on the controller only in a sandbox.",
+        "Test restores and rehearsals run the programs of the members' image, and the controller has the keys to every host.",
+        "Add a `release` block with the `url` or `sha256` of the archive, whose programs are then used instead. Or \
+         install util-linux, and allow this account to create namespaces.";
     ReleaseAvailable: "release-available", plan Check,
         "The release must be available for every host's architecture.",
         "It is staged on all hosts before any member is stopped.",

@@ -205,6 +205,7 @@ fn cluster(version: &str, members: Vec<Member>, root: &Path) -> Cluster {
         version: version.parse().unwrap(),
         via: BTreeMap::new(),
         tools: Default::default(),
+        requires_sandbox: false,
         hooks: Vec::new(),
         updates_kubeadm: false,
         maintenance: None,

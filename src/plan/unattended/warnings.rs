@@ -45,6 +45,8 @@ fn may_pass(warning: &Note) -> bool {
         Some(BinaryOfPackage | BinaryLink | BinaryFolder | BinaryOfOthers) => true,
         // It is as true of the running member as of the restarted one.
         Some(OptionWithoutEffect | InitialCluster | ReleaseChecksum | SharedClientPort) => true,
+        // It is as true of every scheduled backup, and the spec can forbid it.
+        Some(HostPrograms) => true,
         // It is true of every restart or replacement in this cluster, and the gates wait for its effect.
         Some(UnitTakesAlong | StopTimeout | MembershipSupported | OneLeader) => true,
         _ => false,

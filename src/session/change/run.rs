@@ -267,6 +267,7 @@ impl Session {
             knowledge: self.modules.knowledge.clone(),
             members,
             release_dirs: live.releases.iter().map(by_version).collect_map(),
+            archive_dirs: live.archives.iter().map(by_version).collect_map(),
             scratch_dir: self.state.scratch_dir()?,
             observed_hosts: live.observation.inventory.members.iter().filter_map(observed).collect_map(),
             installations: live.installations.clone(),

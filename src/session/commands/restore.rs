@@ -20,6 +20,7 @@ use crate::plan::identity::{Intent, branches, check_source};
 use crate::plan::model::{
     Action, CopyPlan, Kind, Note, Plan, Proof, RestoreSource, SavedV2, SavedV3, SnapshotFile, StepId,
 };
+use crate::plan::provenance;
 use crate::plan::rebuild::{self, attempt, copy};
 use crate::plan::restore::{self, Begin, RestoreInput};
 use crate::plan::rules::PlanRule;
@@ -177,6 +178,9 @@ impl Session {
             .decide_restore(&mut live, &source(&examined, Proof::Manifest), request, rebuild.as_ref(), events)
             .await?;
         let is_tested = self.cluster.backup.verify == Verify::Restore;
+        // A cluster with v2 keys is assembled on this machine, also without a test restore.
+        let runs_here = (is_tested || opened.v2_archive.is_some()).then_some(&self.cluster.version);
+        let exposure = live.gathered.provenance.check_runs(&self.cluster, runs_here).map_err(SessionError::Refused)?;
         let is_deferred = is_tested && restore.is_run && self.can_test_in_run(&opened, &plan).await;
         if !is_deferred {
             backup::verify_file(&mut opened.clone(), &progress).await.map_err(SessionError::NotRestorable)?;
@@ -213,6 +217,7 @@ impl Session {
             _ if !self.cluster.runtime.has_hosts() || self.own_destruction().is_some() => {}
             _ => plan.warnings.extend(branches::warn_of_old_members(&self.cluster, inventory)),
         }
+        provenance::add_warnings(&mut plan, exposure);
         if plan.copy.is_none() {
             self.note_former_client_urls(&mut plan, &opened, inventory);
             plan.warnings.extend(inventory.own_record().and_then(copy::warn_that_it_stays));
@@ -328,7 +333,7 @@ impl Session {
     async fn examine(&self, by: ExamineBy, opened: &Opened, live: &Live) -> Result<Examined, SessionError> {
         let version = &self.cluster.version;
         let own = crate::artifact::Platform::of_controller().arch;
-        let release = live.releases.iter().find(|release| release.platform.arch == own);
+        let release = live.archives.iter().chain(&live.releases).find(|release| release.platform.arch == own);
         let release = release.or(live.releases.first());
         let Some(release) = release else { return Err(SessionError::NoTools { missing: live.missing_releases() }) };
         let tools = Tools {

@@ -57,6 +57,8 @@ pub struct Live {
     pub(in crate::session) intent: Intent,
     /// The local copies of the gathered releases.
     pub(in crate::session) releases: Vec<Release>,
+    /// The releases from archives that run on the controller in place of those from images.
+    pub(in crate::session) archives: Vec<Release>,
     /// The backup to restore, if any.
     pub(in crate::session) restore: Option<RestoreWorld>,
     pub(in crate::session) key_writes: Option<std::sync::Arc<crate::execute::interfaces::environment::KeyWrites>>,
@@ -201,6 +203,7 @@ impl Session {
             evidence,
             intent: Intent::Change,
             releases: Vec::new(),
+            archives: Vec::new(),
             restore: None,
             key_writes: None,
             keys_from_history: None,

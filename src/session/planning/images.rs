@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use crate::artifact::{Image, Platform, Release, resolve};
+use crate::artifact::{ArtifactError, Found, Image, Platform, Release, find};
 use crate::erased::{join_all, tasks};
 use crate::facts::inventory::{Engine, HostFacts};
 use crate::host::Host;
@@ -12,7 +12,14 @@ use crate::runtime::{ImageDownload, RuntimeError, download_programs, pull_image}
 use crate::session::base::context::Session;
 use crate::session::observation::observe::Live;
 use crate::spec::model::ReleaseSource;
-use crate::units::{Hinted, Version};
+use crate::units::{Hinted, Sha256, Version};
+
+/// The programs of an image.
+pub(super) struct FromImage {
+    pub found: Found,
+    /// The same release from an archive, if the spec names a source that has it.
+    pub archive: Option<Found>,
+}
 
 /// A reachable host of a declared member.
 struct Target<'a> {
@@ -24,13 +31,13 @@ struct Target<'a> {
 
 /// Returns `None` if the release does not come from an image, because no host runs images of that architecture. The error lists why
 /// each possible image cannot be used.
-pub(in crate::session) async fn get(
+pub(super) async fn get(
     session: &Session,
     live: &Live,
     version: &Version,
     arch: &str,
     cache: &Path,
-) -> Option<Result<Release, String>> {
+) -> Option<Result<FromImage, String>> {
     let cluster = &session.cluster;
     let inventory = &live.observation.inventory;
     if !cluster.runtime.uses_images() {
@@ -79,7 +86,7 @@ async fn fetch(
     version: &Version,
     arch: &str,
     cache: &Path,
-) -> Result<Release, String> {
+) -> Result<FromImage, String> {
     let describe = |error: RuntimeError| error.problem().observed;
     // One host supplies the programs. Of the others, only those that will change need the image.
     let source = targets.iter().find(|target| target.has_version).or(targets.first()).ok_or("no host is reachable")?;
@@ -93,10 +100,19 @@ async fn fetch(
     let lookup = image.clone();
     let place = cache.to_owned();
     let needs_etcdutl = session.modules.knowledge.features(version).has(Feature::Etcdutl);
-    if let Ok(Some(release)) = tasks::spawn_blocking(move || lookup.cached(&place)).await
-        && (!needs_etcdutl || release.binaries.contains_key("etcdutl"))
-    {
-        return Ok(release);
+    let cached = tasks::spawn_blocking(move || lookup.cached(&place)).await.ok().flatten();
+    let sources = declared_archives(session);
+    let archive = find_archive(&sources, &image, cache).await;
+    if let Some(release) = cached {
+        // An etcdutl may have come from the archive, and then goes to the hosts. They check only what their image has.
+        let is_vouched_for = !needs_etcdutl || sources.is_empty() || image.was_installed_as(&release);
+        let differs =
+            archive.as_ref().is_some_and(|archive| etcdutl_digest(&archive.release) != etcdutl_digest(&release));
+        let is_complete = !needs_etcdutl || etcdutl_digest(&release).is_some();
+        if is_complete && (is_vouched_for || !differs) {
+            let is_unproved = !is_vouched_for && archive.is_none();
+            return Ok(FromImage { found: Found { release, is_unproved }, archive });
+        }
     }
     let dir = tempfile::tempdir_in(cache).map_err(|error| format!("{}: {error}", cache.display()))?;
     let store = session.cluster.runtime.store();
@@ -106,23 +122,38 @@ async fn fetch(
         ImageDownload { engine: source.engine, image: &image.name, store: &store, version, unsupported_arch };
     download_programs(source.host, &download, dir.path()).await.map_err(describe)?;
     if needs_etcdutl && !dir.path().join("etcdutl").exists() {
-        add_etcdutl(session, &image, dir.path(), cache).await;
+        let upstream =
+            if sources.is_empty() { find_archive(&[ReleaseSource::Upstream], &image, cache).await } else { None };
+        // Without it, the planner refuses whatever needs it.
+        if let Some(archive) = archive.as_ref().or(upstream.as_ref()) {
+            let _ = std::fs::copy(archive.release.dir.join("etcdutl"), dir.path().join("etcdutl"));
+        }
     }
     let cache = cache.to_owned();
-    tasks::spawn_blocking(move || image.install(dir.path(), &cache)).await.map_err(|error| error.to_string())?
+    let installed = tasks::spawn_blocking(move || image.install(dir.path(), &cache)).await;
+    let release = installed.map_err(|error| error.to_string())??;
+    Ok(FromImage { found: Found { release, is_unproved: false }, archive })
 }
 
-/// Takes the program from the release archive. Without it, the planner refuses whatever needs it.
-async fn add_etcdutl(session: &Session, image: &Image, dir: &Path, cache: &Path) {
-    let is_archive = |source: &&ReleaseSource| !matches!(source, ReleaseSource::Image(_));
-    let mut sources: Vec<ReleaseSource> = session.cluster.releases.iter().filter(is_archive).cloned().collect();
-    if sources.is_empty() {
-        sources.push(ReleaseSource::Upstream);
-    }
-    // Use a separate cache, because the image's programs take the archive's usual place in the main one.
-    let Ok(own_cache) = tempfile::tempdir_in(cache) else { return };
-    match resolve(&sources, &image.version, &image.platform, own_cache.path(), |_| None, &|_| ()).await {
-        Ok(release) => drop(std::fs::copy(release.dir.join("etcdutl"), dir.join("etcdutl"))),
-        Err(error) => tracing::debug!(%error, "cannot fetch etcdutl"),
+fn etcdutl_digest(release: &Release) -> Option<Sha256> {
+    release.binaries.get("etcdutl").map(|binary| binary.sha256)
+}
+
+/// Leaves out the default source, so that a controller that needs no download does not wait for one.
+fn declared_archives(session: &Session) -> Vec<ReleaseSource> {
+    session.cluster.releases.iter().filter(|source| matches!(source, ReleaseSource::Url(_))).cloned().collect()
+}
+
+async fn find_archive(sources: &[ReleaseSource], image: &Image, cache: &Path) -> Option<Found> {
+    match find(sources, &image.version, &image.platform, cache, |_| None, &|_| ()).await {
+        Ok(found) => Some(found),
+        Err(error @ ArtifactError::NoSource { .. }) => {
+            tracing::debug!(%error, "the image's release has no archive");
+            None
+        }
+        Err(error) => {
+            tracing::warn!(%error, "cannot use the archive of the image's release");
+            None
+        }
     }
 }

@@ -4,11 +4,15 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::Instant;
 
-use crate::artifact::{ArtifactError, Checked, FETCH_STALL, Fetched, Platform, Release, resolve};
+use super::images::FromImage;
+use crate::artifact::{ArtifactError, Checked, FETCH_STALL, Fetched, Found, Platform, Release, find};
 use crate::erased::{CollectMap as _, join_all};
 use crate::execute::event::Event;
+use crate::knowledge::Feature;
 use crate::plan::model::{PinnedBinary, ReleasePin, StepId};
+use crate::plan::provenance::SandboxGap;
 use crate::plan::releases::MissingRelease;
+use crate::sandbox::Sandbox;
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
 use crate::session::observation::observe::Live;
@@ -16,13 +20,64 @@ use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::ReleaseSource;
 use crate::units::Version;
 
-/// Returns the releases that were fetched, and why the others could not be.
+/// One release, for the hosts and for the controller.
+pub(in crate::session) struct Obtained {
+    for_hosts: Found,
+    /// It runs on the controller in place of an image's programs.
+    archive: Option<Found>,
+}
+
+impl Obtained {
+    pub(in crate::session) fn for_controller(&self) -> &Release {
+        &self.archive.as_ref().unwrap_or(&self.for_hosts).release
+    }
+}
+
+/// Returns the releases that were fetched, and why the others could not be. Records in `live` how far they can be trusted.
 pub async fn get(
+    session: &Session,
+    live: &mut Live,
+    wanted: Vec<(Version, String)>,
+    events: Events<'_>,
+) -> Result<(Vec<Release>, Vec<MissingRelease>), SessionError> {
+    let (obtained, missing) = obtain(session, live, wanted, events).await?;
+    let mut found = Vec::new();
+    for Obtained { for_hosts, archive } in obtained {
+        let release = for_hosts.release;
+        let provenance = &mut live.gathered.provenance;
+        if for_hosts.is_unproved || archive.as_ref().is_some_and(|archive| archive.is_unproved) {
+            provenance.unproved.insert((release.version.clone(), release.platform.arch.clone()));
+        }
+        let may_run_here = release.platform.arch == live.gathered.controller_arch;
+        if let Some(archive) = archive {
+            live.archives.push(archive.release);
+        } else if may_run_here
+            && release.checked == Checked::Image
+            && let Some(gap) = sandbox_gap(session, &release.version).await
+        {
+            provenance.exposed.insert(release.version.clone(), gap);
+        }
+        found.push(release);
+    }
+    Ok((found, missing))
+}
+
+async fn sandbox_gap(session: &Session, version: &Version) -> Option<SandboxGap> {
+    let has_sockets = session.modules.knowledge.features(version).has(Feature::UnixClientSockets);
+    match Sandbox::best().await {
+        Sandbox::Unavailable => Some(SandboxGap::Unavailable),
+        _ if !has_sockets => Some(SandboxGap::NeedsLoopback),
+        Sandbox::Landlock { is_complete: false, .. } => Some(SandboxGap::OldLandlock),
+        Sandbox::Namespaces { .. } | Sandbox::Landlock { .. } => None,
+    }
+}
+
+pub(in crate::session) async fn obtain(
     session: &Session,
     live: &Live,
     wanted: Vec<(Version, String)>,
     events: Events<'_>,
-) -> Result<(Vec<Release>, Vec<MissingRelease>), SessionError> {
+) -> Result<(Vec<Obtained>, Vec<MissingRelease>), SessionError> {
     let cache = session.state.make_cache_dir()?;
     let each = wanted.into_iter().map(|(version, arch)| {
         let cache = cache.clone();
@@ -36,7 +91,10 @@ pub async fn get(
                 took: started.elapsed(),
             };
             if let Some(from_image) = super::images::get(session, live, &version, &arch, &cache).await {
-                return from_image.map_err(|reason| missing(&reason, false));
+                return match from_image {
+                    Ok(FromImage { found, archive }) => Ok(Obtained { for_hosts: found, archive }),
+                    Err(reason) => Err(missing(&reason, false)),
+                };
             }
             let reported_mib = Mutex::new(0);
             let progress = |fetched: Fetched| {
@@ -57,8 +115,10 @@ pub async fn get(
             if live.observation.inventory.access() == MemberAccess::EtcdApi && sources.iter().all(is_image) {
                 sources = vec![ReleaseSource::Upstream];
             }
-            let resolved = resolve(&sources, &version, &platform, &cache, |_| None, &progress).await;
-            resolved.map_err(|error| missing(&error.to_string(), !matches!(error, ArtifactError::NoSource { .. })))
+            match find(&sources, &version, &platform, &cache, |_| None, &progress).await {
+                Ok(found) => Ok(Obtained { for_hosts: found, archive: None }),
+                Err(error) => Err(missing(&error.to_string(), !matches!(error, ArtifactError::NoSource { .. }))),
+            }
         }
     });
     let mut found = Vec::new();

@@ -89,7 +89,8 @@ fn read_body(
     };
     check_conflicts(&members, &runtime, cx);
     taken.extend(members.iter().map(|read| UsedEndpoint::new(read, &runtime)));
-    let release::Releases { sources: releases, tools } = release::read_all(section, version.as_ref(), &runtime, cx);
+    let release::Releases { sources: releases, tools, requires_sandbox } =
+        release::read_all(section, version.as_ref(), &runtime, cx);
     let client = section.block("client", cx).map(|block| client::read(file, block, cx)).unwrap_or_default();
     let mut settings = settings::read(section, version.as_ref(), (runtime.is_managed(), rollout.settings), cx);
     let certificates = section.block("certificates", cx).map(|block| certificates::read(file, block, cx));
@@ -133,6 +134,7 @@ fn read_body(
         runtime,
         releases,
         tools,
+        requires_sandbox,
         client,
         settings,
         rollout,

@@ -13,7 +13,8 @@ use crate::spec::text;
 use crate::spec::value::Value;
 use crate::units::{Sha256, Version};
 
-pub const SCHEMA: Schema = Schema { attributes: &["url", "sha256", "sha256sums", "image", "tools"], blocks: &[] };
+pub const SCHEMA: Schema =
+    Schema { attributes: &["url", "sha256", "sha256sums", "image", "tools", "require_sandbox"], blocks: &[] };
 /// The template names that are filled in when a release is fetched.
 const TEMPLATE_NAMES: [&str; 3] = ["version", "arch", "os"];
 
@@ -21,11 +22,13 @@ const TEMPLATE_NAMES: [&str; 3] = ["version", "arch", "os"];
 pub(super) struct Releases {
     pub sources: Vec<ReleaseSource>,
     pub tools: ToolPolicy,
+    pub requires_sandbox: bool,
 }
 
 pub(super) fn read_all(cluster: &Section, version: Option<&Version>, runtime: &Runtime, cx: &mut Cx) -> Releases {
     let mut sources = Vec::new();
     let mut tools = None;
+    let mut requires_sandbox = false;
     for block in cluster.blocks("release") {
         let section = Section::from_block(cluster.file, block, "release block", cx).with_schema(&SCHEMA);
         if !block.labels.is_empty() {
@@ -34,11 +37,12 @@ pub(super) fn read_all(cluster: &Section, version: Option<&Version>, runtime: &R
         }
         sources.extend(read_source(&section, version, runtime, cx));
         tools = read_tools(&section, tools, runtime, cx).or(tools);
+        requires_sandbox |= section.flag("require_sandbox", cx).is_some_and(|flag| flag.value);
     }
     if sources.is_empty() {
         sources.push(ReleaseSource::Upstream);
     }
-    Releases { sources, tools: tools.unwrap_or_default() }
+    Releases { sources, tools: tools.unwrap_or_default(), requires_sandbox }
 }
 
 /// `earlier` is what another block has set.
@@ -57,7 +61,7 @@ fn read_tools(section: &Section, earlier: Option<ToolPolicy>, runtime: &Runtime,
     Some(policy)
 }
 
-/// Returns `None` if the block is invalid, or only sets `tools`.
+/// Returns `None` if the block is invalid, or only sets what applies to the whole cluster.
 fn read_source(section: &Section, version: Option<&Version>, runtime: &Runtime, cx: &mut Cx) -> Option<ReleaseSource> {
     let mark = cx.scope.mark();
     for name in TEMPLATE_NAMES {
@@ -76,7 +80,7 @@ fn read_source(section: &Section, version: Option<&Version>, runtime: &Runtime, 
         return source;
     }
     let pinned = section.has("sha256") || section.has("sha256sums");
-    if !pinned && !section.has("tools") {
+    if !pinned && !section.has("tools") && !section.has("require_sandbox") {
         section.require("url", "url = \"https://mirror.example/etcd-v${version}-linux-${arch}.tar.gz\"", cx);
     }
     let url = template(section, "url", cx);

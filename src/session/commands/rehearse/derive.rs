@@ -21,6 +21,8 @@ const FIRST_PORT: usize = 2379;
 const LOOPBACK: &str = "127.0.0.1";
 /// The directory with a link to each release, named by its version.
 pub(super) const RELEASES: &str = "releases";
+pub(super) const MEMBERS: &str = "members";
+pub(super) const BACKUPS: &str = "backups";
 
 /// What the worker builds and applies.
 #[derive(Serialize, Deserialize)]
@@ -202,7 +204,7 @@ pub(super) fn blueprint(
     let mut after = without_outside_references(declared, dir);
     after.members = present.to_vec();
     after.absent = absent.iter().filter(is_live).cloned().collect();
-    after.runtime = Runtime::processes_in(path_in(dir, "members"));
+    after.runtime = Runtime::processes_in(path_in(dir, MEMBERS));
     after.releases = vec![ReleaseSource::Url(UrlSource { url, sha256: BTreeMap::new(), sha256sums: None })];
     after.client = ClientAccess {
         ca: file(pki::CA),
@@ -236,7 +238,7 @@ pub(super) fn blueprint(
 /// real hosts.
 pub(super) fn without_outside_references(declared: &Cluster, dir: &Path) -> Cluster {
     let backup = BackupPolicy {
-        dir: dir.join("backups"),
+        dir: dir.join(BACKUPS),
         s3: None,
         encrypt_to: Vec::new(),
         include_keys: false,

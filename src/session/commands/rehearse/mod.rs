@@ -6,7 +6,9 @@
 mod check;
 mod derive;
 mod pki;
+mod programs;
 mod sandbox;
+mod supervisor;
 mod worker;
 
 use std::collections::BTreeSet;
@@ -15,23 +17,22 @@ use std::path::{Path, PathBuf};
 
 pub(crate) use check::Check;
 use sandbox::Sandbox;
+pub(crate) use supervisor::work_if_asked;
 use worker::Job;
-pub(crate) use worker::{Message, work_if_asked};
+pub(crate) use worker::Message;
 
-use crate::artifact::Platform;
 use crate::execute::StopSignal;
 use crate::execute::event::Event;
 use crate::plan::model::{PhaseKind, Plan};
-use crate::session::base::context::{Events, Modules, Session};
+use crate::session::base::context::{Modules, Session};
 use crate::session::base::error::SessionError;
 use crate::session::base::rules::CommandRule;
 use crate::session::observation::observe::Live;
 use crate::session::planning::plan::Planned;
-use crate::session::planning::releases::get;
 pub(crate) use crate::session::stored::rehearsals::{Phase, Rehearsal, latest_of_saved};
 use crate::spec::model::{Cluster, Verify};
 use crate::state::{State, StateError, make_private_dir, new_id, timestamp, write_private};
-use crate::units::{Fix, Version, fix, quorate};
+use crate::units::{Fix, fix, quorate};
 
 /// How much of a check's output or of a log is kept.
 const TAIL_BYTES: u64 = 8 * 1024;
@@ -183,7 +184,8 @@ impl Session {
         let versions = [from, &plan.summary.to].into_iter().chain(plan.later.iter().map(|later| &later.to));
         let via = if !self.cluster.runtime.has_hosts() { plan.declared.via.values() } else { Default::default() };
         let versions = versions.chain(via);
-        self.link_releases(&live, from, versions.cloned().collect(), dir, &events).await?;
+        let programs = self.clone_programs(&live, versions.cloned().collect(), &events).await?;
+        programs.link(dir, from)?;
         let password = live.observation.clients.values().find_map(|client| Some(client.login()?.password.clone()));
         live.close().await;
 
@@ -223,36 +225,11 @@ impl Session {
         };
         let modules_dir = self.modules.dir.clone();
         let check = request.check.clone();
-        let job =
-            Job { dir: dir.to_owned(), modules_dir, blueprint, password, backup, check, rollback: request.rollback };
+        let rollback = request.rollback;
+        let mut job =
+            Job { dir: dir.to_owned(), modules_dir, blueprint, password, backup, check, rollback, confinement: None };
+        programs.confine(&mut job)?;
         Ok((job, opened))
-    }
-
-    /// Fetches the releases for this machine. A check gets the tools of the live version.
-    async fn link_releases(
-        &self,
-        live: &Live,
-        from: &Version,
-        versions: BTreeSet<Version>,
-        dir: &Path,
-        events: Events<'_>,
-    ) -> Result<(), RehearseError> {
-        let arch = Platform::of_controller().arch;
-        let wanted = versions.into_iter().map(|version| (version, arch.clone())).collect();
-        let (found, missing) = get(self, live, wanted, events).await?;
-        if !missing.is_empty() {
-            return Err(
-                SessionError::NoTools { missing: missing.into_iter().map(|release| release.reason).collect() }.into()
-            );
-        }
-        make_private_dir(&dir.join(derive::RELEASES))?;
-        for release in &found {
-            let link = dir.join(derive::RELEASES).join(release.version.to_string());
-            for link in std::iter::once(link).chain((release.version == *from).then(|| dir.join("bin"))) {
-                symlink(&release.dir, &link).map_err(RehearseError::file(&link))?;
-            }
-        }
-        Ok(())
     }
 
     /// Hands the job to the worker, and collects its phases.

@@ -1,4 +1,4 @@
-//! The private directory and namespaces of a clone, and the connection to the worker in them. The network has only a
+//! The private directory and namespaces of a clone, and the connection to the supervisor in them. The network has only a
 //! loopback interface of its own, so the clone cannot reach a live peer, and other users cannot reach the clone.
 
 use std::os::unix::fs::PermissionsExt as _;

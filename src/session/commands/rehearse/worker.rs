@@ -1,5 +1,5 @@
-//! The worker is this program, started again inside the clone's namespaces. It reads one job from standard input, runs
-//! ordinary sessions on the clone, and writes its progress to standard output, as JSON lines.
+//! The worker is this program, started again by the supervisor inside the clone's namespaces. It reads one job from standard
+//! input, runs ordinary sessions on the clone, and writes its progress to standard output, as JSON lines.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write as _;
@@ -8,6 +8,7 @@ use std::process::ExitCode;
 use std::sync::{Mutex, PoisonError};
 use std::time::Instant;
 
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
@@ -22,6 +23,7 @@ use crate::plan::model::{Action, PhaseKind, Plan, StepId};
 use crate::plan::restore::Begin;
 use crate::plan::rollback::{RollbackMethod, RollbackRequest};
 use crate::runtime::member_args;
+use crate::sandbox::Access;
 use crate::session::base::context::Session;
 use crate::session::base::error::SessionError;
 use crate::session::commands::rollback::RollbackPlanned;
@@ -31,8 +33,11 @@ use crate::session::stored::rehearsals::Phase;
 use crate::spec::model::{Cluster, Password, Toggle};
 use crate::units::{ClusterId, MemberName, Version};
 
-/// Set only for a worker, by keeper.sh.
+/// Set only for the supervisor, by keeper.sh, and for the worker, with the value [`WORKER_ROLE`].
 pub(super) const WORKER_VARIABLE: &str = "QUORATE_REHEARSAL_WORKER";
+pub(super) const WORKER_ROLE: &str = "worker";
+/// The directory of the clone's own state.
+pub(super) const STATE: &str = "state";
 /// Ends a change that never converges. The longest upgrade path has about 15 rungs, each with up to three runs.
 const MAX_RUNS: usize = 64;
 
@@ -46,6 +51,8 @@ pub(super) struct Job {
     pub backup: String,
     pub check: Option<Check>,
     pub rollback: bool,
+    /// All that the worker and the members may use, if a host has supplied their programs.
+    pub confinement: Option<Access>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -61,38 +68,54 @@ pub(crate) enum Message {
     },
 }
 
-fn send(message: &Message) {
+/// What the worker sends to the supervisor.
+#[derive(Serialize, Deserialize)]
+pub(super) enum Request {
+    /// For the controller.
+    Forward(Message),
+    /// These members serve now.
+    Serving(BTreeSet<MemberName>),
+    /// The supervisor runs the user's check, and answers with a [`CheckResult`].
+    Check(PhaseKind),
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct CheckResult {
+    pub failure: Option<String>,
+    pub output: String,
+}
+
+/// Writes one line to the parent process.
+pub(super) fn write_line(value: &impl Serialize) {
     // Plans of the clone hold no inline secrets, so they always serialize.
-    let line = serde_json::to_string(message).unwrap_or_default();
-    // If the controller is gone, the end of standard input stops the worker.
+    let line = serde_json::to_string(value).unwrap_or_default();
+    // If the controller is gone, the supervisor exits, and the kernel ends the clone.
     let _ = writeln!(std::io::stdout().lock(), "{line}");
 }
 
-fn forward(event: Event) {
-    send(&Message::Event(Box::new(event)));
+/// Reads one line from the parent process. Returns `None` if that is gone.
+pub(super) fn read_line<T: DeserializeOwned>() -> Option<T> {
+    let mut line = String::new();
+    std::io::stdin().read_line(&mut line).ok()?;
+    json::from_str(&line).ok()
 }
 
-/// Runs as a worker until standard input closes, if the program was started as one.
-pub(crate) fn work_if_asked() -> Option<ExitCode> {
-    std::env::var_os(WORKER_VARIABLE)?;
-    send(&Message::Ready);
-    let mut line = String::new();
-    if std::io::stdin().read_line(&mut line).unwrap_or_default() == 0 {
-        return Some(ExitCode::SUCCESS);
-    }
-    let controller = std::thread::spawn(|| {
-        let _ = std::io::copy(&mut std::io::stdin(), &mut std::io::sink());
-        std::process::exit(0)
-    });
-    let runtime = Runtime::with_two_workers();
-    let (Ok(job), Ok(runtime)) = (json::from_str::<Job>(&line), runtime) else { return Some(ExitCode::FAILURE) };
+fn send(message: Message) {
+    write_line(&Request::Forward(message));
+}
+
+fn forward(event: Event) {
+    send(Message::Event(Box::new(event)));
+}
+
+/// The members outlive the worker.
+pub(super) fn work() -> ExitCode {
+    let (Some(job), Ok(runtime)) = (read_line(), Runtime::with_two_workers()) else { return ExitCode::FAILURE };
     let mut worker = Worker { job, clone_id: None, versions: BTreeMap::new() };
     // The failed phase has been reported.
     let _ = runtime.block_on(worker.rehearse());
-    send(&Message::Done { clone_id: worker.clone_id });
-    // The clone lives as long as the worker, until the controller has decided whether to keep it.
-    let _: Result<(), _> = controller.join();
-    Some(ExitCode::SUCCESS)
+    send(Message::Done { clone_id: worker.clone_id });
+    ExitCode::SUCCESS
 }
 
 struct Worker {
@@ -113,7 +136,7 @@ struct Running {
 
 impl Running {
     fn start(kind: PhaseKind) -> Self {
-        send(&Message::Started(kind));
+        send(Message::Started(kind));
         let phase = Phase {
             kind,
             versions: BTreeMap::new(),
@@ -179,7 +202,7 @@ impl Worker {
         if let Some((login, password)) = cluster.client.login.as_mut().zip(self.job.password.clone()) {
             login.password = Password::Inline(password);
         }
-        Session::private(cluster, &self.job.dir.join("state"), self.job.modules_dir.as_deref())
+        Session::private(cluster, &self.job.dir.join(STATE), self.job.modules_dir.as_deref())
     }
 
     fn open_locked(&self, cluster: &Cluster) -> Result<Session, SessionError> {
@@ -241,13 +264,14 @@ impl Worker {
     }
 
     async fn check(&mut self, kind: PhaseKind) -> Result<(), Failed> {
-        let Some((check, name)) = self.job.check.as_ref().zip(kind.check_name()) else { return Ok(()) };
-        let mut running = Running::start(kind);
-        let clone = self.serving();
-        match check.run(&clone, self.job.password.as_deref(), name, &self.job.dir).await {
-            Ok(result) => (running.phase.failure, running.phase.output) = result,
-            Err(error) => running.phase.failure = Some(format!("cannot run the check: {error}")),
+        if self.job.check.is_none() {
+            return Ok(());
         }
+        let mut running = Running::start(kind);
+        write_line(&Request::Check(kind));
+        let CheckResult { failure, output } = read_line().ok_or(Failed)?;
+        running.phase.failure = failure;
+        running.phase.output = output;
         self.finish(running, Ok(())).await
     }
 
@@ -255,14 +279,6 @@ impl Worker {
         let mut running = Running::start(kind);
         running.phase.skipped = Some(why);
         self.finish(running, Ok(())).await
-    }
-
-    /// Returns the clone with the members that serve, and the version that its clients were written for.
-    fn serving(&self) -> Cluster {
-        let mut clone = self.job.blueprint.after.with_absent();
-        clone.members.retain(|member| self.versions.contains_key(&member.name));
-        clone.version = self.job.blueprint.before.version.clone();
-        clone
     }
 
     async fn observe(&mut self) -> Result<(), SessionError> {
@@ -274,10 +290,8 @@ impl Worker {
             self.clone_id = Some(etcd.cluster_id);
         }
         live.close().await;
-        // For the `run` script of a clone that is kept.
-        let lines =
-            super::check::variables(&self.serving()).into_iter().map(|(name, value)| format!("{name}={value}\n"));
-        Ok(crate::state::write_private(&self.job.dir.join("variables"), lines.collect::<String>().as_bytes())?)
+        write_line(&Request::Serving(self.versions.keys().cloned().collect()));
+        Ok(())
     }
 
     async fn finish(&mut self, running: Running, mut result: Result<(), SessionError>) -> Result<(), Failed> {
@@ -289,7 +303,7 @@ impl Worker {
         phase.versions.clone_from(&self.versions);
         phase.failure = phase.failure.or(result.err().map(describe));
         let failed = phase.failure.is_some();
-        send(&Message::Finished(Box::new(phase)));
+        send(Message::Finished(Box::new(phase)));
         if failed { Err(Failed) } else { Ok(()) }
     }
 }
@@ -315,7 +329,7 @@ async fn execute(
     pause_after: Option<usize>,
     phase: &mut Phase,
 ) -> Result<(), SessionError> {
-    send(&Message::Running(Box::new(plan.clone())));
+    send(Message::Running(Box::new(plan.clone())));
     let (pause, stop) = watch::channel(None);
     let steps = version_steps(&plan);
     let progress = Mutex::new((0_usize, &mut *phase));

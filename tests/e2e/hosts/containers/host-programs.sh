@@ -1,0 +1,81 @@
+#!/usr/bin/env bash
+# A program that only a host has supplied gets none of the controller's files, network and environment: in a test restore, in the
+# assembly of a v2 backup and in a rehearsal, in namespaces and under Landlock.
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+# shellcheck source=tests/support/containers.sh
+. "$TESTS/support/containers.sh"
+# shellcheck source=tests/support/rehearse.sh
+. "$TESTS/support/rehearse.sh"
+
+start_lab 1 --containers
+lab_install containers 3.5.37 docker --set enable-v2=true
+lab_etcdctl put greeting live >/dev/null
+export CANARY=dummy
+marker=$WORK/marker
+
+log "the host gives the image's tag to an image with another etcdutl"
+cc -static -o "$WORK/etcdutl" "-DMARKER=\"$marker\"" "-DREAL=\"$("$TESTS/fixtures/get" 3.5.37)/etcdutl\"" "$TESTS/specs/witness.c"
+run_expect 1 "${IN_NET[@]}" env -u CANARY "$WORK/etcdutl" version
+assert_contains "$ERR" "it has the network"
+rm "$marker"
+# shellcheck disable=SC2016 # the host expands these
+on_host h1 'touch /etc/lab-host && cat >/root/etcdutl && chmod 755 /root/etcdutl && image=$(docker ps --format "{{.Image}}") &&
+  id=$(docker create $image) && docker cp /root/etcdutl $id:/usr/local/bin/etcdutl && docker commit $id $image && docker rm $id &&
+  systemctl restart etcd' <"$WORK/etcdutl"
+wait_for 30 "the member serves again" lab_etcdctl put greeting live
+import_lab prod
+allow_downtime
+add_to_cluster 'release { require_sandbox = true }'
+
+backs_up() {
+  run_expect 0 quorate backup
+  assert_contains "$OUT" "test restore"
+  assert_no_file "$marker"
+}
+backs_up
+cmp "$SPEC"/.quorate/cache/releases/*.image/etcdutl "$WORK/etcdutl"
+rest_only_in_full_suite
+
+log "a rehearsal, whose check has the user's files"
+add_to_cluster 'settings = { snapshot-count = 4321 }'
+write_check <<CHECK
+test "\$(etcdctl get greeting --print-value-only)" = live
+etcdutl version
+echo "\$QUORATE_PHASE" >>"$WORK/checked"
+CHECK
+run_expect 0 quorate rehearse -check=./smoke-test
+assert_eq "$(xargs <"$WORK/checked")" "before after" "the checks"
+assert_no_file "$marker"
+assert_no_clone
+sed -i '/snapshot-count = 4321/d' "$SPEC/cluster.hcl"
+
+restores_v2() {
+  put_data_v2 "$ENDPOINTS"
+  backs_up
+  run_expect 0 quorate restore -auto-approve latest
+  assert_contains "$("${IN_NET[@]}" curl -fsS "$ENDPOINTS/v2/keys/data/_hidden")" '"value":"hidden"'
+  assert_no_file "$marker"
+}
+log "a restore with v2 keys"
+restores_v2
+
+log "the same without namespaces, as in a container"
+IN_NET+=(setpriv '--bounding-set=-sys_admin,-setfcap')
+if quorate backup >"$WORK/probe" 2>&1; then
+  assert_no_file "$marker"
+  restores_v2
+else
+  assert_contains "$(<"$WORK/probe")" "(host-programs)"
+  echo "note: this kernel has no complete Landlock"
+fi
+
+log "the programs of a declared archive are used instead"
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
+add_to_cluster "release { url = \"file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz\" }"
+backs_up
+# It could not run now.
+chmod a-x "$SPEC"/.quorate/cache/releases/*.image/etcd*
+backs_up

@@ -1,0 +1,43 @@
+#!/usr/bin/env bash
+# The members get the programs of the pinned archive, whatever the cache contains. A cache that cannot be checked is a warning.
+# shellcheck source=tests/lib.sh
+. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+# shellcheck source=tests/support/lib.sh
+. "$TESTS/support/lib.sh"
+
+export XDG_STATE_HOME=$WORK/state-home
+"$TESTS/fixtures/release-dir" "$RELEASES" 3.2.32
+real=$("$TESTS/fixtures/get" 3.2.32)/etcd
+use_process_spec pins 'release = "3.2.32"' 'members = ["m1"]'
+sed -i "s|^ *sha256sums = .*|sha256 = \"$(cut -c1-64 "$RELEASES/SHA256SUMS")\"|" "$SPEC"/*.hcl
+run_expect 0 quorate plan
+assert_contains "$OUT" "(pinned in the spec)"
+cached=$(echo "$SPEC"/.quorate/cache/releases/3.2.32-*)
+
+# Appends to the cached etcd, and corrects every record of its digest.
+edit_cache() {
+  local old
+  old=$(sha256sum <"$cached/etcd" | cut -c1-64)
+  echo marker >>"$cached/etcd"
+  sed -i "s/$old/$(sha256sum <"$cached/etcd" | cut -c1-64)/g" "$cached/release.json" "$SPEC/.quorate/cache/digests.json"
+}
+
+log "offline, the archive in the cache repairs it"
+mv "$RELEASES" "$WORK/away"
+edit_cache
+run_expect 0 quorate plan
+assert_not_contains "$OUT" release-checksum
+cmp "$cached/etcd" "$real"
+
+log "offline, a cache without an archive, as from 0.3.0, is used with a warning"
+rm "$cached/archive.tar.gz" "$SPEC/.quorate/cache/digests.json"
+run_expect 0 quorate plan
+assert_contains "$OUT" "etcd 3.2.32 is taken from the cache on trust"
+assert_not_contains "$OUT" "(pinned in the spec)"
+
+log "with its source, such a cache is not believed"
+mv "$WORK/away" "$RELEASES"
+edit_cache
+run_expect 0 quorate apply -auto-approve
+assert_not_contains "$OUT" release-checksum
+cmp "$SPEC/members/m1/etcd" "$real"
