@@ -152,6 +152,10 @@ impl Launcher {
         let data_dir = absolute(launch.data_dir)?;
         create_private_dir(&data_dir)?;
         let Addresses { client_url, peer_url, .. } = launch.addresses;
+        // After an earlier start, 3.1 would find its sockets in use.
+        for socket in [client_url, peer_url].into_iter().filter_map(|url| url.strip_prefix("unix://")) {
+            let _ = std::fs::remove_file(self.dir.path().join(socket));
+        }
         let mut command = self.wrapper(release, &data_dir);
         command
             .arg(release.dir.join("etcd"))

@@ -53,17 +53,21 @@ assert_no_clone
 sed -i '/snapshot-count = 4321/d' "$SPEC/cluster.hcl"
 
 restores_v2() {
-  put_data_v2 "$ENDPOINTS"
   backs_up
-  run_expect 0 quorate restore -auto-approve latest
+  run_expect 0 quorate restore -auto-approve "$(quorate backup list -json | jq -r '.backups[-1].id')"
   assert_contains "$("${IN_NET[@]}" curl -fsS "$ENDPOINTS/v2/keys/data/_hidden")" '"value":"hidden"'
   assert_no_file "$marker"
 }
 log "a restore with v2 keys"
+put_data_v2 "$ENDPOINTS"
 restores_v2
 
-log "the same without namespaces, as in a container"
-IN_NET+=(setpriv '--bounding-set=-sys_admin,-setfcap')
+log "in a user namespace, as for another account than root"
+IN_NET=("$TESTS/lab/net" setpriv --bounding-set=-sys_admin)
+backs_up
+
+log "without namespaces, as in a container"
+IN_NET=("$TESTS/lab/net" setpriv '--bounding-set=-sys_admin,-setfcap')
 if quorate backup >"$WORK/probe" 2>&1; then
   assert_no_file "$marker"
   restores_v2

@@ -31,7 +31,7 @@ watched() {
   wait "$run" || fail "$(<"$WORK/run")"
 }
 
-for version in 2.2.5 3.2.32; do
+for version in 2.2.5 3.1.20; do
   log "etcd $version"
   "$TESTS/fixtures/release-dir" "$RELEASES" "$version"
   use_process_spec "v$version" "release = \"$version\"" 'soak = "0s"'
@@ -40,7 +40,7 @@ for version in 2.2.5 3.2.32; do
   before=$(data_v2 "$(endpoint m1)")
   : >"$WORK/listeners"
   watched backup
-  watched restore -auto-approve latest
+  watched restore -auto-approve "$(quorate backup list -json | jq -r '.backups[-1].id')"
   assert_eq "$(data_v2 "$(endpoint m1)")" "$before" "the v2 keys"
   case $version in
     2.*) [[ -s $WORK/listeners ]] || fail "no port was seen, so none was tried" ;;
