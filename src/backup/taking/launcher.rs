@@ -59,7 +59,9 @@ enum Transport {
 /// Starts one etcd, or the members of one cluster. Dropping it removes their sockets.
 pub(in crate::backup) struct Launcher {
     /// Their working directory. It is not in the backup directory, because the length of a socket path is limited.
-    dir: tempfile::TempDir,
+    dir: PathBuf,
+    /// It keeps other accounts out, even if a program changes the mode of its working directory.
+    _parent: tempfile::TempDir,
     network: Network,
     transport: Transport,
     tls: Option<TlsAccess>,
@@ -88,11 +90,13 @@ impl Launcher {
         network: Network,
         logs_in_by_certificate: bool,
     ) -> Result<Self, BackupError> {
-        let dir = tempfile::Builder::new()
+        let parent = tempfile::Builder::new()
             .prefix("quorate-trial-")
             .permissions(std::fs::Permissions::from_mode(0o700))
             .tempdir()
             .map_err(|error| BackupError::file(std::env::temp_dir(), &error))?;
+        let dir = parent.path().join("run");
+        create_private_dir(&dir)?;
         let transport = match (release.listens_on, network.relay()) {
             (TrialListens::UnixSocket, _) => Transport::UnixSockets,
             (TrialListens::Loopback, Some(_)) => Transport::Relay,
@@ -100,9 +104,9 @@ impl Launcher {
         };
         let mut tls = None;
         if logs_in_by_certificate || transport == Transport::LoopbackTls {
-            tls = Some(root_login::issue(dir.path()).map_err(|error| BackupError::file(dir.path(), &error))?);
+            tls = Some(root_login::issue(&dir).map_err(|error| BackupError::file(&dir, &error))?);
         }
-        Ok(Self { dir, network, transport, tls })
+        Ok(Self { dir, _parent: parent, network, transport, tls })
     }
 
     /// Picks the addresses of the etcd with this number.
@@ -116,16 +120,16 @@ impl Launcher {
                 Ok(Addresses {
                     client_url: format!("{scheme}://client:{port}"),
                     peer_url: format!("unix://127.0.0.1:{port}"),
-                    dialer: dialer_to_socket(self.dir.path().join(format!("client:{port}"))),
+                    dialer: dialer_to_socket(self.dir.join(format!("client:{port}"))),
                 })
             }
             Transport::Relay => Ok(Addresses {
                 client_url: format!("http://{ISOLATED_CLIENT}"),
                 peer_url: format!("http://{ISOLATED_PEER}"),
-                dialer: dialer_to_socket(self.dir.path().join(relay::SOCKET)),
+                dialer: dialer_to_socket(self.dir.join(relay::SOCKET)),
             }),
             Transport::LoopbackTls => {
-                let (client, peer) = free_ports().map_err(|error| BackupError::file(self.dir.path(), &error))?;
+                let (client, peer) = free_ports().map_err(|error| BackupError::file(&self.dir, &error))?;
                 let dialer = dialer_to(client);
                 Ok(Addresses { client_url: format!("https://{client}"), peer_url: format!("https://{peer}"), dialer })
             }
@@ -154,7 +158,7 @@ impl Launcher {
         let Addresses { client_url, peer_url, .. } = launch.addresses;
         // After an earlier start, 3.1 would find its sockets in use.
         for socket in [client_url, peer_url].into_iter().filter_map(|url| url.strip_prefix("unix://")) {
-            let _ = std::fs::remove_file(self.dir.path().join(socket));
+            let _ = std::fs::remove_file(self.dir.join(socket));
         }
         let mut command = self.wrapper(release, &data_dir);
         command
@@ -185,10 +189,10 @@ impl Launcher {
         command.env("ETCD_ENABLE_GRPC_GATEWAY", "false");
 
         // The log has no name, so that the program cannot put a link in its place.
-        let file_error = |error: std::io::Error| BackupError::file(self.dir.path(), &error);
-        let log = tempfile::tempfile_in(self.dir.path()).map_err(file_error)?;
+        let file_error = |error: std::io::Error| BackupError::file(&self.dir, &error);
+        let log = tempfile::tempfile_in(&self.dir).map_err(file_error)?;
         command
-            .current_dir(self.dir.path())
+            .current_dir(&self.dir)
             .stdin(Stdio::piped())
             .stdout(log.try_clone().map_err(file_error)?)
             .stderr(log.try_clone().map_err(file_error)?);
@@ -209,7 +213,7 @@ impl Launcher {
         if let Some(sandbox) = release.sandbox {
             command.args(sandbox.confine(&Access {
                 read: vec![release.dir.clone()],
-                write: vec![data_dir.to_owned(), self.dir.path().to_owned()],
+                write: vec![data_dir.to_owned(), self.dir.clone()],
                 network: self.transport != Transport::UnixSockets,
             }));
         }
