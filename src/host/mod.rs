@@ -21,6 +21,7 @@ mod forward;
 mod framing;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzzing;
+mod helpers;
 mod jump;
 mod link;
 mod lock;
@@ -51,6 +52,7 @@ pub use command::{Command, OUTPUT_LIMIT, Output, Privilege, STDERR_LIMIT, Script
 pub use error::HostError;
 pub(crate) use fence::Fence;
 pub(crate) use forward::is_loopback;
+pub(crate) use helpers::{file_helpers, path_helpers};
 pub use lock::{HostLock, LockError, LockPlace, LockRequest};
 pub(crate) use lock::{LockPulse, Relocked};
 pub(crate) use script::part_separator;

@@ -51,6 +51,8 @@ pub(super) struct Job<'a> {
 pub(super) enum CommandInput<'a> {
     Bytes(&'a [u8]),
     File {
+        /// What is sent before the file.
+        script: &'a str,
         file: tokio::io::Take<tokio::fs::File>,
         pace: Pace,
         encoding: Encoding,
@@ -410,7 +412,9 @@ async fn feed(
                 state.count(chunk.len());
             }
         }
-        CommandInput::File { mut file, mut pace, encoding, progress } => {
+        CommandInput::File { script, mut file, mut pace, encoding, progress } => {
+            // If the command has ended, the next write fails too.
+            let _ = stdin.write_all(script.as_bytes()).await;
             let mut chunk = vec![0; CHUNK_SIZE];
             let mut sent = 0;
             loop {

@@ -9,33 +9,15 @@ use tokio::io::{AsyncReadExt, AsyncWrite};
 use super::command::{DEADLINE, Output, Privilege, Script};
 use super::compression::{self, Encoding};
 use super::error::last_line;
+use super::helpers::LOADER;
 use super::pace::{CHUNK_SIZE, pace, paced_chunks};
 use super::perform::{CommandInput, Job};
 use super::{Host, HostError};
 use crate::units::{Bytes, Sha256};
 
-/// Checks whether the file already exists. Arguments: target, digest, mode.
-const CHECK: &str = "t=$1; [ -L \"$t\" ] && exit 4; [ -d \"$t\" ] && exit 3; [ -f \"$t\" ] || exit 4; \
-    s=$(openssl dgst -sha256 -r 2>/dev/null < \"$t\") || s=$(sha256sum < \"$t\") || exit 5; \
-    [ \"${s%% *}\" = \"$2\" ] || exit 4; chmod \"$3\" \"$t\" || exit 11";
+const CHECK: &str = concat!(super::file_helpers!(), include_str!("check-upload.sh"));
 
-/// Stores the file from stdin. Arguments: target, partial file, digest, mode, and the number and size of the chunks to
-/// acknowledge (see [`super::pace`]; if dd cannot read full blocks, all are acknowledged up front). Input that ends
-/// early, as after a lost connection, has a different digest, so the partial file is removed. At the end the script
-/// prints the file's fingerprint, which later shows whether the digest is still valid. It starts syncing the file
-/// without waiting, which shortens a later sync. After a power loss the file may have a different digest, so every user
-/// of an uploaded file checks that first.
-///
-/// The last two arguments are the command that decodes the input, and the [`Content`].
-const STORE: &str = "t=$1; p=$2; fail() { rm -f \"$p\"; exit \"$1\"; }; trap \"fail 9\" HUP INT TERM PIPE; \
-    [ ! -d \"$t\" ] || [ -L \"$t\" ] || exit 3; d=${t%/*}/; [ -d \"$d\" ] || (umask 022; mkdir -p \"$d\") || exit 6; umask 077; \
-    n=$5; dd count=0 iflag=fullblock status=none < /dev/null > /dev/null 2>&1 || while [ \"$n\" -gt 0 ]; do echo; n=$((n-1)); done; \
-    { while [ \"$n\" -gt 0 ]; do dd bs=\"$6\" count=1 iflag=fullblock status=none || fail 7; echo >&3; n=$((n-1)); done; $7; } 3>&1 > \"$p\" || fail 7; \
-    [ \"$8\" = snapshot ] && [ \"$(tail -c 32 \"$p\" | od -An -v -tx1 | tr -dc 0-9a-f)\" = \"$3\" ] || { \
-    sync -- \"$p\" < /dev/null > /dev/null 2>&1 & \
-    s=$(openssl dgst -sha256 -r 2>/dev/null < \"$p\") || s=$(sha256sum < \"$p\") || fail 5; \
-    [ \"${s%% *}\" = \"$3\" ] || fail 8; }; chmod \"$4\" \"$p\" || fail 11; \
-    mv -f \"$p\" \"$t\" || fail 10; LC_ALL=C stat -c %d:%i:%s:%y:%z \"$t\" 2>/dev/null; exit 0";
+const STORE: &str = concat!(super::file_helpers!(), include_str!("store-upload.sh"));
 
 const FIND_GZIP: Script =
     Script { name: "find gzip", text: "command -v gzip", privilege: Privilege::Elevated, deadline: DEADLINE };
@@ -95,10 +77,17 @@ impl Host {
         progress: &(dyn Fn(Bytes) + Send + Sync),
     ) -> Result<Sent, HostError> {
         let (_, size) = self.open_local(local, remote).await?;
-        let check = ["-c", CHECK, "sh", remote, &digest.to_string(), &format!("{mode:04o}")];
+        let check = ["-c", LOADER, "sh", &CHECK.len().to_string(), remote, &digest.to_string(), &format!("{mode:04o}")];
         let mut nothing = tokio::io::sink();
         let existing = self
-            .transfer_step("check for", &check, CommandInput::Bytes(&[]), &mut nothing, remote, deadline(size))
+            .transfer_step(
+                "check for",
+                &check,
+                CommandInput::Bytes(CHECK.as_bytes()),
+                &mut nothing,
+                remote,
+                deadline(size),
+            )
             .await?;
         match existing.status {
             Some(0) => Ok(Sent::AlreadyThere),
@@ -160,7 +149,7 @@ impl Host {
         };
         let (mut acks, pace) = pace(MEASURED_CHUNKS);
         let file = file.take(MEASURED_CHUNKS * CHUNK_SIZE.0 + 1);
-        let input = CommandInput::File { file, pace, encoding: Encoding::Plain, progress: &progress };
+        let input = CommandInput::File { script: "", file, pace, encoding: Encoding::Plain, progress: &progress };
         let args = ["-c", MEASURE, "sh", &MEASURED_CHUNKS.to_string(), &CHUNK_SIZE.0.to_string()];
         let measured =
             self.transfer_step("measure the link for", &args, input, &mut acks, remote, deadline(size)).await?;
@@ -197,8 +186,9 @@ impl Host {
         let mode = format!("{mode:04o}");
         let store = [
             "-c",
-            STORE,
+            LOADER,
             "sh",
+            &STORE.len().to_string(),
             remote,
             &part,
             &digest,
@@ -208,7 +198,7 @@ impl Host {
             encoding.decoder(),
             content,
         ];
-        let input = CommandInput::File { file: file.take(size.0), pace, encoding, progress };
+        let input = CommandInput::File { script: STORE, file: file.take(size.0), pace, encoding, progress };
         let stored = self.transfer_step("store", &store, input, &mut acks, remote, deadline(size)).await?;
         if !stored.success() {
             return Err(self.transfer(remote, why_not_stored(&stored)));

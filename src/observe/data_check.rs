@@ -71,7 +71,7 @@ async fn read(
     to: &mut (dyn AsyncWrite + Send + Unpin),
     limit: Bytes,
 ) -> Result<bool, HostError> {
-    Ok(host.receive(&Command::new("cat", &["--", path]).deadline(READ_DEADLINE), to, limit).await?.success())
+    Ok(host.receive(&Command::read_file(path).deadline(READ_DEADLINE), to, limit).await?.success())
 }
 
 async fn copy_database(host: &Host, data: &DataDirFacts, dir: &Path) -> Result<Option<NamedTempFile>, ReadError> {

@@ -149,7 +149,8 @@ pub(super) fn dial_error(error: HostError) -> std::io::Error {
 
 /// Finds the address for each new connection, because after a restart it may belong to another container.
 async fn container_address(host: &Host, data_dirs: &[&str], deadline: Duration) -> std::io::Result<String> {
-    let text = concat!(include_str!("probe/contained.sh"), include_str!("container-address.sh"));
+    let text =
+        concat!(crate::host::path_helpers!(), include_str!("probe/contained.sh"), include_str!("container-address.sh"));
     let script = Script { name: "find the container's address", text, privilege: Privilege::Elevated, deadline };
     let output = host.script(&script, data_dirs).await.map_err(dial_error)?;
     let lines = String::from_utf8_lossy(&output.stdout);

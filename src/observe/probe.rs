@@ -15,6 +15,7 @@ use crate::units::{Fix, Hinted, fix, host_text};
 /// One script, so that an observation costs one round trip.
 pub const SCRIPT: &str = concat!(
     include_str!("probe/common.sh"),
+    crate::host::file_helpers!(),
     include_str!("probe/contained.sh"),
     include_str!("probe/processes.sh"),
     include_str!("runtimes/systemd/probe.sh"),

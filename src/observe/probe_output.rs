@@ -448,6 +448,7 @@ impl Process {
             }
             "cwd" => self.cwd = record.text.clone(),
             "cgroup" => self.apply_cgroup(&record.text),
+            "outside-unit" => self.unit = None,
             "cmdline" => self.argv = nul_separated(&record.blob),
             "environ" => {
                 let variables = nul_separated(&record.blob);
@@ -466,10 +467,12 @@ impl Process {
     }
 
     /// A service may have child cgroups, so the last unit on the path counts. If a container follows that unit, the
-    /// unit belongs to the container runtime.
+    /// unit belongs to the container runtime. The units of a user's own service manager are not the host's.
     fn apply_cgroup(&mut self, path: &str) {
+        let mut is_below_user_manager = false;
         for part in path.split('/') {
-            if part.ends_with(".service") {
+            if part.ends_with(".service") && !is_below_user_manager {
+                is_below_user_manager = part.starts_with("user@");
                 self.unit = Some(part.to_owned());
                 self.in_container = false;
             } else if CONTAINER_CGROUPS.iter().any(|name| part.contains(name)) {
@@ -667,6 +670,10 @@ mod tests {
             (Some("etcd.service".to_owned()), false)
         );
         assert_eq!(unit_and_container("/user.slice/session-3.scope"), (None, false));
+        assert_eq!(
+            unit_and_container("/user.slice/user-4100.slice/user@4100.service/app.slice/etcd.service"),
+            (Some("user@4100.service".to_owned()), false)
+        );
     }
 
     #[test]

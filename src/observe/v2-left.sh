@@ -25,8 +25,8 @@ main() {
         set -- "$@" "$file"
     done
     # Most logs have no v2 request about keys or users, and are then read only once.
-    [ $# -eq 0 ] || grep -aqzE '(PUT|POST|DELETE).{2,3}/[12]/' "$@" 2>/dev/null || [ $? != 1 ] || set --
-    [ $# -eq 0 ] || grep -ahozE '(PUT|POST).{2,3}/1/([^"/]+/)*_[^"/]+' "$@" 2>/dev/null | tr '\n\0' '?\n' | awk -v nonce="$nonce" '
+    any_matches '(PUT|POST|DELETE).{2,3}/[12]/' "$@" || set --
+    print_matches '(PUT|POST).{2,3}/1/([^"/]+/)*_[^"/]+' "$@" | tr '\n\0' '?\n' | awk -v nonce="$nonce" '
         { path = substr($0, index($0, "/1/") + 2) }
         !seen[path]++ { printf "\n%s hidden %s\n", nonce, path; if (++count == 64) exit }'
     if [ "$only" = hidden ]; then
@@ -36,12 +36,12 @@ main() {
     kinds='/(1|2/users|2/roles)/'
     # Keys with a TTL may have expired. A cluster that has such keys keeps writing SYNC entries to the WAL.
     methods='PUT|POST|DELETE'
-    [ $# -eq 0 ] || ! grep -aqzE 'SYNC.$' "$@" 2>/dev/null || methods=DELETE
+    ! any_matches 'SYNC.$' "$@" || methods=DELETE
     {
         [ -z "$newest" ] ||
-            grep -aoE "\"Path\":\"${kinds}[^\"]+\",\"CreatedIndex\":[0-9]+,\"ModifiedIndex\":[0-9]+,\"ExpireTime\":\"0001-" "$newest" 2>/dev/null
+            from_file "$newest" grep -aoE "\"Path\":\"${kinds}[^\"]+\",\"CreatedIndex\":[0-9]+,\"ModifiedIndex\":[0-9]+,\"ExpireTime\":\"0001-" 2>/dev/null
         # The method and path are followed by the length of the next field and a quotation mark, which is its tag.
-        [ $# -eq 0 ] || grep -ahozE "($methods).{2,3}${kinds}[^\"]+" "$@" 2>/dev/null | tr '\n\0' '?\n'
+        print_matches "($methods).{2,3}${kinds}[^\"]+" "$@" | tr '\n\0' '?\n'
     } | awk '
         {
             at = match($0, /\/(1|2\/users|2\/roles)\//)
@@ -64,6 +64,21 @@ main() {
         }' | sort | awk -v nonce="$nonce" '
         NR <= 3 { printf "\n%s path %s\n", nonce, $0 }
         END { printf "\n%s left %d\n", nonce, NR }'
+}
+
+any_matches() { # PATTERN FILE...
+    pattern=$1
+    shift
+    for file in "$@"; do
+        ! from_file "$file" grep -aqzE "$pattern" 2>/dev/null || return 0
+    done
+    return 1
+}
+
+print_matches() { # PATTERN FILE...
+    pattern=$1
+    shift
+    for file in "$@"; do from_file "$file" grep -aozE "$pattern" 2>/dev/null; done
 }
 
 main "$@" </dev/null

@@ -14,7 +14,7 @@ use crate::observe::facts::hidden_paths;
 use crate::observe::observation::Observation;
 use crate::units::MemberName;
 
-const SCRIPT: &str = include_str!("v2-left.sh");
+const SCRIPT: &str = concat!(crate::host::path_helpers!(), include_str!("v2-left.sh"));
 
 /// The script's findings.
 struct ScanResult {

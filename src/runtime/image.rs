@@ -89,7 +89,7 @@ pub(crate) async fn download_programs(host: &Host, from: &ImageDownload<'_>, to:
             let failed = |why: String| refuse(Refusal::Failed, format!("copying {program} to this machine: {why}"));
             let local = |error: std::io::Error| failed(error.to_string());
             let mut file = tokio::fs::File::create(to.join(program)).await.map_err(local)?;
-            let command = Command::new("cat", &[&format!("{dir}/{program}")]).deadline(PULL_DEADLINE);
+            let command = Command::read_file(&format!("{dir}/{program}")).deadline(PULL_DEADLINE);
             let output = host.receive(&command, &mut file, MAX_PROGRAM_SIZE).await?;
             if !output.success() {
                 return Err(failed(sanitize(&String::from_utf8_lossy(&output.stderr))));
@@ -100,7 +100,7 @@ pub(crate) async fn download_programs(host: &Host, from: &ImageDownload<'_>, to:
     };
     let result = download.await;
     // If this fails, the next use of the store removes the directory.
-    let _ = host.run(&Command::new("rm", &["-rf", "--", dir])).await;
+    let _ = host.run(&Command::remove_tree(dir)).await;
     result
 }
 
@@ -116,7 +116,7 @@ impl<'a> ImageInstaller<'a> {
 
     /// The image that a staged binary came from.
     pub(super) async fn staged_image(&self, binary: &str) -> Result<String, RuntimeError> {
-        let output = self.host.run(&Command::new("cat", &[&format!("{binary}.image")])).await?;
+        let output = self.host.run(&Command::read_file(&format!("{binary}.image"))).await?;
         let record = String::from_utf8_lossy(&output.stdout);
         check_image(record.split_whitespace().nth(1).unwrap_or_default()).map(str::to_owned)
     }

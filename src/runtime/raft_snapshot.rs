@@ -38,7 +38,7 @@ pub(super) async fn correct_raft_snapshot(host: &Host, site: &Site, run: &str) -
     let response = run_script(host, scripts::NEWEST_SNAP, &[data], SCAN_TIMEOUT).await?;
     let Some(name) = response.get("snap") else { return Ok(None) };
     let path = format!("{data}/member/snap/{name}");
-    let old = host.run(&Command::new("cat", &["--", &path])).await?.stdout;
+    let old = host.run(&Command::read_file(&path)).await?.stdout;
     let file =
         RaftSnapshotFile::parse(&old).ok_or_else(|| response.malformed(&format!("{path} cannot be read"), ""))?;
     if !file.members().are_stale() {

@@ -71,8 +71,8 @@ pub(super) fn run_script_with_input<'a>(
 ) -> HostCall<'a, Response> {
     Box::pin(async move {
         let nonce = nonce(host, script)?;
-        let words = [["-c", script.text, "sh", nonce.as_str()].as_slice(), args].concat();
-        let output = host.run(&Command::new("sh", &words).stdin(input).deadline(deadline)).await?;
+        let words = [&[nonce.as_str()], args].concat();
+        let output = host.run(&Command::script(script.text, &words, input).deadline(deadline)).await?;
         Response::read(host.label(), script.name, &nonce, &output.stdout, &output.stderr)
     })
 }

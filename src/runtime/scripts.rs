@@ -1,5 +1,5 @@
 //! The scripts that run on hosts, assembled at build time. They are constant, and values reach them only as arguments.
-//! Each is `lib-common.sh`, the listed files, and a call of the `main` that the last of them defines.
+//! Each is `lib-common.sh`, the helpers for files, the listed files, and a call of the `main` that the last of them defines.
 
 macro_rules! scripts {
     ($($name:ident = $word:literal, [$($part:literal),+];)+) => {
@@ -7,6 +7,8 @@ macro_rules! scripts {
             name: $word,
             text: concat!(
                 include_str!("scripts/lib-common.sh"),
+                crate::host::part_separator!(),
+                crate::host::file_helpers!(),
                 crate::host::part_separator!(),
                 $(include_str!(concat!("scripts/", $part)), crate::host::part_separator!(),)+
                 "main \"$@\" </dev/null\n",
@@ -108,12 +110,12 @@ scripts! {
     DISABLE_SYSTEMD = "disable the unit", ["disable-systemd.sh"];
     FIND_RETIRED = "find data that was moved aside", ["find-retired.sh"];
     MOVE_BACK = "move the data back", ["lib-data-swap.sh", "lib-retire.sh", "move-back.sh"];
-    TRY_PROGRAM = "trial start", ["lib-data-swap.sh", "lib-user.sh", "lib-trial.sh", "try-program.sh"];
-    TRY_PROCESS = "trial start", ["lib-data-swap.sh", "lib-trial.sh", "try-process.sh"];
+    TRY_PROGRAM = "trial start", ["lib-data-swap.sh", "lib-user.sh", "lib-process.sh", "lib-trial.sh", "try-program.sh"];
+    TRY_PROCESS = "trial start", ["lib-data-swap.sh", "lib-process.sh", "lib-trial.sh", "try-process.sh"];
     TRY_SYSTEMD = "trial start", ["lib-systemd.sh", "lib-once.sh", "lib-data-swap.sh", "lib-trial.sh", "try-systemd.sh"];
     TRY_IMAGE = "trial start", ["../../observe/probe/image.sh", "lib-image.sh", "lib-data-swap.sh", "lib-trial.sh", "try-image.sh"];
     CHECK_SPACE = "check the disk", ["check-space.sh"];
-    RECORD_EDIT = "record the edit", ["lib-data-swap.sh", "record-edit.sh"];
+    RECORD_EDIT = "record the edit", ["record-edit.sh"];
     DIGEST_IN_HELPER = "identify the binary", ["../../observe/probe/image.sh", "digest-in-helper.sh"];
     DISARM_CHART = "disarm the scripts of the chart", ["disarm-chart.sh"];
     RESOLVE_IN_POD = "look up a name", ["resolve-in-pod.sh"];
@@ -183,9 +185,13 @@ mod tests {
     #[test]
     #[ignore = "needs shellcheck"]
     fn shellcheck_finds_nothing() {
+        // The helpers are checked once, with the probe. In each script they would double the time.
+        let helpers_variables = "pinned='' resolved_path='' link_error='' program='' program_account='' unused_account='' \
+             account_switch='' lent_dir='' tree='' pinned_tree=''\n";
         for script in ALL {
+            let text = script.text.replace(crate::host::file_helpers!(), helpers_variables);
             let (success, output) =
-                feed("shellcheck", &["-s", "sh", "-f", "gcc", "-"], script.text).expect("shellcheck is not installed");
+                feed("shellcheck", &["-s", "sh", "-f", "gcc", "-"], &text).expect("shellcheck is not installed");
             assert!(success, "{}: {output}", script.name);
         }
     }

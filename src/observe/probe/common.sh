@@ -1,4 +1,6 @@
 #!/bin/sh
+# The helpers for files run in subshells to keep their variables apart, and the probe does not use them all.
+# shellcheck disable=SC2030,SC2031,SC2317,SC2034
 # The probe: one observation of a host. The script is constant, and everything that varies is an argument.
 #
 #   sh -s -- NONCE MODE NAME OBJECT DIR STORE ITEM...
@@ -131,7 +133,7 @@ consider_variables() {
 
 # consider_config FILE BASE: finds path options in a config file, if each is a plain value on its own line.
 consider_config() {
-    words=$(head -c "$max" "$1" 2>/dev/null | grep -aE '^[[:space:]]*"?(data-dir|wal-dir|[a-z-]*-file)"?[[:space:]]*:' | head -n 32 | tr -d "\"' \t\r")
+    words=$(read_file "$1" | grep -aE '^[[:space:]]*"?(data-dir|wal-dir|[a-z-]*-file)"?[[:space:]]*:' | head -n 32 | tr -d "\"' \t\r")
     for word in $words; do
         consider "${word%%:*}" "${word#*:}" "$2"
     done
@@ -155,8 +157,8 @@ find_systemd_version() {
 # That is done here so that variables which are not etcd's never leave the host. Versions differ only in backslashes: before 241 one
 # escapes any character in both kinds of quotes, and before 254 one at the end of a comment continues the comment.
 assignments() { # FILE
-    ! grep -aqsF "\\" "$1" || find_systemd_version
-    head -c "$max" "$1" 2>/dev/null | awk -v version="${systemd_version:-999}" '
+    ! from_file "$1" grep -aqF "\\" 2>/dev/null || find_systemd_version
+    read_file "$1" | awk -v version="${systemd_version:-999}" '
         function add(c) { value = value blanks (c == "\"" || c == "\\" ? "\\" c : c == "\n" ? "\001" : c); blanks = "" }
         function finish() {
             sub(/[ \t]+$/, "", key)
@@ -197,8 +199,18 @@ assignments() { # FILE
 
 # Succeeds if the environment file FILE contains only comments and etcd or Go variables, and no secret.
 has_only_etcd_variables() {
-    ! grep -aqiE 'password|secret' "$1" 2>/dev/null &&
-        ! grep -aqvE "^[[:space:]]*([#;].*|(ETCD[A-Z]*_[A-Za-z0-9_]*|GO[A-Z]+$names)[[:space:]]*=.*)?\$" "$1" 2>/dev/null
+    ! has_secret "$1" &&
+        ! from_file "$1" grep -aqvE "^[[:space:]]*([#;].*|(ETCD[A-Z]*_[A-Za-z0-9_]*|GO[A-Z]+$names)[[:space:]]*=.*)?\$" 2>/dev/null
+}
+
+# Prints a file, up to the limit.
+read_file() { # FILE
+    from_file "$1" head -c "$max" 2>/dev/null
+}
+
+# Succeeds if a file may contain a secret.
+has_secret() { # FILE
+    from_file "$1" grep -aqiE 'password|secret' 2>/dev/null
 }
 
 encode() {

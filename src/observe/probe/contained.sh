@@ -7,6 +7,11 @@ is_temporary() { # PID
     grep -aqsF /opt/bitnami/scripts/etcd/setup.sh "/proc/$parent/cmdline"
 }
 
+# Any account can give a process of its own a root directory, and call it etcd.
+is_of_a_login() { # PID
+    is_privileged && grep -qs '/user[.]slice/user-[1-9]' "/proc/$1/cgroup"
+}
+
 # Prints the etcd processes that have their own root directory.
 container_pids() {
     set +f
@@ -16,7 +21,8 @@ container_pids() {
     for comm in $(grep -lsE '^etcd([-_.][v0-9].*)?$' "$@"); do
         comm=${comm%/comm}
         # shellcheck disable=SC3013 # every supported shell has -ef
-        [ ! -d "$comm/root" ] || [ "$comm/root" -ef / ] || is_temporary "${comm#/proc/}" || printf '%s\n' "${comm#/proc/}"
+        [ ! -d "$comm/root" ] || [ "$comm/root" -ef / ] || is_temporary "${comm#/proc/}" || is_of_a_login "${comm#/proc/}" ||
+            printf '%s\n' "${comm#/proc/}"
     done
 }
 

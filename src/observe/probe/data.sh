@@ -34,7 +34,7 @@ report_space() { # PATH DEVICE [KEY]; DEVICE is empty if unknown
 # replaced.
 report_points() {
     if [ -f "$1.quorate-replacing" ]; then
-        head -c "$max" "$1.quorate-replacing" 2>/dev/null | encode replacing
+        read_file "$1.quorate-replacing" | encode replacing
         [ -e "$1/member/quorate-put-in-place" ] || emit not-put-in-place
         # A member that was started since then has written to its WAL or its database.
         set +f
@@ -71,7 +71,7 @@ report_points() {
         markers=$markers$file.json$nl
     done
     [ -n "$markers" ] || return 0
-    # Each marker file is one short line. There may be many, so the shell reads them without starting a process.
+    # Each marker file is one short line.
     # shellcheck disable=SC2086 # a list of lines, split on purpose
     sizes=$(stat -L -c '%s %n' $markers 2>/dev/null)
     for file in $markers; do
@@ -92,7 +92,7 @@ report_points() {
         for line in $sizes; do
             [ "${line#* }" = "$marker" ] || continue
             text=
-            if [ "${line%% *}" -le 4096 ]; then IFS= read -r text 2>/dev/null <"$marker"; fi
+            if [ "${line%% *}" -le 4096 ]; then text=$(from_file "$marker" head -n 1 2>/dev/null); fi
             emit_text point-note "$text"
             [ -z "$changed" ] || emit point-changed
             break
@@ -103,7 +103,7 @@ report_points() {
 # Reports the marker file that says whose member a data directory is. It is one line.
 report_marker() { # FILE
     [ -f "$1" ] || return 0
-    head -c "$max" "$1" 2>/dev/null | encode marker
+    read_file "$1" | encode marker
 }
 
 # Sets $log to the last WAL file, and $logs to their number.
@@ -121,7 +121,7 @@ find_logs() { # DATA
 # The WAL lists the initial members with their peer URLs in JSON from the start, but has client URLs only once there was
 # a leader.
 has_had_leader() {
-    [ -n "$newest" ] || [ "$logs" -gt 1 ] || head -c 1048576 "$log" 2>/dev/null | grep -aqE 'clientURLs|[^"]https?://'
+    [ -n "$newest" ] || [ "$logs" -gt 1 ] || from_file "$log" head -c 1048576 2>/dev/null | grep -aqE 'clientURLs|[^"]https?://'
 }
 
 # Reports the head of the WAL, which identifies its member when that member is not running, and whether the cluster has
@@ -129,11 +129,13 @@ has_had_leader() {
 report_log_head() {
     find_logs "$1"
     [ -n "$log" ] || return 0
-    head -c 512 "$log" 2>/dev/null | encode log-head
+    from_file "$log" head -c 512 2>/dev/null | encode log-head
     # The latest cluster version, if the etcd that wrote it recorded it as a v2 store request. A WAL is mostly
     # preallocated zeros, and treating them as line ends (-z) is ten times faster.
     set +f
-    ends=$(LC_ALL=C grep -ahozE '/0/version".[0-9]+[.][0-9]+' "$1"/*.wal "$1"/member/wal/*.wal 2>/dev/null | tr '\0' '\n' | tail -n 1)
+    ends=$(for file in "$1"/*.wal "$1"/member/wal/*.wal; do
+        [ ! -f "$file" ] || from_file "$file" grep -aozE '/0/version".[0-9]+[.][0-9]+'
+    done 2>/dev/null | tr '\0' '\n' | tail -n 1)
     set -f
     [ -z "$ends" ] || emit log-ends "${ends##*[!0-9.]}"
     if has_had_leader; then emit has-served; fi
@@ -154,7 +156,7 @@ report_hidden() {
 # of it would take longer than the rest of the probe. v2-left.sh does that where a plan depends on it.
 report_first_log() { # FILE
     words=
-    for line in $(head -c 1048576 "$1" 2>/dev/null | grep -aozE '/0/version".[0-9]+[.][0-9]+|(PUT|POST).{2,3}/1/([^"/]+/)*_[^"/]+' |
+    for line in $(from_file "$1" head -c 1048576 2>/dev/null | grep -aozE '/0/version".[0-9]+[.][0-9]+|(PUT|POST).{2,3}/1/([^"/]+/)*_[^"/]+' |
         tr '\0' '\n' | awk '!seen[$0]++ { print; if (++count == 65) exit }'); do
         case $line in
             /0/*) begins=${begins:-$line} ;;
@@ -169,12 +171,12 @@ report_contents() { # DATA
     begins=
     if [ -n "$newest" ]; then
         # User keys of the v2 store are under /1, and its users and roles are under /2.
-        if grep -aqE '"Path":"/(1|2/users|2/roles)/' "$newest" 2>/dev/null; then
+        if from_file "$newest" grep -aqE '"Path":"/(1|2/users|2/roles)/' 2>/dev/null; then
             emit snap-v2-keys
-            report_hidden "$(grep -aoE '"Path":"/1/([^"/]+/)*_[^"/]+' "$newest" 2>/dev/null | sort -u | head -n 64)"
+            report_hidden "$(from_file "$newest" grep -aoE '"Path":"/1/([^"/]+/)*_[^"/]+' 2>/dev/null | sort -u | head -n 64)"
         fi
         # The snapshot contains the v2 store as JSON, starting with etcd's own keys.
-        begins=$(head -c 1048576 "$newest" 2>/dev/null | grep -aoE '"/0/version"[^{}]*"Value":"[0-9]+[.][0-9]+' | head -n 1)
+        begins=$(from_file "$newest" head -c 1048576 2>/dev/null | grep -aoE '"/0/version"[^{}]*"Value":"[0-9]+[.][0-9]+' | head -n 1)
     else
         report_first_log "$1/member/wal/0000000000000000-0000000000000000.wal"
     fi
@@ -266,7 +268,7 @@ report_data() {
         [ "${size:-0}" -ge "${whole:-0}" ] || size=$whole
         emit snap "$size" "${newest##*/}"
         # It has raft's voters. Only v2 keys make it larger than this, and the versions that keep stale voters have none.
-        [ -z "$db" ] || [ "${size:-0}" -gt 524288 ] || encode snap-file 2>/dev/null <"$newest"
+        [ -z "$db" ] || [ "${size:-0}" -gt 524288 ] || from_file "$newest" encode snap-file 2>/dev/null
     elif [ "$log_size" != 0 ]; then
         # Without a snapshot the WAL is complete, so it contains the whole v2 store.
         emit log-size "$log_size"

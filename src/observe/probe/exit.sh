@@ -41,6 +41,7 @@ report_exit_reason() { # FALLBACK; yes uses the last line if none matches
 
 report_process_exit() {
     status=
+    # check-scripts: only a number is taken from it
     { IFS= read -r _ && IFS= read -r _ && IFS= read -r status; } 2>/dev/null <"$dir/$name/exit"
     case $status in
         '' | *[!0-9]*) return 0 ;;
@@ -48,7 +49,7 @@ report_process_exit() {
     # The member was started manually since then, so nothing recorded how that process exited.
     if [ -n "$(find "$dir/$name/log" -newer "$dir/$name/exit" 2>/dev/null)" ]; then
         emit ended unknown
-        tail -c 262144 "$dir/$name/log" 2>/dev/null | report_exit_reason no
+        from_file "$dir/$name/log" tail -c 262144 2>/dev/null | report_exit_reason no
         return 0
     fi
     # The shell reports a signal as a status above 128.
@@ -56,7 +57,7 @@ report_process_exit() {
         emit ended signal "$((status - 128))"
     else
         emit ended status "$status"
-        [ "$status" = 0 ] || tail -c 262144 "$dir/$name/log" 2>/dev/null | report_exit_reason yes
+        [ "$status" = 0 ] || from_file "$dir/$name/log" tail -c 262144 2>/dev/null | report_exit_reason yes
     fi
 }
 

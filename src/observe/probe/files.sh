@@ -26,7 +26,7 @@ report_binary() {
     want_digest "$inode" "$1" "$print"
     # A file that the member is running is known to be a binary, not a script.
     if ! in_list "$running" "$inode"; then
-        [ "$(head -c 4 "$1" 2>/dev/null | tr -d '\0' | cut -c 2-4)" = ELF ] || return 0
+        [ "$(from_file "$1" head -c 4 2>/dev/null | tr -d '\0' | cut -c 2-4)" = ELF ] || return 0
     fi
     emit elf
     # Run --version only on etcd itself. A wrapper might start the member whatever its arguments are.
@@ -66,21 +66,21 @@ report_file() {
     fi
     emit file - "$(stat -L -c '%s %a %u %U %Y' "$2" 2>/dev/null)"
     case $1 in cert | key | config) [ -n "$credential" ] || ! denied -r "$2" || emit denied "$account" ;; esac
-    if [ ! -r "$2" ]; then
+    if ! from_file "$2" true 2>/dev/null; then
         emit unreadable
         return 0
     fi
     case $1 in cert | key) report_public_key "$1" "$2" ;; esac
     [ "$1" != key ] || return 0
     case $1 in
-        cert) head -c "$max" "$2" 2>/dev/null | sed -n '/-----BEGIN CERTIFICATE-----/,/-----END CERTIFICATE-----/p' | encode content ;;
+        cert) read_file "$2" | sed -n '/-----BEGIN CERTIFICATE-----/,/-----END CERTIFICATE-----/p' | encode content ;;
         env)
             words=$(assignments "$2" | filter_variables "$names")
             emit_text content "$words"
             consider_variables "$base"
-            has_only_etcd_variables "$2" && head -c "$max" "$2" 2>/dev/null | encode whole
+            has_only_etcd_variables "$2" && read_file "$2" | encode whole
             ;;
-        *) head -c "$max" "$2" 2>/dev/null | encode content ;;
+        *) read_file "$2" | encode content ;;
     esac
 }
 
@@ -126,8 +126,8 @@ group_id() {
 # Reports the digest of the public key of a certificate or private key. Reports nothing if openssl is missing.
 report_public_key() {
     case $1 in
-        cert) public=$(openssl x509 -in "$2" -noout -pubkey 2>/dev/null) ;;
-        key) public=$(openssl pkey -in "$2" -passin pass: -pubout 2>/dev/null) ;;
+        cert) public=$(from_file "$2" openssl x509 -noout -pubkey 2>/dev/null) ;;
+        key) public=$(from_file "$2" openssl pkey -passin pass: -pubout 2>/dev/null) ;;
     esac
     [ -n "$public" ] || return 0
     sum=$(printf '%s\n' "$public" | sha256sum)
@@ -144,19 +144,17 @@ want_digest() { # INODE PATH PRINT
 
 # Prefers openssl, which is three times faster than sha256sum.
 report_digest() { # KEY FILE
-    # Redirect stderr first, because the process may be gone and some shells report the failed open.
-    sum=$(openssl dgst -sha256 -r 2>/dev/null <"$2") || sum=$(sha256sum 2>/dev/null <"$2") || sum=
+    sum=$(from_file "$2" openssl dgst -sha256 -r 2>/dev/null) || sum=$(from_file "$2" sha256sum 2>/dev/null) || sum=
     emit sha256 "$1" "${sum%% *}"
 }
 
-report_version() { # KEY FILE
-    key=$1
-    if command -v timeout >/dev/null 2>&1; then set -- timeout 5 "$2"; else set -- "$2"; fi
+# OPENER is open_program or open_unprivileged. The version is empty if the file cannot be run without lending it root's rights.
+report_version() ( # KEY FILE OPENER
     # With ETCD_UNSUPPORTED_ARCH, 3.4 prints a notice before its version. Garbage collection would take a quarter of the time.
-    line=$(env -i GOGC=off ETCD_UNSUPPORTED_ARCH="$goarch" "$@" --version 2>/dev/null </dev/null |
+    line=$({ "$3" "$2" && run_program 5 GOGC=off ETCD_UNSUPPORTED_ARCH="$goarch" -- --version; } 2>/dev/null |
         grep -a -m 1 -v '^running etcd on unsupported architecture')
-    printf '@version %s %.120s\n' "$key" "$line"
-}
+    printf '@version %s %.120s\n' "$1" "$line"
+)
 
 # Runs the slowest checks in parallel. Each job writes one short line, so the lines do not interleave.
 run_slow_checks() {
@@ -169,7 +167,7 @@ run_slow_checks() {
     # shellcheck disable=SC2086
     set -- $requested
     while [ $# -ge 2 ]; do
-        report_version "$1" "$2" &
+        report_version "$1" "$2" open_program &
         shift 2
     done
     for file in $measured; do
@@ -186,11 +184,7 @@ report_unit_digest() {
     for file in $unit_files; do
         [ -r "$file" ] || return 0
     done
-    # shellcheck disable=SC2086 # a list of lines, split on purpose
-    case $unit_files in
-        *"$nl"?*) sum=$(cat $unit_files | sha256sum) ;;
-        *) sum=$(sha256sum <"${unit_files%"$nl"}") ;;
-    esac
+    sum=$(for file in $unit_files; do from_file "$file" cat; done | sha256sum)
     emit unit-sha256 "${sum%% *}"
 }
 

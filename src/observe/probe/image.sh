@@ -103,9 +103,13 @@ program_dirs() {
     printf '%s\n' /usr/local/bin /opt/bitnami/etcd/bin /usr/bin /bin /.
 }
 
-# Copies those of the programs that the image has into an empty directory. Nothing in the image is started.
+# Copies those of the programs that the image has into an empty, private directory, by its pinned name.
+# Nothing in the image is started.
+# check-scripts: the directory is private
 image_copy() { # IMAGE DIR PROGRAM...
     copy_image=$1 copy_dir=$2
+    # An engine may leave the work to another process, which does not have this one's descriptors.
+    case $copy_dir in /proc/self/*) copy_dir=/proc/$$/${copy_dir#/proc/self/} ;; esac
     shift 2
     if [ "$image_tool" = ctr ]; then
         complete_image_name "$copy_image"
@@ -133,6 +137,7 @@ image_copy() { # IMAGE DIR PROGRAM...
     [ -z "$copy_errors" ] && [ -f "$copy_dir/$1" ]
 }
 
+# check-scripts: the directory is private
 copy_program() { # PATH-IN-IMAGE TO
     case $image_tool in
         docker) docker cp -L "$copy_container:$1" "$2" ;;

@@ -2,11 +2,12 @@
 
 # A value goes on after a backslash, or while a quote is open.
 print_variables_of_file() { # FILE
-    awk '
+    # shellcheck disable=SC2016 # awk expands these
+    from_file "$1" env "SOURCE=$1" awk '
         text == "" && /^[ \t]*[#;]/ { next }
         { text = text $0 }
         sub(/\\\r?$/, "", text) || text ~ /^[^=]*=("[^"]*|\047[^\047]*)$/ { next }
-        { print FILENAME "|" text; text = "" }' "$1"
+        { print ENVIRON["SOURCE"] "|" text; text = "" }'
 }
 
 # Prints lines of SOURCE|NAME=VALUE. A later one overrides an earlier one.

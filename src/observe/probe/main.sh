@@ -3,8 +3,10 @@
 # Reports the holder of the lock, if it is still alive. That cannot be determined without flock(1).
 report_lock() {
     [ -f "$lock" ] && [ ! -L "$lock" ] || return 0
-    (flock -s -n 9 || [ $? != 1 ]) 9<"$lock" 2>/dev/null && return 0
-    IFS= read -r line 2>/dev/null <"$lock" && emit held "$line"
+    from_file "$lock" flock -s -n 0 2>/dev/null
+    [ $? = 1 ] || return 0
+    line=$(from_file "$lock" head -n 1 2>/dev/null)
+    [ -z "$line" ] || emit held "$line"
 }
 
 report_store() {
@@ -24,7 +26,7 @@ report_store() {
         [ ! -f "$file" ] || staged=$staged$file$nl
     done
     for file in "$store"/moves/*.json; do
-        [ ! -f "$file" ] || head -c "$max" "$file" 2>/dev/null | encode move
+        [ ! -f "$file" ] || read_file "$file" | encode move
     done
     markers='' count=0
     # In the process runtime, the file name contains the member name.
@@ -37,20 +39,9 @@ report_store() {
         if [ "$count" -le 64 ] && [ -f "$file" ]; then markers=$markers$file$nl; fi
     done
     set -f
-    if [ -n "$markers" ]; then
-        # shellcheck disable=SC2086 # a list of lines, split on purpose
-        for line in $(stat -L -c '%s %n' $markers 2>/dev/null); do
-            file=${line#* }
-            # Each file is one line. The shell reads a short one without starting a process.
-            if [ "${line%% *}" -le 8192 ]; then
-                text=
-                IFS= read -r text 2>/dev/null <"$file"
-                emit_text "kept-settings $file" "$text"
-            else
-                head -c "$max" "$file" 2>/dev/null | encode "kept-settings $file"
-            fi
-        done
-    fi
+    for file in $markers; do
+        read_file "$file" | encode "kept-settings $file"
+    done
     [ -n "$staged" ] || return 0
     # shellcheck disable=SC2086 # a list of lines, split on purpose
     facts=$(stat -L -c '%n|%d:%i|%d:%i:%s:%y:%z' $staged 2>/dev/null)
@@ -63,7 +54,7 @@ report_store() {
         version=${file%/etcd}
         emit staged "${found%%|*}" "${version##*/}"
         recorded=
-        { read -r recorded _ <"$file.sha256"; } 2>/dev/null
+        [ ! -f "$file.sha256" ] || recorded=$(from_file "$file.sha256" head -c 64 2>/dev/null)
         [ "${#recorded}" != 64 ] || emit kept-as "${version##*/}" "$recorded"
         want_digest "${found%%|*}" "$file" "${found#*|}"
     done
@@ -135,7 +126,7 @@ main() {
     nonce=$1 mode=$2 name=$3 object=$4 dir=$5 store=$6 lock='' container='' brief='' own_uid=''
     dials='' network_of='' silent='' elections='' with_store=''
     shift 6
-    wanted='' wanted_count=0 main_pid='' file_pid='' base='' names='' unit_files='' systemd_version=''
+    wanted='' wanted_count=0 main_pid='' unit_group='' file_pid='' base='' names='' unit_files='' systemd_version=''
     reported_pids='' runs_etcd='' live_containers='' running='' running_words='' spaces=''
     digested='' digested_inodes='' requested='' measured='' goarch='' known_digests='' known_versions=''
     account='' account_group='' account_groups='' account_ids='' gid=''

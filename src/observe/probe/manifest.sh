@@ -16,7 +16,7 @@ is_started_once() { # MANIFEST
 
 # Prints the name of the pod in a YAML or JSON manifest.
 pod_name() { # FILE
-    head -c 262144 "$1" 2>/dev/null | tr -d "\"',\\r" | awk '
+    from_file "$1" head -c 262144 2>/dev/null | tr -d "\"',\\r" | awk '
         $1 == "metadata:" { inside = 1; depth = 0; next }
         inside && NF && $1 !~ /^#/ {
             match($0, /^ */)

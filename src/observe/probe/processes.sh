@@ -85,7 +85,7 @@ named_etcd() {
 }
 
 # is_etcd FILE: succeeds if the content identifies etcd, whatever the file name.
-is_etcd() { LC_ALL=C grep -aqF 'etcdmain.startEtcd' "$1" 2>/dev/null; }
+is_etcd() { from_file "$1" grep -aqF 'etcdmain.startEtcd' 2>/dev/null; }
 
 report_process() {
     pid=$1
@@ -166,8 +166,10 @@ report_process() {
     is_ours=no
     case $mode in
         systemd)
-            case $pid:$group in
-                "$main_pid":* | *:*/"$name" | *:*/"$name"/*) is_ours=yes ;;
+            # Any account can give a control group of its own the unit's name, so only the whole path counts.
+            case $pid:$group/ in
+                "$main_pid":* | "$pid:${unit_group:-none}"/*) is_ours=yes ;;
+                */"$name"/* | */"${unit_id:-$name}"/*) emit outside-unit ;;
             esac
             ;;
         process) [ "$pid" != "$file_pid" ] || is_ours=yes ;;

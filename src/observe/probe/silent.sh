@@ -78,6 +78,7 @@ report_throttling() {
         disk) emit limit disk-wait ;;
         cpu)
             find_cgroup cpu
+            # check-scripts: these are the kernel's files
             emit limit cpu "$(cat "$group/cpu.max" "$group/cpu.cfs_quota_us" "$group/cpu.cfs_period_us" 2>/dev/null | tr '\n' ' ' |
                 awk '$2 > 0 { print int(($1 * 100 + $2 - 1) / $2) }')"
             ;;
@@ -88,7 +89,7 @@ print_recent_log() { # PID MAX-BYTES JOURNAL-OPTION...
     log_file=/proc/$1/fd/2 max_bytes=$2
     shift 2
     if [ -f "$log_file" ]; then
-        tail -c "$max_bytes" "$log_file"
+        from_file "$log_file" tail -c "$max_bytes"
     elif [ "$mode" = pod ]; then
         print_pod_log
     elif [ "$mode:$name" = container:- ]; then

@@ -6,16 +6,10 @@ main() {
     shift
     for point in "$@"; do
         marker=$point.json
-        text=
-        { IFS= read -r text <"$marker"; } 2>/dev/null
+        text=$(from_file "$marker" head -n 1 2>/dev/null)
         case $text in
             *'"given_up":'*) ;;
-            *'}')
-                output=$({ printf '%s\n' "${text%\}},\"given_up\":\"$run\"}" >"$marker.part" && flush "$marker.part" && mv -f -- "$marker.part" "$marker"; } 2>&1) || {
-                    rm -f -- "$marker.part"
-                    refuse_failed "writing $marker" "$output"
-                }
-                ;;
+            *'}') write_marker "$marker" "${text%\}},\"given_up\":\"$run\"}" ;;
             # A copy without a marker file is not a rollback point.
             *) ;;
         esac

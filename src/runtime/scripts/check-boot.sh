@@ -15,6 +15,7 @@ main() {
     fi
     [ -z "$unit" ] || [ "$(property "$unit" LoadState)" = not-found ] || starts_at_boot "$unit" || emit disabled "$unit"
     for path in "$@"; do
+        # check-scripts: the path is only compared with mount points
         mounts_above "$(readlink -f -- "$path")"
     done | sort -u | while read -r file_system mount; do
         case $file_system in

@@ -11,7 +11,7 @@ main() {
     if [ "$first_print" != "$old_print" ]; then
         digest "$path"
         if [ "$digest" = "$new" ]; then
-            rm -f -- "$staged_file" 2>/dev/null
+            remove_file "$staged_file" 2>/dev/null
             emit state already
             finish ok
         fi
@@ -24,7 +24,7 @@ main() {
     fi
     keep_for_timer "$path"
     # The directory is not synced. After a power loss the old binary may be back, and the next observation detects that.
-    output=$(mv -f -- "$staged_file" "$path" 2>&1) || refuse_failed "renaming $staged_file to $path" "$output"
+    must "renaming $staged_file to $path" rename_path "$staged_file" "$path"
     emit state swapped
     finish ok
 }

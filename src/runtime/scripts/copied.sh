@@ -7,7 +7,8 @@ main() {
     shift
     copied=0
     for directory in "$@"; do
-        real=$(readlink -f -- "$directory" 2>/dev/null) || continue
+        resolve_links "$directory" || continue
+        real=$resolved_path
         for copy in "$real.part.quorate-$suffix" "$real.quorate-$suffix" \
             "$real/member.part.quorate-$suffix" "$real/member.quorate-$suffix"; do
             [ -d "$copy" ] || continue

@@ -4,9 +4,9 @@
 # has reflinks, or the tools lack the options for the update.
 main() {
     suffix=$3 action=$4 copied=no
-    real=$(cd -P -- "$1" 2>/dev/null && pwd) || refuse missing "$1 does not exist"
-    real_wal=
-    [ -z "$2" ] || real_wal=$(cd -P -- "$2" 2>/dev/null && pwd) || refuse missing "$2 does not exist"
+    must_resolve_dir "$1"
+    real=$resolved_path real_wal=''
+    if [ -n "$2" ]; then must_resolve_dir "$2" && real_wal=$resolved_path; fi
     case $real_wal/ in "$real"/*) real_wal= ;; esac
     discard
     if [ "$action" = copy ] && has_tools && ! has_reflinks; then
@@ -25,28 +25,30 @@ main() {
 # Also removes the copies of runs that were killed.
 discard() {
     set +f
-    rm -rf -- "$real".part.quorate-*-ahead ${real_wal:+"$real_wal".part.quorate-*-ahead}
+    remove_tree "$real".part.quorate-*-ahead ${real_wal:+"$real_wal".part.quorate-*-ahead}
     set -f
 }
 
-has_reflinks() {
+# check-scripts: the database is pinned, and the copy is in a private directory
+has_reflinks() (
     probe=$real.part.quorate-$suffix-ahead
-    cp --reflink=always -- "$real/member/snap/db" "$probe" 2>/dev/null
-    set -- $?
-    rm -f -- "$probe"
-    return "$1"
-}
+    enter_new_dir "$probe" && pin 5 "$real/member/snap/db" && cp --reflink=always -- "$pinned" db
+    status=$?
+    remove_tree "$probe"
+    exit "$status"
+) 2>/dev/null
 
 # A file gets its name only once it is on disk, so that one with the original's size and time also has its content. The member may
 # remove a WAL file meanwhile.
 copy() ( # DIR
-    ahead=$1.part.quorate-$suffix-ahead
-    mkdir -m 700 -- "$ahead" && cd -- "$1" || exit
+    enter_new_dir "$1.part.quorate-$suffix-ahead" || exit
+    IFS=$nl
     # etcd still writes to the newest WAL file.
-    for file in $(find . -type f -name '*.wal' | sort -r | tail -n +2) member/snap/db; do
+    for file in $(find "$1" -name "*$nl*" -prune -o -type f -name '*.wal' -print | sort -r | tail -n +2) "$1/member/snap/db"; do
         [ -f "$file" ] || continue
-        if cp -a --sparse=always -- "$file" "$ahead/next"; then
-            flush "$ahead/next" && mv -- "$ahead/next" "$ahead/${file##*/}" || exit
+        # check-scripts: the file is pinned, and the copy is in a private directory
+        if pin 5 "$file" && cp -L --preserve=all --sparse=always -- "$pinned" next; then
+            place_file ./next "./${file##*/}" || exit
         else
             [ ! -e "$file" ] || exit
         fi

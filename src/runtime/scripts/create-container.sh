@@ -5,7 +5,7 @@ main() {
     command -v "$engine" >/dev/null 2>&1 || refuse missing "$engine is not installed"
     [ ! -d "$data/member" ] || refuse exists "$data already contains a member's data"
     while [ $# -ge 2 ]; do
-        write_file "$1" "$2"
+        create_file "$1" "$2"
         shift 2
     done
     if [ -n "$compose_file" ]; then
@@ -13,19 +13,19 @@ main() {
         compose_project=$project
         output=$(compose 90 up --no-start --no-deps --no-build --pull never "$name" 2>&1) || refuse failed "$output"
     fi
-    output=$({ (umask 022 && mkdir -p -- "${data%/*}/") && mkdir -p -- "$data"; } 2>&1) || refuse_failed "creating $data" "$output"
+    must "creating $data" make_dir "$data" 700
     if [ -n "$unit" ]; then
         output=$({ systemctl daemon-reload && enable_at_first_start "$unit"; } 2>&1) || refuse failed "loading $unit: $output"
     fi
     finish ok
 }
 
-write_file() { # PATH TEXT
+create_file() { # PATH TEXT
     if [ -e "$1" ]; then
-        [ "$(cat -- "$1")" != "$2" ] || return 0
-        same_creation "$(cat -- "$1")" "$2" || refuse exists "$1 already exists"
+        [ "$(from_file "$1" cat)" != "$2" ] || return 0
+        same_creation "$(from_file "$1" cat)" "$2" || refuse exists "$1 already exists"
     fi
     case $2 in '#!'*) mode=755 ;; *) mode=644 ;; esac
-    output=$({ (umask 022 && mkdir -p -- "${1%/*}/") && printf '%s\n' "$2" >"$1.part" && chmod "$mode" -- "$1.part" &&
-        flush "$1.part" && mv -f -- "$1.part" "$1"; } 2>&1) || refuse_failed "writing $1" "$output"
+    must "creating ${1%/*}" make_dir "${1%/*}"
+    must "writing $1" write_file "$1" "$mode" print_line "$2"
 }

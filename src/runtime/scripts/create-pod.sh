@@ -4,11 +4,9 @@ main() {
     [ -d "${manifest%/*}" ] || refuse missing "${manifest%/*} does not exist"
     [ ! -e "$manifest" ] || refuse exists "$manifest already exists"
     [ ! -d "$data/member" ] || refuse exists "$data already contains a member's data"
-    [ ! -e "$parked" ] || [ "$(cat -- "$parked")" = "${3%"$nl"}" ] || same_creation "$(cat -- "$parked")" "$3" ||
+    [ ! -e "$parked" ] || [ "$(from_file "$parked" cat)" = "${3%"$nl"}" ] || same_creation "$(from_file "$parked" cat)" "$3" ||
         refuse exists "$parked already exists"
-    output=$({
-        (umask 022 && mkdir -p -- "${data%/*}/") && mkdir -p -- "$data" &&
-            printf '%s' "$3" >"$parked.part" && flush "$parked.part" && mv -f -- "$parked.part" "$parked"
-    } 2>&1) || refuse_failed "writing $parked" "$output"
+    must "creating $data" make_dir "$data" 700
+    must "writing $parked" write_file "$parked" 600 printf %s "$3"
     finish ok
 }

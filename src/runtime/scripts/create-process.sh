@@ -8,16 +8,14 @@ main() {
     wanted=$digest
     [ -n "$wanted" ] || refuse missing "$source does not exist"
     refuse_existing
-    errors=$({ mkdir -p -- "$dir" "${data%/*}/" && mkdir -p -- "$data" && chmod 0700 -- "$dir" "$data"; } 2>&1) ||
-        refuse_failed "creating $dir and $data" "$errors"
+    for directory in "$dir" "$data"; do
+        must "creating $directory" make_dir "$directory" 700
+        must "setting the mode of $directory" set_access "$directory" 700
+    done
     # Write the arguments first, because they identify which member owns the directory.
-    write env "$env"
-    write args "$args"
-    part=$dir/.etcd.quorate-part
-    errors=$({ cp -- "$source" "$part" && chmod 0755 -- "$part" && flush "$part" && mv -f -- "$part" "$dir/etcd"; } 2>&1) || {
-        rm -f -- "$part"
-        refuse_failed "copying $source to $dir/etcd" "$errors"
-    }
+    must "writing $dir/env" write_file "$dir/env" 600 print_line "$env"
+    must "writing $dir/args" write_file "$dir/args" 600 print_line "$args"
+    must "copying $source to $dir/etcd" install_program "$source" "$dir/etcd"
     finish ok
 }
 
@@ -30,12 +28,12 @@ refuse_existing() {
     fi
     [ -e "$dir" ] || return 0
     [ -d "$dir" ] || refuse exists "$dir is not a directory"
-    real=$(cd -P -- "$dir" && pwd)
-    if find_process "$real"; then
+    must_resolve "$dir"
+    if find_process "$resolved_path"; then
         refuse exists "process $pid is running $dir/etcd"
     fi
     ours=no
-    [ ! -f "$dir/args" ] || ! same_creation "$(cat -- "$dir/args")" "$args" || ours=yes
+    [ ! -f "$dir/args" ] || ! same_creation "$(from_file "$dir/args" cat)" "$args" || ours=yes
     set +f
     for entry in "$dir"/* "$dir"/.[!.]*; do
         [ -e "$entry" ] || continue
@@ -47,24 +45,17 @@ refuse_existing() {
             args | env)
                 text=$args
                 [ "$name" = args ] || text=$env
-                [ "$(cat -- "$dir/$name")" = "$text" ] || refuse exists "$dir/$name belongs to another member"
+                [ "$(from_file "$dir/$name" cat)" = "$text" ] || refuse exists "$dir/$name belongs to another member"
                 ;;
             etcd)
                 digest "$dir/etcd"
                 [ "$digest" = "$wanted" ] || refuse exists "$dir/etcd is a different build from $source"
                 ;;
-            .etcd.quorate-part | args.part | env.part | pki | *.quorate.json) ;;
+            .etcd.quorate-part | args.part* | env.part* | pki | *.quorate.json) ;;
             *)
                 [ "$dir/$name" = "$data" ] || refuse exists "$dir/$name"
                 ;;
         esac
     done
     set -f
-}
-
-write() { # NAME TEXT
-    errors=$({ printf '%s\n' "$2" >"$dir/$1.part" && mv -f -- "$dir/$1.part" "$dir/$1"; } 2>&1) || {
-        rm -f -- "$dir/$1.part"
-        refuse_failed "writing $dir/$1" "$errors"
-    }
 }

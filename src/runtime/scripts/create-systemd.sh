@@ -11,21 +11,17 @@ main() {
     refuse_existing "$@"
     make_user
     remove_outdated_drop_ins
-    errors=$(umask 022 && mkdir -p -- "${data%/*}/" "$bin" 2>&1) || refuse_failed "creating ${data%/*} and $bin" "$errors"
-    errors=$({ mkdir -p -- "$data" && chown -- "$user:" "$data" && chmod 0700 -- "$data"; } 2>&1) ||
-        refuse_failed "creating $data" "$errors"
+    must "creating $bin" make_dir "$bin"
+    must "creating $data" make_dir "$data" 700
+    must "giving $data to $user" set_access "$data" "700=$user:"
     while [ $# -ge 2 ]; do
         case $1 in
-            /*) write_file "$1" "$2" ;;
-            *) install_program "$1" "$2" ;;
+            /*) create_file "$1" "$2" ;;
+            *) create_program "$1" "$2" ;;
         esac
         shift 2
     done
-    errors=$({ printf '%s\n' "$text" >"$file.quorate-part" && chmod 0644 "$file.quorate-part" && flush "$file.quorate-part" &&
-        mv -f -- "$file.quorate-part" "$file"; } 2>&1) || {
-        rm -f -- "$file.quorate-part"
-        refuse_failed "writing $file" "$errors"
-    }
+    must "writing $file" write_file "$file" 644 print_line "$text"
     if command -v restorecon >/dev/null 2>&1; then
         restorecon -R -- "$file" "$data" "$bin" >/dev/null 2>&1
     fi
@@ -42,7 +38,7 @@ remove_outdated_drop_ins() {
     set -f
     for drop_in in "$@"; do
         directory=$(sed -n 's|^# Written by quorate for \(.*\)/$|\1|p' "$drop_in" 2>/dev/null)
-        case $data$nl$text in *"$directory"*) ;; *) rm -f -- "$drop_in" ;; esac
+        case $data$nl$text in *"$directory"*) ;; *) remove_file "$drop_in" ;; esac
     done
 }
 
@@ -53,7 +49,7 @@ list_data_dir() {
 
 refuse_existing() {
     ours=no
-    if [ -f "$file" ] && same_creation "$(cat -- "$file" 2>/dev/null)" "$text" && [ -z "$(list_data_dir)" ]; then
+    if [ -f "$file" ] && same_creation "$(from_file "$file" cat 2>/dev/null)" "$text" && [ -z "$(list_data_dir)" ]; then
         ours=yes
         # Stop a unit that is in a restart loop. A running unit is never stopped, and is refused below.
         case $(systemctl show --no-pager -p ActiveState -- "$unit" 2>/dev/null) in
@@ -72,7 +68,7 @@ refuse_existing() {
         *ActiveState=active* | *ActiveState=activating*) refuse exists "$unit is running" ;;
     esac
     if [ -e "$file" ] || [ -L "$file" ]; then
-        [ "$ours" = yes ] || [ "$(cat -- "$file" 2>/dev/null)" = "$text" ] || refuse exists "$file"
+        [ "$ours" = yes ] || [ "$(from_file "$file" cat 2>/dev/null)" = "$text" ] || refuse exists "$file"
     else
         case $state in
             *LoadState=not-found*) ;;
@@ -102,22 +98,16 @@ refuse_existing() {
     [ -z "$running" ] || refuse exists "a process is running $bin/etcd: $running"
 }
 
-write_file() { # PATH TEXT
-    [ "$(cat -- "$1" 2>/dev/null)" != "$2" ] || [ ! -f "$1" ] || return 0
-    errors=$({ umask 022 && mkdir -p -- "${1%/*}/" && printf '%s\n' "$2" >"$1.quorate-part" && flush "$1.quorate-part" &&
-        { [ ! -e "$1" ] || mv -- "$1" "$1.quorate-replaced-$(date -u +%Y%m%dT%H%M%SZ)"; } && mv -- "$1.quorate-part" "$1"; } 2>&1) || {
-        rm -f -- "$1.quorate-part"
-        refuse_failed "writing $1" "$errors"
-    }
+create_file() { # PATH TEXT
+    [ "$(from_file "$1" cat 2>/dev/null)" != "$2" ] || [ ! -f "$1" ] || return 0
+    must "creating ${1%/*}" make_dir "${1%/*}"
+    must "writing $1" stage_file "$1.quorate-part" 644 print_line "$2"
+    [ ! -e "$1" ] || must "moving $1 aside" rename_path "$1" "$1.quorate-replaced-$(date -u +%Y%m%dT%H%M%SZ)"
+    must "writing $1" place_file "$1.quorate-part" "$1"
     ! command -v restorecon >/dev/null 2>&1 || restorecon -- "$1" >/dev/null 2>&1
 }
 
-install_program() { # NAME SOURCE
-    part=$bin/.$1.quorate-part
+create_program() { # NAME SOURCE
     [ "$ours" = yes ] || [ ! -f "$bin/$1" ] || return 0
-    rm -f -- "$part"
-    errors=$({ cp -- "$2" "$part" && chmod 0755 -- "$part" && flush "$part" && mv -f -- "$part" "$bin/$1"; } 2>&1) || {
-        rm -f -- "$part"
-        refuse_failed "copying $2 to $bin/$1" "$errors"
-    }
+    must "copying $2 to $bin/$1" install_program "$2" "$bin/$1"
 }

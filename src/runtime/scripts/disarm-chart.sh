@@ -3,7 +3,7 @@
 main() {
     for file in "$1/member_id" "${1%/*}/member_removal.log"; do
         [ -f "$file" ] || continue
-        output=$(mv -f -- "$file" "$file.before-quorate" 2>&1) || refuse_failed "moving $file aside" "$output"
+        must "moving $file aside" rename_path "$file" "$file.before-quorate"
     done
     finish ok
 }

@@ -1,5 +1,5 @@
 # Removes a binary that `prepare-swap` staged but that will not be installed. Arguments: PATH.
 main() {
-    output=$(rm -f -- "${1%/*}/.${1##*/}.quorate-new" 2>&1) || refuse_failed "removing the staged file next to $1" "$output"
+    must "removing the staged file next to $1" remove_file "${1%/*}/.${1##*/}.quorate-new"
     finish ok
 }

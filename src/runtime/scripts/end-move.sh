@@ -14,11 +14,11 @@ main() {
     if [ -f "$placed" ] && has_data "$unused"; then clear_unused; fi
     if [ -w "$to" ] || [ ! -e "$to" ]; then for_each_directory discard_staged; fi
     if ! has_data "$unused"; then
-        rm -f -- "$unused.quorate.json"
-        [ "$part" = data ] || rmdir -- "$unused" 2>/dev/null
+        remove_file "$unused.quorate.json"
+        [ "$part" = data ] || remove_empty_dir "$unused" 2>/dev/null
     fi
     write_record "$text"
-    rm -f -- "$placed.part"
+    remove_file "$placed.part"
     finish ok
 }
 
@@ -35,9 +35,9 @@ clear_unused() {
     fi
 }
 
-discard_staged() { must "removing the copy in $to" rm -rf -- "$to$1.part.quorate-move"; }
+discard_staged() { must "removing the copy in $to" remove_tree "$to$1.part.quorate-move"; }
 
-unplace() { [ ! -d "$to$1" ] || must "renaming $to$1" mv -- "$to$1" "$to$1.part.quorate-move"; }
+unplace() { [ ! -d "$to$1" ] || must "renaming $to$1" rename_path "$to$1" "$to$1.part.quorate-move"; }
 
 # The old directory itself stays, because it may be a mount point, a home or a volume, or have certificates.
 move_aside() { # SUFFIX
@@ -50,19 +50,27 @@ move_aside() { # SUFFIX
     fi
     if is_mount_point "$old" || [ "${aside#"$old"/}" != "$aside" ]; then
         choose_aside "$old/member"
-        must "creating $aside" mkdir -- "$aside"
-        must "moving $old aside" find "$old" -maxdepth 1 \( -name '*.wal' -o -name wal -o -name snap \) ! -path "$old" ! -path "$used" \
-            -exec mv -- {} "$aside/" \;
+        must "creating $aside" make_private_dir "$aside"
+        must "moving $old aside" move_contents_aside
         ! has_data "$unused" || [ "$1" = "/$inner_wal" ] || refuse failed "moving $old aside: $output"
-    elif [ "$old" != "$home" ] && mkdir -- "$aside" 2>/dev/null; then
-        must "moving $old aside" mv -- "$old" "$aside/"
+    elif [ "$old" != "$home" ] && make_private_dir "$aside" 2>/dev/null; then
+        must "moving $old aside" rename_path "$old" "$aside/${old##*/}"
     else
         # This also works on a full disk.
         choose_aside "$old"
-        must "moving $old aside" mv -- "$old" "$aside"
+        must "moving $old aside" rename_path "$old" "$aside"
     fi
     flush "${old%/*}/"
     emit aside "$aside"
+}
+
+# The caller checks what is left.
+move_contents_aside() {
+    set +f
+    for entry in "$old"/*.wal "$old/wal" "$old/snap"; do
+        [ ! -e "$entry" ] || [ "$entry" = "$used" ] || rename_path "$entry" "$aside/${entry##*/}"
+    done
+    return 0
 }
 
 choose_aside() { # PATH
@@ -75,7 +83,7 @@ choose_aside() { # PATH
 
 remove_drop_ins() { # NAME...
     directory=/etc/systemd/system/$unit.d
-    for name in "$@"; do must "removing $directory/$name" rm -f -- "$directory/$name"; done
-    rmdir -- "$directory" 2>/dev/null
+    for name in "$@"; do must "removing $directory/$name" remove_file "$directory/$name"; done
+    remove_empty_dir "$directory" 2>/dev/null
     [ "$(systemctl show -p NeedDaemonReload -- "$unit")" = NeedDaemonReload=no ] || reload_systemd
 }

@@ -1,4 +1,5 @@
 # Reports the processes besides etcd that have a member's data open, or work in its directory. Arguments: DATA-DIR WAL-DIR.
+# check-scripts: the paths are only compared with those of open files
 main() {
     data=$(readlink -f -- "$1") || finish ok
     wal=$(readlink -f -- "$2") || finish ok

@@ -8,7 +8,7 @@ main() {
     # The member may have its own mount namespace.
     set +f
     for process in /proc/[0-9]*; do
-        if [ -f "$process/root$db" ] && [ "$(cat "$process/comm" 2>/dev/null)" = etcd ]; then finish ok; fi
+        if [ -f "$process/root$db" ] && [ "$(from_file "$process/comm" cat 2>/dev/null)" = etcd ]; then finish ok; fi
     done
     set -f
     emit missing "$db"

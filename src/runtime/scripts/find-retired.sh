@@ -2,8 +2,9 @@
 # may be a directory that was moved with DATA in it.
 main() {
     data=$1
-    real=$(readlink -f -- "$data" 2>/dev/null) || real=$data
-    wal=${2:+$(readlink -f -- "$2" 2>/dev/null)}
+    must_resolve "$data"
+    real=$resolved_path wal=''
+    if [ -n "$2" ]; then must_resolve "$2" && wal=$resolved_path; fi
     shift 2
     {
         runs_with "$real" /member

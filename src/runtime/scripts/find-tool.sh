@@ -3,7 +3,7 @@ main() {
     [ -x "${1%/*}/" ] || refuse permission "cannot look into ${1%/*}"
     [ -e "$1" ] || finish ok
     [ -r "$1" ] || refuse permission "cannot read $1"
-    if [ "$(head -c 4 -- "$1" 2>/dev/null | tr -d '\0' | cut -c 2-4)" != ELF ]; then
+    if [ "$(from_file "$1" head -c 4 2>/dev/null | tr -d '\0' | cut -c 2-4)" != ELF ]; then
         emit wrapper yes
         finish ok
     fi

@@ -1,5 +1,5 @@
 # Removes the list of the files that an installation has written. Arguments: LIST.
 main() {
-    output=$(rm -f -- "$1" 2>&1) || refuse_failed "removing $1" "$output"
+    must "removing $1" remove_file "$1"
     finish ok
 }

@@ -27,7 +27,8 @@ main() {
 
 # Sets $resolved to the path without links, and $near to the longest part of that which exists.
 resolve() { # PATH
-    resolved=$(readlink -m -- "$1" 2>/dev/null) || resolved=$1
+    must_resolve "$1"
+    resolved=$resolved_path
     near=$resolved
     while [ ! -e "${near:=/}" ]; do near=${near%/*}; done
 }
@@ -47,7 +48,8 @@ report_unmounted() { # PATH REAL-PATH
         awk '$1 !~ /^#/ { gsub(/\\040/, " ", $2); print $2 }' /etc/fstab
         find /etc/systemd/system -maxdepth 1 -name '*.mount' -exec sed -n 's/^Where *= *//p' {} +
     } 2>/dev/null | sed -n 's|/*$||; /^\//p' | while IFS= read -r listed; do
-        resolve "$listed"
+        resolve_links "$listed" || continue
+        resolved=$resolved_path
         case $nl$1/$nl$2/ in
             *"$nl$listed"/* | *"$nl$resolved"/*) is_mount_point "$resolved" || emit unmounted "$listed" ;;
         esac

@@ -1,24 +1,32 @@
 # Installs a staged etcd at a member's path, and its tools beside it. Files that exist stay. Arguments: RELEASE-DIR BINARY LIST.
 main() {
     list=$3
-    if is_in_use "$2" && [ "$("$2" --version | head -n 1)" != "$("$1/etcd" --version | head -n 1)" ]; then
+    if is_in_use "$2" && [ "$(version_of "$2")" != "$(version_of "$1/etcd")" ]; then
         refuse exists "another etcd runs $2, which has another version"
     fi
-    install_program "$1/etcd" "$2"
+    install_if_missing "$1/etcd" "$2"
     for tool in etcdctl etcdutl; do
-        [ ! -f "$1/$tool" ] || install_program "$1/$tool" "${2%/*}/$tool"
+        [ ! -f "$1/$tool" ] || install_if_missing "$1/$tool" "${2%/*}/$tool"
     done
     finish ok
 }
 
+version_of() ( # PATH
+    open_program "$1" && run_program 20 -- --version | head -n 1
+)
+
+# check-scripts: the path is only compared with those of running programs
 is_in_use() { # PATH
     [ -e "$1" ] && find /proc -maxdepth 2 -name exe -exec readlink {} + 2>/dev/null | grep -qxF -- "$(readlink -f -- "$1")"
 }
 
-install_program() { # SOURCE PATH
+list_program() { # NEW-FILE PATH
+    list_installed "$1" '' "$2"
+}
+
+install_if_missing() { # SOURCE PATH
     [ ! -e "$2" ] || return 0
-    part=${2%/*}/.${2##*/}.quorate-part
-    errors=$({ (umask 022 && mkdir -p -- "${2%/*}/") && cp -- "$1" "$part" && chmod 0755 -- "$part" && flush "$part" &&
-        list_installed "$part" '' "$2" && mv -f -- "$part" "$2"; } 2>&1) || refuse_failed "copying $1 to $2" "$errors"
+    must "creating ${2%/*}" make_dir "${2%/*}"
+    must "copying $1 to $2" install_program "$1" "$2" list_program
     ! command -v restorecon >/dev/null 2>&1 || restorecon -- "$2" >/dev/null 2>&1
 }

@@ -6,8 +6,7 @@ main() {
     digest "$path"
     [ "$digest" != "$wanted" ] || finish ok
     new=${path%/*}/.${path##*/}.quorate-new
-    rm -f -- "$new"
-    trap 'rm -f -- "$new"' EXIT
+    trap 'remove_file "$new"' EXIT
     output=$(write_new 2>&1) || refuse_failed "writing $new" "$output"
     digest "$new"
     [ "$digest" = "$wanted" ] || refuse digest "$staged has digest ${digest:-unreadable}"
@@ -16,9 +15,9 @@ main() {
     if [ -e "$path" ]; then
         name_previous "$path"
         # If the tool is a symbolic link, this keeps the link itself.
-        output=$({ rm -f -- "$previous" && ln -- "$path" "$previous"; } 2>&1) || refuse_failed "keeping $path" "$output"
+        output=$({ remove_file "$previous" && make_hard_link "$path" "$previous"; } 2>&1) || refuse_failed "keeping $path" "$output"
     fi
-    output=$(mv -f -- "$new" "$path" 2>&1) || refuse_failed "renaming $new to $path" "$output"
+    must "renaming $new to $path" rename_path "$new" "$path"
     finish ok
 }
 
@@ -26,6 +25,8 @@ main() {
 write_new() {
     model=$path
     [ -e "$model" ] || model=${path%/*}/etcdctl
-    cat -- "$staged" >"$new" && chown -- "$(stat -L -c %u:%g -- "$model")" "$new" &&
-        chmod -- "$(stat -L -c %a -- "$model")" "$new" && chmod u+x -- "$new" && label_like "$model" "$new"
+    pin 5 "$model" || return
+    model=$pinned
+    # File capabilities belong to the old program, so the other attributes are not copied.
+    stage_file "$new" "$(stat -L -c %a=%u:%g -- "$model")" from_file "$staged" cat && set_access "$new" u+x && label_like "$model" "$new"
 }

@@ -39,8 +39,8 @@ report_package_managers() {
             ! name_process "${pid%%/*}" || emit package-manager "$process"
         done
     for file in /run/zypp.pid /run/yum.pid /var/lib/dnf/rpmdb_lock.pid; do
-        pid=
-        { read -r pid <"$file"; } 2>/dev/null
+        [ -f "$file" ] || continue
+        pid=$(from_file "$file" head -n 1 2>/dev/null)
         case $pid in '' | *[!0-9]*) continue ;; esac
         # A stale file may name an unrelated process.
         name_process "$pid" || continue

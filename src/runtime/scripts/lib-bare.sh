@@ -1,6 +1,6 @@
 # The files of a bare container. FILE.state has a line with the containers that FILE stands for, and one with a saved restart policy.
 
-write_atomically() { # PATH TEXT
-    output=$({ (umask 022 && mkdir -p -- "${1%/*}") && printf '%s' "$2" >"$1.$$" && flush "$1.$$" && mv -f -- "$1.$$" "$1"; } 2>&1) ||
-        refuse_failed "writing $1" "$output"
+write_bare_file() { # PATH TEXT
+    must "creating ${1%/*}" make_dir "${1%/*}"
+    must "writing $1" write_file "$1" 600 printf %s "$2"
 }

@@ -1,7 +1,8 @@
 # shellcheck shell=sh
 # No script uses everything here, and functions return results in variables (SC2317, SC2034). The links in /proc are
-# read with one ls, and compared as whole strings (SC2012).
-# shellcheck disable=SC2317,SC2034,SC2012
+# read with one ls, and compared as whole strings (SC2012). The helpers for files run in subshells to keep their
+# variables apart (SC2030, SC2031).
+# shellcheck disable=SC2317,SC2034,SC2012,SC2030,SC2031
 # The prelude of every runtime script. The first argument is a nonce that prefixes each response line, so that output
 # from a login shell is never mistaken for a response. Nothing here reads standard input.
 set -uf
@@ -42,6 +43,7 @@ timer=${quorate_timer:-} disarms_timer=no
 # script disarms the timer.
 commit_to_start() {
     [ -n "$timer" ] || return 0
+    # check-scripts: the timer's directory is private
     mv -f -- "$timer/changed" "$timer/committed" 2>/dev/null
     disarms_timer=yes
 }
@@ -57,12 +59,12 @@ remove_timer() {
     ! find_timer_process || kill "$timer_pid" 2>/dev/null
     cat -- "$timer/changed" "$timer/committed" 2>/dev/null | while IFS= read -r changed; do
         changed=${changed#* }
-        rm -f -- "${changed%/*}/.${changed##*/}.quorate-old"
+        remove_file "${changed%/*}/.${changed##*/}.quorate-old"
         # That file may have been all that was left in the directory of a drop-in.
-        case $changed in *.service.d/*) rmdir -- "${changed%/*}" 2>/dev/null ;; esac
+        case $changed in *.service.d/*) remove_empty_dir "${changed%/*}" 2>/dev/null ;; esac
     done
     # A script may register itself during the first attempt.
-    rm -rf -- "$timer" 2>/dev/null || rm -rf -- "$timer"
+    remove_tree "$timer" 2>/dev/null || remove_tree "$timer"
 }
 
 finish() {
@@ -134,6 +136,39 @@ refuse_failed() { # ACTION ERROR-MESSAGE
     esac
 }
 
+# Runs a file operation, and refuses if it fails.
+must() { # ACTION COMMAND...
+    output=$(shift && "$@" 2>&1) || refuse_failed "$1" "$output"
+}
+
+# Sets $resolved_path to a path without its links, whether or not it exists. Refuses a link that root must not follow.
+must_resolve() { # PATH
+    resolve_links "$1" || refuse failed "$link_error"
+}
+
+# The same for a directory that must exist.
+must_resolve_dir() { # PATH
+    [ -d "$1" ] || refuse missing "$1 does not exist"
+    must_resolve "$1"
+}
+
+print_line() { # TEXT
+    printf '%s\n' "$1"
+}
+
+# Writes a line of text, and makes the new name durable too.
+write_marker() { # FILE TEXT [MODE]
+    must "writing $1" write_file "$1" "${3:-600}" print_line "$2"
+    flush "${1%/*}/"
+}
+
+# Copies a program. BEFORE-RENAME is a command that gets the finished file and PATH.
+install_program() ( # SOURCE PATH [BEFORE-RENAME]
+    staged_program=${2%/*}/.${2##*/}.quorate-part
+    stage_file "$staged_program" 755 from_file "$1" cat || exit
+    "${3:-true}" "$staged_program" "$2" && place_file "$staged_program" "$2"
+)
+
 # Sets $now to hundredths of a second since boot, without starting a process.
 now() {
     read -r up _ </proc/uptime
@@ -159,7 +194,7 @@ with_timeout() { # SECONDS COMMAND...
 
 # Sets $digest to a file's SHA-256. Prefers openssl, which is three times faster than sha256sum.
 digest() {
-    digest=$(openssl dgst -sha256 -r 2>/dev/null <"$1") || digest=$(sha256sum 2>/dev/null <"$1") || digest=
+    digest=$(from_file "$1" openssl dgst -sha256 -r 2>/dev/null) || digest=$(from_file "$1" sha256sum 2>/dev/null) || digest=
     digest=${digest%% *}
 }
 
@@ -173,20 +208,17 @@ fingerprint() {
 # no links.
 fingerprint_pair() {
     if [ -L "$1" ] || [ -L "$2" ]; then
-        fingerprint "$(readlink -f -- "$1")"
+        must_resolve "$1"
+        fingerprint "$resolved_path"
         first_print=$fingerprint
-        fingerprint "$(readlink -f -- "$2")"
+        must_resolve "$2"
+        fingerprint "$resolved_path"
         second_print=$fingerprint
         return
     fi
     first_print=$(stat -c "$print_form" -- "$1" "$2" 2>/dev/null)
     second_print=${first_print#*"$nl"}
     first_print=${first_print%%"$nl"*}
-}
-
-# Syncs one file to disk, or everything if sync takes no file argument.
-flush() {
-    sync -- "$1" 2>/dev/null || sync
 }
 
 # Sets $state and $started (clock ticks since boot) for a process. Fails if it is gone or a zombie.
@@ -285,14 +317,10 @@ is_writable_by() { # ACCOUNT DIR
     return 1
 }
 
-# In a pod, fsGroup opens a directory of root's to the member, whose account cannot give files away and has no need to.
-set_owner() { # ARGUMENT-OF-CHOWN...
-    chown "$@" || { [ -n "${QUORATE_HELPER:-}" ] && [ "$(id -u)" != 0 ]; }
-}
-
-give_to() { # ACCOUNT PATH
-    chown -- "$1:$(id -g -- "$1")" "$2"
-}
+give_to() ( # ACCOUNT PATH
+    # check-scripts: it is pinned
+    pin 7 "$2" && chown -- "$1:$(id -g -- "$1")" "$pinned"
+)
 
 # Sets $free (in KB) and $file_system for the file system that contains a path.
 read_free_space() {
@@ -321,7 +349,9 @@ check_disk_space() {
     # The directory was moved or mounted over while the member kept running, so the next start would not find it.
     [ -d "$1/member" ] || refuse missing "the member is running, but $1 no longer contains its data; the member was not stopped"
     for directory in "$1" ${2:+"$2"}; do
-        real=$(cd -P -- "$directory" 2>/dev/null && pwd) || continue
+        [ -d "$directory" ] || continue
+        must_resolve "$directory"
+        real=$resolved_path
         # etcd allocates its WAL in 64 MB files, and may need a new one.
         need=65536
         read_free_space "$real/"
@@ -348,7 +378,7 @@ check_disk_space() {
 digest_of_copy() {
     digest=$(for directory in "$@"; do
         # An unreadable directory must not hash like an empty one.
-        (cd -- "$directory" && {
+        (enter_dir "$directory" && {
             find . -type f -exec openssl dgst -sha256 -r -- {} + || find . -type f -exec sha256sum -- {} +
         }) 2>/dev/null | sed 's/^\([0-9a-f]*\) [ *]/\1 /' | sort -k 2
         [ -r "$directory" ] || echo unreadable

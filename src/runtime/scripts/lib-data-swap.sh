@@ -4,12 +4,14 @@
 # Sets $real to the data directory with links resolved, even if it is currently missing, and $marker to the path of its
 # marker file.
 data_dir() { # DATA
-    real=$(readlink -f -- "$1" 2>/dev/null) || real=
-    if [ -z "$real" ]; then
-        parent=$(cd -P -- "${1%/*}/" 2>/dev/null && pwd) || refuse missing "the parent directory of $1 does not exist"
-        real=${parent%/}/${1##*/}
-    fi
+    resolve_in_parent "$1"
+    real=$resolved_path
     marker=$real.quorate-replacing
+}
+
+resolve_in_parent() { # PATH
+    [ -d "${1%/*}/" ] || refuse missing "the parent directory of $1 does not exist"
+    must_resolve "$1"
 }
 
 is_mount_point() { # PATH
@@ -53,13 +55,12 @@ unit_of_wal() { # WAL
 locate_wal() { # WAL
     unit='' inner='' wal_disk='' wal_inside=''
     [ -n "$1" ] || return 0
-    unit=$(readlink -f -- "$1" 2>/dev/null) || unit=
-    if [ -z "$unit" ]; then
+    if [ ! -d "${1%/*}/" ]; then
         # The data directory is missing between two renames, and on a new host.
         case $1 in "$real"/*) wal_inside=${1#"$real"/} && return 0 ;; esac
-        parent=$(cd -P -- "${1%/*}/" 2>/dev/null && pwd) || refuse missing "the parent directory of $1 does not exist"
-        unit=${parent%/}/${1##*/}
     fi
+    resolve_in_parent "$1"
+    unit=$resolved_path
     case $unit/ in
         "$real"/member/*) wal_inside=${unit#"$real"/} ;;
         "$real"/*) has_mount "$real" || wal_inside=${unit#"$real"/} ;;
@@ -76,12 +77,4 @@ refuse_if_busy() { # DATA WAL
         describe_holder
         refuse busy "$holder_name has open files under $1"
     fi
-}
-
-write_marker() { # FILE CONTENT
-    output=$({ printf '%s\n' "$2" >"$1.part" && flush "$1.part" && mv -f -- "$1.part" "$1"; } 2>&1) || {
-        rm -f -- "$1.part"
-        refuse_failed "writing $1" "$output"
-    }
-    flush "${1%/*}/"
 }

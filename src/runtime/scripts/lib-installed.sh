@@ -4,5 +4,5 @@
 # Call it before NEW-FILE is moved to PATH, so that no kill leaves a file that is not listed.
 list_installed() { # NEW-FILE RUN PATH
     digest "$1"
-    (umask 022 && mkdir -p -- "${list%/*}/") && printf '%s|%s|%s\n' "$digest" "$2" "$3" >>"$list" && flush "$list"
+    make_dir "${list%/*}" && append_to_file "$list" print_line "$digest|$2|$3" && flush "$list"
 }

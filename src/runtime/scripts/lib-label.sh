@@ -8,22 +8,28 @@ read_label() { # PATH
     [ -n "$label" ]
 }
 
-# Gives files and trees the type of MODEL.
-label_like() { # MODEL PATH...
+# Gives a file the type of MODEL.
+label_like() { # MODEL PATH
     has_selinux && read_label "$1" || return 0
-    shift
-    chcon -R -t "$label" -- "$@"
+    set_label "$label" "$2"
 }
+
+# check-scripts: it is pinned
+set_label() ( # TYPE PATH
+    pin 7 "$2" && chcon -t "$1" -- "$pinned"
+)
 
 # systemd chooses a member's domain by the label of the file that its link points to. Prints that file if a relabeling would
 # change its label.
 label_link() { # OLD-LINK NEW-LINK
     has_selinux || return 0
-    chcon -h -- "$(stat -c %C -- "$1")" "$2" 2>/dev/null
-    linked=$(readlink -f -- "$2")
+    # check-scripts: it is pinned
+    (pin_entry 7 "$2" && chcon -h -- "$(stat -c %C -- "$1")" "$pinned") 2>/dev/null
+    resolve_links "$2" || return
+    linked=$resolved_path
     label_like "$1" "$linked" || return
     # A relabeling has turned the old binary into a library, which would not start again.
-    [ "$label" != lib_t ] || chcon -t bin_t -- "$linked" || return
+    [ "$label" != lib_t ] || set_label bin_t "$linked" || return
     keep_label "$linked" || printf '%s' "$linked"
 }
 

@@ -4,12 +4,12 @@
 
 # Sets $store, $binary, $data and $wal, with links resolved. A missing store becomes -, which matches no path.
 resolve() {
-    store=$(cd -P -- "$1" 2>/dev/null && pwd) || store=-
-    binary=$2
-    data=$(cd -P -- "$3" 2>/dev/null && pwd) || data=$3
-    wal=$4
-    [ -z "$wal" ] || wal=$(cd -P -- "$4" 2>/dev/null && pwd) || wal=$4
-    binary_real=$(readlink -f -- "$binary" 2>/dev/null) || binary_real=
+    store=- binary=$2 data=$3 wal=$4
+    if [ -d "$1" ]; then must_resolve "$1" && store=$resolved_path; fi
+    if [ -d "$3" ]; then must_resolve "$3" && data=$resolved_path; fi
+    if [ -d "$4" ]; then must_resolve "$4" && wal=$resolved_path; fi
+    # check-scripts: it only keeps a release from being removed
+    binary_real=$(readlink -f -- "$binary" 2>/dev/null)
 }
 
 is_plain() {

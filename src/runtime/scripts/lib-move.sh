@@ -6,25 +6,21 @@
 #   INNER-WAL  if not empty, a WAL directory that goes along with the data, relative to it
 #   UNIT       the member's unit, if it has one
 record=$1 part=$2 inner_wal=$5 unit=$6
-from=$(readlink -m -- "$3" 2>/dev/null) || from=$3
-to=$(readlink -m -- "$4" 2>/dev/null) || to=$4
+must_resolve "$3"
+from=$resolved_path
+must_resolve "$4"
+to=$resolved_path
 shift 6
 # Its time is when the copy was complete. A file that is newer was written by etcd.
 placed=${record%.json}.placed
 
-must() { # ACTION COMMAND...
-    action=$1
-    shift
-    output=$("$@" 2>&1) || refuse_failed "$action" "$output"
-}
-
-make_public_directory() (umask 022 && mkdir -p -- "$1")
-
 # The script of a controller that has died may still be copying.
 lock_move() {
-    must "creating ${record%/*}" make_public_directory "${record%/*}"
+    must "creating ${record%/*}" make_dir "${record%/*}"
     command -v flock >/dev/null 2>&1 || return 0
-    exec 9>>"${record%.json}.lock"
+    [ -f "${record%.json}.lock" ] || must "creating ${record%.json}.lock" stage_file "${record%.json}.lock" 600 true
+    pin 9 "${record%.json}.lock" || refuse failed "cannot open ${record%.json}.lock"
+    exec 9<"$pinned"
     flock 9
 }
 
@@ -64,20 +60,12 @@ require_mount() { # MOUNT-POINT
 
 # Any account may read it, as drift checks do.
 write_record() { # TEXT
-    umask 022
-    write_marker "$record" "$1"
-    umask 077
+    write_marker "$record" "$1" 644
 }
 
 # Creates a directory unless it exists, and gives it the owner, mode, ACL and label of another.
 make_like() { # MODEL DIR
-    mkdir -p -- "$2" && chown -- "$(stat -c %u:%g -- "$1")" "$2" && chmod -- "$(stat -c %a -- "$1")" "$2" || return
-    case $(ls -ld -- "$1") in
-        ??????????+*) ! command -v setfacl >/dev/null 2>&1 || getfacl -pn -- "$1" | setfacl --set-file=- -- "$2" || return ;;
-    esac
-    # A file system that is mounted with one context for all files refuses this.
-    ! has_selinux || chcon --reference="$1" -- "$2" 2>/dev/null
-    return 0
+    make_dir "$2" 700 && set_access "$2" "$1"
 }
 
 reload_systemd() { must 'systemctl daemon-reload' with_timeout 60 systemctl daemon-reload; }

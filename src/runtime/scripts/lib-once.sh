@@ -57,7 +57,7 @@ unit_environment() ( # UNIT
             Environment=*) printf '%s\n' "${line#*=}" | tr ' "' '[\n*]' ;;
             EnvironmentFile*=/*)
                 line=${line#*=}
-                for file in ${line% (ignore_errors=*}; do grep -av '^[[:space:]]*[#;]' -- "$file" 2>/dev/null; done
+                for file in ${line% (ignore_errors=*}; do from_file "$file" grep -av '^[[:space:]]*[#;]' 2>/dev/null; done
                 ;;
         esac
     done

@@ -3,6 +3,7 @@
 # Sets $package (empty if there is none), $package_path (the file as the package lists it), $manager, and $protected
 # (yes if the package manager is configured to leave the file alone). A symbolic link is not followed, because a swap
 # replaces the link and not its target.
+# check-scripts: the paths are only looked up in the package database
 find_package() { # PATH
     package='' package_path=$1 manager='' protected=no
     real=$(cd -P -- "${1%/*}/" 2>/dev/null && pwd) || return 0

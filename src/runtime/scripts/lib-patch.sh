@@ -4,9 +4,10 @@ has_tools() {
     cmp -s -i 1 -n 1 /dev/null /dev/null 2>/dev/null && cp --help 2>&1 | grep -q attributes-only
 }
 
-# Compares two files in windows of 16 MB, on up to four processors, and rewrites the windows that differ.
+# Compares two files in windows of 16 MB, on up to four processors, and rewrites the windows that differ. Both must be pinned.
+# check-scripts: the caller has pinned them
 patch_file() { # FROM TO
-    bytes=$(stat -c %s -- "$1") && [ -f "$2" ] && truncate -s "$bytes" -- "$2" || return
+    bytes=$(stat -L -c %s -- "$1") && [ -f "$2" ] && truncate -s "$bytes" -- "$2" || return
     workers=$(nproc) && [ "$workers" -le 4 ] || workers=4
     worker=0 pids=
     while [ "$worker" -lt "$workers" ]; do
@@ -18,6 +19,7 @@ patch_file() { # FROM TO
     return "$status"
 }
 
+# check-scripts: the caller has pinned them
 patch_windows() { # FROM TO FIRST
     index=$3 window=16777216
     while [ "$((index * window))" -lt "$bytes" ]; do

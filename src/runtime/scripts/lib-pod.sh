@@ -67,20 +67,20 @@ await_exit() { # HUNDREDTHS
 
 park_manifest() {
     if is_started_once "$manifest"; then
-        rm -f -- "$manifest" "$once"
+        remove_file "$manifest" "$once"
     elif [ -e "$manifest" ]; then
         case $(readlink -- "$manifest") in
             '' | /*) ;;
             *) refuse failed "$manifest is a relative symbolic link, which cannot be moved; make it absolute" ;;
         esac
         # Something else wrote a manifest while the member was stopped. That one counts, and the older one is kept.
-        [ ! -e "$parked" ] || mv -f -- "$parked" "${parked%.quorate-stopped}.quorate-replaced-$(date +%Y%m%d%H%M%S)"
-        output=$(mv -f -- "$manifest" "$parked" 2>&1) || refuse_failed "moving $manifest to $parked" "$output"
+        [ ! -e "$parked" ] || rename_path "$parked" "${parked%.quorate-stopped}.quorate-replaced-$(date +%Y%m%d%H%M%S)"
+        must "moving $manifest to $parked" rename_path "$manifest" "$parked"
     fi
 }
 
 unpark_manifest() {
-    output=$(mv -f -- "$parked" "$manifest" 2>&1) || refuse_failed "moving $parked to $manifest" "$output"
+    must "moving $parked to $manifest" rename_path "$parked" "$manifest"
 }
 
 require_kubelet() {

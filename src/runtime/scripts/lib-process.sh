@@ -10,6 +10,7 @@ is_in_pid_file() { # DIR
     pid=
     file_pid=
     file_started=
+    # check-scripts: only numbers are taken from it
     { read -r file_pid && read -r file_started; } 2>/dev/null <"$1/pid"
     case $file_pid in
         '' | *[!0-9]*) ;;
@@ -49,6 +50,7 @@ is_in_proc() { # DIR
 # Reports how the member's last process exited, as recorded by its supervisor.
 report_last_exit() { # DIR
     exit_pid='' exit_started='' exit_code=''
+    # check-scripts: only numbers are taken from it
     { read -r exit_pid && read -r exit_started && read -r exit_code; } 2>/dev/null <"$1/exit"
     case $exit_code in
         '' | *[!0-9]*) return 1 ;;
@@ -59,4 +61,15 @@ report_last_exit() { # DIR
     else
         emit exit-code "$exit_code"
     fi
+}
+
+# Changes to a member's directory, so that its files stay the same ones. Root takes a command only from files of its own.
+enter_home() { # DIR
+    enter_dir "$1" || refuse failed "cannot enter $1"
+    is_privileged || return 0
+    for file in . etcd args env; do
+        [ ! -e "$file" ] || ls -ldn -- "$file" | judge_listing >/dev/null ||
+            refuse failed "$1/${file#.} can be changed by another account, so root does not start the member from it. Connect \
+as that account without \`become\`, or run \`chown -R root $1 && chmod -R go-w $1\`"
+    done
 }

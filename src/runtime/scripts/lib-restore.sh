@@ -1,11 +1,17 @@
 # Helpers for the scripts that restore a backup next to a member's data directory.
 
-# Sets $work_dir to the working directory of the restore. Exits if the restored data is already staged.
+# Sets $work_dir to the working directory of the restore, and $work to its pinned name. Exits if the restored data is already
+# staged.
 find_work_dir() { # DATA ID
     data_dir "$1"
     unit_of_data
     work_dir=$unit.quorate-restoring-$2
-    [ -d "$unit.quorate-in-$2" ] || return 0
+    if [ ! -d "$unit.quorate-in-$2" ]; then
+        [ -d "$work_dir" ] || refuse missing "$work_dir does not exist"
+        pin_private_dir 6 "$work_dir" || refuse failed "$work_dir was replaced by another account"
+        work=$pinned
+        return 0
+    fi
     emit state already
     emit size 0
     emit path "$unit.quorate-in-$2"
@@ -15,27 +21,35 @@ find_work_dir() { # DATA ID
 # Stages the working directory's `data` as UNIT.quorate-in-ID. It gets the owner, mode and label of the data that it
 # will replace, or is owned by USER. The data directory is moved last, so its presence means that staging is complete.
 stage() { # WAL ID USER
-    [ -d "$work_dir/data/member/snap" ] || refuse failed "$work_dir/data has no member/snap directory"
-    [ -d "$work_dir/data/member/wal" ] || refuse failed "$work_dir/data has no member/wal directory"
+    [ -d "$work/data/member/snap" ] || refuse failed "$work_dir/data has no member/snap directory"
+    [ -d "$work/data/member/wal" ] || refuse failed "$work_dir/data has no member/wal directory"
     locate_wal "$1"
-    if [ -n "$unit" ]; then
-        part=$unit.part.quorate-in-$2
-        rm -rf -- "$part" "$unit.quorate-in-$2"
-        output=$(mv -- "$work_dir/data/member/wal" "$part" 2>&1) || refuse_failed "moving the WAL to $part" "$output"
-        put "$part" "$unit" "$3"
-    fi
+    [ -z "$unit" ] || stage_wal "$2" "$3"
     unit_of_data
-    [ -n "$inner" ] || carry_over_files
     if [ "${wal_inside:-member/wal}" != member/wal ]; then
-        part=$work_dir/data/$wal_inside
-        output=$({ rm -rf -- "$part" && mkdir -p -- "${part%/*}" && mv -- "$work_dir/data/member/wal" "$part"; } 2>&1) ||
-            refuse_failed "moving the WAL to $part" "$output"
+        part=$work/data/$wal_inside
+        remove_tree "$part"
+        must "creating the parent of $wal_inside" make_dir "${part%/*}" 700
+        must "moving the WAL to $wal_inside" rename_path "$work/data/member/wal" "$part"
     fi
-    emit size "$(du -sk -- "$work_dir/data" | awk '{ print $1 + 0; exit }')"
-    put "$work_dir/data$inner" "$unit" "$3"
-    rm -rf -- "$work_dir"
+    adopt_access "$work/data$inner" "$unit" "$3"
+    # Only now, because these files keep their own owners.
+    [ -n "$inner" ] || carry_over_files
+    emit size "$(du -sk -- "$work/data" | awk '{ print $1 + 0; exit }')"
+    place "$work/data$inner" "$2"
+    remove_tree "$work_dir"
     emit path "$unit.quorate-in-$2"
     emit state restored
+}
+
+# The WAL directory may be on another disk.
+stage_wal() { # ID USER
+    part=$unit.part.quorate-in-$1
+    remove_tree "$part" "$unit.quorate-in-$1"
+    adopt_access "$work/data/member/wal" "$unit" "$2"
+    must "copying the WAL to $part" copy_tree "$work/data/member/wal" "$part"
+    remove_tree "$work/data/member/wal"
+    place "$part" "$1"
 }
 
 # Other files in the data directory, such as a config file, are carried over because the member may need them. This is
@@ -53,12 +67,24 @@ carry_over_files() {
             emit left "${other##*/}"
             continue
         fi
-        output=$(cp -a -- "$other" "$work_dir/data/" 2>&1) || refuse_failed "copying $other" "$output"
+        must "copying $other" carry_over "${other##*/}"
     done
     set -f
 }
 
-put() { # DIR REFERENCE USER
+# A directory that has the WAL further down exists already.
+carry_over() { # PATH, relative to the data directory
+    case $wal_inside in
+        "$1") ;;
+        "$1"/*)
+            for entry in "$unit/$1"/* "$unit/$1"/.[!.]*; do carry_over "$1/${entry##*/}" || return; done
+            ;;
+        *) copy_path "$unit/$1" "$work/data/$1" ;;
+    esac
+}
+
+# check-scripts: DIR is inside the private working directory
+adopt_access() { # DIR REFERENCE USER
     mode=700
     owner=
     if [ -d "$2" ]; then
@@ -71,15 +97,20 @@ put() { # DIR REFERENCE USER
         owner=$(stat -c %u:%g -- "$real")
     fi
     if [ -n "$owner" ] && [ "$(stat -c %u:%g -- "$1")" != "$owner" ]; then
-        output=$(set_owner -R -- "$owner" "$1" 2>&1) || refuse_failed "changing the owner of $1 to $owner" "$output"
+        # In a pod, fsGroup opens a directory of root's to the member, whose account cannot give files away and has no need to.
+        output=$(chown -hR -- "$owner" "$1" 2>&1) || { [ -n "${QUORATE_HELPER:-}" ] && [ "$(id -u)" != 0 ]; } ||
+            refuse_failed "changing the owner of the restored data to $owner" "$output"
     fi
-    output=$(chmod -- "$mode" "$1" 2>&1) || refuse_failed "setting the mode of $1" "$output"
+    must 'setting the mode of the restored data' chmod -- "$mode" "$1"
     if has_selinux && [ ! -d "$2" ]; then
         chcon -R -- "$(PATH=$PATH:/usr/sbin matchpathcon -m dir -n "$2")" "$1" 2>/dev/null
     elif has_selinux; then
-        output=$(chcon -R --reference="$2" -- "$1" 2>&1) || refuse_failed "copying the SELinux label of $2 to $1" "$output"
+        must "copying the SELinux label of $2" chcon -R --reference="$2" -- "$1"
     fi
+}
+
+place() { # DIR ID
     # Replacement data must be durable before it is used.
-    sync -f -- "$1" 2>/dev/null || sync
-    output=$(mv -- "$1" "$unit.quorate-in-$id" 2>&1) || refuse_failed "renaming $1" "$output"
+    sync -f -- "$1/" 2>/dev/null || sync
+    must "creating $unit.quorate-in-$2" rename_path "$1" "$unit.quorate-in-$2"
 }

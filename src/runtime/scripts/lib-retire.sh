@@ -8,7 +8,7 @@ move_aside() { # PATH
         number=$((number + 1))
         aside=$1.quorate-replaced-$id.$number
     done
-    output=$(mv -- "$1" "$aside" 2>&1) || refuse_failed "moving $1 aside" "$output"
+    must "moving $1 aside" rename_path "$1" "$aside"
     flush "${1%/*}/"
     emit aside "$aside"
 }
@@ -17,12 +17,9 @@ move_aside() { # PATH
 empty_directory() { # PATH
     [ -d "$1" ] && [ -n "$(ls -A -- "$1")" ] && [ "$(ls -A -- "$1")" != fixtures ] || return 0
     move_aside "$1"
-    output=$({ mkdir -- "$1" && set_owner --reference="$aside" -- "$1" && chmod --reference="$aside" -- "$1"; } 2>&1) ||
-        refuse_failed "creating $1" "$output"
+    must "creating $1" make_dir "$1" "$aside"
     # The certificates of auto-tls are all that a run knows the member by.
-    [ ! -d "$aside/fixtures" ] || output=$(cp -a -- "$aside/fixtures" "$1/" 2>&1) || refuse_failed "copying $aside/fixtures" "$output"
-    # With SELinux, etcd may need the label of its data. Most hosts have no labels.
-    chcon --reference="$aside" -- "$1" 2>/dev/null
+    [ ! -d "$aside/fixtures" ] || must "copying $aside/fixtures" copy_path "$aside/fixtures" "$1/fixtures"
 }
 
 # The WAL goes first, so that an interrupted retirement still shows a member with data, and is repeated.
@@ -40,6 +37,5 @@ move_data_aside() { # DATA WAL
 
 # podman, `docker run --mount` and a hostPath of type Directory refuse a missing directory. If this fails, the next start says why.
 make_mount_source() { # DATA
-    real=$(readlink -f -- "$1") || real=$1
-    (umask 022 && mkdir -p -- "${real%/*}/") && mkdir -p -- "$real"
+    resolve_links "$1" && make_dir "$resolved_path" 700
 } 2>/dev/null

@@ -12,15 +12,14 @@ save_binary() {
 
 # Records the digest next to the binary, for a rollback that does not have the state directory.
 record_digest() { # DIGEST
-    recorded=
-    { read -r recorded _ <"$saved.sha256"; } 2>/dev/null
-    [ "$recorded" = "$1" ] || { printf '%s  %s\n' "$1" "${saved##*/}" >"$saved.sha256"; } 2>/dev/null
+    recorded=$(from_file "$saved.sha256" cat 2>/dev/null)
+    [ "${recorded%% *}" = "$1" ] || write_file "$saved.sha256" 600 print_line "$1  ${saved##*/}" 2>/dev/null
 }
 
 save_file() {
     [ -d "$3/$4" ] || {
-        output=$(umask 022 && mkdir -p -- "$3/$4" 2>&1) || refuse_failed "creating $3/$4" "$output"
-        chmod 0755 -- "$3" "$3/$4" 2>/dev/null
+        must "creating $3/$4" make_dir "$3/$4"
+        set_access "$3" 755 2>/dev/null
     }
     saved=$3/$4/etcd
     copied=no
@@ -31,34 +30,35 @@ save_file() {
     fi
     # A hard link is free, and the swap is a rename that does not affect it. A write to the file itself would be
     # detected, because the digest of a saved binary is checked before use.
-    if [ "$known" = "$2" ] && may_link "$1" && [ ! -e "$saved" ] && ln -- "$1" "$saved" 2>/dev/null; then
+    if [ "$known" = "$2" ] && may_link "$1" && [ ! -e "$saved" ] && make_hard_link "$1" "$saved" 2>/dev/null; then
         copied=yes
         return 0
     fi
     # The name includes the pid, because members that share a host are prepared concurrently.
     part=$saved.part-$$
-    [ ! -e "$part" ] || rm -f -- "$part"
-    { may_link "$1" && ln -- "$1" "$part" 2>/dev/null; } || {
+    remove_file "$part"
+    { may_link "$1" && make_hard_link "$1" "$part" 2>/dev/null; } || {
         copy_to_part "$1"
         known=
     }
     if [ "$known" != "$2" ]; then
         digest "$part"
-        [ "$digest" = "$2" ] || { rm -f -- "$part"; refuse digest "$1 has digest ${digest:-unreadable}"; }
+        [ "$digest" = "$2" ] || { remove_file "$part"; refuse digest "$1 has digest ${digest:-unreadable}"; }
     fi
     # Members whose binaries are hard links to one file are prepared concurrently. The file may then be in place
     # already, and mv fails or does nothing. By the time of the check, a third member may have installed another file
     # with the same content.
-    output=$(mv -f -- "$part" "$saved" 2>&1) || is_same_inode "$part" "$saved" || is_saved "$2" || {
-        rm -f -- "$part"
+    output=$(rename_path "$part" "$saved" 2>&1) || is_same_inode "$part" "$saved" || is_saved "$2" || {
+        remove_file "$part"
         refuse_failed "installing $saved" "$output"
     }
-    [ ! -e "$part" ] || rm -f -- "$part"
+    remove_file "$part"
     copied=yes
 }
 
-# Under SELinux, a relabeling of the store would also reach the member's name for the file.
-may_link() { [ ! -L "$1" ] && ! has_selinux; }
+# Under SELinux, a relabeling of the store would also reach the member's name for the file. Another account's file stays out of the
+# store, where that account could go on changing it.
+may_link() { [ ! -L "$1" ] && ! has_selinux && resolve_links "$1" && root_controls "$resolved_path"; }
 
 is_same_inode() {
     inode=$(stat -c %d:%i -- "$1" 2>/dev/null) && [ "$inode" = "$(stat -c %d:%i -- "$2" 2>/dev/null)" ]
@@ -72,9 +72,11 @@ is_saved() { # EXPECTED-DIGEST
 
 # Copies from another file system. The store and the swap are then not committed together, so sync the copy first.
 copy_to_part() { # SOURCE
-    output=$({ cp -- "$1" "$part" && chmod 0755 -- "$part" && flush "$part"; } 2>&1) || {
-        rm -f -- "$part"
-        refuse_failed "copying $1 to $part" "$output"
-    }
+    # The copy of another account's program must not pass for one of root's.
+    access=755
+    must_resolve "$1"
+    root_controls "$resolved_path" || access=755=$unused_account
+    must "copying $1 to $part" stage_file "$part" "$access" from_file "$1" cat
+    flush "$part"
     label_like "$1" "$part" 2>/dev/null
 }

@@ -76,17 +76,17 @@ find_log_file() { # UNIT
             # Only systemd can resolve a path that contains a specifier.
             if (sub(/^(append|file|truncate):/, "", place) && place !~ /%/) print place
         }')
-    [ ! -f "$log_file" ] || log_size=$(($(wc -c <"$log_file")))
+    [ ! -f "$log_file" ] || log_size=$(($(from_file "$log_file" wc -c)))
 }
 
 # Reports the newest lines of the log file after a byte offset.
 report_log_file() { # OFFSET MAX-LINES
     [ -f "$log_file" ] || return 0
-    current_size=$(($(wc -c <"$log_file")))
+    current_size=$(($(from_file "$log_file" wc -c)))
     from=$1
     # A file that shrank was truncated or replaced, so all of it is new.
     [ "$from" -le "$current_size" ] || from=0
-    tail -c "+$((from + 1))" "$log_file" | tail -c 67108864 |
+    from_file "$log_file" tail -c "+$((from + 1))" | tail -c 67108864 |
         awk -v max="$2" -v nonce="$nonce" "$log_lines"' { add($0) } END { show(nonce " log ") }'
 }
 
@@ -126,12 +126,12 @@ dependents_file() { # UNIT
 
 # Starts the dependent units that were stopped with this one. Otherwise they would stay down.
 start_dependents() { # UNIT
-    dependents=$(cat "$(dependents_file "$1")" 2>/dev/null)
+    dependents=$(from_file "$(dependents_file "$1")" cat 2>/dev/null)
     [ -n "$dependents" ] || return 0
     IFS=$nl
     # shellcheck disable=SC2086 # a list of lines, split on purpose
     systemctl start --no-block -- $dependents >/dev/null 2>&1
-    rm -f -- "$(dependents_file "$1")"
+    remove_file "$(dependents_file "$1")"
     unset IFS
 }
 
@@ -173,8 +173,8 @@ has_joining_drop_in() { # UNIT
 
 remove_joining_drop_in() { # UNIT
     drop_in=$(joining_drop_in "$1")
-    rm -f -- "$drop_in" && systemctl daemon-reload && rm -f -- "$drop_in.own" || return
-    rmdir -- "${drop_in%/*}" 2>/dev/null || :
+    remove_file "$drop_in" && systemctl daemon-reload && remove_file "$drop_in.own" || return
+    remove_empty_dir "${drop_in%/*}" 2>/dev/null || :
 }
 
 # Removes the drop-in of an interrupted run. Needs the variables of unit_props.
@@ -193,11 +193,11 @@ find_account() { # UNIT
 
 # A reboot must not start a member that still waits for its data, because it would form an empty cluster.
 enable_at_first_start() { # UNIT
-    : >"/etc/systemd/system/.$1.quorate-enable"
+    stage_file "/etc/systemd/system/.$1.quorate-enable" 600 true
 }
 
 enable_if_first_start() { # UNIT
     [ -e "/etc/systemd/system/.$1.quorate-enable" ] || return 0
     errors=$({ systemctl --quiet is-enabled -- "$1" || systemctl enable -- "$1"; } 2>&1) || refuse failed "enabling $1: $errors"
-    rm -f -- "/etc/systemd/system/.$1.quorate-enable"
+    remove_file "/etc/systemd/system/.$1.quorate-enable"
 }

@@ -6,9 +6,9 @@ name_previous() { # PATH
 }
 
 # Prints nothing if the tool does not run. The etcdctl of 2.x has an option for this instead of a command.
-tool_version() { # PATH
+tool_version() ( # PATH
+    open_program "$1" || exit
     for request in version --version; do
-        with_timeout 20 env -i ETCDCTL_API=3 "$1" "$request" 2>/dev/null |
-            sed -n 's/^etcd[cu]tl version:* //p' | grep . && return
+        run_program 20 ETCDCTL_API=3 -- "$request" 2>/dev/null | sed -n 's/^etcd[cu]tl version:* //p' | grep . && exit
     done
-}
+)

@@ -5,16 +5,17 @@ keep_for_timer() { # PATH
     [ -n "$timer" ] || return 0
     ! grep -qsxF -e "kept $1" -e "absent $1" -- "$timer/changed" || return 0
     # A timer that cannot undo every change must start nothing.
-    record_change "$1" 2>/dev/null || rm -f -- "$timer/start"
+    record_change "$1" 2>/dev/null || remove_file "$timer/start"
 }
 
 record_change() { # PATH
     previous=${1%/*}/.${1##*/}.quorate-old
-    [ -e "$timer/first-change" ] || true >"$timer/first-change" || return
+    [ -e "$timer/first-change" ] || stage_file "$timer/first-change" 600 true || return
     if [ ! -e "$1" ] && [ ! -L "$1" ]; then
-        printf 'absent %s\n' "$1" >>"$timer/changed"
+        append_to_file "$timer/changed" print_line "absent $1"
         return
     fi
-    ln -f -n -- "$1" "$previous" || { rm -f -- "$previous" && cp -a -- "$1" "$previous"; } || return
-    printf 'kept %s\n' "$1" >>"$timer/changed"
+    remove_file "$previous" || return
+    make_hard_link "$1" "$previous" || copy_path "$1" "$previous" || return
+    append_to_file "$timer/changed" print_line "kept $1"
 }

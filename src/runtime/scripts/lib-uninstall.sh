@@ -12,16 +12,16 @@ uninstall() { # WHICH LIST UNIT DATA WAL
         [ "$1" = all ] || [ "$digest" = "$written" ] || continue
         output=$(remove_installed 2>&1) || refuse_failed "removing $path" "$output"
     done <<LIST
-$(sed '1!G;h;$!d' "$2")
+$(from_file "$2" sed '1!G;h;$!d')
 LIST
     [ -z "$3" ] || unload_unit "$3"
 }
 
 remove_installed() {
     if [ -z "$kept_by" ]; then
-        rm -f -- "$path"
+        remove_file "$path"
     elif [ -e "$path.quorate-replaced-$kept_by" ]; then
-        mv -f -- "$path.quorate-replaced-$kept_by" "$path"
+        rename_path "$path.quorate-replaced-$kept_by" "$path"
     fi
 }
 
@@ -30,15 +30,14 @@ end_restore_in() { # DIRECTORY
     [ -n "$1" ] && [ -d "${1%/*}/" ] || return 0
     data_dir "$1"
     set +f
-    output=$(rm -rf -- "$marker" "$real".quorate-in-* "$real"/member.quorate-in-* 2>&1) ||
-        refuse_failed "removing $marker" "$output"
+    must "removing $marker" remove_tree "$marker" "$real".quorate-in-* "$real"/member.quorate-in-*
     set -f
 }
 
 # The drop-ins of later runs would override the next unit of this name.
 unload_unit() { # UNIT
     set +f
-    rm -f -- "/etc/systemd/system/$1".d/*-quorate*.conf "/etc/systemd/system/.$1.quorate-enable"
+    remove_file "/etc/systemd/system/$1".d/*-quorate*.conf "/etc/systemd/system/.$1.quorate-enable"
     set -f
     output=$(systemctl daemon-reload 2>&1) || refuse failed "systemctl daemon-reload: $output"
 }

@@ -17,7 +17,8 @@ main() {
 start_listener() { # ETCD ADDRESS PORT SECONDS
     command -v timeout >/dev/null 2>&1 && command -v bash >/dev/null 2>&1 || return 0
     case $2 in *:*) listen="[$2]:$3" ;; *) listen=$2:$3 ;; esac
-    timeout "$4" "$1" gateway start "$nowhere" "--listen-addr=$listen" >/dev/null 2>&1 &
+    open_program "$1" || return 0
+    become "$program_account" timeout "$4" "$program" gateway start "$nowhere" "--listen-addr=$listen" >/dev/null 2>&1 &
     pid=$!
     while read_process "$pid"; do
         # shellcheck disable=SC2016 # bash expands these

@@ -16,7 +16,7 @@ main() {
     [ -n "$before" ] || finish ok
     for part in $parts; do
         offset=${part%%:*} part=${part#*:}
-        tail -c "+$((offset + 1))" "${part#*:}" 2>/dev/null | head -c "$((${part%%:*} - offset))"
+        from_file "${part#*:}" tail -c "+$((offset + 1))" 2>/dev/null | head -c "$((${part%%:*} - offset))"
     done | cut -d ' ' -f 4- | awk -v max="$max" -v nonce="$nonce" "$log_lines"' { add($0) } END { show(nonce " log ") }'
     finish ok
 }

@@ -6,7 +6,8 @@ main() {
     suffix=quorate-$1 id=$2.1 data=$3 wal=$4
     shift 4
     trap '' HUP INT PIPE TERM
-    real=$(readlink -f -- "$data" 2>/dev/null) || real=$data
+    must_resolve "$data"
+    real=$resolved_path
     refuse_if_busy "$real" "$wal"
     for file in "$@"; do
         move_back "$file.$suffix" "$file"
@@ -19,7 +20,7 @@ main() {
     move_back "$unit.$suffix" "$unit"
     # The copy of a mount point is next to it.
     [ -z "$inner" ] || move_back "$real.$suffix$inner" "$unit"
-    [ -e "$real.$suffix" ] || rm -f -- "$real.$suffix.json"
+    [ -e "$real.$suffix" ] || remove_file "$real.$suffix.json"
     [ -d "$real/member" ] || refuse missing "there is no data to move back to $data"
     finish ok
 }
@@ -30,14 +31,15 @@ move_back() { # FROM TO
     # A copy from another file system must be complete before it gets the name.
     if [ "$(stat -c %d -- "$1")" != "$(stat -c %d -- "${2%/*}/")" ]; then
         from=$2.quorate-in-$id
-        output=$(cp -a -- "$1" "$from" 2>&1) || {
-            rm -rf -- "$from"
+        remove_tree "$from"
+        output=$(copy_path "$1" "$from" 2>&1) || {
+            remove_tree "$from"
             refuse_failed "copying $1" "$output"
         }
     fi
-    rmdir -- "$2" 2>/dev/null
+    remove_empty_dir "$2" 2>/dev/null
     move_aside "$2"
-    output=$(mv -- "$from" "$2" 2>&1) || refuse_failed "moving $from to $2" "$output"
+    must "moving $from to $2" rename_path "$from" "$2"
     flush "${2%/*}/"
 }
 

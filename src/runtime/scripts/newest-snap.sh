@@ -10,7 +10,7 @@ main() {
     set -f
     if [ -n "$newest" ]; then
         # The snapshot contains the whole v2 store as JSON. User keys are under /1, and users and roles are under /2.
-        found=$(grep -aoE '"Path":"/(1|2/users|2/roles)/[^"]+' "$newest" 2>/dev/null | head -n 1)
+        found=$(from_file "$newest" grep -aoE '"Path":"/(1|2/users|2/roles)/[^"]+' 2>/dev/null | head -n 1)
         case $found in
             '') ;;
             */2/users/*) emit v2-keys "user ${found#*/2/users/}" ;;

@@ -22,30 +22,45 @@ main() {
         options=$(MOUNT=$mount awk '$2 == ENVIRON["MOUNT"] { seen = $4 } END { print seen }' /proc/mounts)
         refuse not-executable "$binary has mode $(stat -c %a -- "$binary"), and its file system $mount is mounted with $options"
     fi
-    set -- "$binary" --version "$@" --version
+    open_program "$binary" || refuse failed "cannot open $binary${link_error:+: $link_error}"
+    ran_as=$(id -un)
+    [ -z "$program_account" ] || ran_as=$(id -un -- "$program_account" 2>/dev/null) || ran_as=$program_account
+    runs_as_member=no
+    if can_run_as_member; then
+        find_group
+        # The member's own account runs the binary by its path, as at a start.
+        runs_as_member=yes ran_as=$user program=$binary program_account=''
+    fi
+    set -- "$program" --version "$@" --version
     # env would treat a path that contains "=" as a variable assignment.
     # shellcheck disable=SC2016 # the inner shell expands these
-    case $binary in *=*) set -- sh -c 'exec "$0" "$@"' "$@" ;; esac
+    case $program in *=*) set -- sh -c 'exec "$0" "$@"' "$@" ;; esac
     [ -z "$arch" ] || set -- "ETCD_UNSUPPORTED_ARCH=$arch" "$@"
     set -- env -i "PATH=$PATH" "$@"
-    ran_as=$(id -un)
-    if [ -n "$user" ] && [ "$user" != "$ran_as" ] && [ "$(id -u)" = 0 ] && id -u -- "$user" >/dev/null 2>&1; then
-        # If only the group may execute the binary, the member gets that group from its unit, so add it here too.
-        group=
-        case $(stat -L -c %A -- "$binary") in *x) ;; *) group=$(stat -L -c %G -- "$binary") ;; esac
-        [ "$group" != UNKNOWN ] || group=
-        if command -v runuser >/dev/null 2>&1; then
-            set -- runuser -u "$user" ${group:+-G "$group"} -- "$@"
-            ran_as=$user
-        elif command -v setpriv >/dev/null 2>&1; then
-            set -- setpriv --reuid "$user" --regid "${group:-$(id -g -- "$user")}" --init-groups -- "$@"
-            ran_as=$user
-        fi
+    if [ "$runs_as_member" = yes ] && command -v runuser >/dev/null 2>&1; then
+        set -- runuser -u "$user" ${group:+-G "$group"} -- "$@"
+    elif [ "$runs_as_member" = yes ]; then
+        set -- setpriv --reuid "$user" --regid "${group:-$(id -g -- "$user")}" --init-groups -- "$@"
     fi
     emit ran-as "$ran_as"
     cd / || refuse failed 'cannot enter /'
-    output=$(with_timeout 20 "$@" 2>&1 </dev/null)
+    ! command -v timeout >/dev/null 2>&1 || set -- timeout 20 "$@"
+    output=$(as_account "$program_account" "$@" 2>&1 </dev/null)
     emit code "$?"
     printf '%s\n' "$output" | head -n 40 | emit_lines said
     finish ok
+}
+
+can_run_as_member() {
+    [ "$(id -u)" = 0 ] && member_account=$(id -u -- "${user:-root}" 2>/dev/null) && [ "$member_account" != 0 ] || return 1
+    command -v runuser >/dev/null 2>&1 || command -v setpriv >/dev/null 2>&1
+}
+
+# If only the group may execute the binary, the member gets that group from its unit, so this sets $group to it. An account that
+# can replace the binary must not choose a group that way.
+find_group() {
+    group=
+    [ "$program_account" != "$member_account" ] || return 0
+    case $(stat -L -c %A -- "$program") in *x) ;; *) group=$(stat -L -c %G -- "$program") ;; esac
+    [ "$group" != UNKNOWN ] || group=
 }

@@ -2,7 +2,8 @@
 #
 # `copy-data` compares the two while the member is down, which takes several times as long from the disk.
 main() {
-    real=$(cd -P -- "$1" 2>/dev/null && pwd) || refuse missing "$1 does not exist"
+    must_resolve_dir "$1"
+    real=$resolved_path
     set +f
     set -- "$real".part.quorate-*-ahead/db "$real/member/snap/db"
     set -f
@@ -11,7 +12,11 @@ main() {
     # With less memory, the copy would displace the pages that etcd serves from.
     if [ "$((3 * size / 1024))" -lt "${available:-0}" ]; then
         renice -n 10 -p "$$" >/dev/null 2>&1
-        output=$(cat -- "$@" 2>&1 >/dev/null) || refuse_failed "reading $1" "$output"
+        for file in "$@"; do must "reading $file" from_file "$file" discard_input; done
     fi
     finish ok
+}
+
+discard_input() {
+    cat >/dev/null
 }

@@ -12,7 +12,7 @@ main() {
     staged_file=${path%/*}/.${path##*/}.quorate-new
     [ -e "$path" ] || refuse missing "$path does not exist"
     [ -f "$path" ] || refuse failed "$path is not a file"
-    if [ -e "$staged_file" ] || [ -L "$staged_file" ]; then rm -f -- "$staged_file" 2>/dev/null; fi
+    remove_file "$staged_file" 2>/dev/null
     kind='file'
     if [ -L "$path" ]; then
         kind='link'
@@ -20,7 +20,7 @@ main() {
     fi
     emit kind "$kind"
     file=$path
-    [ "$kind" = file ] || file=$(readlink -f -- "$path")
+    if [ "$kind" = link ]; then must_resolve "$path" && file=$resolved_path; fi
     fingerprint "$file"
     digest_known "$file" "$known_path" "$old"
     if [ "$digest" = "$new" ]; then
@@ -43,10 +43,11 @@ main() {
     verified=no
     if [ "$kind" = link ]; then
         [ -f "$link" ] || [ -f "${path%/*}/$link" ] || refuse missing "$link does not exist"
-        output=$(ln -s -- "$link" "$staged_file" 2>&1) || refuse_failed "creating $staged_file" "$output"
+        must "creating $staged_file" make_symlink "$link" "$staged_file"
         output=$(label_link "$path" "$staged_file" 2>&1) || abort_failed "giving $link the SELinux label of $path" "$output"
         [ -z "$output" ] || emit unrecorded-label "$output"
-        verify_source "$(readlink -f -- "$staged_file")"
+        must_resolve "$staged_file"
+        verify_source "$resolved_path"
     else
         prepare_file
     fi
@@ -63,12 +64,12 @@ main() {
 }
 
 abort() {
-    rm -f -- "$staged_file" 2>/dev/null
+    remove_file "$staged_file" 2>/dev/null
     refuse "$@"
 }
 
 abort_failed() {
-    rm -f -- "$staged_file" 2>/dev/null
+    remove_file "$staged_file" 2>/dev/null
     refuse_failed "$@"
 }
 
@@ -79,16 +80,10 @@ prepare_file() {
     [ -f "$source" ] || refuse missing "$source does not exist"
     if has_same_attributes; then
         verify_source "$source"
-        if ln -- "$source" "$staged_file" 2>/dev/null; then return 0; fi
+        if make_hard_link "$source" "$staged_file" 2>/dev/null; then return 0; fi
         verified=no
     fi
-    # Copy the old file's owner, mode, ACL and SELinux label first, then write the new content. Not every cp supports
-    # --attributes-only.
-    cp -a --attributes-only -- "$path" "$staged_file" 2>/dev/null || {
-        rm -f -- "$staged_file"
-        output=$(cp -a -- "$path" "$staged_file" 2>&1) || abort_failed "copying $path to $staged_file" "$output"
-    }
-    output=$({ cat -- "$source" >"$staged_file"; } 2>&1) || abort_failed "writing $staged_file" "$output"
+    must "writing $staged_file" stage_file "$staged_file" "$path" from_file "$source" cat
     flush "$staged_file"
     was=$(stat -c '%u:%g:%a' -- "$path")
     is=$(stat -c '%u:%g:%a' -- "$staged_file")

@@ -5,12 +5,12 @@ main() {
         [ -f "$definition" ] || refuse missing "$1 does not exist"
         [ -r "$definition" ] || refuse permission "$definition cannot be read"
         emit path "$definition"
-        head -c 262144 "$definition" | base64 | emit_lines text
+        from_file "$definition" head -c 262144 | base64 | emit_lines text
     fi
     [ -n "$2" ] || finish ok
     set +f
     for file in "$2"/*/etcd*.image; do
-        ! IFS= read -r line 2>/dev/null <"$file" || emit image "$line ${file%.image}"
+        ! line=$(from_file "$file" head -n 1 2>/dev/null) || emit image "$line ${file%.image}"
     done
     finish ok
 }

@@ -24,7 +24,7 @@ main() {
 
 # What exceeds the limits is reported once, without content, so that the member's own files are recorded in any case.
 report_extra() { # PATH
-    for file in $(find -L "$1" -type f ! -name '*.quorate-*' 2>/dev/null | sort); do
+    for file in $(find -L "$1" -name "*$nl*" -prune -o -type f ! -name '*.quorate-*' -print 2>/dev/null | sort); do
         if [ "$extra_files" -ge "$max_extra_files" ] || [ "$extra_bytes" -ge "$max_extra_bytes" ]; then
             emit file "extra|600|root|0|root|0|-|$file"
             return 0
@@ -52,17 +52,26 @@ report() { # ROLE PATH
     if [ "$1" = directory ]; then [ -d "$2" ]; else [ -f "$2" ]; fi || return 0
     seen=$seen$2$nl
     report_private_parents "$2"
-    status=$(stat -L -c '%s|%a|%U|%u|%G|%g' -- "$2")
+    # One open file gives both the content and the owner, so that a rebuild cannot give one account's file to another.
+    record=$(from_file "$2" describe_input "$1" "$2" 2>/dev/null) || record=$(stat -L -c '%a|%U|%u|%G|%g|-' -- "$2")
+    [ "$1" != directory ] || [ ! -r "$2" ] || record="${record%|*}|"
+    content=${record##*|}
+    emit file "$1|$record|$2"
+}
+
+describe_input() { # ROLE PATH
+    # It is a pipe if the owner of a link reads the file.
+    if [ -f /proc/self/fd/0 ]; then set -- "$1" /proc/self/fd/0; elif [ -d "$2" ]; then return 1; fi
+    status=$(stat -L -c '%s|%a|%U|%u|%G|%g' -- "$2") || return
     content=-
-    if [ -r "$2" ] && [ "${status%%|*}" -le "$max_bytes" ]; then
+    if [ "${status%%|*}" -le "$max_bytes" ]; then
         case $keys:$1 in
-            *:directory) content= ;;
             no:key | no:extra) ;;
-            no:certificate | no:ca) content=$(sed -n '/-BEGIN CERTIFICATE-/,/-END CERTIFICATE-/p' <"$2" | base64 | tr -d '\n') ;;
-            *) content=$(base64 <"$2" | tr -d '\n') ;;
+            no:certificate | no:ca) content=$(sed -n '/-BEGIN CERTIFICATE-/,/-END CERTIFICATE-/p' | base64 | tr -d '\n') ;;
+            *) content=$(base64 | tr -d '\n') ;;
         esac
     fi
-    emit file "$1|${status#*|}|$content|$2"
+    printf '%s|%s' "${status#*|}" "$content"
 }
 
 report_unit() { # NAME
@@ -90,7 +99,7 @@ report_unit() { # NAME
 # The programs of the distribution come with the new host.
 report_script() { # PATH
     case $1 in *etcd*) ;; /bin/* | /sbin/* | /usr/bin/* | /usr/sbin/*) return 0 ;; esac
-    [ "$(head -c 2 -- "$1" 2>/dev/null)" != '#!' ] || report config "$1"
+    [ "$(from_file "$1" head -c 2 2>/dev/null)" != '#!' ] || report config "$1"
 }
 
 # The option has a path in the container. On the host, the file is at that path or in one of the volumes.

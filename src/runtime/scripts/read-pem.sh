@@ -4,9 +4,10 @@ main() {
     kind=$1 index=0
     shift
     for path in "$@"; do
+        # check-scripts: it only shows which paths are the same file
         emit "real$index" "$(readlink -f -- "$path" 2>/dev/null)"
         case $path in
-            /*) [ ! -f "$path" ] || head -c 1048576 -- "$path" 2>/dev/null |
+            /*) [ ! -f "$path" ] || from_file "$path" head -c 1048576 2>/dev/null |
                 sed -n "/-----BEGIN .*$kind-----/,/-----END .*$kind-----/s/^/$nonce file$index /p" ;;
         esac
         index=$((index + 1))

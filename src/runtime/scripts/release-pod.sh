@@ -1,5 +1,5 @@
 # Run by the restart timer of a StatefulSet's pod. Ends the holder pod, so that Kubernetes replaces the stopped one. Argument: DIR.
 main() {
-    rm -f -- "$1/pulse"
+    remove_file "$1/pulse"
     finish ok
 }

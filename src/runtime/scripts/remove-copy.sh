@@ -5,22 +5,26 @@ main() {
     uninstall all "$1" "$2" "$3" "$4"
     # Each restore has moved the empty directories of its installation aside.
     set +f
-    rmdir -- "$3".quorate-replaced-* "${4:-$3}".quorate-replaced-* 2>/dev/null
+    for aside in "$3".quorate-replaced-* "${4:-$3}".quorate-replaced-*; do remove_empty_dir "$aside" 2>/dev/null; done
     set -f
     note=$1.destroyed
-    if read -r earlier_copy earlier_run 2>/dev/null <"$note" && [ "$earlier_copy" != "$6" ]; then
+    earlier=$(from_file "$note" head -n 1 2>/dev/null)
+    earlier_run=${earlier#* }
+    # It becomes part of a path.
+    case $earlier_run in */*) earlier= ;; esac
+    if [ -n "$earlier" ] && [ "${earlier%% *}" != "$6" ]; then
         # The directory of a process has its binary and its data.
         for retired in "$3" "$3/member" "$4" "$5" "${5%/*}" "${2:+/etc/systemd/system/$2}"; do
             delete_aside "$retired"
         done
     fi
     [ ! -d "${note%/*}/" ] || write_marker "$note" "$6 $7"
-    output=$(rm -f -- "$1" 2>&1) || refuse_failed "removing $1" "$output"
+    must "removing $1" remove_file "$1"
     finish ok
 }
 
 delete_aside() { # PATH
-    [ -n "$1" ] && real=$(readlink -f -- "$1") || return 0
-    aside=$real.quorate-replaced-$earlier_run
-    output=$(rm -rf -- "$aside" 2>&1) || refuse_failed "removing $aside" "$output"
+    [ -n "$1" ] && resolve_links "$1" || return 0
+    aside=$resolved_path.quorate-replaced-$earlier_run
+    must "removing $aside" remove_tree "$aside"
 }

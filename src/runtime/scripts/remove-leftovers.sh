@@ -36,9 +36,9 @@ remove() {
     gone=$1
     if [ "$kind" = beside ] && [ -d "$1" ]; then
         gone=$unit.part.quorate-replaced-$$
-        output=$(mv -- "$1" "$gone" 2>&1) || { emit kept "$1 ($output)"; return; }
+        output=$(rename_path "$1" "$gone" 2>&1) || { emit kept "$1 ($output)"; return; }
     fi
-    output=$(rm -rf -- "$gone" 2>&1) || { emit kept "$1 ($output)"; return; }
-    [ "$kind" != beside ] || rm -f -- "$1.json" 2>/dev/null
+    output=$(remove_tree "$gone" 2>&1) || { emit kept "$1 ($output)"; return; }
+    [ "$kind" != beside ] || remove_file "$1.json" 2>/dev/null
     emit gone "$1"
 }

@@ -3,8 +3,10 @@
 # The member must be stopped. Only known files are removed, and any others are reported.
 main() {
     [ -e "$1" ] || finish ok
-    dir=$(cd -P -- "$1" 2>/dev/null && pwd) || refuse failed "$1 is not a directory"
+    [ -d "$1" ] || refuse failed "$1 is not a directory"
     [ ! -L "$1" ] || refuse failed "$1 is a symbolic link"
+    must_resolve "$1"
+    dir=$resolved_path
     [ -f "$dir/args" ] || refuse failed "$dir has no args file, so quorate did not create it"
     if find_process "$dir"; then
         refuse busy "process $pid is running $dir/etcd"
@@ -15,13 +17,13 @@ main() {
     fi
     set +f
     # Remove args last, so that an interrupted removal can be retried.
-    output=$(rm -rf -- "$dir/data" "$dir"/data.quorate-* "$dir"/data.part.quorate-* "$dir/log" "$dir/pid" "$dir/pid.part" \
-        "$dir/exit" "$dir/exit.part" "$dir/etcd" "$dir/.etcd.quorate-new" "$dir/.etcd.quorate-part" "$dir/env" 2>&1) ||
-        refuse_failed "removing the contents of $dir" "$output"
+    must "removing the contents of $dir" remove_tree "$dir/data" "$dir"/data.quorate-* "$dir"/data.part.quorate-* "$dir/log" \
+        "$dir/pid" "$dir"/pid.part* "$dir/exit" "$dir/exit.part" "$dir/etcd" "$dir/.etcd.quorate-new" "$dir/.etcd.quorate-part" "$dir/env"
     set -f
-    left=$(cd -- "$dir" && find . ! -name . ! -path ./args -prune | head -n 5)
+    left=$(enter_dir "$dir" && find . ! -name . ! -path ./args -prune | head -n 5)
     [ -z "$left" ] || refuse exists "$dir still contains: $left"
-    output=$(rm -f -- "$dir/args" 2>&1 && rmdir -- "$dir" 2>&1) || refuse_failed "removing $dir" "$output"
+    must "removing $dir/args" remove_file "$dir/args"
+    must "removing $dir" remove_empty_dir "$dir"
     emit removed "$dir"
     finish ok
 }

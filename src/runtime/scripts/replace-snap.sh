@@ -6,18 +6,17 @@ main() {
     digest "$path"
     [ "$digest" != "$4" ] || finish ok
     [ "$digest" = "$3" ] || refuse digest "$path has changed since it was read"
-    trap 'rm -f -- "$part"' EXIT
+    trap 'remove_file "$part"' EXIT
     errors=$(write_part 2>&1) || refuse_failed "writing $part" "$errors"
     digest "$part"
     [ "$digest" = "$4" ] || refuse failed "the content for $path arrived incomplete"
-    flush "$part"
-    errors=$(mv -f -- "$part" "$path" 2>&1) || refuse_failed "renaming $part to $path" "$errors"
+    must "renaming $part to $path" place_file "$part" "$path"
     flush "${path%/*}/"
     finish ok
 }
 
-# A copy has the owner, mode and label of the original.
+# Both files have the owner, mode and label of the original.
 write_part() {
-    cp -a -- "$path" "$kept" && rm -f -- "$part" && cp -a -- "$path" "$part" && printf '%s\n' "$content" | base64 -d >"$part"
+    copy_file "$path" "$kept" && printf '%s\n' "$content" | stage_file "$part" "$path" base64 -d
 }
 content=$(cat)

@@ -66,9 +66,9 @@ undo_changes() {
         previous=${path%/*}/.${path##*/}.quorate-old
         # shellcheck disable=SC3013 # every supported shell has -ef
         if [ "$state" = absent ]; then
-            rm -f -- "$path" || return
+            remove_file "$path" || return
         elif [ ! "$previous" -ef "$path" ]; then
-            mv -f -- "$previous" "$path" || return
+            rename_path "$previous" "$path" || return
         fi
     done <"$timer/changed"
     ! grep -qE '[.]service($|[.]d/)' -- "$timer/changed" || with_timeout 30 systemctl daemon-reload

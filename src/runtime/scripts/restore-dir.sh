@@ -19,7 +19,7 @@ main() {
     free=$(df -Pk -- "${unit%/*}/" | awk 'NR == 2 { print $4 + 0 }')
     [ "${free:-0}" -gt "$need" ] || refuse no-space "the restore needs $need KB next to $unit, but only $free KB are free"
     work_dir=$unit.quorate-restoring-$id
-    output=$(mkdir -- "$work_dir" 2>&1) || refuse_failed "creating $work_dir" "$output"
+    must "creating $work_dir" make_private_dir "$work_dir"
     emit state made
     emit room "$work_dir"
     finish ok
@@ -29,11 +29,11 @@ main() {
 clear_leftovers() {
     set +f
     for left in "$unit".quorate-restoring-*; do
-        [ ! -d "$left" ] || rm -rf -- "$left"
+        [ ! -d "$left" ] || remove_tree "$left"
     done
     if [ ! -e "$marker" ]; then
         for left in "$unit".quorate-in-* "$unit".part.quorate-in-*; do
-            [ ! -d "$left" ] || rm -rf -- "$left"
+            [ ! -d "$left" ] || remove_tree "$left"
         done
     fi
     set -f

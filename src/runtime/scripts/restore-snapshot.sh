@@ -7,24 +7,33 @@ main() {
     shift 9
     arch=$1 bump=$2
     find_work_dir "$data" "$id"
-    [ -f "$work_dir/snapshot.db" ] || refuse missing "$work_dir/snapshot.db does not exist"
+    [ -f "$work/snapshot.db" ] || refuse missing "$work_dir/snapshot.db does not exist"
     [ -x "$tool" ] || refuse missing "$tool does not exist"
-    rm -rf -- "$work_dir/data"
-    cd / || refuse failed 'cannot enter /'
-    set -- "$tool" snapshot restore "$work_dir/snapshot.db" --data-dir "$work_dir/data" --name "$name" --initial-cluster "$initial" \
-        --initial-cluster-token "$token" --initial-advertise-peer-urls "$peers"
-    [ -z "$bump" ] || set -- "$@" --bump-revision "$bump" --mark-compacted
-    # env would treat a path that contains "=" as a variable assignment.
-    # shellcheck disable=SC2016 # the inner shell expands these
-    case $tool in *=*) set -- sh -c 'exec "$0" "$@"' "$@" ;; esac
-    [ -z "$arch" ] || set -- "ETCD_UNSUPPORTED_ARCH=$arch" "$@"
-    output=$(env -i "PATH=$PATH" ETCDCTL_API=3 "$@" 2>&1) || {
-        rm -rf -- "$work_dir/data"
+    remove_tree "$work/data" "$work/lent"
+    output=$(restore 2>&1) || {
+        remove_tree "$work/data" "$work/lent"
         refuse_failed "${tool##*/} snapshot restore" "$output"
     }
-    [ -f "$work_dir/data/member/snap/db" ] || refuse failed "${tool##*/} did not create $work_dir/data/member/snap/db: $output"
+    [ -f "$work/data/member/snap/db" ] || refuse failed "${tool##*/} did not create $work_dir/data/member/snap/db: $output"
     # Otherwise it would be written to disk along with the data.
-    rm -f -- "$work_dir/snapshot.db"
+    remove_tree "$work/snapshot.db" "$work/lent"
     stage "$wal" "$id" "$user"
     finish ok
+}
+
+restore() {
+    open_program "$tool" || return
+    if [ -z "$program_account" ]; then
+        run_tool "$work"
+        return
+    fi
+    make_private_dir "$work/lent" && make_hard_link "$work/snapshot.db" "$work/lent/snapshot.db" && lend_dir "$work/lent" || return
+    run_tool "$lent_dir" && reclaim_dir "$work/lent" && rename_path "$work/lent/data" "$work/data"
+}
+
+run_tool() { # DIR
+    set -- snapshot restore "$1/snapshot.db" --data-dir "$1/data" --name "$name" --initial-cluster "$initial" \
+        --initial-cluster-token "$token" --initial-advertise-peer-urls "$peers"
+    [ -z "$bump" ] || set -- "$@" --bump-revision "$bump" --mark-compacted
+    run_program '' ETCDCTL_API=3 ${arch:+"ETCD_UNSUPPORTED_ARCH=$arch"} -- "$@"
 }

@@ -5,6 +5,6 @@ main() {
     [ -e "$previous" ] || finish ok
     # An interrupted replacement leaves two names of one file, which mv rejects.
     [ "$(stat -c %i -- "$previous")" != "$(stat -c %i -- "$1" 2>/dev/null)" ] || finish ok
-    output=$(mv -f -- "$previous" "$1" 2>&1) || refuse_failed "renaming $previous to $1" "$output"
+    must "renaming $previous to $1" rename_path "$previous" "$1"
     finish ok
 }

@@ -8,7 +8,7 @@ main() {
     output=$(systemctl disable --no-reload -- "$service" 2>&1) || refuse failed "disabling $service: $output"
     output=$(with_timeout 20 systemctl stop -- "$service" 2>&1) || refuse failed "stopping $service: $output"
     systemctl reset-failed -- "$service" >/dev/null 2>&1
-    rm -f -- "$(joining_drop_in "$service")"
+    remove_file "$(joining_drop_in "$service")"
     move_data_aside "$data" "$wal"
     [ $# = 0 ] || move_commands_aside
     for file in "$@"; do move_aside "$file"; done

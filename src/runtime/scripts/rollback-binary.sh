@@ -7,7 +7,7 @@ main() {
     path=$1 saved=$2 link=$3 old=$4 new=$5
     staged_file=${path%/*}/.${path##*/}.quorate-new
     # The staged binary is no longer needed, so free its disk space.
-    rm -f -- "$staged_file" 2>/dev/null
+    remove_file "$staged_file" 2>/dev/null
     [ ! -d "$path" ] || refuse failed "$path is a directory"
     if [ -e "$path" ]; then
         digest "$path"
@@ -25,8 +25,8 @@ main() {
         link_saved || copy_saved || link_saved_anyway
     fi
     keep_for_timer "$path"
-    output=$(mv -f -- "$staged_file" "$path" 2>&1) || {
-        rm -f -- "$staged_file"
+    output=$(rename_path "$staged_file" "$path" 2>&1) || {
+        remove_file "$staged_file"
         refuse_failed "renaming $staged_file to $path" "$output"
     }
     emit state swapped
@@ -43,7 +43,7 @@ restore_link() {
         esac
         [ "$digest" != "$old" ] || to=$link
     fi
-    output=$(ln -s -- "$to" "$staged_file" 2>&1) || refuse_failed "creating $staged_file" "$output"
+    must "creating $staged_file" make_symlink "$to" "$staged_file"
     # The former target still has its own label, whereas a relabeling may have changed that of the current one.
     [ "$to" != "$saved" ] || label_link "$path" "$staged_file" >/dev/null 2>&1
 }
@@ -55,7 +55,7 @@ link_saved() {
         ! has_selinux || return 1
         [ "$(file_attributes "$path")" = "$(file_attributes "$saved")" ] || return 1
     fi
-    ln -- "$saved" "$staged_file" 2>/dev/null
+    make_hard_link "$saved" "$staged_file" 2>/dev/null
 }
 
 # Prints the owner, group, mode and label.
@@ -66,13 +66,9 @@ file_attributes() {
 # Copies the attributes of the current file, then the content of the saved binary.
 copy_saved() {
     if [ -e "$path" ]; then
-        # Not every cp supports --attributes-only.
-        output=$({
-            { cp -a --attributes-only -- "$path" "$staged_file" 2>/dev/null || cp -a -- "$path" "$staged_file"; } &&
-                cat -- "$saved" >"$staged_file"
-        } 2>&1)
+        output=$(stage_file "$staged_file" "$path" from_file "$saved" cat 2>&1)
     else
-        output=$(cp -p -- "$saved" "$staged_file" 2>&1)
+        output=$(copy_file "$saved" "$staged_file" 2>&1)
     fi && {
         digest "$staged_file"
         output="$staged_file has the unexpected digest ${digest:-unreadable}"
@@ -81,7 +77,7 @@ copy_saved() {
         flush "$staged_file"
         return 0
     }
-    rm -f -- "$staged_file"
+    remove_file "$staged_file"
     return 1
 }
 
@@ -89,7 +85,7 @@ copy_saved() {
 # that stays down.
 link_saved_anyway() {
     case $(stat -c %a -- "$saved") in
-        *[57]) ln -- "$saved" "$staged_file" 2>/dev/null && return 0 ;;
+        *[57]) make_hard_link "$saved" "$staged_file" 2>/dev/null && return 0 ;;
     esac
     refuse_failed "restoring $saved to $path" "$output"
 }

@@ -4,8 +4,8 @@ main() {
     copy_programs "$2" "$4" etcd
     verify_program "$2" etcd "$3"
     known=$3
-    save_binary "$work/etcd" "$3" "$4" "$5"
-    rm -rf -- "$work"
+    save_binary "$work_dir/etcd" "$3" "$4" "$5"
+    remove_tree "$work_dir"
     record_image "$saved" "$3" "$2"
     emit path "$saved"
     emit copied "$copied"

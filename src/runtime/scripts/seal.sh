@@ -5,18 +5,14 @@ main() {
     # Run at the lowest priority, so that etcd is not slowed down.
     renice -n 19 -p "$$" >/dev/null 2>&1
     marker=$1.json
-    text=
-    { IFS= read -r text <"$marker"; } 2>/dev/null
+    text=$(from_file "$marker" head -n 1 2>/dev/null)
     [ -n "$text" ] || refuse missing "$marker is missing or empty"
     case $text in
         *'"sha256":'*) ;;
         *'}')
             digest_of_copy "$@"
             [ -n "$digest" ] || refuse failed "cannot read the files in $1"
-            output=$({ printf '%s\n' "${text%\}},\"sha256\":\"$digest\"}" >"$marker.part" && flush "$marker.part" && mv -f -- "$marker.part" "$marker"; } 2>&1) || {
-                rm -f -- "$marker.part"
-                refuse_failed "writing $marker" "$output"
-            }
+            write_marker "$marker" "${text%\}},\"sha256\":\"$digest\"}"
             ;;
     esac
     finish ok

@@ -2,7 +2,7 @@
 # it removes the file. With `new`, the member need not exist yet.
 main() {
     if [ "$#" -gt 3 ]; then
-        output=$(umask 022 && mkdir -p -- "${1%/*}/" 2>&1) || refuse_failed "creating ${1%/*}" "$output"
+        must "creating ${1%/*}" make_dir "${1%/*}"
     fi
     # A member of the process runtime takes its whole directory along when it is retired.
     [ -d "${1%/*}/" ] || finish ok
@@ -10,7 +10,7 @@ main() {
     if [ "$#" -gt 2 ]; then
         write_marker "$real$2" "$3"
     else
-        output=$(rm -f -- "$real$2" 2>&1) || refuse_failed "removing $real$2" "$output"
+        must "removing $real$2" remove_file "$real$2"
     fi
     finish ok
 }

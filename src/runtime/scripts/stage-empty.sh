@@ -39,14 +39,9 @@ stage() {
     [ -f "$marker" ] || refuse not-prepared "the marker file $marker does not exist, and data is never moved aside without it"
     model=$unit
     [ -d "$model" ] || model=$unit.quorate-replaced-$id
-    rm -rf -- "$part"
-    output=$({ mkdir -- "$part" && set_owner --reference="$model" -- "$part" && chmod --reference="$model" -- "$part"; } 2>&1) || {
-        rm -rf -- "$part"
-        refuse_failed "creating $part" "$output"
-    }
-    # With SELinux, etcd may need the label of its data. Most hosts have no labels.
-    chcon --reference="$model" -- "$part" 2>/dev/null
-    output=$(mv -- "$part" "$target" 2>&1) || refuse_failed "renaming $part" "$output"
+    remove_tree "$part"
+    must "creating $part" make_dir "$part" "$model"
+    must "renaming $part" rename_path "$part" "$target"
     flush "${unit%/*}/"
     ready=yes
 }

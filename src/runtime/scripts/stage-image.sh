@@ -7,7 +7,7 @@ main() {
         *' etcdctl '* | *' etcdutl '*) copy_programs "$image" "$store" etcd etcdctl etcdutl ;;
         *) copy_programs "$image" "$store" etcd ;;
     esac
-    make_store_dir "$store/$version"
+    must "creating $store/$version" make_dir "$store/$version"
     while [ $# -ge 2 ]; do
         # The controller sends the etcdutl of an image that has none.
         if [ "$1" = etcdutl ] && [ ! -f "$work/$1" ]; then
@@ -18,12 +18,12 @@ main() {
         file=$store/$version/$1
         digest "$file"
         if [ "$digest" != "$2" ]; then
-            rm -f -- "$file.sha256"
-            output=$(mv -f -- "$work/$1" "$file" 2>&1) || refuse_failed "installing $file" "$output"
+            remove_file "$file.sha256"
+            must "installing $file" rename_path "$work/$1" "$file"
         fi
         [ "$1" != etcd ] || record_image "$file" "$2" "$image"
         shift 2
     done
-    rm -rf -- "$work"
+    remove_tree "$work_dir"
     finish ok
 }

@@ -6,10 +6,6 @@ main() {
     data_dir "$data"
     [ -d "$point/member" ] || refuse missing "the rollback point $point does not exist or has no member subdirectory"
     refuse_if_changed
-    cp=
-    if cp --help 2>&1 | grep -q -e --reflink; then
-        cp=reflink
-    fi
     size=0
     copied=no
     unit_of_data
@@ -36,11 +32,11 @@ refuse_if_changed() {
     [ -z "$newer" ] || refuse changed "$newer was modified after the rollback point was taken"
     [ -f "$point.json" ] || refuse missing "$point.json, the marker file of the rollback point, does not exist"
     # A deletion leaves no newer file, so count the files too. Without its WAL, a member would start a new cluster.
-    recorded_files=$(sed -n 's/.*"files":\([0-9][0-9]*\).*/\1/p' "$point.json" | head -n 1)
+    recorded_files=$(from_file "$point.json" sed -n 's/.*"files":\([0-9][0-9]*\).*/\1/p' | head -n 1)
     count_files "$point" ${point_wal:+"$point_wal"}
     [ -z "$recorded_files" ] || [ "$recorded_files" = "$files" ] || refuse changed "$point has $files WAL and snapshot files, but had $recorded_files when it was taken"
     # Detect disk corruption now. Otherwise a member would discover it when all members are stopped.
-    was=$(sed -n 's/.*"sha256":"\([0-9a-f]*\)".*/\1/p' "$point.json" | head -n 1)
+    was=$(from_file "$point.json" sed -n 's/.*"sha256":"\([0-9a-f]*\)".*/\1/p' | head -n 1)
     [ -n "$was" ] || return 0
     digest_of_copy "$point" ${point_wal:+"$point_wal"}
     [ "$was" = "$digest" ] || refuse changed "the files in $point have been modified or corrupted since it was taken"
@@ -51,13 +47,13 @@ remove_stale_copies() {
     [ ! -e "$marker" ] || return 0
     set +f
     for other in "$unit".quorate-in-* "$unit".part.quorate-in-*; do
-        [ ! -d "$other" ] || [ "$other" = "$unit.quorate-in-$id" ] || rm -rf -- "$other"
+        [ ! -d "$other" ] || [ "$other" = "$unit.quorate-in-$id" ] || remove_tree "$other"
     done
     set -f
 }
 
 listing() {
-    (cd -- "$1" && find . -type f ! -name quorate-put-in-place -exec stat -c '%n %s %y' -- {} + 2>/dev/null | sort)
+    (enter_dir "$1" && find . -type f ! -name quorate-put-in-place -exec stat -c '%n %s %y' -- {} + 2>/dev/null | sort)
 }
 
 stage() { # FROM
@@ -70,21 +66,18 @@ stage() { # FROM
     if [ -d "$unit.quorate-replaced-$id" ] && [ -d "$unit" ] && [ "$(listing "$1")" = "$(listing "$unit")" ]; then
         return 0
     fi
-    rm -rf -- "$part"
+    remove_tree "$part"
     free=$(df -Pk -- "${unit%/*}/" | awk 'NR == 2 { print $4 + 0 }')
-    how=auto
-    if [ "$need" -ge "${free:-0}" ]; then
-        [ -n "$cp" ] || refuse no-space "a copy of $1 needs $need KB, but only $free KB are free next to $unit"
-        how=always
-    fi
-    output=$(cp -a ${cp:+"--reflink=$how"} -- "$1" "$part" 2>&1) || {
-        rm -rf -- "$part"
-        [ "$how" = auto ] || refuse no-space "a copy of $1 needs $need KB, but only $free KB are free next to $unit"
+    copier=copy_entries
+    [ "$need" -lt "${free:-0}" ] || copier=copy_by_reflink
+    output=$(copy_tree "$1" "$part" "$copier" 2>&1) || {
+        remove_tree "$part"
+        [ "$copier" = copy_entries ] || refuse no-space "a copy of $1 needs $need KB, but only $free KB are free next to $unit"
         refuse_failed "copying $1 to $part" "$output"
     }
-    sync -f -- "$part" 2>/dev/null || sync
-    output=$(mv -- "$part" "$target" 2>&1) || {
-        rm -rf -- "$part"
+    sync -f -- "$part/" 2>/dev/null || sync
+    output=$(rename_path "$part" "$target" 2>&1) || {
+        remove_tree "$part"
         refuse_failed "renaming $part" "$output"
     }
     copied=yes

@@ -25,8 +25,9 @@ main() {
     finish ok
 }
 
+# check-scripts: only root can write to /run
 save_log() {
-    mkdir -p -- "${saved_log%/*}" || return 0
+    make_dir "${saved_log%/*}" 700 || return 0
     find "${saved_log%/*}" -maxdepth 1 -name "${saved_log##*/}.*" -mmin +1440 -exec rm -f -- {} +
     # The member is down, and podman may read a long log from its beginning.
     timeout 5 "$engine" logs --timestamps --tail 2000 -- "$container" 2>&1 | cut -b 1-600 >"$saved_log.$container"

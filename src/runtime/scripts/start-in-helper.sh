@@ -1,4 +1,5 @@
 # Runs a stopped member on its own data until it serves, and stops it again. Arguments: IMAGE DATA SECONDS LINES ARGUMENT...
+# check-scripts: it runs only in a helper pod, with the member's own rights
 main() {
     find_open_image "$1" || refuse image "$output"
     refuse_if_busy "$2" ''

@@ -17,11 +17,12 @@ main() {
     # After a crash the kubelet waits for up to five minutes, unless the pod is created again.
     park_manifest
     await_pod_removed
-    output=$(mkdir -p /run/quorate 2>&1) || refuse_failed 'creating /run/quorate' "$output"
+    must 'creating /run/quorate' make_dir /run/quorate 700
     since=/run/quorate/${manifest##*/}.started
-    : >"$since"
+    stage_file "$since" 600 true
     if [ -n "$once_text" ]; then
-        output=$({ printf '%s' "$once_text" >"$once" && ln -s -- "$once" "$manifest"; } 2>&1) || refuse_failed "writing $once" "$output"
+        must "writing $once" stage_file "$once" 600 printf %s "$once_text"
+        must "creating $manifest" make_symlink "$once" "$manifest"
     else
         unpark_manifest
     fi

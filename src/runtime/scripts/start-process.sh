@@ -5,11 +5,15 @@
 # status.
 main() {
     commit_to_start
-    dir=$(cd -P -- "$1" 2>/dev/null && pwd) || refuse missing "$1 does not exist"
+    must_resolve_dir "$1"
+    dir=$resolved_path
     max=$2 lines=$3 data=$4 wal=$5
     shift 5
+    enter_home "$dir"
     exit_if_running
-    if data=$(cd -P -- "$data" 2>/dev/null && pwd) && is_busy "$data" "$wal"; then
+    must_resolve "$data"
+    data=$resolved_path
+    if [ -d "$data" ] && is_busy "$data" "$wal"; then
         exit_if_running
         describe_holder
         refuse busy "$holder_name is using $data and was not started from $dir/etcd; stop it first"
@@ -17,10 +21,10 @@ main() {
     for file in etcd args; do
         [ -f "$dir/$file" ] || refuse missing "$dir/$file does not exist"
     done
-    output=$({ : >>"$dir/log"; } 2>&1) || refuse_failed "writing $dir/log" "$output"
-    size=$(wc -c <"$dir/log")
-    : >"$dir/pid"
-    : >"$dir/exit"
+    must "writing $dir/log" append_to_file ./log true
+    size=$(from_file ./log wc -c)
+    stage_file ./pid 600 true
+    stage_file ./exit 600 true
     start "$@"
     now
     start_time=$now
@@ -45,7 +49,7 @@ finish_if_exited() {
     exit_if_running
     emit died "$exit_pid"
     report_last_exit "$dir"
-    tail -c "+$((size + 1))" "$dir/log" | tail -c 65536 | newest_lines "$lines" | emit_lines log
+    from_file ./log tail -c "+$((size + 1))" | tail -c 65536 | newest_lines "$lines" | emit_lines log
     finish ok
 }
 
@@ -54,8 +58,8 @@ finish_if_exited() {
 exit_if_running() {
     if ! is_in_pid_file "$dir"; then
         is_in_proc "$dir" || return 0
-        rm -f -- "$dir/exit"
-        printf '%s\n%s\n' "$pid" "$started" >"$dir/pid.part" && mv -f -- "$dir/pid.part" "$dir/pid"
+        remove_file ./exit
+        write_file ./pid 600 print_line "$pid$nl$started"
     fi
     emit already yes
     ready
@@ -73,18 +77,20 @@ ready() {
 
 find_exit() {
     exit_pid=
-    { read -r exit_pid; } 2>/dev/null <"$dir/exit"
+    { read -r exit_pid; } 2>/dev/null <./exit
     [ -n "$exit_pid" ]
 }
 
 # Starts the supervisor. The args and env files have one word per line, and the script's environment is not inherited.
 # The supervisor reads env itself, because its arguments are visible to every user on the host.
+# check-scripts: it works in the directory that enter_home has checked
 start() { # EXTRA-ARGUMENT...
     more=$#
-    set -- "$@" "$dir/etcd"
+    # The full path identifies the member in a list of processes, but another account may be able to redirect it.
+    if root_controls "$dir"; then set -- "$@" "$dir/etcd"; else set -- "$@" ./etcd; fi
     while IFS= read -r word || [ -n "$word" ]; do
         set -- "$@" "$word"
-    done <"$dir/args"
+    done <args
     # Rotate the extra arguments to the end.
     while [ "$more" -gt 0 ]; do
         word=$1
@@ -95,16 +101,14 @@ start() { # EXTRA-ARGUMENT...
     # shellcheck disable=SC2016 # the supervisor expands these
     env -i "PATH=$PATH" "HOME=$dir" setsid sh -c '
         trap "" HUP
-        dir=$1
         shift
-        cd "$dir" || exit 1
         (
             unset PWD OLDPWD
             [ ! -f env ] || while IFS= read -r word || [ -n "$word" ]; do
                 case $word in [A-Za-z_]*=*) command export "$word" ;; esac
             done <env
             exec "$@"
-        ) </dev/null >>"$dir/log" 2>&1 &
+        ) </dev/null >>log 2>&1 &
         child=$!
         started=
         { IFS= read -r stat <"/proc/$child/stat"; } 2>/dev/null && {
@@ -112,9 +116,9 @@ start() { # EXTRA-ARGUMENT...
             set -- ${stat##*) }
             started=${20}
         }
-        printf "%s\n%s\n" "$child" "$started" >"$dir/pid.part" && mv -f "$dir/pid.part" "$dir/pid"
+        printf "%s\n%s\n" "$child" "$started" >pid.part && mv -f pid.part pid
         wait "$child"
         code=$?
-        printf "%s\n%s\n%s\n" "$child" "$started" "$code" >"$dir/exit.part" && mv -f "$dir/exit.part" "$dir/exit"
+        printf "%s\n%s\n%s\n" "$child" "$started" "$code" >exit.part && mv -f exit.part exit
     ' runner "$dir" "$@" </dev/null >/dev/null 2>&1 &
 }

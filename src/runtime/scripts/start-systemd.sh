@@ -83,24 +83,25 @@ main() {
 
 write_drop_in() {
     drop_in=$(joining_drop_in "$unit")
-    output=$({ mkdir -p -- "${drop_in%/*}" &&
-        { systemctl show --no-pager -p ExecStart -p Restart -- "$unit" && printf '%s\n' "$own_start"; } >"$drop_in.part" &&
-        mv -f -- "$drop_in.part" "$drop_in.own" &&
-        printf '[Service]\nRestart=no\nExecStart=\nExecStart=%s\n' "$command" >"$drop_in.part" &&
-        mv -f -- "$drop_in.part" "$drop_in" && systemctl daemon-reload; } 2>&1) || {
-        rm -f -- "$drop_in.part"
+    output=$({ make_dir "${drop_in%/*}" 700 && write_file "$drop_in.own" 600 print_own_command &&
+        write_file "$drop_in" 600 printf '[Service]\nRestart=no\nExecStart=\nExecStart=%s\n' "$command" && systemctl daemon-reload; } 2>&1) || {
         remove_joining_drop_in "$unit" >/dev/null 2>&1
         refuse_failed "writing $drop_in" "$output"
     }
+}
+
+print_own_command() {
+    systemctl show --no-pager -p ExecStart -p Restart -- "$unit" && print_line "$own_start"
 }
 
 # An account other than root usually cannot create its data directory, or write to a new disk that is mounted there.
 make_data_dir() { # DATA
     find_account "$unit"
     [ -n "$account" ] && [ ! -d "$1/member" ] && ! is_writable_by "$account" "$1" || return 0
-    real=$(readlink -f -- "$1" 2>/dev/null) || real=$1
-    output=$({ (umask 022 && mkdir -p -- "${real%/*}/") && mkdir -p -- "$real" && give_to "$account" "$real"; } 2>&1) ||
-        refuse_failed "creating $1" "$output"
+    must_resolve "$1"
+    real=$resolved_path
+    must "creating $1" make_dir "$real" 700
+    must "giving $1 to $account" give_to "$account" "$real"
     ! command -v restorecon >/dev/null 2>&1 || restorecon -- "$real" >/dev/null 2>&1
 }
 

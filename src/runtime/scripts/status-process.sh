@@ -1,6 +1,7 @@
 # Reports the current process of a member of the process runtime. Arguments: DIR WANT-DIGEST.
 main() {
-    dir=$(cd -P -- "$1" 2>/dev/null && pwd) || refuse missing "$1 does not exist"
+    must_resolve_dir "$1"
+    dir=$resolved_path
     if find_process "$dir"; then
         emit active active
         report_process "$pid" "$2"

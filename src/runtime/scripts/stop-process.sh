@@ -1,7 +1,8 @@
 # Sends SIGTERM, and never any other signal, to a member of the process runtime and waits for it to exit. Arguments: DIR
 # HUNDREDTHS DATA WAL SPACE-CHECK.
 main() {
-    dir=$(cd -P -- "$1" 2>/dev/null && pwd) || refuse missing "$1 does not exist"
+    must_resolve_dir "$1"
+    dir=$resolved_path
     max=$2 data=$3 wal=$4 space_check=$5
     if ! find_process "$dir"; then
         emit was inactive
@@ -9,6 +10,8 @@ main() {
         refuse_if_in_use
         finish ok
     fi
+    # A member that could not be started again stays up.
+    [ -z "$space_check" ] || enter_home "$dir"
     check_disk_space "$data" "$wal" "$space_check"
     emit was active
     ours=$pid
@@ -31,6 +34,7 @@ main() {
     # The supervisor records the status just after the process exits.
     for _ in 1 2 3 4 5 6 7 8 9 10; do
         exit_pid=
+        # check-scripts: it is only compared with a number
         { read -r exit_pid; } 2>/dev/null <"$dir/exit"
         [ "$exit_pid" != "$ours" ] || { report_last_exit "$dir"; break; }
         short_sleep 005
@@ -40,7 +44,8 @@ main() {
 }
 
 refuse_if_in_use() {
-    data=$(cd -P -- "$data" 2>/dev/null && pwd) || return 0
+    [ -d "$data" ] && resolve_links "$data" || return 0
+    data=$resolved_path
     if is_busy "$data" "$wal"; then
         describe_holder
         refuse busy "$holder_name still has open files under $data"

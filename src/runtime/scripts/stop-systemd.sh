@@ -8,7 +8,7 @@ main() {
     emit reload "$prop_reload"
     if [ -n "$prop_dependents" ]; then
         find_dependents "$unit"
-        [ -z "$dependents" ] || printf '%s' "$dependents" >>"$(dependents_file "$unit")"
+        [ -z "$dependents" ] || append_to_file "$(dependents_file "$unit")" printf %s "$dependents"
     fi
     now
     start_time=$now
@@ -40,7 +40,7 @@ main() {
     esac
     # If the data is copied next, the copy script does this check afterward.
     [ "$space_check" != copy ] || finish ok
-    data=$(cd -P -- "$data" 2>/dev/null && pwd) || data=$3
+    ! resolve_links "$data" || data=$resolved_path
     if is_busy "$data" "$wal"; then
         describe_holder
         refuse busy "$unit is $prop_active, but $holder_name still has open files under $data"

@@ -38,7 +38,7 @@ mark() {
     member=$unit.quorate-in-$id
     [ -n "$inner" ] || member=$member/member
     [ -d "$member/snap" ] || return 0
-    output=$(touch -- "$member/quorate-put-in-place" 2>&1) || refuse_failed "writing to $member" "$output"
+    must "writing to $member" stage_file "$member/quorate-put-in-place" 600 true
     flush "$member"
 }
 
@@ -51,18 +51,19 @@ replace_wal_files() {
             number=$((number + 1))
             aside=$unit.quorate-replaced-$id.$number
         done
-        output=$({ mkdir -- "$aside" && move_wal_files "$wal_disk" "$aside" && mv -- "$unit.quorate-in-$id" "$unit.quorate-in-$id.moving"; } 2>&1) ||
+        output=$({ make_private_dir "$aside" && move_wal_files "$wal_disk" "$aside" &&
+            rename_path "$unit.quorate-in-$id" "$unit.quorate-in-$id.moving"; } 2>&1) ||
             refuse_failed "moving the files in $wal_disk aside" "$output"
     fi
     [ -d "$unit.quorate-in-$id.moving" ] || return 0
-    output=$({ move_wal_files "$unit.quorate-in-$id.moving" "$wal_disk" && rm -r -- "$unit.quorate-in-$id.moving"; } 2>&1) ||
+    output=$({ move_wal_files "$unit.quorate-in-$id.moving" "$wal_disk" && remove_tree "$unit.quorate-in-$id.moving"; } 2>&1) ||
         refuse_failed "moving the WAL to $wal_disk" "$output"
 }
 
 move_wal_files() { # FROM TO
     set +f
     for file in "$1"/*.wal; do
-        [ ! -f "$file" ] || mv -- "$file" "$2/" || return
+        [ ! -f "$file" ] || rename_path "$file" "$2/${file##*/}" || return
     done
     flush "$2/"
 }
@@ -74,14 +75,14 @@ replace() {
         # A member has run on data that was installed earlier, so move that aside too.
         number=2
         while [ -e "$aside.$number" ]; do number=$((number + 1)); done
-        output=$(mv -- "$unit" "$aside.$number" 2>&1) || refuse_failed "moving $unit aside" "$output"
+        must "moving $unit aside" rename_path "$unit" "$aside.$number"
     elif [ -e "$unit" ]; then
-        output=$(mv -- "$unit" "$aside" 2>&1) || refuse_failed "moving $unit aside" "$output"
+        must "moving $unit aside" rename_path "$unit" "$aside"
     elif [ ! -e "$aside" ]; then
         # There was no data. An empty directory records that.
-        output=$(mkdir -- "$aside" 2>&1) || refuse_failed "creating $aside" "$output"
+        must "creating $aside" make_private_dir "$aside"
     fi
-    output=$(mv -- "$unit.quorate-in-$id" "$unit" 2>&1) || refuse_failed "moving $unit.quorate-in-$id to $unit" "$output"
+    must "moving $unit.quorate-in-$id to $unit" rename_path "$unit.quorate-in-$id" "$unit"
     flush "${unit%/*}/"
     replaced=yes
 }

@@ -14,7 +14,7 @@ main() {
     open_trial "$1" "$2" "$copies" "$account"
     # The instance stays the same, for the specifiers that depend on it.
     case $service in *@*) name=quorate-trial-$nonce@${service#*@} ;; *) name=quorate-trial-$nonce.service ;; esac
-    output=$(trial_unit 2>&1 >"/run/systemd/system/$name") || {
+    output=$(stage_file "/run/systemd/system/$name" 600 trial_unit 2>&1) || {
         end_trial
         refuse_failed "writing /run/systemd/system/$name" "$output"
     }
@@ -124,6 +124,6 @@ with_own_names() {
 
 end_trial() {
     { systemctl stop -- "$name"; systemctl reset-failed -- "$name"; } >/dev/null 2>&1
-    rm -f -- "/run/systemd/system/$name"
+    remove_file "/run/systemd/system/$name"
     close_trial
 }

@@ -14,13 +14,13 @@ main() {
 }
 
 remove_marker() { # FILE
-    output=$(rm -f -- "$1" "$1.part" 2>&1) || refuse_failed "removing $1" "$output"
+    must "removing $1" remove_file "$1"
 }
 
 remove_copies() {
     set +f
     for copy in "$unit".quorate-in-* "$unit".part.quorate-in-*; do
-        [ ! -d "$copy" ] || rm -rf -- "$copy"
+        [ ! -d "$copy" ] || remove_tree "$copy"
     done
     set -f
 }

@@ -5,10 +5,11 @@
 main() {
     data=$1 wal=$2 id=$3 user=$4
     find_work_dir "$data" "$id"
-    [ -f "$work_dir/data.tar.gz" ] || refuse missing "$work_dir/data.tar.gz does not exist"
-    rm -rf -- "$work_dir/data"
-    output=$({ mkdir -- "$work_dir/data" && gzip -dc -- "$work_dir/data.tar.gz" | tar -C "$work_dir/data" -xof -; } 2>&1) || {
-        rm -rf -- "$work_dir/data"
+    [ -f "$work/data.tar.gz" ] || refuse missing "$work_dir/data.tar.gz does not exist"
+    remove_tree "$work/data"
+    # check-scripts: the working directory is private
+    output=$({ make_private_dir "$work/data" && gzip -dc -- "$work/data.tar.gz" | tar -C "$work/data" -xof -; } 2>&1) || {
+        remove_tree "$work/data"
         refuse_failed "unpacking $work_dir/data.tar.gz" "$output"
     }
     stage "$wal" "$id" "$user"

@@ -8,7 +8,9 @@ main() {
     make_account "$3"
     while IFS='|' read -r kind mode owner group content path && [ "$kind" != end ]; do
         make_account "$owner"
-        errors=$({ make_group && if [ "$kind" = directory ]; then write_directory; else write_file; fi; } 2>&1) ||
+        access=$mode
+        ! is_root || access=$mode=$owner:$group
+        errors=$({ make_group && if [ "$kind" = directory ]; then write_directory; else write_recorded_file; fi; } 2>&1) ||
             refuse_failed "writing $path" "$errors"
         ! command -v restorecon >/dev/null 2>&1 || restorecon -- "$path" >/dev/null 2>&1
     done <<INPUT
@@ -29,25 +31,20 @@ make_group() {
     case $group in *[!0-9]*) ! is_root || getent group "$group" >/dev/null || groupadd --system -- "$group" ;; esac
 }
 
-set_access() { # PATH
-    { ! is_root || chown -- "$owner:$group" "$1"; } && chmod -- "$mode" "$1"
-}
-
 # A directory that the host already has, such as /etc, stays as it is.
 write_directory() {
     [ ! -e "$path" ] || [ -z "$(find "$path/." ! -name . -prune ! -name lost+found ! -name '*.quorate.json')" ] || return 0
-    (umask 022 && mkdir -p -- "$path") && set_access "$path"
+    make_dir "$path" && set_access "$path" "$access"
 }
 
-write_file() {
+write_recorded_file() {
     part=${path%/*}/.${path##*/}.quorate-part
-    (umask 022 && mkdir -p -- "${path%/*}/") && rm -f -- "$part" || return
-    printf '%s' "$content" | base64 -d >"$part" && set_access "$part" && flush "$part" || return
+    make_dir "${path%/*}" && printf '%s' "$content" | stage_file "$part" "$access" base64 -d || return
     if [ ! -e "$path" ]; then
         list_installed "$part" '' "$path" || return
-    elif [ "$(sha256sum <"$path")" != "$(sha256sum <"$part")" ]; then
-        cp -p -- "$path" "$path.quorate-replaced-$run" && list_installed "$part" "$run" "$path" || return
+    elif [ "$(from_file "$path" sha256sum)" != "$(from_file "$part" sha256sum)" ]; then
+        copy_file "$path" "$path.quorate-replaced-$run" && list_installed "$part" "$run" "$path" || return
     fi
-    mv -f -- "$part" "$path"
+    place_file "$part" "$path"
 }
 input=$(cat)

@@ -6,29 +6,29 @@ main() {
         *"-----END "*"$kind-----") ;;
         *) refuse failed "the content for $path arrived incomplete" ;;
     esac
-    [ ! -e "$path" ] || path=$(readlink -f -- "$path")
+    if [ -e "$path" ]; then must_resolve "$path" && path=$resolved_path; fi
     # The user of a container may have no account on its host.
     case $user in *[!0-9]*) make_user && user=$user: ;; esac
     part=$path.quorate-part
-    errors=$({ rm -f -- "$part" && if [ -e "$path" ]; then stage_replacement; else stage_new; fi &&
-        flush "$part" && mv -f -- "$part" "$path"; } 2>&1) || {
-        rm -f -- "$part"
-        refuse_failed "writing $path" "$errors"
-    }
+    if [ -e "$path" ]; then must "writing $path" stage_replacement; else must "writing $path" stage_new; fi
+    must "writing $path" place_file "$part" "$path"
     flush "${path%/*}/"
     finish ok
 }
 
-# A copy has the owner, mode, ACL and label of the original.
+# The new file gets its owner, mode, ACL and label from the same open file as its other blocks.
 stage_replacement() {
-    { [ -e "$path.quorate-$run" ] || cp -a -- "$path" "$path.quorate-$run"; } &&
-        cp -a -- "$path" "$part" && mode=$(stat -c %a -- "$path") && chmod u+w -- "$part" &&
-        { printf '%s\n' "$pem" && sed "/-----BEGIN .*$kind-----/,/-----END .*$kind-----/d" "$path"; } >"$part" &&
-        chmod "$mode" -- "$part"
+    pin 5 "$path" || return
+    original=$pinned
+    [ -e "$path.quorate-$run" ] || copy_file "$original" "$path.quorate-$run" || return
+    stage_file "$part" "$original" print_replacement
+}
+
+print_replacement() {
+    print_line "$pem" && from_file "$original" sed "/-----BEGIN .*$kind-----/,/-----END .*$kind-----/d"
 }
 
 stage_new() {
-    (umask 022 && mkdir -p -- "${path%/*}/") && printf '%s\n' "$pem" >"$part" && chmod "$mode" -- "$part" &&
-        { [ -z "$user" ] || chown -- "$user" "$part"; }
+    make_dir "${path%/*}" && stage_file "$part" "$mode${user:+=$user}" print_line "$pem"
 }
 pem=$(cat)

@@ -18,24 +18,27 @@ main() {
         empty_digest=$digest
         [ -e "$requested" ] || {
             was=/dev/null
-            output=$(umask 022 && mkdir -p -- "${requested%/*}" 2>&1) || refuse_failed "creating ${requested%/*}" "$output"
+            must "creating ${requested%/*}" make_dir "${requested%/*}"
         }
     fi
     # Edit the target of a link, not the link.
-    path=$(readlink -f -- "$requested" 2>/dev/null) || path=
+    must_resolve "$requested"
+    path=$resolved_path
     [ -n "$was" ] || {
         [ -f "$path" ] || refuse missing "$requested does not exist or is not a file"
-        was=$path
+        # The new file gets its content and its owner from the same open file.
+        pin 5 "$path" || refuse failed "cannot open $path"
+        was=$pinned
     }
     staged_file=${path%/*}/.${path##*/}.quorate-new
     if [ "$mode" = discard ]; then
-        rm -f -- "$staged_file"
+        remove_file "$staged_file"
         emit state already
         finish ok
     fi
     digest "$was"
     if [ "$digest" = "$after" ]; then
-        rm -f -- "$staged_file" 2>/dev/null
+        remove_file "$staged_file" 2>/dev/null
         remove_drop_in_dir
         # An earlier attempt may have been interrupted between the rename and the reload.
         [ "$mode" = ready ] || reload_systemd
@@ -46,7 +49,7 @@ main() {
     [ -z "$saved" ] || save_settings
     if [ "$after" = "$empty_digest" ]; then
         keep_for_timer "$path"
-        output=$(rm -f -- "$staged_file" "$path" 2>&1) || refuse_failed "removing $path" "$output"
+        must "removing $path" remove_file "$staged_file" "$path"
         remove_drop_in_dir
         reload_systemd
         emit state changed
@@ -60,7 +63,7 @@ main() {
         finish ok
     fi
     keep_for_timer "$path"
-    output=$(mv -f -- "$staged_file" "$path" 2>&1) || refuse_failed "renaming $staged_file to $path" "$output"
+    must "renaming $staged_file to $path" rename_path "$staged_file" "$path"
     reload_systemd
     emit state changed
     finish ok
@@ -68,7 +71,7 @@ main() {
 
 # Removes the drop-in directory if quorate's drop-in was its only file.
 remove_drop_in_dir() {
-    [ "$reload" != ours ] || rmdir -- "${path%/*}" 2>/dev/null || return 0
+    [ "$reload" != ours ] || remove_empty_dir "${path%/*}" 2>/dev/null || return 0
 }
 
 reload_systemd() {
@@ -78,37 +81,28 @@ reload_systemd() {
 
 # Saves the old file with its owner and mode, then writes its marker file.
 save_settings() {
-    directory=${saved%/*}
-    [ -d "$directory" ] || {
-        output=$(umask 022 && mkdir -p -- "$directory" 2>&1) || refuse_failed "creating $directory" "$output"
-    }
+    must "creating ${saved%/*}" make_dir "${saved%/*}"
     digest=
     [ ! -f "$saved" ] || digest "$saved"
     if [ "$digest" != "$before" ]; then
         part=$saved.part-$$
-        output=$({ copy_old && flush "$part" && mv -f -- "$part" "$saved"; } 2>&1) || {
-            rm -f -- "$part"
+        output=$({ copy_old && place_file "$part" "$saved"; } 2>&1) || {
+            remove_file "$part"
             refuse_failed "saving $path as $saved" "$output"
         }
     fi
-    part=$saved.json.part-$$
-    output=$({ printf '%s\n' "$marker" >"$part" && mv -f -- "$part" "$saved.json"; } 2>&1) || {
-        rm -f -- "$part"
-        refuse_failed "writing $saved.json" "$output"
-    }
+    write_marker "$saved.json" "$marker"
 }
 
 copy_old() {
-    if [ "$was" = "$path" ]; then cp -p -- "$path" "$part"; else : >"$part"; fi
+    if [ "$was" = /dev/null ]; then stage_file "$part" 600 true; else copy_file "$was" "$part"; fi
 }
 
 # Writes the new file. Copies the old file's owner, mode, ACL and SELinux label first, then writes the content.
 write_staged_file() {
-    rm -f -- "$staged_file" 2>/dev/null
-    output=$({
-        { [ "$was" != "$path" ] || cp -a --attributes-only -- "$path" "$staged_file" 2>/dev/null || cp -a -- "$path" "$staged_file"; } &&
-            edit "$@" <"$was" >"$staged_file"
-    } 2>&1) && {
+    access=$was
+    [ "$was" != /dev/null ] || access=600
+    output=$(stage_file "$staged_file" "$access" from_file "$was" edit "$@" 2>&1) && {
         digest "$staged_file"
         output="$staged_file has the unexpected digest ${digest:-unreadable}"
         [ "$digest" = "$after" ]
@@ -116,10 +110,10 @@ write_staged_file() {
         flush "$staged_file"
         return 0
     }
-    rm -f -- "$staged_file" 2>/dev/null
+    remove_file "$staged_file" 2>/dev/null
     if [ -n "$reserve" ] && [ -f "$reserve" ]; then
         digest "$reserve"
-        if [ "$digest" = "$after" ] && ln -- "$reserve" "$staged_file" 2>/dev/null; then return 0; fi
+        if [ "$digest" = "$after" ] && make_hard_link "$reserve" "$staged_file" 2>/dev/null; then return 0; fi
     fi
     refuse_failed "writing $staged_file" "$output"
 }

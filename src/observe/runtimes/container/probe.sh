@@ -14,6 +14,8 @@ read_cgroups() { # PID
     while IFS= read -r line; do
         case $line in
             *libpod-conmon-* | *kubepods*) ;;
+            # An account chooses the names of its own units.
+            */user@*.service/*.service) ;;
             *libpod-*) cgroup_engine=podman cgroup_container=${line##*libpod-} ;;
             */docker[/-]*) cgroup_engine=docker cgroup_container=${line##*/docker[/-]} ;;
             *:name=systemd:*.service | 0::*.service) cgroup_unit=${line##*/} ;;
@@ -81,9 +83,9 @@ $launcher_format" "$cgroup_container" 2>/dev/null) || continue
 # Reports a file that may start the container, and queues the environment files that it names.
 report_launch_file() { # PATH
     [ -f "$1" ] && [ -r "$1" ] || return 0
-    head -c "$max" "$1" | encode "launch-file $1"
+    read_file "$1" | encode "launch-file $1"
     # shellcheck disable=SC2013 # a line each
-    for word in $(grep -aoE -e "--env-file[= ]+[\"']?/[^ \"'\\]+" "$1"); do want env "/${word#*/}"; done
+    for word in $(from_file "$1" grep -aoE -e "--env-file[= ]+[\"']?/[^ \"'\\]+"); do want env "/${word#*/}"; done
     launch_files=$launch_files$1$nl
 }
 
@@ -105,7 +107,7 @@ report_compose() { # FILE
     emit launch-compose-dir "$compose_dir"
     file=${compose_env##*,}
     file=${file:-${compose_dir%/}/.env}
-    [ ! -f "$file" ] || head -c "$max" "$file" 2>/dev/null | encode "launch-env-file $file"
+    [ ! -f "$file" ] || read_file "$file" | encode "launch-env-file $file"
     [ -z "$compose_project" ] || report_container_state docker "$(docker ps -a --format '{{.ID}} {{.Image}}' \
         --filter "label=$compose_label.project=$compose_project" --filter "label=$compose_label.service${container:+=$container}" \
         --filter "label=$compose_label.oneoff=False" 2>/dev/null | awk -v named="$container" 'named != "" || /etcd/ { print $1; exit }')"
@@ -178,7 +180,7 @@ report_bare() {
                 encode launch-bare-image
             file=$store/containers/$container.$engine_name.quorate-container
             report_launch_file "$file"
-            [ ! -r "$file.state" ] || encode launch-bare-state <"$file.state"
+            [ ! -r "$file.state" ] || from_file "$file.state" encode launch-bare-state
             report_volumes "$engine_name"
             report_container_state "$engine_name" "$own_name"
             return 0
@@ -192,7 +194,7 @@ find_unit_script() {
     script=
     for file in $exec_words; do
         case $file in */sh | */bash | */dash) continue ;; esac
-        [ ! -f "$file" ] || [ "$(head -c 4 "$file" | tr -d '\0' | cut -c 2-4)" = ELF ] || script=$file
+        [ ! -f "$file" ] || [ "$(from_file "$file" head -c 4 | tr -d '\0' | cut -c 2-4)" = ELF ] || script=$file
         break
     done
 }

@@ -26,7 +26,7 @@ unit_runs() { # PROGRAM VERB
     {
         printf '%s' "$exec_words" | tr '\n' ' '
         echo
-        [ -z "$script" ] || head -c "$max" "$script" 2>/dev/null
+        [ -z "$script" ] || read_file "$script"
     } | grep -aqE "^[^#]*($1)\"?[[:space:]]([^#]*[[:space:]])?$2([[:space:]]|\$)"
 }
 

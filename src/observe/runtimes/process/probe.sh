@@ -10,7 +10,7 @@ report_siblings() {
         [ -d "$other/data/member" ] || continue
         sibling_count=$((sibling_count + 1))
         [ "$sibling_count" -le 16 ] || break
-        token=$(sed -n '/^--initial-cluster-token=/{s///p;q;}' "$file" 2>/dev/null)
+        token=$(from_file "$file" sed -n '/^--initial-cluster-token=/{s///p;q;}' 2>/dev/null)
         [ -z "$token" ] || emit beside "${other##*/} $token"
     done
     set -f
@@ -33,20 +33,21 @@ report_managed() {
     want binary "$home/etcd"
     want data "$home/data"
     if [ -f "$home/args" ]; then
-        head -c "$max" "$home/args" 2>/dev/null | encode args
-        words=$(head -c "$max" "$home/args" 2>/dev/null)
+        read_file "$home/args" | encode args
+        words=$(read_file "$home/args")
         consider_words "$home"
     fi
     # The environment for the next start, one variable per line. The member gets no other etcd variables.
     if [ -f "$home/env" ]; then
-        words=$(head -c "$max" "$home/env" 2>/dev/null | grep -a '^ETCD_')
+        words=$(read_file "$home/env" | grep -a '^ETCD_')
         if [ -n "$words" ]; then
             consider_variables "$home"
             printf '%s\n' "$words" | grep -aviE '^[^=]*(PASSWORD|SECRET)[^=]*=' | encode managed-env
-            ! has_only_etcd_variables "$home/env" || head -c "$max" "$home/env" 2>/dev/null | encode managed-env-whole
+            ! has_only_etcd_variables "$home/env" || read_file "$home/env" | encode managed-env-whole
         fi
     fi
     if [ -f "$home/pid" ]; then
+        # check-scripts: only a number is taken from it
         IFS= read -r file_pid 2>/dev/null <"$home/pid"
         case $file_pid in
             '' | *[!0-9]*) file_pid= ;;

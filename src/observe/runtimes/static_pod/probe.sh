@@ -8,10 +8,14 @@ report_pod() {
     [ -e "$name" ] || [ "$definition" != "$parked" ] || emit manifest-parked "$parked"
     [ -f "$definition" ] || return 0
     [ -r "$definition" ] || { emit manifest-unreadable; return 0; }
-    head -c "$max" "$definition" 2>/dev/null | encode manifest
-    [ -n "$brief" ] || emit manifest-kubeadm "$(timeout 5 kubeadm version -o short 2>/dev/null)"
+    read_file "$definition" | encode manifest
+    [ -n "$brief" ] || emit manifest-kubeadm "$(kubeadm_version 2>/dev/null)"
     pod=$(pod_name "$definition")
     for file in $(stray_manifests "$name" "$pod"); do emit manifest-stray "$file"; done
+}
+
+kubeadm_version() {
+    file=$(command -v kubeadm) && open_program "$file" && run_program 5 -- version -o short
 }
 
 # An API server with several members uses external etcd. Its manifest is often moved away during a restore.
@@ -38,7 +42,7 @@ find_pod_log() {
     [ -n "$file" ]
 }
 
-print_pod_log() { find_pod_log && tail -c 262144 "$file" 2>/dev/null | cut -d ' ' -f 4-; }
+print_pod_log() { find_pod_log && from_file "$file" tail -c 262144 2>/dev/null | cut -d ' ' -f 4-; }
 
 report_pod_exit() {
     find_pod_log || return 0
@@ -67,25 +71,34 @@ report_image() { # "ENGINE IMAGE STORE"
     image=${1#* }
     image_store=${image#* } image=${image%% *}
     emit binary "image:$image"
-    program='' work=''
+    copy='' work=''
     if [ -n "${QUORATE_HELPER:-}" ]; then
-        ! find_open_image "$image" || program=$image_process/exe
-    elif find_image_tool "${1%% *}" && image_id "$image" &&
-        work=$(mktemp -d "$image_store/.image.XXXXXX" 2>/dev/null || mktemp -d /var/tmp/quorate-image.XXXXXX) &&
-        image_copy "$image" "$work" etcd; then
-        program=$work/etcd
+        ! find_open_image "$image" || copy=$image_process/exe
+    elif find_image_tool "${1%% *}" && image_id "$image" && make_work_dir && pin_private_dir 6 "$work" 2>/dev/null &&
+        image_copy "$image" "$pinned" etcd; then
+        copy=$work/etcd
     else
         set +f
         for file in "$image_store"/*/etcd*.image; do
-            if IFS=' ' read -r _ recorded 2>/dev/null <"$file" && [ "$recorded" = "$image" ]; then program=${file%.image}; fi
+            recorded=$(from_file "$file" head -n 1 2>/dev/null)
+            [ "${recorded#* }" != "$image" ] || copy=${file%.image}
         done
         set -f
     fi
-    if [ -f "$program" ]; then
-        emit file "image:$image" "$(stat -L -c '%s %a %u %U' "$program")"
-        report_digest "image:$image" "$program"
-        report_version "image:$image" "$program"
+    if [ -f "$copy" ]; then
+        emit file "image:$image" "$(stat -L -c '%s %a %u %U' "$copy")"
+        report_digest "image:$image" "$copy"
+        report_version "image:$image" "$copy" open_unprivileged
     fi
-    [ -z "$work" ] || rm -rf -- "$work"
+    [ -z "$work" ] || remove_tree "$work"
+}
+
+# Sets $work to a new private directory, in the store if that exists.
+make_work_dir() {
+    for work in "$image_store/.image.$nonce" "/var/tmp/quorate-image.$nonce"; do
+        ! make_private_dir "$work" 2>/dev/null || return 0
+    done
+    work=
+    return 1
 }
 

@@ -22,9 +22,6 @@ find_dependents() { # UNITS
 # systemd does not report a drop-in directory that was created after its last reload. It lists each file name once,
 # because drop-ins with the same name shadow each other.
 find_unread_drop_ins() {
-    unit_id=$nl$unit_state
-    unit_id=${unit_id#*"${nl}Id="}
-    unit_id=${unit_id%%"$nl"*}
     set +f
     for file in "/etc/systemd/system/$unit_id".d/*.conf "/run/systemd/system/$unit_id".d/*.conf; do
         case $files:${file##*/} in *"/${file##*/}$nl"* | *:zz-quorate-joining.conf) continue ;; esac
@@ -67,7 +64,7 @@ report_unit() {
     command -v systemctl >/dev/null 2>&1 || return 0
     show=$(systemctl show --no-pager -p Id -p LoadState -p ActiveState -p SubState -p UnitFileState -p MainPID \
         -p NeedDaemonReload -p Type -p Restart -p FragmentPath -p DropInPaths -p TimeoutStopUSec -p User \
-        -p Group -p SupplementaryGroups -p RequiredBy -p BoundBy -p ConsistsOf \
+        -p ControlGroup -p Group -p SupplementaryGroups -p RequiredBy -p BoundBy -p ConsistsOf \
         -p RuntimeDirectory -p StateDirectory -p CacheDirectory -p LogsDirectory -p ConfigurationDirectory \
         -p WorkingDirectory -p ExecStart -p EnvironmentFiles -p Environment -- "$name" 2>/dev/null)
     [ -n "$show" ] || return 0
@@ -86,6 +83,10 @@ report_unit() {
     for line in $show; do
         case $line in
             Environment=) continue ;;
+            ControlGroup=*)
+                unit_group=${line#*=}
+                continue
+                ;;
             Environment=*)
                 environment=$environment${line#*=}$nl
                 continue
@@ -103,6 +104,7 @@ report_unit() {
             *) continue ;;
         esac
         case $line in
+            Id=*) unit_id=${line#*=} ;;
             MainPID=0) ;;
             MainPID=*) main_pid=${line#*=} ;;
             FragmentPath=/*) files=${line#*=}$nl$files ;;
@@ -150,14 +152,14 @@ report_unit() {
     emit_text unit "$unit_state"
     unit_files=$files
     for file in $files; do
-        grep -aqiE 'password|secret' "$file" 2>/dev/null || head -c "$max" "$file" 2>/dev/null | encode "unit-file $file"
+        has_secret "$file" || read_file "$file" | encode "unit-file $file"
     done
     [ -n "$base" ] || base=/
     # `systemctl show` joins arguments with spaces. If the running process has the same words, none contains a space,
     # and the bus query, which would double the time, can be skipped.
     [ -z "$main_pid" ] || running_words=$(tr '\0' '\n' 2>/dev/null <"/proc/$main_pid/cmdline")$nl
     if [ -r "$own" ]; then
-        emit_text exec "$(tail -n 1 "$own")"
+        emit_text exec "$(from_file "$own" tail -n 1)"
     elif [ "$running_words" != "$exec_words" ] && command -v busctl >/dev/null 2>&1; then
         emit_text exec "$(busctl --no-pager get-property org.freedesktop.systemd1 "$object" org.freedesktop.systemd1.Service ExecStart 2>/dev/null)"
     fi
