@@ -53,12 +53,16 @@ pub enum Flaw {
     NoIdentity,
     #[error("it is not encrypted to any of the given age keys")]
     WrongIdentity,
+    #[error("it is not signed by a key in signed_by")]
+    Unsigned,
+    #[error("its revisions exceed the size limit")]
+    TooLarge,
 }
 
 impl Flaw {
     /// The others are about the reader's keys.
     pub(in crate::backup) fn is_damage(self) -> bool {
-        !matches!(self, Self::NoIdentity | Self::WrongIdentity)
+        !matches!(self, Self::NoIdentity | Self::WrongIdentity | Self::Unsigned)
     }
 }
 
@@ -101,6 +105,10 @@ impl Hinted for LogError {
             Self::NoTimes { revision, .. } => fix!(
                 "use -to-revision={revision} for the start of that period, or find a later revision with ",
                 quorate!("backup", "log")
+            ),
+            Self::Segment { flaw: Flaw::Unsigned, after, .. } => fix!(
+                "use -to-revision={after}, which is the last revision before it. If it is older than signed_by and you \
+                 trust all who can write to the store, add -allow-unsigned"
             ),
             Self::Segment { flaw, .. } if !flaw.is_damage() => {
                 fix!(

@@ -5,7 +5,7 @@
 //! tools are. The output is a directory `DIR/ID` on the controller with `snapshot.db` and/or `v2.tar.gz`, and a
 //! `manifest.json` that records what was taken and which checks were made. The directory gets its final name only after
 //! all checks have passed, so a failure or crash leaves nothing that could be mistaken for a backup. A
-//! `Repository` adds buckets and encryption.
+//! `Repository` adds buckets, encryption and signatures.
 //!
 //! The comparisons are valid while the cluster accepts writes: the v3 key space is compared at one revision, and the v2
 //! key space by the rules of [`v2_compare`]. This module never stops, changes or restores the cluster itself.
@@ -22,6 +22,8 @@ mod formats;
 pub(crate) mod fuzzing;
 pub(crate) mod log;
 mod log_error;
+mod origin;
+mod pruning;
 mod rename;
 mod repository;
 mod restoring;
@@ -43,8 +45,12 @@ pub use formats::opened::{BackupFile, Opened};
 pub use formats::pack::Packed;
 pub use formats::removed::removed_members;
 pub(crate) use formats::scope::{BackupScope, Owner};
+pub(crate) use formats::signing::load_signing_key;
+pub(crate) use formats::trust::Trust;
 pub use formats::unfinished::{begin_restore, end_restore, unfinished_restore};
 pub(crate) use formats::{retention, saved_keys};
+pub(crate) use origin::Sifted;
+pub(crate) use pruning::why_not_counted;
 pub(crate) use rename::rename;
 pub use repository::verify_stored;
 pub(crate) use repository::{PendingBackup, Repository};

@@ -2,18 +2,26 @@
 
 use super::error::BackupError;
 use super::formats::directory;
-use super::formats::manifest::{CHECKSUM_FILE, Manifest, StoredBackup};
+use super::formats::manifest::{CHECKSUM_FILE, FILE, Manifest, StoredBackup};
 use super::formats::scope::Owner;
+use super::formats::trust::Trust;
 use super::log::change_log::ChangeLog;
 use super::repository::Repository;
 use super::stores::branch_store::BranchStore;
 use super::stores::copy::{self, Job};
-use super::stores::folder;
 use super::stores::folder::interface::Folder;
+use super::stores::{folder, signed};
 use crate::atomic_file::{self, WriteMode};
+use crate::crypto::SigningKey;
 
-/// Returns the number of backups. Those in a bucket are copied and verified before they are removed.
-pub(crate) fn rename(old: Owner<'_>, new: Owner<'_>) -> Result<usize, BackupError> {
+/// Returns the number of backups. Those in a bucket are copied and verified before they are removed. Those that
+/// were signed are signed again with `key`, because a manifest has the name.
+pub(crate) fn rename(
+    old: Owner<'_>,
+    new: Owner<'_>,
+    trust: &Trust,
+    key: Option<&SigningKey>,
+) -> Result<usize, BackupError> {
     let from = Repository::of(old.policy);
     let to = Repository::of(new.policy);
     let mut backups = from.list()?.complete;
@@ -21,17 +29,22 @@ pub(crate) fn rename(old: Owner<'_>, new: Owner<'_>) -> Result<usize, BackupErro
     let restoring = from.unfinished_restores(&backups)?;
     let source = folder::of(old.policy);
     let target = folder::of(new.policy);
-    for StoredBackup { path, manifest } in &backups {
+    for backup @ StoredBackup { path, manifest } in &backups {
         let renamed = StoredBackup {
             path: path.clone(),
             manifest: Manifest { cluster: new.scope.cluster.clone(), ..manifest.clone() },
         };
+        let original = from.folder(backup);
+        let renamed_text = renamed.manifest.text();
+        // An interrupted attempt may have replaced the signature, and not yet the manifest.
+        let was_signed = from.is_signed(backup, trust)? || signed::is_signed(&*original, FILE, &renamed_text, trust)?;
+        let key = key.filter(|_| was_signed);
         if source.is_local() || target.is_local() {
+            signed::write_signature(&*original, FILE, &renamed_text, key)?;
             rewrite_manifest(&renamed)?;
             continue;
         }
-        let original = source.child(&manifest.id);
-        let write = |to: &dyn Folder| copy::copy_backup(&*original, to, &renamed.manifest, &[], &Job::default());
+        let write = |to: &dyn Folder| copy::copy_backup(&*original, to, &renamed.manifest, &[], key, &Job::default());
         match target.add_backup(&manifest.id, &write) {
             Ok(_) | Err(BackupError::AlreadyThere { .. }) => {}
             Err(error) => return Err(error),

@@ -11,7 +11,7 @@ use super::error::BackupError;
 use super::formats::damage::{self, Stamp};
 use super::formats::directory::PartDir;
 use super::formats::identities::Identities;
-use super::formats::manifest::{self, Listing, Manifest, Pruning, SNAPSHOT, StoredBackup, V2_ARCHIVE, decide_pruning};
+use super::formats::manifest::{self, Listing, Manifest, SNAPSHOT, StoredBackup, V2_ARCHIVE};
 use super::formats::opened::{BackupFile, Opened, Origin, PlainCopy};
 use super::formats::scope::BackupScope;
 use super::formats::unfinished;
@@ -21,6 +21,8 @@ use super::stores::folder::{self, LocalFolder};
 use super::taking::request::{Progress, Request};
 use super::taking::take::{self, HiddenBackup};
 use super::taking::v3_compare::LiveMember;
+use crate::crypto::SigningKey;
+use crate::facts::origin::Doubts;
 use crate::facts::setup::ClusterSetup;
 use crate::spec::model::{BackupPolicy, StoreLocation};
 use crate::store::Bucket;
@@ -28,7 +30,7 @@ use crate::units::Bytes;
 
 #[derive(Debug, Clone)]
 pub(crate) struct Repository {
-    root: Arc<dyn Folder>,
+    pub(super) root: Arc<dyn Folder>,
     /// For new backups. Each existing one has its own.
     recipients: Vec<String>,
 }
@@ -129,58 +131,34 @@ impl Repository {
     pub async fn keep(
         &self,
         pending: PendingBackup,
+        key: Option<&SigningKey>,
         progress: &(dyn Fn(Progress) + Send + Sync),
     ) -> Result<(StoredBackup, Option<PlainCopy>), BackupError> {
+        pending.hidden.sign(key)?;
         let plain = pending.hidden.keep()?;
         let Some(scratch) = pending.scratch else { return Ok((plain, None)) };
         let of = plain.manifest.size();
-        let stored = self.store(&plain, &|done| progress(Progress::Storing { done, of })).await?;
+        let stored = self.store(&plain, key, &|done| progress(Progress::Storing { done, of })).await?;
         Ok((stored, Some(PlainCopy::below(scratch, plain.path))))
     }
 
-    /// Copies a local backup here.
+    /// Copies a local backup here, and signs it with `key`.
     pub async fn store(
         &self,
         local: &StoredBackup,
+        key: Option<&SigningKey>,
         progress: &(dyn Fn(Bytes) + Send + Sync),
     ) -> Result<StoredBackup, BackupError> {
         let this = self.clone();
+        let key = key.cloned();
         let StoredBackup { path, manifest } = local.clone();
         in_background(progress, move |job| {
             let from = LocalFolder(path);
-            let write = |to: &dyn Folder| copy::copy_backup(&from, to, &manifest, &this.recipients, job);
+            let write = |to: &dyn Folder| copy::copy_backup(&from, to, &manifest, &this.recipients, key.as_ref(), job);
             let copied = this.root.add_backup(&manifest.id, &write)?;
             Ok(StoredBackup { path: this.root.path().join(&manifest.id), manifest: copied })
         })
         .await
-    }
-
-    /// Decides which of the cluster's own backups to remove.
-    pub fn pruning(
-        &self,
-        scope: &BackupScope,
-        keep: u32,
-        needed: &BTreeMap<String, String>,
-    ) -> Result<Pruning, BackupError> {
-        let own = Listing { complete: scope.own(self.list()?), broken: Vec::new() };
-        Ok(decide_pruning(own, &scope.cluster, keep, needed))
-    }
-
-    /// Removes the backups that [`Self::pruning`] selects, except those that the store retains, and returns their IDs.
-    pub fn prune(
-        &self,
-        scope: &BackupScope,
-        keep: u32,
-        needed: &BTreeMap<String, String>,
-    ) -> Result<Vec<String>, BackupError> {
-        let mut removed = Vec::new();
-        for backup in self.pruning(scope, keep, needed)?.remove {
-            if self.root.remove_backup(&backup.manifest.id)? {
-                removed.push(backup.manifest.id);
-            }
-        }
-        self.root.sweep()?;
-        Ok(removed)
     }
 
     /// Reads a backup and verifies it against its manifest. Without identities, that covers only the ciphertext of an
@@ -238,7 +216,21 @@ impl Repository {
         scratch: &Path,
         progress: &(dyn Fn(Bytes) + Send + Sync),
     ) -> Result<Opened, BackupError> {
-        if self.is_plain_and_local(&backup) || backup.manifest.parts().is_empty() {
+        if self.is_plain_and_local(&backup) {
+            return open_stored(backup, progress).await;
+        }
+        self.open_copy(backup, identities, scratch, progress).await
+    }
+
+    /// Like [`Self::open`], but never uses the files in place, where the store's writers could replace them after the check.
+    pub async fn open_copy(
+        &self,
+        backup: StoredBackup,
+        identities: &Identities,
+        scratch: &Path,
+        progress: &(dyn Fn(Bytes) + Send + Sync),
+    ) -> Result<Opened, BackupError> {
+        if backup.manifest.parts().is_empty() {
             return open_stored(backup, progress).await;
         }
         if backup.manifest.encryption.is_some() && identities.is_empty() {
@@ -250,7 +242,14 @@ impl Repository {
         in_background(progress, move |job| {
             let dir = scratch.path().to_owned();
             let plain = Some(PlainCopy::in_scratch(scratch));
-            let mut opened = Opened { kept: backup, snapshot: None, v2_archive: None, plain, origin: Origin::Stored };
+            let mut opened = Opened {
+                kept: backup,
+                snapshot: None,
+                v2_archive: None,
+                plain,
+                origin: Origin::Stored,
+                doubts: Doubts::default(),
+            };
             for part in &opened.kept.manifest.parts() {
                 let mut sink = LocalFolder(dir.clone()).create(part.name)?;
                 let path = dir.join(part.name);
@@ -286,7 +285,7 @@ impl Repository {
         self.root.is_local() && backup.manifest.encryption.is_none()
     }
 
-    fn folder(&self, backup: &StoredBackup) -> Arc<dyn Folder> {
+    pub(super) fn folder(&self, backup: &StoredBackup) -> Arc<dyn Folder> {
         // A directory that the user has named may be anywhere.
         if self.root.is_local() {
             Arc::new(LocalFolder(backup.path.clone()))
@@ -320,7 +319,7 @@ pub(in crate::backup) async fn open_stored(
         let reason = "its manifest lists nothing to restore".to_owned();
         return Err(BackupError::Damaged { path: kept.path, reason });
     }
-    Ok(Opened { kept, snapshot, v2_archive, plain: None, origin: Origin::Stored })
+    Ok(Opened { kept, snapshot, v2_archive, plain: None, origin: Origin::Stored, doubts: Doubts::default() })
 }
 
 pub(in crate::backup) fn choose(listing: Listing, dir: &Path, which: &str) -> Result<StoredBackup, BackupError> {

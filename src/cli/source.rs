@@ -1,4 +1,4 @@
-//! The arguments that choose a backup, or a moment of the change log.
+//! The arguments that choose a backup, or a moment of the change log, and say how far to trust it.
 
 use clap::Args;
 
@@ -30,6 +30,20 @@ impl SourceOptions {
             None if self.from_hosts => RestoreOrigin::Hosts,
             None => RestoreOrigin::Backup(self.backup.clone().unwrap_or_default()),
         }
+    }
+}
+
+#[derive(Debug, Args)]
+pub(super) struct TrustOptions {
+    /// Accept backups, records and change logs that no key in signed_by has signed, such as older ones.
+    #[arg(long)]
+    pub allow_unsigned: bool,
+}
+
+impl TrustOptions {
+    /// Returns the option for a command that is suggested or repeated.
+    pub(super) fn option(&self) -> Option<String> {
+        self.allow_unsigned.then(|| "-allow-unsigned".to_owned())
     }
 }
 

@@ -1,13 +1,15 @@
-//! Selects the crypto provider for TLS, which the HTTP client and the etcd client both use, and encrypts backups.
+//! Selects the crypto provider for TLS, which the HTTP client and the etcd client both use, and encrypts and signs backups.
 
 #[cfg_attr(not(feature = "encryption"), path = "without_encryption.rs")]
 mod encryption;
+mod signatures;
 
 pub(crate) use encryption::{Encryptor, Identity, decrypt, parse_identities};
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::crypto::WebPkiSupportedAlgorithms;
 use rustls::{CertificateError, DigitallySignedStruct};
 use rustls_pki_types::SubjectPublicKeyInfoDer;
+pub(crate) use signatures::{KeyError, SigningKey, is_public_key, is_signed_by};
 
 use crate::units::MissingFeature;
 

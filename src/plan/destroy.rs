@@ -264,6 +264,8 @@ fn removal_step(member: &SurveyedMember<'_>) -> Step {
     let action = InstallAction {
         member: member.view.name.clone(),
         files: Vec::new(),
+        directories: Vec::new(),
+        programs: Vec::new(),
         reissued: Vec::new(),
         restore_arguments: Vec::new(),
         removes: true,

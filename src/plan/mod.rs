@@ -41,6 +41,7 @@ pub(crate) mod maintenance;
 pub(crate) mod membership;
 pub mod model;
 pub(crate) mod needs;
+pub(crate) mod origin;
 mod pass;
 pub(crate) mod past_changes;
 pub(crate) mod path;

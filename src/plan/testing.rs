@@ -93,6 +93,7 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
         tools: Default::default(),
         hooks: Vec::new(),
         updates_kubeadm: false,
+        backup_signers: Vec::new(),
         maintenance: None,
         members: names.iter().enumerate().map(member).collect(),
         runtime: Runtime::Systemd(Systemd {

@@ -42,6 +42,7 @@ pub(crate) use planning::certificates::ClientSubject;
 pub use planning::plan::Planned;
 #[cfg(any(test, feature = "sim"))]
 pub(crate) use stored::history::outcome_after;
+pub(crate) use stored::origin::doubts_about;
 #[cfg(any(test, feature = "sim"))]
 pub(crate) use stored::past_changes::changes;
 pub use stored::records::{

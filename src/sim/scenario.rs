@@ -282,6 +282,7 @@ fn cluster(rng: &mut Rng, members: usize, declared: &Version) -> Cluster {
         tools: Default::default(),
         hooks: Vec::new(),
         updates_kubeadm: false,
+        backup_signers: Vec::new(),
         maintenance: None,
         members: (0..members).map(|no| declared_member(name(no), no)).collect(),
         runtime: if rng.percent(70) {

@@ -94,6 +94,9 @@ pub struct Cluster {
     pub settings: BTreeMap<String, String>,
     pub rollout: Rollout,
     pub backup: BackupPolicy,
+    /// The public keys in `signed_by` of the `backup` block.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) backup_signers: Vec<String>,
     pub rollback_points: RollbackPoints,
     /// The store that holds its runs and its lock, unless the state is local.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -86,6 +86,7 @@ pub(super) const RUNS: &str = "runs";
 pub(super) const PLAN: &str = "plan.json";
 pub(super) const JOURNAL: &str = "journal.jsonl";
 const LOGS: &str = "logs.json";
+const BACKUP: &str = "backup.json";
 pub(super) const COMMAND: &str = "command.json";
 pub(super) const REPORT: &str = "report.html";
 
@@ -168,6 +169,15 @@ impl State {
     /// Returns the saved command, if any.
     pub fn command(&self, id: &str) -> Option<Vec<u8>> {
         self.read_run_file(id, COMMAND)
+    }
+
+    /// Saves the manifest of the backup that a run has taken, which has the digests of its files.
+    pub(crate) fn keep_backup_manifest(&self, id: &str, manifest: &[u8]) -> Result<(), StateError> {
+        self.write_run_file(id, BACKUP, manifest)
+    }
+
+    pub(crate) fn backup_manifest(&self, id: &str) -> Option<Vec<u8>> {
+        self.read_run_file(id, BACKUP)
     }
 
     fn read_run_file(&self, id: &str, name: &str) -> Option<Vec<u8>> {

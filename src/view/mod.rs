@@ -68,6 +68,7 @@ pub use progress::reporter::{Clock, ProgressFormat, Reporter};
 pub use progress::summary::{RunSummary, summary_text};
 pub use records::backups::backups_text;
 pub use records::history::{RunRecord, RunState, history_json, history_text, runs_json, runs_text};
+pub(crate) use records::maintenance::warnings_text;
 pub use records::maintenance::{
     CleanReport, KeptBackup, Left, PruneReport, Verified, active_run_text, backup_list_json, backup_list_text,
     clean_done_text, clean_json, clean_text, prune_json, prune_text, stale_lock_text, unlock_json, unlock_text,

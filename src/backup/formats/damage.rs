@@ -9,6 +9,7 @@ use std::os::unix::fs::MetadataExt as _;
 use crate::backup::error::BackupError;
 use crate::etcd::snapshot::SnapshotFileError;
 use crate::store::Listed;
+use crate::units::Timestamp;
 
 /// The name of the marker in a backup's folder, and the extension of that of a segment.
 pub(in crate::backup) const MARKER: &str = "damaged";
@@ -29,6 +30,11 @@ impl Stamp {
 
     pub fn of_object(object: &Listed) -> Self {
         Self { size: object.size, changed: (object.modified, 0) }
+    }
+
+    /// Whoever writes the file cannot choose this time.
+    pub fn changed_at(self) -> Timestamp {
+        Timestamp(u64::try_from(self.changed.0).unwrap_or_default().saturating_mul(1000))
     }
 
     /// Whether a marker with this stamp still describes the file.

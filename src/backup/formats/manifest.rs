@@ -12,6 +12,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::damage::{self, Stamp};
 use super::directory::{self, BRANCH_FOLDER, LOG_FOLDER};
+use super::limits::{self, MAX_DATA_SIZE, MAX_RECORD_SIZE, MAX_SETUP_SIZE};
 use super::setup_files::SetupFiles;
 use crate::backup::error::BackupError;
 use crate::erased::Order as _;
@@ -19,7 +20,7 @@ use crate::etcd::{KeyDigest, snapshot};
 use crate::facts::identity::IdentityRecord;
 use crate::spec::model::Verify;
 use crate::units::{
-    Bytes, ClusterId, ClusterName, Hasher, MemberId, MemberName, Minor, RaftIndex, Revision, Sha256, Version,
+    Bytes, ClusterId, ClusterName, Hasher, MemberId, MemberName, Minor, RaftIndex, Revision, Sha256, Timestamp, Version,
 };
 
 pub(in crate::backup) const FILE: &str = "manifest.json";
@@ -28,8 +29,6 @@ pub(in crate::backup) const CHECKSUM_FILE: &str = "manifest.json.sha256";
 pub(in crate::backup) const SNAPSHOT: &str = "snapshot.db";
 pub(in crate::backup) const V2_ARCHIVE: &str = "v2.tar.gz";
 const FORMAT: u32 = 1;
-/// The maximum size of a manifest.
-pub(in crate::backup) const MAX_MANIFEST_SIZE: u64 = 1024 * 1024;
 
 /// The newest backup of each etcd minor version is kept until the cluster's newest backup is this much younger. It is
 /// the only way to roll back across several rungs.
@@ -227,11 +226,17 @@ impl Manifest {
         v3.into_iter().chain(v2).collect()
     }
 
-    /// Returns the names and contents of the checksum file and the manifest, in the order to write them.
-    pub(in crate::backup) fn files(&self) -> [(&'static str, Vec<u8>); 2] {
+    /// Returns the content of its file.
+    pub(crate) fn text(&self) -> Vec<u8> {
         // Strings and numbers always serialize.
         let mut text = serde_json::to_vec_pretty(self).unwrap_or_default();
         text.push(b'\n');
+        text
+    }
+
+    /// Returns the names and contents of the checksum file and the manifest, in the order to write them.
+    pub(in crate::backup) fn files(&self) -> [(&'static str, Vec<u8>); 2] {
+        let text = self.text();
         [(CHECKSUM_FILE, format!("{}  {FILE}\n", Sha256::of(&text)).into_bytes()), (FILE, text)]
     }
 
@@ -245,11 +250,7 @@ impl Manifest {
     pub(in crate::backup) fn read(dir: &Path) -> Result<Self, BackupError> {
         let path = dir.join(FILE);
         let file_error = |reason: String| BackupError::Damaged { path: path.clone(), reason };
-        let size = path.metadata().map_err(|error| file_error(error.to_string()))?.len();
-        if size > MAX_MANIFEST_SIZE {
-            return Err(file_error(format!("{size} bytes is too large for a manifest")));
-        }
-        let text = std::fs::read(&path).map_err(|error| file_error(error.to_string()))?;
+        let text = limits::read(&path, MAX_RECORD_SIZE).map_err(|error| file_error(error.to_string()))?;
         Self::parse(&text, read_checksum(&dir.join(CHECKSUM_FILE)).map_err(file_error)?.as_deref(), dir)
     }
 
@@ -269,7 +270,25 @@ impl Manifest {
                 head.format
             )));
         }
-        serde_json::from_slice(text).map_err(|error| file_error(format!("not a manifest: {error}")))
+        let manifest: Self =
+            serde_json::from_slice(text).map_err(|error| file_error(format!("not a manifest: {error}")))?;
+        match manifest.declared_sizes().into_iter().find(|(size, max)| size > max) {
+            Some((size, max)) => Err(file_error(format!("it lists a file of {size}, but the limit is {max}"))),
+            None => Ok(manifest),
+        }
+    }
+
+    /// Returns each size that decides how much of a file is read, with its limit.
+    fn declared_sizes(&self) -> Vec<(Bytes, Bytes)> {
+        let mut sizes = Vec::new();
+        for part in self.parts() {
+            sizes.push((part.size.max(part.stored_size()), MAX_DATA_SIZE));
+        }
+        if let Some(setup) = &self.setup {
+            sizes.push((setup.public.size, MAX_SETUP_SIZE));
+            sizes.extend(setup.encrypted.as_ref().map(|file| (file.size, MAX_SETUP_SIZE)));
+        }
+        sizes
     }
 }
 
@@ -282,7 +301,7 @@ async fn write_synced(path: &Path, bytes: &[u8]) -> Result<(), BackupError> {
 
 fn read_checksum(sum: &Path) -> Result<Option<Vec<u8>>, String> {
     let mut line = Vec::new();
-    match std::fs::File::open(sum).and_then(|file| file.take(MAX_CHECKSUM_FILE_SIZE).read_to_end(&mut line)) {
+    match limits::open(sum).and_then(|file| file.take(MAX_CHECKSUM_FILE_SIZE).read_to_end(&mut line)) {
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(format!("its digest cannot be read: {}: {error}", sum.display())),
         Ok(_) => Ok(Some(line)),
@@ -329,9 +348,9 @@ pub struct Broken {
 
 impl Listing {
     pub(in crate::backup) fn sort(&mut self) {
-        self.complete.order_by(|one, other| {
-            (&one.manifest.taken_at, &one.manifest.id).cmp(&(&other.manifest.taken_at, &other.manifest.id))
-        });
+        // As text, a time with an offset or an invalid one could sort last.
+        let time = |backup: &StoredBackup| Timestamp::parse(&backup.manifest.taken_at);
+        self.complete.order_by(|one, other| (time(one), &one.manifest.id).cmp(&(time(other), &other.manifest.id)));
     }
 
     /// Returns the complete backup with this ID, if any, or the error if that backup is broken.
@@ -345,14 +364,13 @@ impl Listing {
 
 /// Reads all manifests. A missing directory has no backups.
 pub fn list(dir: &Path) -> Result<Listing, BackupError> {
-    let entries = match std::fs::read_dir(dir) {
+    let entries = match limits::entries(dir) {
         Ok(entries) => entries,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Listing::default()),
         Err(error) => return Err(BackupError::file(dir, &error)),
     };
     let mut listing = Listing::default();
     for entry in entries {
-        let entry = entry.map_err(|error| BackupError::file(dir, &error))?;
         let path = entry.path();
         let hidden = entry.file_name().to_string_lossy().starts_with('.');
         let is_reserved = entry.file_name() == LOG_FOLDER || entry.file_name() == BRANCH_FOLDER;
@@ -476,6 +494,14 @@ pub(in crate::backup) async fn verify_plain(
     backup: &StoredBackup,
     progress: &(dyn Fn(Bytes) + Send + Sync),
 ) -> Result<Option<Sha256>, BackupError> {
+    for part in backup.manifest.parts() {
+        // The checks below read each file to its end.
+        let path = backup.path.join(part.name);
+        if path.metadata().is_ok_and(|found| !found.is_file() || found.len() > MAX_DATA_SIZE.0) {
+            let reason = format!("it is not a regular file of at most {MAX_DATA_SIZE}");
+            return Err(BackupError::Damaged { path, reason });
+        }
+    }
     let mut whole = None;
     if let Some(v3) = &backup.manifest.v3 {
         whole = Some(snapshot::verify_and_digest(&backup.path.join(SNAPSHOT), Some(v3.sha256), progress).await?.1);
@@ -733,6 +759,14 @@ mod tests {
         let removed: Vec<_> = pruning.remove.iter().map(|backup| backup.manifest.id.as_str()).collect();
         assert_eq!(removed, ["a", "b"]);
         assert_eq!(pruning.keep[0].1, "the newest of etcd 3.4, kept for 30 days");
+    }
+
+    #[test]
+    fn a_manifest_cannot_choose_how_much_is_read() {
+        let v3 = V3Content { size: Bytes(u64::MAX), ..v3_content() };
+        let text = Manifest { v3: Some(v3), ..manifest("a", "prod", "2026-11-21T01:00:00Z") }.text();
+        let error = Manifest::parse(&text, None, Path::new("a")).unwrap_err().to_string();
+        assert!(error.contains("but the limit is"), "{error}");
     }
 
     #[tokio::test]

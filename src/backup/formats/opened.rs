@@ -6,6 +6,7 @@ use std::sync::Arc;
 use super::directory::PartDir;
 use super::manifest::{Manifest, StoredBackup};
 use crate::backup::error::BackupError;
+use crate::facts::origin::Doubts;
 use crate::units::{Bytes, Sha256};
 
 /// A backup whose files match its manifest.
@@ -17,6 +18,8 @@ pub struct Opened {
     /// Holds the files, if the backup is in a bucket or encrypted.
     pub(crate) plain: Option<PlainCopy>,
     pub(crate) origin: Origin,
+    /// What is not proved about who wrote it.
+    pub(crate) doubts: Doubts,
 }
 
 impl Opened {
@@ -25,7 +28,7 @@ impl Opened {
         let file = |size, sha256| BackupFile { path: PathBuf::new(), size, sha256 };
         let snapshot = kept.manifest.v3.as_ref().map(|part| file(part.size, part.sha256));
         let v2_archive = kept.manifest.v2.as_ref().map(|part| file(part.size, part.sha256));
-        Self { kept, snapshot, v2_archive, plain: None, origin: Origin::Stored }
+        Self { kept, snapshot, v2_archive, plain: None, origin: Origin::Stored, doubts: Doubts::default() }
     }
 
     /// Whether this is a plain snapshot file. Its manifest was derived from the file, and names no cluster or member.

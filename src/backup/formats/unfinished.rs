@@ -7,6 +7,7 @@ use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::Path;
 
 use super::directory::{PRIVATE_FILE, sync_dir};
+use super::limits;
 use crate::backup::error::BackupError;
 
 pub(in crate::backup) const NAME: &str = "being-restored.json";
@@ -38,7 +39,7 @@ pub fn end_restore(backup: &Path) -> Result<(), BackupError> {
 /// Returns who started a restore of this backup and has not finished it. An unreadable marker file still counts, and
 /// yields an empty string.
 pub fn unfinished_restore(backup: &Path) -> Option<String> {
-    let file = match File::open(backup.join(NAME)) {
+    let file = match limits::open(&backup.join(NAME)) {
         Err(error) if error.kind() == ErrorKind::NotFound => return None,
         Err(_) => return Some(String::new()),
         Ok(file) => file,

@@ -1,6 +1,7 @@
 //! The unit of a segment: whole revisions, compressed and perhaps encrypted, between a plain header and a checksum.
 //!
-//! Blocks stand alone. So segments are merged by concatenation, and checked, without a private key.
+//! Blocks stand alone. So segments are merged by concatenation, and checked, without a private key. A signed block has
+//! its signature at the end of the header.
 
 use std::collections::BTreeMap;
 use std::io::{self, Read, Write as _};
@@ -12,12 +13,17 @@ use prost::Message as _;
 
 use super::catalog::{Extent, TimelineId};
 use crate::backup::formats::identities::Identities;
+use crate::backup::formats::limits::{self, MAX_SEGMENT_SIZE};
+use crate::backup::formats::trust::{InState, Provenance, Trust};
 use crate::backup::log_error::Flaw;
-use crate::crypto::DecryptError;
+use crate::crypto::{DecryptError, SigningKey};
 use crate::etcd::{HashKv, Transaction};
-use crate::units::{Revision, Sha256, Timestamp};
+use crate::facts::origin::{Doubt, StoredContent};
+use crate::units::{Bytes, Revision, Sha256, Timestamp};
 
 const MAGIC: &[u8; 8] = b"QRTLOG01";
+/// The name that blocks are signed under.
+const SIGNED_NAME: &str = "block";
 
 #[derive(Clone, PartialEq, prost::Message)]
 pub(super) struct Header {
@@ -34,6 +40,19 @@ pub(super) struct Header {
     pub tail: Option<u64>,
     #[prost(bool, tag = "6")]
     pub is_encrypted: bool,
+    /// See [`signed_content`].
+    #[prost(string, tag = "7")]
+    pub signature: String,
+}
+
+/// Returns what a signature covers: the header before the signature, and the body.
+fn signed_content(unsigned_header: &[u8], body: &[u8]) -> Vec<u8> {
+    [unsigned_header, &Sha256::of(body).0].concat()
+}
+
+/// Returns the bytes that a signature adds to an encoded header.
+fn signature_field(signature: String) -> Vec<u8> {
+    Header { signature, ..Header::default() }.encode_to_vec()
 }
 
 #[derive(Clone, PartialEq, prost::Message)]
@@ -68,7 +87,12 @@ impl From<Checkpoint> for HashKv {
 }
 
 /// `payload` is an encoded [`Payload`].
-pub(super) fn encode(header: Header, payload: &[u8], recipients: &[String]) -> io::Result<Vec<u8>> {
+pub(super) fn encode(
+    header: Header,
+    payload: &[u8],
+    recipients: &[String],
+    key: Option<&SigningKey>,
+) -> io::Result<Vec<u8>> {
     let is_encrypted = !payload.is_empty() && !recipients.is_empty();
     let mut body = Vec::new();
     if !payload.is_empty() {
@@ -82,7 +106,11 @@ pub(super) fn encode(header: Header, payload: &[u8], recipients: &[String]) -> i
         encrypting.write_all(&body)?;
         body = encrypting.finish()?;
     }
-    let header = Header { is_encrypted, ..header }.encode_to_vec();
+    let mut header = Header { is_encrypted, ..header }.encode_to_vec();
+    if let Some(key) = key {
+        let signature = key.sign(SIGNED_NAME, &signed_content(&header, &body))?;
+        header.extend(signature_field(signature));
+    }
     let size = |part: &[u8]| u32::try_from(part.len()).map(u32::to_be_bytes).map_err(io::Error::other);
     let mut block = [&MAGIC[..], &size(&header)?, &size(&body)?, &header, &body].concat();
     block.extend(Sha256::of(&block).0);
@@ -92,6 +120,7 @@ pub(super) fn encode(header: Header, payload: &[u8], recipients: &[String]) -> i
 /// A block that matches its checksum.
 pub(super) struct Block<'a> {
     pub header: Header,
+    encoded_header: &'a [u8],
     body: &'a [u8],
 }
 
@@ -111,7 +140,7 @@ impl<'a> Block<'a> {
         if Sha256::of(&bytes[..bytes.len() - rest.len() - checksum.len()]).0 != checksum {
             return Err(Flaw::Checksum);
         }
-        Ok((Self { header: Header::decode(header).map_err(|_| Flaw::Format)?, body }, rest))
+        Ok((Self { header: Header::decode(header).map_err(|_| Flaw::Format)?, encoded_header: header, body }, rest))
     }
 
     pub fn size(&self) -> u64 {
@@ -123,8 +152,32 @@ impl<'a> Block<'a> {
         Extent { after: Revision(after), last: Revision(last), until: Timestamp(until) }
     }
 
+    /// Refuses a block that lacks a required signature, and otherwise returns the doubts about it.
+    pub fn check_origin(&self, trust: &Trust) -> Result<Vec<Doubt>, Flaw> {
+        let found = Provenance {
+            is_signed: trust.expects_signatures() && self.is_signed(trust),
+            in_state: InState::Unknown,
+            is_encrypted: self.header.is_encrypted || self.body.is_empty(),
+            // The listing has left such segments out.
+            is_dated_in_future: false,
+        };
+        let doubts = trust.doubts(&StoredContent::ChangeLog, &found);
+        if trust.refuses(&doubts).is_some() { Err(Flaw::Unsigned) } else { Ok(doubts) }
+    }
+
+    fn is_signed(&self, trust: &Trust) -> bool {
+        let signature = &self.header.signature;
+        let field = signature_field(signature.clone());
+        let Some(unsigned_header) = self.encoded_header.strip_suffix(field.as_slice()) else { return false };
+        trust.verifies(SIGNED_NAME, &signed_content(unsigned_header, self.body), signature.as_bytes())
+    }
+
     /// Returns exactly the revisions that the header names.
     pub fn payload(&self, identities: &Identities) -> Result<Payload, Flaw> {
+        self.payload_up_to(MAX_SEGMENT_SIZE, identities)
+    }
+
+    pub(super) fn payload_up_to(&self, max: Bytes, identities: &Identities) -> Result<Payload, Flaw> {
         let compressed: Box<dyn Read> = match self.header.is_encrypted {
             false => Box::new(self.body),
             true if identities.is_empty() => return Err(Flaw::NoIdentity),
@@ -135,7 +188,10 @@ impl<'a> Block<'a> {
         };
         let mut plain = Vec::new();
         if !self.body.is_empty() {
-            DeflateDecoder::new(compressed).read_to_end(&mut plain).map_err(|_| Flaw::Payload)?;
+            plain = limits::read_to_end(DeflateDecoder::new(compressed), max).map_err(|error| match error.kind() {
+                io::ErrorKind::FileTooLarge => Flaw::TooLarge,
+                _ => Flaw::Payload,
+            })?;
         }
         let payload = Payload::decode(plain.as_slice()).map_err(|_| Flaw::Payload)?;
         let revisions = payload.transactions.iter().map(|transaction| transaction.revision.wrapping_sub(1));

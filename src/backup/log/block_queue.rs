@@ -8,6 +8,7 @@ use prost::Message as _;
 
 use super::block::{self, Checkpoint, Header, Payload};
 use super::catalog::{Extent, TimelineId};
+use crate::crypto::SigningKey;
 use crate::etcd::{HashKv, Transaction};
 use crate::units::{Hasher, Revision, Timestamp};
 
@@ -55,6 +56,7 @@ pub(crate) fn tail_digest(transaction: &Transaction) -> u64 {
 pub(crate) struct BlockQueue {
     position: Position,
     recipients: Vec<String>,
+    key: Option<SigningKey>,
     /// The next block's payload. Encoded messages can be concatenated.
     open: Vec<u8>,
     /// The revision and the time that the sealed blocks reach.
@@ -68,10 +70,10 @@ pub(crate) struct BlockQueue {
 }
 
 impl BlockQueue {
-    pub fn new(position: Position, recipients: Vec<String>) -> Self {
+    pub fn new(position: Position, recipients: Vec<String>, key: Option<SigningKey>) -> Self {
         let (open, confirmations, queue) = Default::default();
         let sealed = (position.revision, position.until);
-        Self { position, recipients, open, sealed, due: Some(position.until), confirmations, queue, queued: 0 }
+        Self { position, recipients, key, open, sealed, due: Some(position.until), confirmations, queue, queued: 0 }
     }
 
     pub fn position(&self) -> Position {
@@ -83,7 +85,8 @@ impl BlockQueue {
         self.seal_now()?;
         let queue = std::mem::take(&mut self.queue);
         let recipients = std::mem::take(&mut self.recipients);
-        *self = Self { queue, queued: self.queued, ..Self::new(position, recipients) };
+        let key = self.key.take();
+        *self = Self { queue, queued: self.queued, ..Self::new(position, recipients, key) };
         Ok(())
     }
 
@@ -166,9 +169,9 @@ impl BlockQueue {
             last: last.0,
             until: until.0,
             tail,
-            is_encrypted: false,
+            ..Header::default()
         };
-        let bytes = block::encode(header, &self.open, &self.recipients)?;
+        let bytes = block::encode(header, &self.open, &self.recipients, self.key.as_ref())?;
         self.open = Vec::new();
         self.sealed = (last, until);
         self.due = self.due.filter(|due| *due > until);

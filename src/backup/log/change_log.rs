@@ -4,14 +4,17 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::block_queue::Sealed;
-use super::catalog::{Base, Catalog, Objects, TimelineId};
+use super::catalog::{Base, Catalog, Objects, TimelineId, time_of};
 use super::owners::{self, Inherited, SUFFIX, owner, owner_name, timeline};
 #[cfg(test)]
 use super::tests;
 use crate::backup::error::BackupError;
 use crate::backup::formats::damage;
 use crate::backup::formats::directory::LOG_FOLDER;
+use crate::backup::formats::limits::MAX_SEGMENT_SIZE;
+use crate::backup::formats::manifest::StoredBackup;
 use crate::backup::formats::scope::{BackupScope, Owner};
+use crate::backup::formats::trust::{Trust, is_in_future};
 use crate::backup::log_error::LogError;
 use crate::backup::repository::Repository;
 use crate::backup::stores::folder::interface::Folder;
@@ -30,11 +33,16 @@ pub(crate) struct ChangeLog {
     pub(super) inherited: Inherited,
     /// Where its bases are.
     pub(super) backups: Repository,
+    pub(super) trust: Trust,
 }
 
 impl ChangeLog {
     pub fn of(cluster: &Cluster, scope: &BackupScope) -> Self {
-        Self::at(Owner { scope, policy: &cluster.backup })
+        Self::at(Owner { scope, policy: &cluster.backup }).trusting(Trust::of(cluster))
+    }
+
+    pub fn trusting(self, trust: Trust) -> Self {
+        Self { trust, ..self }
     }
 
     pub(in crate::backup) fn at(Owner { scope, policy }: Owner<'_>) -> Self {
@@ -44,6 +52,7 @@ impl ChangeLog {
             scope: scope.clone(),
             inherited: Inherited::All,
             backups: Repository::of(policy),
+            trust: Trust::default(),
         }
     }
 
@@ -120,9 +129,16 @@ impl ChangeLog {
         Ok(())
     }
 
-    /// Returns the objects of the cluster's own timelines.
+    /// Returns the objects of the cluster's own timelines, except those that are dated in the future.
     pub(super) fn list(&self) -> Result<Objects, BackupError> {
-        Ok(owners::only_own(self.folder.files()?, &self.scope, self.inherited))
+        let mut objects = self.folder.files()?;
+        objects.retain(|key, stamp| !time_of(key).is_some_and(|date| is_in_future(date, || Some(*stamp))));
+        Ok(owners::only_own(objects, &self.scope, self.inherited))
+    }
+
+    /// Returns the cluster's backups that may decide what expires.
+    pub(super) fn credible_backups(&self, backups: &[StoredBackup]) -> Result<Vec<StoredBackup>, BackupError> {
+        Ok(self.backups.sift(backups.to_vec(), &self.trust)?.credible)
     }
 
     pub(super) fn get(&self, key: &str) -> Result<Option<Vec<u8>>, BackupError> {
@@ -130,7 +146,7 @@ impl ChangeLog {
     }
 
     pub(super) fn get_all(&self, keys: &[String]) -> Vec<Result<Option<Vec<u8>>, BackupError>> {
-        self.folder.read_all(keys)
+        self.folder.read_all(keys, MAX_SEGMENT_SIZE)
     }
 
     pub(super) fn put(&self, key: &str, bytes: Vec<u8>) -> Result<(), BackupError> {

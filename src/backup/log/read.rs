@@ -1,5 +1,6 @@
 //! Reads the blocks of a timeline in order, while a recorder may be merging its segments.
 
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
 use super::block::{self, Block};
@@ -8,6 +9,7 @@ use super::catalog::{Catalog, Extent, TimelineId};
 use super::change_log::ChangeLog;
 use crate::backup::error::BackupError;
 use crate::backup::log_error::{Flaw, LogError};
+use crate::facts::origin::Doubt;
 use crate::units::Revision;
 
 /// Segments are fetched this many at a time.
@@ -22,13 +24,15 @@ pub(super) enum Failed {
 }
 
 impl ChangeLog {
-    /// Visits the blocks that end at or after `from`, without a hole between them. Some may overlap.
+    /// Visits the blocks that end at or after `from`, without a hole between them. Some may overlap. Returns the
+    /// doubts about them.
     pub(super) fn read(
         &self,
         timeline: TimelineId,
         from: Revision,
         mut visit: impl FnMut(&Block<'_>) -> Result<ControlFlow<()>, Failed>,
-    ) -> Result<(), BackupError> {
+    ) -> Result<BTreeSet<Doubt>, BackupError> {
+        let mut doubts = BTreeSet::new();
         let mut position = from;
         let mut listings = 0;
         'listing: while listings < MAX_LISTINGS {
@@ -49,9 +53,10 @@ impl ChangeLog {
                             block => (block, |flaw| self.flawed(timeline, *extent, flaw, position)),
                         };
                         let block = block.map_err(flawed)?;
+                        doubts.extend(block.check_origin(&self.trust).map_err(flawed)?);
                         match visit(&block) {
                             Ok(ControlFlow::Continue(())) => {}
-                            Ok(ControlFlow::Break(())) => return Ok(()),
+                            Ok(ControlFlow::Break(())) => return Ok(doubts),
                             Err(Failed::Block(flaw)) => return Err(flawed(flaw)),
                             Err(Failed::Other(error)) => return Err(error),
                         }
@@ -62,7 +67,7 @@ impl ChangeLog {
                     }
                 }
             }
-            return Ok(());
+            return Ok(doubts);
         }
         Err(LogError::Hole { after: position }.into())
     }
@@ -71,7 +76,7 @@ impl ChangeLog {
         LogError::Segment { path: self.folder.path().join(extent.key(timeline)), flaw, after }.into()
     }
 
-    /// Returns where a recorder can continue the newest timeline, unless its end is damaged.
+    /// Returns where a recorder can continue the newest timeline, unless its end is damaged or lacks its signature.
     pub fn end(&self, catalog: &Catalog) -> Result<Option<Position>, BackupError> {
         let Some((&timeline, Some(extent))) =
             catalog.timelines.iter().next_back().map(|(id, timeline)| (id, timeline.end()))
@@ -81,6 +86,7 @@ impl ChangeLog {
         let bytes = self.get(&extent.key(timeline))?.ok_or(LogError::Hole { after: extent.after })?;
         let blocks: Result<Vec<_>, _> = block::split(&bytes, timeline, extent).collect();
         let last = blocks.ok().and_then(|blocks| blocks.into_iter().rfind(|block| block.extent().last == extent.last));
+        let last = last.filter(|block| block.check_origin(&self.trust).is_ok());
         Ok(last.map(|block| Position { timeline, revision: extent.last, until: extent.until, tail: block.header.tail }))
     }
 }

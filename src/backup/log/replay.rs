@@ -20,6 +20,7 @@ use crate::backup::formats::rebuilt;
 use crate::backup::log_error::LogError;
 use crate::backup::stores::copy::{Job, in_background};
 use crate::etcd::{HashKv, History};
+use crate::facts::origin::Doubts;
 use crate::units::{Bytes, Revision, Timestamp};
 
 /// Each one costs a pass over the data.
@@ -61,6 +62,8 @@ struct Replay {
     checkpoints: BTreeMap<Revision, HashKv>,
     /// The last compaction that was known when the last revision was stored.
     compacted: Revision,
+    /// About the base and the blocks.
+    doubts: Doubts,
 }
 
 impl Replay {
@@ -130,6 +133,7 @@ impl ChangeLog {
                 v2_archive: None,
                 plain: Some(PlainCopy::in_scratch(scratch)),
                 origin: Origin::Replay(Box::new(base.kept)),
+                doubts: replay.doubts,
             })
         })
         .await
@@ -187,7 +191,13 @@ impl ChangeLog {
         let path = &snapshot.ok_or_else(|| LogError::NoBase(route.base.backup.clone()))?.path;
         let history = rebuilt::open(File::open(path).map_err(|error| BackupError::file(path, &error))?, path, scratch)?;
         let start = history.revision();
-        let mut replay = Replay { history, at: route.base.at, checkpoints: BTreeMap::new(), compacted: Revision(0) };
+        let mut replay = Replay {
+            history,
+            at: route.base.at,
+            checkpoints: BTreeMap::new(),
+            compacted: Revision(0),
+            doubts: base.doubts.clone(),
+        };
         match route.target {
             Target::Revision(wanted) if wanted < start => return Err(LogError::NoRevision(wanted).into()),
             Target::Revision(wanted) if wanted == start => return Ok(replay),
@@ -195,7 +205,7 @@ impl ChangeLog {
         }
         let mut is_reached = route.target == Target::Latest;
         let mut compactions = BTreeMap::new();
-        self.read(route.timeline, start, |block| {
+        let doubts = self.read(route.timeline, start, |block| {
             job.advance(block.size()).map_err(|error| Failed::Other(BackupError::file(scratch, &error)))?;
             let payload = block.payload(identities).map_err(Failed::Block)?;
             let before = replay.history.revision();
@@ -240,6 +250,7 @@ impl ChangeLog {
             is_reached |= is_done;
             Ok(if is_done { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
         })?;
+        replay.doubts.used.extend(doubts);
         match route.target {
             _ if is_reached => Ok(replay),
             Target::Time(wanted) if wanted <= route.base.at => Ok(replay),

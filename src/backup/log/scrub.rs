@@ -94,7 +94,7 @@ impl Memory {
     fn run(&mut self, log: &ChangeLog, now: Timestamp, job: &Job) -> Result<Round, BackupError> {
         let objects = log.list()?;
         let backups = log.scope.own(log.backups.list()?);
-        let noted = self.note_removals(log, &objects, &backups, now);
+        let noted = self.note_removals(log, &objects, &log.credible_backups(&backups)?, now);
         let mut damaged_backups = Vec::new();
         let mut damaged_segments = Vec::new();
         let read = self.read_files(log, &objects, &backups, job, |file| match file.content {

@@ -137,6 +137,7 @@ impl ChangeLog {
                 let mut blocks = block::split(&bytes, id, extent).collect::<Result<Vec<_>, _>>().map_err(flawed)?;
                 blocks.order_by_key(|block| block.extent().last);
                 for block in blocks.iter().rev() {
+                    block.check_origin(&self.trust).map_err(flawed)?;
                     let transactions = block.payload(identities).map_err(flawed)?.transactions;
                     let mut unseen = transactions.iter().rev().filter(|transaction| transaction.revision <= floor.0);
                     if unseen.try_for_each(|transaction| matches.add(transaction, recorded)).is_break() {

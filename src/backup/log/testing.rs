@@ -23,7 +23,7 @@ pub(super) fn transaction(revision: u64, at: u64) -> Transaction {
 
 fn sealed(payload: &[u8]) -> Vec<u8> {
     let header = Header { timeline: TIMELINE.to_string(), after: 1, last: 3, until: 9, ..Header::default() };
-    block::encode(header, payload, &[]).unwrap()
+    block::encode(header, payload, &[], None).unwrap()
 }
 
 /// Reads a segment, or with `is_payload` the block around a payload. Whatever is accepted has exactly its revisions.

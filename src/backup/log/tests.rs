@@ -1,6 +1,7 @@
 //! Records, merges, prunes and replays logs in a directory. tests/e2e/local/log has the tests with etcd.
 
 pub(super) mod damage;
+mod origin;
 mod undo;
 
 use std::collections::BTreeMap;
@@ -18,6 +19,7 @@ use crate::backup::formats::damage::Stamp;
 use crate::backup::formats::identities::Identities;
 use crate::backup::formats::opened::Opened;
 use crate::backup::formats::scope::BackupScope;
+use crate::backup::formats::trust::Trust;
 use crate::backup::log_error::Flaw;
 use crate::backup::repository::Repository;
 use crate::backup::restoring::open::open_path;
@@ -48,6 +50,7 @@ fn log_in(dir: &Path) -> ChangeLog {
         scope: BackupScope::by_name(&"test".parse().unwrap()),
         inherited: Inherited::All,
         backups: Repository::in_dir(dir),
+        trust: Trust::default(),
     }
 }
 
@@ -61,6 +64,7 @@ fn queue(revision: u64) -> BlockQueue {
     BlockQueue::new(
         Position { timeline: TIMELINE, revision: Revision(revision), until: Timestamp(0), tail: None },
         Vec::new(),
+        None,
     )
 }
 

@@ -50,8 +50,11 @@ impl ChangeLog {
         let keys: Vec<String> = parts.iter().map(|part| part.key(timeline)).collect();
         let mut merged = Vec::new();
         for (part, bytes) in parts.iter().zip(self.get_all(&keys)) {
-            // A damaged part would spoil those after it. A missing one was merged by another recorder.
-            let is_intact = |bytes: &Vec<u8>| block::split(bytes, timeline, *part).all(|block| block.is_ok());
+            // A damaged or forged part would spoil those after it. A missing one was merged by another recorder.
+            let is_intact = |bytes: &Vec<u8>| {
+                let mut blocks = block::split(bytes, timeline, *part);
+                blocks.all(|block| block.is_ok_and(|block| block.check_origin(&self.trust).is_ok()))
+            };
             let Some(bytes) = bytes?.filter(is_intact) else { return Ok(()) };
             merged.extend(bytes);
         }
@@ -91,7 +94,7 @@ impl ChangeLog {
         if catalog.bases().any(|(_, base)| restoring.contains_key(&base.backup)) {
             return Ok(());
         }
-        let keys = self.expired_keys(&catalog, &backups, now);
+        let keys = self.expired_keys(&catalog, &self.credible_backups(&backups)?, now);
         self.delete_in_order(keys.iter().chain(&catalog.outdated_markers))?;
         if !keys.is_empty() && catalog.timelines.len() > 1 {
             self.release_empty(catalog.newest_timeline())?;

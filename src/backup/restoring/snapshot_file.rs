@@ -14,6 +14,7 @@ use crate::backup::formats::rebuilt;
 use crate::backup::stores::copy::in_background;
 use crate::etcd::SnapshotDb;
 use crate::etcd::snapshot::{self, SnapshotFileError};
+use crate::facts::origin::Doubts;
 use crate::spec::model::Verify;
 use crate::units::{Bytes, ClusterId, MemberId, RaftIndex, Revision, Sha256, Version};
 
@@ -99,7 +100,7 @@ async fn describe(
     };
     let origin = if plain.is_some() { Origin::Database } else { Origin::SnapshotFile };
     let kept = StoredBackup { path: path.to_owned(), manifest };
-    Ok(Opened { kept, snapshot: Some(snapshot), v2_archive: None, plain, origin })
+    Ok(Opened { kept, snapshot: Some(snapshot), v2_archive: None, plain, origin, doubts: Doubts::default() })
 }
 
 /// A database has no checksum. Copying its records checks its structure, and leaves out its free pages.

@@ -6,15 +6,20 @@ use std::path::Path;
 use std::sync::Arc;
 
 use serde::Serialize;
-use serde::de::DeserializeOwned;
 
 use super::folder::interface::Folder;
 use super::folder::{self, LocalFolder};
 use super::setup::RenewedSetup;
+use super::signed;
 use crate::backup::error::BackupError;
+use crate::backup::formats::damage::Stamp;
 use crate::backup::formats::directory::BRANCH_FOLDER;
+use crate::backup::formats::limits::{MAX_RECORD_SIZE, MAX_SETUP_SIZE};
 use crate::backup::formats::scope::{BackupScope, Owner};
+use crate::backup::formats::trust::{InState, Provenance, Trust, is_in_future};
+use crate::crypto::SigningKey;
 use crate::facts::identity::IdentityRecord;
+use crate::facts::origin::{Doubt, Doubts, StoredContent};
 use crate::facts::setup::ClusterSetup;
 use crate::spec::model::Cluster;
 use crate::units::{BranchId, ClusterIdentity, Timestamp};
@@ -43,38 +48,72 @@ impl BranchStore {
     }
 
     /// Shows the other branches that this one exists, and which of them the user has given up.
-    pub fn publish(&self, record: &IdentityRecord) -> Result<(), BackupError> {
+    pub fn publish(&self, record: &IdentityRecord, key: Option<&SigningKey>) -> Result<(), BackupError> {
         // The file is not encrypted, so it must reveal nothing about single keys.
         let mut record = record.clone();
         if let Some(position) = &mut record.position {
             position.keys.clear();
         }
-        self.write(&record, RECORD, &record)
+        self.write(&record, RECORD, &record, key)
     }
 
-    /// Returns what the branches have published. A damaged file is left out, because backups have the same record.
-    pub fn records(&self) -> Result<Vec<IdentityRecord>, BackupError> {
-        let files = self.files(RECORD)?;
-        Ok(files.iter().filter_map(|file| self.parse(file).ok()).collect())
+    /// Returns what the branches have published. A file that is damaged or lacks its signature is left out, because backups
+    /// have the same record.
+    pub fn records(&self, trust: &Trust) -> Result<Vec<IdentityRecord>, BackupError> {
+        let mut records = Vec::new();
+        for file in self.files(RECORD)? {
+            let Some(content) = self.folder.read_one(&file.name, MAX_RECORD_SIZE)? else { continue };
+            let Ok(mut record) = serde_json::from_slice::<IdentityRecord>(&content) else { continue };
+            if trust.expects_signatures() && !signed::is_signed(&*self.folder, &file.name, &content, trust)? {
+                continue;
+            }
+            record.forget_dates(&|date| is_in_future(date, || Some(file.stamp)));
+            records.push(record);
+        }
+        Ok(records)
     }
 
-    pub fn renew_setup(&self, setup: &ClusterSetup, at: Timestamp) -> Result<(), BackupError> {
+    pub fn renew_setup(
+        &self,
+        setup: &ClusterSetup,
+        at: Timestamp,
+        key: Option<&SigningKey>,
+    ) -> Result<(), BackupError> {
         let Some(record) = &self.scope.record else { return Ok(()) };
         let renewed = RenewedSetup::new(setup, &self.recipients, at);
-        self.write(record, SETUP, &renewed.map_err(|error| BackupError::file(self.folder.path(), &error))?)
+        self.write(record, SETUP, &renewed.map_err(|error| BackupError::file(self.folder.path(), &error))?, key)
     }
 
-    /// Returns the newest record of the members' files in this branch's past, apart from those in backups.
-    pub fn renewed_setup(&self) -> Result<Option<RenewedSetup>, BackupError> {
+    /// Returns the newest credible record of the members' files in this branch's past, apart from those in backups.
+    pub fn renewed_setup(&self, trust: &Trust, doubts: &mut Doubts) -> Result<Option<RenewedSetup>, BackupError> {
         let Some(record) = &self.scope.record else { return Ok(None) };
-        let mut own = Vec::new();
+        let mut newest = None::<(RenewedSetup, Vec<Doubt>)>;
         for file in self.files(SETUP)? {
-            let renewed: RenewedSetup = self.parse(&file)?;
-            if record.includes(file.branch, renewed.at) {
-                own.push(renewed);
+            let Some(content) = self.folder.read_one(&file.name, MAX_SETUP_SIZE)? else { continue };
+            let renewed: RenewedSetup = serde_json::from_slice(&content).map_err(|_| BackupError::File {
+                path: self.folder.path().join(&file.name),
+                reason: "it is damaged".to_owned(),
+            })?;
+            if !record.includes(file.branch, renewed.at) {
+                continue;
+            }
+            let found = Provenance {
+                is_signed: signed::is_signed(&*self.folder, &file.name, &content, trust)?,
+                // Any controller may replace the file, so no state can know it.
+                in_state: InState::Unknown,
+                is_encrypted: renewed.is_encrypted(),
+                is_dated_in_future: is_in_future(renewed.at, || Some(file.stamp)),
+            };
+            let own_doubts = trust.doubts(&StoredContent::SetupRecord, &found);
+            if let Some(doubt) = trust.passes_over(&own_doubts) {
+                doubts.ignored.insert(doubt.clone());
+            } else if newest.as_ref().is_none_or(|(other, _)| other.at <= renewed.at) {
+                newest = Some((renewed, own_doubts));
             }
         }
-        Ok(own.into_iter().max_by_key(|renewed| renewed.at))
+        let Some((renewed, own_doubts)) = newest else { return Ok(None) };
+        doubts.used.extend(own_doubts);
+        Ok(Some(renewed))
     }
 
     /// Copies what is missing of the cluster's files among the backups in `dir`.
@@ -87,7 +126,7 @@ impl BranchStore {
         to.copy_missing(self)?;
         for file in self.files("")? {
             if self.scope.record.as_ref().is_none_or(|own| own.may_prune(file.branch)) {
-                self.folder.remove(&file.key)?;
+                self.folder.remove(&file.name)?;
             }
         }
         Ok(())
@@ -95,44 +134,45 @@ impl BranchStore {
 
     fn copy_missing(&self, from: &Self) -> Result<(), BackupError> {
         let present = self.folder.files()?;
-        for file in from.files("")?.into_iter().filter(|file| !present.contains_key(&file.key)) {
-            self.folder.write(&file.key, file.content)?;
+        for file in from.files("")?.into_iter().filter(|file| !present.contains_key(&file.name)) {
+            if let Some(content) = from.folder.read_one(&file.name, MAX_SETUP_SIZE)? {
+                self.folder.write(&file.name, content)?;
+            }
         }
         Ok(())
     }
 
-    fn write(&self, record: &IdentityRecord, suffix: &str, content: &impl Serialize) -> Result<(), BackupError> {
+    fn write(
+        &self,
+        record: &IdentityRecord,
+        suffix: &str,
+        content: &impl Serialize,
+        key: Option<&SigningKey>,
+    ) -> Result<(), BackupError> {
+        let name = format!("{}.{}.{suffix}", record.identity, record.branch());
         // Strings and numbers always serialize.
         let json = serde_json::to_vec_pretty(content).unwrap_or_default();
-        self.folder.write(&format!("{}.{}.{suffix}", record.identity, record.branch()), json)
+        signed::write_signature(&*self.folder, &name, &json, key)?;
+        self.folder.write(&name, json)
     }
 
-    /// Reads the cluster's files whose names end in `suffix`.
+    /// Lists the cluster's files whose names end in `suffix`.
     fn files(&self, suffix: &str) -> Result<Vec<BranchFile>, BackupError> {
         let mut files = Vec::new();
-        for key in self.folder.files()?.into_keys().filter(|key| key.ends_with(suffix)) {
-            let Some((identity, branch)) = owner(&key) else { continue };
-            if self.scope.record.as_ref().is_some_and(|own| !own.has_identity(identity)) {
-                continue;
-            }
-            if let Some(content) = self.folder.read_all(std::slice::from_ref(&key)).remove(0)? {
-                files.push(BranchFile { key, branch, content });
+        for (name, stamp) in self.folder.files()?.into_iter().filter(|(name, _)| name.ends_with(suffix)) {
+            let Some((identity, branch)) = owner(&name) else { continue };
+            if self.scope.record.as_ref().is_none_or(|own| own.has_identity(identity)) {
+                files.push(BranchFile { name, branch, stamp });
             }
         }
         Ok(files)
     }
-
-    fn parse<T: DeserializeOwned>(&self, file: &BranchFile) -> Result<T, BackupError> {
-        let path = self.folder.path().join(&file.key);
-        serde_json::from_slice(&file.content)
-            .map_err(|_| BackupError::File { path, reason: "it is damaged".to_owned() })
-    }
 }
 
 struct BranchFile {
-    key: String,
+    name: String,
     branch: BranchId,
-    content: Vec<u8>,
+    stamp: Stamp,
 }
 
 fn owner(key: &str) -> Option<(ClusterIdentity, BranchId)> {

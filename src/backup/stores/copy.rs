@@ -8,10 +8,11 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use super::folder::interface::{Folder, stream_error};
+use super::signed;
 use crate::backup::error::BackupError;
 use crate::backup::formats::identities::Identities;
-use crate::backup::formats::manifest::{EncryptedFile, Encryption, Manifest, Part};
-use crate::crypto::DecryptError;
+use crate::backup::formats::manifest::{EncryptedFile, Encryption, FILE, Manifest, Part};
+use crate::crypto::{DecryptError, SigningKey};
 use crate::erased::tasks;
 use crate::store::StoreError;
 use crate::units::{Bytes, Hasher, Sha256};
@@ -144,12 +145,14 @@ impl StoredPart<'_> {
     }
 }
 
-/// Copies a backup, and encrypts its data to `recipients` unless it already is encrypted. Returns the copy's manifest.
+/// Copies a backup, and encrypts its data to `recipients` unless it already is encrypted. Signs the copy's manifest with
+/// `key`, and returns it.
 pub(in crate::backup) fn copy_backup(
     from: &dyn Folder,
     to: &dyn Folder,
     manifest: &Manifest,
     recipients: &[String],
+    key: Option<&SigningKey>,
     job: &Job,
 ) -> Result<Manifest, BackupError> {
     if let Some(setup) = &manifest.setup {
@@ -181,6 +184,7 @@ pub(in crate::backup) fn copy_backup(
         let file = if part.has_trailer { &mut encryption.v3 } else { &mut encryption.v2 };
         *file = Some(EncryptedFile { size: Bytes(size), sha256: hash.finish() });
     }
+    signed::write_signature(to, FILE, &copied.text(), key)?;
     for (name, text) in copied.files() {
         to.write(name, text)?;
     }

@@ -4,3 +4,4 @@ pub(super) mod branch_store;
 pub(super) mod copy;
 pub(super) mod folder;
 pub(super) mod setup;
+pub(super) mod signed;

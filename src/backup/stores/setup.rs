@@ -41,9 +41,17 @@ impl RenewedSetup {
         Ok(Self { at, public: public_part(setup, encrypted.is_some()), encrypted })
     }
 
+    pub(in crate::backup) fn is_encrypted(&self) -> bool {
+        self.encrypted.is_some()
+    }
+
     /// The secrets stay sealed unless one of the identities decrypts them.
     pub fn open(self, identities: &Identities) -> ClusterSetup {
-        self.decrypted(identities).unwrap_or(self.public)
+        if !self.is_encrypted() {
+            return self.public;
+        }
+        // A record that counts as encrypted must not supply a unit in the clear.
+        self.decrypted(identities).unwrap_or_else(|| public_part(&self.public, true))
     }
 
     fn decrypted(&self, identities: &Identities) -> Option<ClusterSetup> {

@@ -14,6 +14,9 @@ use crate::backup::formats::manifest::{
     self, Check, Manifest, SNAPSHOT, StoredBackup, V2_ARCHIVE, V2Content, V3Content, rfc3339,
 };
 use crate::backup::formats::setup_files::SetupFiles;
+use crate::backup::stores::folder::LocalFolder;
+use crate::backup::stores::signed;
+use crate::crypto::SigningKey;
 use crate::etcd::{SnapshotDb, VersionAnswer};
 use crate::facts::identity::IdentityRecord;
 use crate::facts::setup::ClusterSetup;
@@ -65,6 +68,11 @@ pub(in crate::backup) struct HiddenBackup {
 }
 
 impl HiddenBackup {
+    pub fn sign(&self, key: Option<&SigningKey>) -> Result<(), BackupError> {
+        let folder = LocalFolder(self.part.path().to_owned());
+        signed::write_signature(&folder, manifest::FILE, &self.manifest.text(), key)
+    }
+
     pub fn keep(self) -> Result<StoredBackup, BackupError> {
         Ok(StoredBackup { path: self.part.keep()?, manifest: self.manifest })
     }

@@ -14,6 +14,7 @@ use crate::cli::fleet::driver::{Driver, RUNS};
 use crate::cli::fleet::report::{self, Report};
 use crate::cli::screen::Format;
 use crate::cli::session::runtime;
+use crate::cli::source::TrustOptions;
 use crate::cli::{again, session, specs};
 use crate::doctor::DoctorReport;
 use crate::session::fleet::pool;
@@ -44,6 +45,8 @@ pub(in crate::cli) struct DoctorArgs {
     #[arg(long, alias = "identity", value_name = "FILE", requires = "backup")]
     age_key: Vec<PathBuf>,
     #[command(flatten)]
+    trust: TrustOptions,
+    #[command(flatten)]
     json: Json,
     #[command(flatten)]
     declared: SpecOptions,
@@ -70,6 +73,7 @@ fn run(args: &DoctorArgs, context: &Context) -> Result<Exit, Failure> {
     }
     let mut session = session::open(context)?;
     session.identity_files = args.age_key.iter().map(|path| specs::expand_home(path)).collect();
+    session.allows_unsigned = args.trust.allow_unsigned;
     // In a file or a pipe, the report stands alone.
     let is_live = context.screen.progress_format() == ProgressFormat::Live;
     let examine = session::observe(context, &session, async |events| {

@@ -13,6 +13,7 @@ use crate::cli::failure::{Failure, failure_of, session_failure};
 use crate::cli::screen::Format;
 use crate::cli::session::runtime;
 use crate::cli::signals::Signals;
+use crate::cli::source::TrustOptions;
 use crate::cli::{again, session, specs};
 use crate::journal::Ending;
 use crate::session::rehearse::{Check, Message, RehearsalRequest, RehearseError};
@@ -29,6 +30,8 @@ pub(in crate::cli) struct RehearseArgs {
     /// A file with a private age key that decrypts the backup. Can be repeated.
     #[arg(long, alias = "identity", value_name = "FILE", requires = "backup")]
     age_key: Vec<PathBuf>,
+    #[command(flatten)]
+    trust: TrustOptions,
     /// Run this shell command before the change, while versions are mixed, and after it. It finds the clone in
     /// ETCDCTL_ENDPOINTS.
     #[arg(long, value_name = "COMMAND", value_parser = parse_command)]
@@ -76,6 +79,7 @@ fn run(args: &RehearseArgs, context: &Context) -> Result<Exit, Failure> {
     let request = RehearsalRequest { backup: args.backup.clone(), check, rollback: args.rollback, keep: args.keep };
     let mut session = session::open(context)?;
     session.identity_files = args.age_key.iter().map(|path| specs::expand_home(path)).collect();
+    session.allows_unsigned = args.trust.allow_unsigned;
     let screen = &context.screen;
     let is_human = screen.format == Format::Human;
     let style = screen.style();

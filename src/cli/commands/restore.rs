@@ -13,7 +13,7 @@ use crate::cli::failure::{Failure, session_failure};
 use crate::cli::frontend::TerminalFrontend;
 use crate::cli::keys::KeyOptions;
 use crate::cli::session::runtime;
-use crate::cli::source::{SourceOptions, parse_number};
+use crate::cli::source::{SourceOptions, TrustOptions, parse_number};
 use crate::cli::{again, session, specs};
 use crate::plan::restore::Begin;
 use crate::session::RestoreRequest;
@@ -37,6 +37,8 @@ pub(in crate::cli) struct RestoreArgs {
     /// A file with a private age key that decrypts the backup. Can be repeated.
     #[arg(long, alias = "identity", value_name = "FILE")]
     age_key: Vec<PathBuf>,
+    #[command(flatten)]
+    trust: TrustOptions,
     /// Raise the revision by N and mark earlier revisions compacted, so that watchers reload. Kubernetes data gets a
     /// billion, unless N is 0.
     #[arg(long, value_name = "N", value_parser = parse_bump, conflicts_with = "keys")]
@@ -90,6 +92,7 @@ fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
     let bump = args.bump_revision.map(|bump| format!("-bump-revision={bump}"));
     let identity_files: Vec<_> = args.age_key.iter().map(|path| specs::expand_home(path)).collect();
     let mut resume_options = again::identity_options(&identity_files);
+    resume_options.extend(args.trust.option());
     resume_options.extend(args.branch.map(|branch| format!("-branch={branch}")));
     let copy_of = args.copy_of.as_ref().map(|name| format!("-copy-of={name}"));
     let filter = args.keys.filter();
@@ -112,6 +115,7 @@ fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
         session::lock_for_run(context, &mut session, "restore")?;
         session.chosen_branch = args.branch;
         session.identity_files = identity_files;
+        session.allows_unsigned = args.trust.allow_unsigned;
         let begin = if args.from_scratch { Begin::Anew } else { Begin::GoOn };
         let terminal = TerminalFrontend::new(context, &session, Some(&request)).with_resume_options(&resume_options);
         if filter.is_empty() {

@@ -64,8 +64,9 @@ impl Backups for World {
             None => take_and_verify(self, plan, run, action, progress).await?,
         };
         let repository = Repository::of(&self.cluster.backup);
-        let (taken, plain) = repository.keep(pending, progress).await?;
-        let pruned = repository.prune(&self.backup_scope, self.cluster.backup.keep, &self.needed_backups);
+        let (taken, plain) = repository.keep(pending, self.signing_key.as_ref(), progress).await?;
+        self.state.keep_backup_manifest(run, &taken.manifest.text())?;
+        let pruned = repository.prune(&self.cluster, &self.backup_scope, &self.needed_backups);
         let manifest = taken.manifest;
         let detail = Detail::Backup {
             size: manifest.size(),

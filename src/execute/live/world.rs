@@ -31,6 +31,8 @@ pub struct World {
     pub needed_backups: BTreeMap<String, String>,
     /// Whose the backups that the run takes and prunes are.
     pub(crate) backup_scope: crate::backup::BackupScope,
+    /// Signs the backup that the run takes.
+    pub(crate) signing_key: Option<crate::crypto::SigningKey>,
     /// The locks that keep other runs off these hosts.
     pub locks: Locks,
     /// The backup being restored, if any.

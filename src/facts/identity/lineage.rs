@@ -86,6 +86,22 @@ impl IdentityRecord {
         self.served_at.max(last_change)
     }
 
+    /// Forgets whatever has an impossible date, because the later one wins wherever two records are merged. A branch that
+    /// claims to begin at such a date then counts as one that has not served.
+    pub fn forget_dates(&mut self, is_impossible: &dyn Fn(Timestamp) -> bool) {
+        self.served_at.take_if(|at| is_impossible(*at));
+        self.members_since.take_if(|at| is_impossible(*at));
+        self.settlement.take_if(|settlement| is_impossible(settlement.at));
+        let position_at = self.position.as_ref().map(|position| position.at);
+        let loss_at = self.loss.as_ref().map(|loss| loss.at);
+        // A position means nothing without its history, nor a loss without its position.
+        if [self.history_started_at, position_at, loss_at].into_iter().flatten().any(is_impossible) {
+            self.history_started_at = None;
+            self.position = None;
+            self.loss = None;
+        }
+    }
+
     /// Whether this branch has served after the other one began, so that it may have writes that the other lacks.
     pub fn has_served_beside(&self, other: &Self) -> bool {
         self.last_served() >= other.branch_began_at()

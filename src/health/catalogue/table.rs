@@ -811,6 +811,15 @@ catalogue! {
         "The backup and the spec must have all that a member needs on an empty host.",
         "A member without its unit, its keys or a certificate for its address could not start.",
         "Put the missing files on the host, or add a `certificates` block. Set include_keys for later backups.";
+    BackupOrigin: "backup-origin", plan Check,
+        "A backup must match the state's record of it. With signed_by, whatever is read from the store must be signed.",
+        "Encryption and checksums do not show who wrote a backup, and a rebuild installs its files as root.",
+        "Use another backup, or add -allow-unsigned for one that is older than signed_by. Set signed_by to have later \
+         backups proved without the state.";
+    BackupSigned: "backup-signed", plan Check,
+        "With signed_by, a command that writes backups needs the private key of one of those public keys.",
+        "An unsigned backup would be refused when it is needed.",
+        "Set QUORATE_SIGNING_KEY_FILE to the path of the private key, or QUORATE_SIGNING_KEY to its content.";
     WalDir: "wal-dir", plan Check,
         "A restored member's write-ahead log must not be on a disk that is mounted below member/.",
         "That disk would be moved aside with the data, and be mounted over the new log at the next boot.",

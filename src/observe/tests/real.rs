@@ -207,6 +207,7 @@ fn cluster(version: &str, members: Vec<Member>, root: &Path) -> Cluster {
         tools: Default::default(),
         hooks: Vec::new(),
         updates_kubeadm: false,
+        backup_signers: Vec::new(),
         maintenance: None,
         members,
         runtime: Runtime::Process(Process { dir: root.display().to_string() }),

@@ -392,7 +392,13 @@ pub struct InstallAction {
     pub(crate) member: MemberName,
     /// The paths that are written. Their content is in no plan.
     pub(crate) files: Vec<String>,
-    /// The certificates among them that are signed again.
+    /// The directories that are created. An empty one that exists gets its recorded owner and mode.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) directories: Vec<String>,
+    /// Where the release's programs are installed, unless a file is there.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) programs: Vec<String>,
+    /// The certificates among the files that are signed again.
     pub(crate) reissued: Vec<String>,
     /// The arguments of the restore that follows.
     pub(crate) restore_arguments: Vec<String>,

@@ -1,7 +1,9 @@
 //! The plan that installs the members. It also makes those checks of the restore that need no member.
 
+use std::path::Path;
+
 use super::{Installation, Installations, declared};
-use crate::facts::setup::FileRole;
+use crate::facts::setup::{FileRole, HostFile, MemberSetup};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::urls::address_of;
 use crate::health::traces;
@@ -68,7 +70,8 @@ fn plan(
     findings.stop_if_refused()?;
 
     let mut steps = Vec::new();
-    if !cluster.runtime.is_managed() && !cluster.runtime.uses_images() {
+    let installs_programs = !cluster.runtime.is_managed() && !cluster.runtime.uses_images();
+    if installs_programs {
         let stage = Action::Stage {
             version: cluster.version.clone(),
             members: installations.keys().cloned().collect(),
@@ -80,10 +83,13 @@ fn plan(
     let earlier = survey.members.iter().filter(|member| installations.contains_key(&member.view.name));
     steps.extend(destroy::retirement_steps(cluster, &earlier.collect::<Vec<_>>()));
     for (member, Installation { setup, reissues }) in installations {
-        let files = setup.files.iter().filter(|file| file.role != FileRole::Directory);
+        let (directories, files): (Vec<_>, Vec<_>) =
+            setup.files.iter().partition(|file| file.role == FileRole::Directory);
         let action = InstallAction {
             member: member.clone(),
-            files: files.map(|file| file.path.clone()).collect(),
+            files: files.iter().map(|file| file.path.clone()).collect(),
+            directories: with_data_dir(&directories, setup),
+            programs: if installs_programs { program_paths(setup) } else { Vec::new() },
             reissued: reissues.iter().map(|reissue| reissue.path.clone()).collect(),
             restore_arguments: arguments.to_vec(),
             removes: false,
@@ -95,6 +101,22 @@ fn plan(
     }
     let draft = Draft::new(Kind::Install, None, &cluster.version).steps(steps, Vec::new());
     Ok(draft.releases(pins.into_values()).finish(input, &survey, findings))
+}
+
+/// The restore that follows fills the data directory, whether or not the record lists it.
+fn with_data_dir(directories: &[&HostFile], setup: &MemberSetup) -> Vec<String> {
+    let mut paths: Vec<String> = directories.iter().map(|directory| directory.path.clone()).collect();
+    if !paths.contains(&setup.data_dir) {
+        paths.push(setup.data_dir.clone());
+    }
+    paths
+}
+
+/// The record chooses the path of the binary, and its tools go beside it.
+fn program_paths(setup: &MemberSetup) -> Vec<String> {
+    let binary = Path::new(&setup.binary);
+    let tools = ["etcdctl", "etcdutl"].map(|tool| binary.with_file_name(tool).display().to_string());
+    [setup.binary.clone()].into_iter().chain(tools).collect()
 }
 
 /// This plan stops nothing, but the restore that follows it does.

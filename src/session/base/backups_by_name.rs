@@ -5,14 +5,14 @@ use std::path::PathBuf;
 use std::sync::{Mutex, PoisonError};
 
 use crate::backup::log::{ChangeLog, ReplayedId};
-use crate::backup::{BackupScope, Listing, Repository};
+use crate::backup::{BackupError, BackupScope, Listing, Repository, StoredBackup, Trust};
 use crate::erased::Order as _;
 use crate::facts::identity::KnownBackup;
 use crate::spec::model::{BackupPolicy, Cluster};
 use crate::units::{ClusterName, Hinted, Problem};
 
 /// The backups of each name in one place, oldest first, or why that place cannot be read.
-type Listed = Result<BTreeMap<ClusterName, Vec<KnownBackup>>, Problem>;
+type Listed = Result<BTreeMap<ClusterName, Vec<StoredBackup>>, Problem>;
 
 /// The directories that have been read.
 #[derive(Default)]
@@ -21,16 +21,17 @@ pub(in crate::session) struct BackupsByName(Mutex<BTreeMap<PathBuf, Listed>>);
 impl BackupsByName {
     /// Includes the last moment of each change log.
     pub(in crate::session) fn of(&self, cluster: &Cluster) -> Result<Vec<KnownBackup>, Problem> {
-        Ok(with_last_moments(cluster, self.stored(cluster)?))
+        evidence(cluster, &self.stored(cluster)?).map_err(|error| error.problem())
     }
 
     /// Like [`Self::of`], for a store that has been listed.
-    pub(in crate::session) fn in_listing(cluster: &Cluster, listing: &Listing) -> Vec<KnownBackup> {
-        let named = listing.complete.iter().filter(|backup| backup.manifest.cluster == cluster.name);
-        with_last_moments(cluster, named.map(|backup| backup.manifest.known()).collect())
+    pub(in crate::session) fn in_listing(cluster: &Cluster, listing: Listing) -> Result<Vec<KnownBackup>, BackupError> {
+        let mut named = listing.complete;
+        named.retain(|backup| backup.manifest.cluster == cluster.name);
+        evidence(cluster, &named)
     }
 
-    fn stored(&self, cluster: &Cluster) -> Result<Vec<KnownBackup>, Problem> {
+    fn stored(&self, cluster: &Cluster) -> Result<Vec<StoredBackup>, Problem> {
         let named = |listed: &Listed| match listed {
             Ok(all) => Ok(all.get(&cluster.name).cloned().unwrap_or_default()),
             Err(error) => Err(error.clone()),
@@ -42,6 +43,11 @@ impl BackupsByName {
         let mut dirs = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         named(dirs.entry(cluster.backup.dir.clone()).or_insert_with(|| read(&cluster.backup)))
     }
+}
+
+fn evidence(cluster: &Cluster, backups: &[StoredBackup]) -> Result<Vec<KnownBackup>, BackupError> {
+    let known = Repository::of(&cluster.backup).evidence(backups, &Trust::of(cluster))?;
+    Ok(with_last_moments(cluster, known))
 }
 
 /// A log that cannot be read adds nothing. The check `log-current` reports it.
@@ -70,9 +76,9 @@ fn with_last_moments(cluster: &Cluster, mut backups: Vec<KnownBackup>) -> Vec<Kn
 }
 
 fn read(policy: &BackupPolicy) -> Listed {
-    let mut by_name: BTreeMap<ClusterName, Vec<KnownBackup>> = BTreeMap::new();
+    let mut by_name: BTreeMap<ClusterName, Vec<StoredBackup>> = BTreeMap::new();
     for backup in Repository::of(policy).list().map_err(|error| error.problem())?.complete {
-        by_name.entry(backup.manifest.cluster.clone()).or_default().push(backup.manifest.known());
+        by_name.entry(backup.manifest.cluster.clone()).or_default().push(backup);
     }
     Ok(by_name)
 }

@@ -57,6 +57,8 @@ pub struct Session {
     pub(in crate::session) is_copy_source: bool,
     /// The files with the age identities that decrypt a backup.
     pub(crate) identity_files: Vec<PathBuf>,
+    /// The user accepts content of the store that no key in `signed_by` has signed.
+    pub(crate) allows_unsigned: bool,
     /// Its backups are for a recorder, which makes them bases of the change log itself.
     pub(crate) is_for_recorder: bool,
     /// The user has said that the cluster exists, so it must not be created.
@@ -124,6 +126,7 @@ impl Session {
             new_copy: OnceLock::new(),
             is_copy_source: false,
             identity_files: Vec::new(),
+            allows_unsigned: false,
             is_for_recorder: false,
             must_exist: false,
             is_new_cluster: false,

@@ -158,6 +158,7 @@ pub(in crate::session) fn stand_in(
         name: name.clone(),
         identity: None,
         backup,
+        backup_signers: Vec::new(),
         members: Vec::new(),
         absent: Vec::new(),
         ..any.clone()

@@ -24,6 +24,7 @@ use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
 use crate::session::base::locks::controller;
 use crate::session::observation::observe::Live;
+use crate::session::stored::origin::require_signing_key;
 use crate::session::stored::records;
 use crate::spec::capabilities::MemberAccess;
 use crate::state::Run;
@@ -237,6 +238,10 @@ impl Session {
                 }
                 None => BTreeMap::new(),
             },
+            signing_key: match plan.backup_member() {
+                Some(_) => require_signing_key(&self.trust())?,
+                None => None,
+            },
             cluster,
             neighbors: neighbors.collect::<Result<_, _>>()?,
             ..self.world_of(members, live)?
@@ -275,6 +280,7 @@ impl Session {
             restore: live.restore.clone(),
             needed_backups: BTreeMap::new(),
             backup_scope: self.backup_scope(),
+            signing_key: None,
             locks: live.locks.held.clone(),
             neighbors: Vec::new(),
             state: self.state.clone(),

@@ -1,16 +1,19 @@
 //! Keeps the store's record of the members' files up to date, and reads it for a rebuild.
 
-use crate::backup::{BackupError, BranchStore, Identities, Repository, StoredBackup};
+use crate::backup::{BackupError, BranchStore, Identities, Repository, StoredBackup, load_signing_key};
+use crate::crypto::SigningKey;
 use crate::erased::{CollectMap as _, Order as _};
 use crate::execute::event::Event;
 use crate::execute::record_setup;
 use crate::facts::inventory::{Inventory, MemberView};
+use crate::facts::origin::Doubts;
 use crate::facts::setup::ClusterSetup;
 use crate::observe::Purpose;
 use crate::plan::rebuild::records::{self, Secrets};
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
 use crate::session::observation::observe::Live;
+use crate::session::stored::origin::doubts_about;
 use crate::units::{Hinted, Timestamp, quorate};
 
 /// How many backups are asked for a member or a version that the newer ones do not record.
@@ -20,32 +23,45 @@ const MAX_BACKUPS_READ: usize = 20;
 pub(in crate::session) struct StoredSetup {
     pub recorded: ClusterSetup,
     pub unread: Option<BackupError>,
+    pub doubts: Doubts,
 }
 
 impl Session {
     /// Records the members' files in the store. `observed` is how a run has left them, if that is known.
     pub(in crate::session) async fn renew_setup(&self, live: &Live, observed: Option<&Inventory>, events: Events<'_>) {
-        match self.store_setup(live, observed).await {
+        let stored = match load_signing_key(&self.trust()) {
+            Ok(key) => self.store_setup(live, observed, key.as_ref()).await.map_err(|error| error.problem()),
+            Err(error) => Err(error.problem()),
+        };
+        match stored {
             Ok(()) => self.note_setup_change(None),
-            Err(error) => {
+            Err(problem) => {
                 let text = format!(
                     "the store has no record of the members' new files, which a rebuild needs, until you run {}: {}",
                     quorate!("backup"),
-                    error.problem().observed
+                    problem.observed
                 );
                 events(Event::Notice { text });
             }
         }
     }
 
-    async fn store_setup(&self, live: &Live, observed: Option<&Inventory>) -> Result<(), BackupError> {
+    async fn store_setup(
+        &self,
+        live: &Live,
+        observed: Option<&Inventory>,
+        key: Option<&SigningKey>,
+    ) -> Result<(), BackupError> {
         if !self.cluster.runtime.has_hosts() {
             return Ok(());
         }
         let scope = self.backup_scope();
-        let backups = scope.own(Repository::of(&self.cluster.backup).list()?);
+        let repository = Repository::of(&self.cluster.backup);
+        let backups = scope.own(repository.list()?);
         // Without a backup there is nothing to rebuild from, and the first one records the files itself.
-        let Some(newest) = backups.last() else { return Ok(()) };
+        if backups.is_empty() {
+            return Ok(());
+        }
         let is_whole =
             |inventory: &&Inventory| self.cluster.members.iter().all(|member| inventory.member(&member.name).is_some());
         let inventory = match observed.filter(is_whole) {
@@ -63,8 +79,9 @@ impl Session {
             return Err(BackupError::File { path: self.cluster.backup.dir.clone(), reason });
         }
         // The clock that has dated the backup may be ahead of this one.
-        let at = Timestamp::now().max(newest.manifest.known().taken_at);
-        BranchStore::of(&self.cluster, &scope).renew_setup(&recorded.setup, at)
+        let newest = backups.iter().rfind(|backup| !repository.is_dated_in_future(backup));
+        let at = Timestamp::now().max(newest.map(|backup| backup.manifest.known().taken_at).unwrap_or_default());
+        BranchStore::of(&self.cluster, &scope).renew_setup(&recorded.setup, at, key)
     }
 
     /// Returns the newest record of each member, whichever backup has the data. `restored` may be outside the store.
@@ -75,6 +92,8 @@ impl Session {
         let identities = Identities::load(&self.identity_files).map_err(SessionError::NotRestorable)?;
         let scope = self.backup_scope();
         let repository = Repository::of(&self.cluster.backup);
+        let trust = self.trust();
+        let mut doubts = Doubts::default();
         let mut unread = None;
         let mut dated: Vec<(Timestamp, ClusterSetup)> = Vec::new();
         let mut backups = Vec::new();
@@ -83,7 +102,7 @@ impl Session {
             Err(error) => unread = Some(error),
         }
         if unread.is_none() {
-            match BranchStore::of(&self.cluster, &scope).renewed_setup() {
+            match BranchStore::of(&self.cluster, &scope).renewed_setup(&trust, &mut doubts) {
                 Ok(renewed) => dated.extend(renewed.map(|renewed| (renewed.at, renewed.open(&identities)))),
                 Err(error) => unread = Some(error),
             }
@@ -94,24 +113,41 @@ impl Session {
                 unread.get_or_insert(error);
                 repository.setup(backup, &Identities::default()).unwrap_or_default()
             });
-            (backup.manifest.known().taken_at, setup)
+            // Only the restored backup can have such a date here. It then ranks last.
+            let is_credible = !repository.is_dated_in_future(backup);
+            (if is_credible { backup.manifest.known().taken_at } else { Timestamp::default() }, setup)
         };
-        for backup in backups.iter().rev().take(MAX_BACKUPS_READ) {
+        let mut backups_read = 0;
+        for backup in backups.iter().rev() {
+            let found = doubts_about(backup, &repository, &self.state, &trust).map_err(SessionError::NotRestorable)?;
+            if let Some(doubt) = trust.passes_over(&found) {
+                // The restored backup is read below in any case.
+                if restored != Some(backup) {
+                    doubts.ignored.insert(doubt.clone());
+                }
+                continue;
+            }
+            doubts.used.extend(found);
             dated.push(read(&repository, backup));
-            if records::are_enough(&self.cluster, &newest_first(&dated), Secrets::Needed) {
+            backups_read += 1;
+            if backups_read == MAX_BACKUPS_READ
+                || records::are_enough(&self.cluster, &newest_first(&dated), Secrets::Needed)
+            {
                 break;
             }
         }
         if let Some(backup) = restored {
             dated.push(read(&self.repository_of(backup)?, backup));
         }
-        Ok(StoredSetup { recorded: records::combine(&self.cluster, &newest_first(&dated), Secrets::Needed), unread })
+        let recorded = records::combine(&self.cluster, &newest_first(&dated), Secrets::Needed);
+        Ok(StoredSetup { recorded, unread, doubts })
     }
 
     /// Like [`Self::stored_setup`] for the newest backup, without decrypting anything.
     pub(in crate::session) fn public_setup(&self, newest: &StoredBackup) -> Result<ClusterSetup, BackupError> {
         let no_keys = Identities::default();
-        let renewed = BranchStore::of(&self.cluster, &self.backup_scope()).renewed_setup()?;
+        let branches = BranchStore::of(&self.cluster, &self.backup_scope());
+        let renewed = branches.renewed_setup(&self.trust(), &mut Doubts::default())?;
         let mut dated = Vec::from_iter(renewed.map(|renewed| (renewed.at, renewed.open(&no_keys))));
         dated.push((newest.manifest.known().taken_at, Repository::of(&self.cluster.backup).setup(newest, &no_keys)?));
         Ok(records::combine(&self.cluster, &newest_first(&dated), Secrets::Assumed))

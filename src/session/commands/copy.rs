@@ -91,6 +91,7 @@ impl Session {
             is_copy_source: true,
             chosen_branch: self.chosen_branch,
             identity_files: self.identity_files.clone(),
+            allows_unsigned: self.allows_unsigned,
             ..Self::new(cluster, self.modules.clone(), self.state.clone())
         }
     }

@@ -6,7 +6,9 @@ use serde::Serialize;
 
 use super::sources::{RestoreOrigin, report_reading};
 use crate::backup::{self, BackupError, Identities, Opened};
+use crate::execute::event::Event;
 use crate::health::capacity::has_room;
+use crate::plan::origin;
 use crate::plan::restore::quota;
 use crate::plan::restore::revisions::recommended_bump;
 use crate::session::base::context::{Events, Session};
@@ -55,6 +57,9 @@ impl Session {
             return Err(BackupError::Export { path: path.to_owned(), reason: "it already exists".to_owned() }.into());
         }
         let opened = self.open_source(source, events).await?;
+        for warning in origin::warnings(&opened.doubts) {
+            events(Event::Notice { text: warning.text });
+        }
         let quota = quota::declared(&self.cluster, &self.modules.knowledge);
         let (opened, shrunk) = backup::fit_quota(opened, quota, &self.state.scratch_dir()?).await?;
         let manifest = &opened.kept.manifest;

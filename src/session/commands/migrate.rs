@@ -6,10 +6,11 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 
 use crate::backup::log::ChangeLog;
-use crate::backup::{BackupError, BranchStore, Repository};
+use crate::backup::{BackupError, BranchStore, Repository, Trust};
 use crate::erased::CollectMap as _;
 use crate::session::base::error::SessionError;
 use crate::session::base::locks::this_process;
+use crate::session::stored::origin::require_signing_key;
 use crate::session::stored::records::{Records, stored_scope};
 use crate::spec::default_backup_dir;
 use crate::spec::model::Cluster;
@@ -70,8 +71,10 @@ async fn copy_backups(
     local: &State,
     dirs: &BTreeSet<PathBuf>,
     migrated: &mut Migrated,
-) -> Result<(), BackupError> {
+) -> Result<(), SessionError> {
     let scope = stored_scope(local, cluster);
+    let trust = Trust::of(cluster);
+    let key = require_signing_key(&trust)?;
     let to = Repository::of(&cluster.backup);
     for dir in dirs {
         let from = Repository::in_dir(dir);
@@ -79,14 +82,16 @@ async fn copy_backups(
         let restoring = from.unfinished_restores(&listing.complete)?;
         migrated.skipped.extend(listing.broken.iter().map(|broken| broken.error.to_string()));
         for backup in listing.complete.iter().filter(|backup| scope.may_own(&backup.manifest)) {
-            match to.store(backup, &|_| ()).await {
+            // Encryption changes the manifest, so the copy needs a new signature. An unsigned backup must not gain one.
+            let key = if from.is_signed(backup, &trust)? { key.as_ref() } else { None };
+            match to.store(backup, key, &|_| ()).await {
                 Ok(stored) => {
                     migrated.backups += 1;
                     restoring.get(&stored.manifest.id).map_or(Ok(()), |who| to.begin_restore(&stored, who))?;
                 }
                 Err(BackupError::AlreadyThere { .. }) => migrated.already_there += 1,
                 Err(error @ BackupError::Damaged { .. }) => migrated.skipped.push(error.to_string()),
-                Err(error) => return Err(error),
+                Err(error) => return Err(error.into()),
             }
         }
         ChangeLog::of(cluster, &scope).copy_from(cluster, dir)?;

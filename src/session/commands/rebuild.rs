@@ -9,6 +9,7 @@ use crate::backup::{Examined, Opened, Repository};
 use crate::erased::CollectMap as _;
 use crate::execute::{ExecuteError, sign};
 use crate::facts::inventory::{HostAddresses, Inventory};
+use crate::facts::origin::Doubts;
 use crate::facts::setup::{ClusterSetup, FileContent, FileRole, HostFile, MemberSetup};
 use crate::facts::urls::host_of;
 use crate::health::NotMade;
@@ -16,6 +17,7 @@ use crate::observe::addresses;
 use crate::pki::{Authorities, Authority, PkiError, SigningRequest, new_ca};
 use crate::plan::findings::Findings;
 use crate::plan::model::Proof;
+use crate::plan::origin;
 use crate::plan::rebuild::outlook::{self, RestoreOutlook};
 use crate::plan::rebuild::{self, Installations, NewHost, RebuildInput, Reissue, Signer, attempt};
 use crate::plan::restore::{Begin, RestoreInput};
@@ -33,6 +35,8 @@ use crate::units::{Hinted, MemberName, Revision};
 pub(in crate::session) struct Rebuild {
     pub installations: Installations,
     pub findings: Findings,
+    /// About the records that the files come from.
+    pub doubts: Doubts,
 }
 
 impl Session {
@@ -50,7 +54,7 @@ impl Session {
             return Ok(None);
         }
         let mut findings = Findings::default();
-        let recorded = owner.setup_to_install(opened, &members, &mut findings)?;
+        let (recorded, doubts) = owner.setup_to_install(opened, &members, &mut findings)?;
         let mut hosts = BTreeMap::new();
         for declared in self.cluster.members.iter().filter(|declared| members.contains(&declared.name)) {
             hosts.insert(declared.name.clone(), self.new_host(live, declared, recorded.get(&declared.name)).await?);
@@ -82,7 +86,7 @@ impl Session {
         }
         live.installations = installations.iter().map(|(name, one)| (name.clone(), one.setup.clone())).collect_map();
         let is_needed = !installations.is_empty() || !findings.refusals.is_empty();
-        Ok(is_needed.then_some(Rebuild { installations, findings }))
+        Ok(is_needed.then_some(Rebuild { installations, findings, doubts }))
     }
 
     fn setup_to_install(
@@ -90,16 +94,20 @@ impl Session {
         opened: &Opened,
         members: &[MemberName],
         findings: &mut Findings,
-    ) -> Result<ClusterSetup, SessionError> {
+    ) -> Result<(ClusterSetup, Doubts), SessionError> {
         let is_managed = self.cluster.runtime.is_managed();
         // Another cluster's data may seed this one, but its keys and addresses must not.
         let own_backup = opened.stored().filter(|backup| self.backup_scope().may_own(&backup.manifest));
         if is_managed && own_backup.is_none() && !opened.is_snapshot_file() {
-            return Ok(ClusterSetup::new());
+            return Ok(Default::default());
         }
-        let StoredSetup { recorded, unread } = self.stored_setup(own_backup)?;
-        let Some(error) = unread else { return Ok(recorded) };
-        if !is_managed && !members.iter().all(|name| recorded.contains_key(name)) {
+        let StoredSetup { recorded, unread, doubts } = self.stored_setup(own_backup)?;
+        let lacks_member = !is_managed && !members.iter().all(|name| recorded.contains_key(name));
+        if lacks_member && let Some(doubt) = doubts.ignored.first() {
+            return Err(SessionError::Refused(origin::refusal(doubt)));
+        }
+        let Some(error) = unread else { return Ok((recorded, doubts)) };
+        if lacks_member {
             return Err(SessionError::NotRestorable(error));
         }
         let text = format!(
@@ -107,7 +115,7 @@ impl Session {
             error.problem().observed
         );
         findings.rule(PlanRule::BackupRebuilds).warn(text);
-        Ok(recorded)
+        Ok((recorded, doubts))
     }
 
     /// A CA that was on the lost hosts cannot be read there, but the record may have it.

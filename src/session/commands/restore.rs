@@ -14,7 +14,6 @@ use crate::journal::Ending;
 use crate::knowledge::Feature;
 use crate::observe::declared_login;
 use crate::plan::checks::external::HostCommand;
-use crate::plan::estimate;
 use crate::plan::findings::Findings;
 use crate::plan::identity::{Intent, branches, check_source};
 use crate::plan::model::{
@@ -23,6 +22,7 @@ use crate::plan::model::{
 use crate::plan::rebuild::{self, attempt, copy};
 use crate::plan::restore::{self, Begin, RestoreInput};
 use crate::plan::rules::PlanRule;
+use crate::plan::{estimate, origin};
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
 use crate::session::change::frontend::{ApplyProgress, Frontend};
@@ -225,6 +225,11 @@ impl Session {
                         set `user` and `password` in the `client` block, or it cannot check the restored members";
             plan.warnings.push(Note::new(PlanRule::LetIn, text));
         }
+        let mut doubts = opened.doubts.clone();
+        if let Some(rebuild) = rebuild {
+            doubts.add(rebuild.doubts);
+        }
+        plan.warnings.extend(origin::warnings(&doubts));
         if live.evidence.chosen_branch != self.chosen_branch {
             plan.warnings.extend(inventory.identity.as_deref().and_then(branches::warn_of_choice_by_backup));
         }
@@ -297,7 +302,7 @@ impl Session {
             .decide(live, events, |input, gathered| {
                 let from = RestoreInput { input: *input, backup, begin: request.begin, packed: &packed };
                 match rebuild {
-                    Some(Rebuild { installations, findings }) => {
+                    Some(Rebuild { installations, findings, .. }) => {
                         rebuild::decide(&from, installations, findings, &request.arguments(), gathered)
                     }
                     None => restore::decide(&from, gathered),

@@ -14,9 +14,11 @@ use crate::etcd::{Client, ConditionalPut, EtcdError, Record, SnapshotDb};
 use crate::execute::ExecuteError;
 use crate::execute::event::Event;
 use crate::execute::interfaces::environment::KeyWrites;
+use crate::facts::origin::Doubts;
 use crate::formats::kubernetes;
 use crate::plan::identity::Intent;
 use crate::plan::model::{KeyFilter, KeyRestore, KeySource};
+use crate::plan::origin;
 use crate::plan::restore::key_choice::{self, KeyEffects, Keys, Namespaces};
 use crate::plan::restore::{DATABASE_WARNING, keys};
 use crate::plan::rules::PlanRule;
@@ -45,6 +47,7 @@ struct Wanted {
     stored: Option<StoredBackup>,
     /// Where to keep them, if they come from the cluster's own history.
     keep_in: Option<SavedKeys>,
+    doubts: Doubts,
 }
 
 enum Reading {
@@ -106,7 +109,9 @@ impl Session {
         }
         live.key_writes = Some(Arc::new(KeyWrites { client, puts, source: wanted.backup }));
         live.keys_from_history = from_history;
-        Ok(Planned { plan: plan?, live })
+        let mut plan = plan?;
+        plan.warnings.extend(origin::warnings(&wanted.doubts));
+        Ok(Planned { plan, live })
     }
 
     /// Reads from the cluster's history, or else from what an earlier attempt has kept of it, or else from the change log.
@@ -129,7 +134,14 @@ impl Session {
         }
         if let Some(keys) = keys {
             let source = KeySource { backup: None, revision, taken_at: None };
-            return Ok(Wanted { keys, source, backup: None, stored: None, keep_in: Some(file) });
+            return Ok(Wanted {
+                keys,
+                source,
+                backup: None,
+                stored: None,
+                keep_in: Some(file),
+                doubts: Doubts::default(),
+            });
         }
         match self.read_source(&RestoreOrigin::Log(Target::Revision(revision)), filter, events).await {
             Err(SessionError::NotRestorable(BackupError::Log(LogError::NoLog | LogError::NoRevision(_)))) => {
@@ -169,6 +181,7 @@ impl Session {
             backup: opened.stored().map(|backup| backup.manifest.id.clone()),
             stored: (!opened.is_snapshot_file()).then(|| opened.kept.clone()),
             keep_in: None,
+            doubts: opened.doubts.clone(),
         })
     }
 }

@@ -143,7 +143,7 @@ impl Session {
         };
         if let Some(id) = parse_replayed_id(backup_ref) {
             // The base says whose timeline it is.
-            let log = ChangeLog::of(&self.cluster, &BackupScope::by_name(&self.cluster.name));
+            let log = ChangeLog::of(&self.cluster, &BackupScope::by_name(&self.cluster.name)).trusting(self.trust());
             return self.replay(&log, |log| log.route_from(id.base, Target::Revision(id.revision)), events).await;
         }
         let recorded = self.state.run_ids()?.iter().rev().find_map(|run| {
@@ -199,8 +199,17 @@ impl Session {
         identities: &Identities,
         events: Events<'_>,
     ) -> Result<Opened, SessionError> {
+        let doubts = self.check_origin(from, &backup)?;
         let progress = report_reading(backup.manifest.size(), events);
-        from.open(backup, identities, &self.state.scratch_dir()?, &progress).await.map_err(SessionError::NotRestorable)
+        let scratch = self.state.scratch_dir()?;
+        let opened = if self.trust().expects_signatures() {
+            from.open_copy(backup, identities, &scratch, &progress).await
+        } else {
+            from.open(backup, identities, &scratch, &progress).await
+        };
+        let mut opened = opened.map_err(SessionError::NotRestorable)?;
+        opened.doubts.used.extend(doubts);
+        Ok(opened)
     }
 }
 

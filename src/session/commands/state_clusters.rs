@@ -5,12 +5,13 @@ use std::path::PathBuf;
 
 use serde::Serialize;
 
-use crate::backup::{self, BackupScope};
+use crate::backup::{self, BackupScope, Trust};
 use crate::erased::CollectMap as _;
 use crate::session::base::error::SessionError;
 use crate::session::base::lock_wait::LockWait;
 use crate::session::base::locks::this_process;
 use crate::session::base::registry::{Registry, count_backups, is_stored, stand_in};
+use crate::session::stored::origin::require_signing_key;
 use crate::session::stored::records::Records;
 use crate::spec::model::BackupPolicy;
 use crate::state::{StateError, StateLock};
@@ -158,7 +159,10 @@ impl Records {
         let new_scope = BackupScope { cluster: new.clone(), ..old_scope.clone() };
         let from = backup::Owner { scope: &old_scope, policy: &before };
         let to = backup::Owner { scope: &new_scope, policy: &after };
-        let backups = backup::rename(from, to).map_err(SessionError::from)?;
+        let mut declared = self.clusters.iter().chain(&registry.clusters);
+        let trust = declared.find(|cluster| cluster.name == *new).map(Trust::of).unwrap_or_default();
+        let key = require_signing_key(&trust)?;
+        let backups = backup::rename(from, to, &trust, key.as_ref()).map_err(SessionError::from)?;
 
         // The first observation under the new name has made a baseline, but only a run approves one.
         let former = registry.baseline(old)?;

@@ -2,6 +2,7 @@
 
 pub(super) mod baseline;
 pub(super) mod history;
+pub(super) mod origin;
 pub(super) mod past_changes;
 pub(super) mod records;
 pub(super) mod rehearsals;

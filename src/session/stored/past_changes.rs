@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use super::records::changing_runs;
-use crate::backup::{Manifest, Repository, has_manifest};
+use crate::backup::{Manifest, Repository, Sifted, has_manifest};
 use crate::erased::CollectMap as _;
 use crate::journal::{Detail, Effect, EffectResult, Entry, Line};
 use crate::plan::model::{Action, MemberAction, Operation, Plan};
@@ -45,10 +45,13 @@ impl Session {
         Ok(changes)
     }
 
-    /// Returns the newest backup of each etcd version. Unreadable backups are skipped.
+    /// Returns the newest backup of each etcd version. Unreadable backups are skipped, and a doubtful one counts only if
+    /// its version has no other.
     fn backups_by_version(&self) -> BTreeMap<Version, BackupTaken> {
-        let own = self.backup_scope().own(Repository::of(&self.cluster.backup).list().unwrap_or_default());
-        own.into_iter()
+        let Sifted { credible, doubtful } = self.sifted_backups();
+        let doubtful = doubtful.into_iter().map(|(backup, _)| backup);
+        doubtful
+            .chain(credible)
             .map(|kept| {
                 let dir = kept.path.display().to_string();
                 let revision = kept.manifest.v3.map(|v3| v3.revision);

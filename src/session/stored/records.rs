@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use crate::backup::log::ChangeLog;
 use crate::backup::{
-    self, BackupError, BackupScope, BranchStore, Manifest, Pruning, Repository, StoredBackup, retention,
+    self, BackupError, BackupScope, BranchStore, Manifest, Pruning, Repository, Sifted, StoredBackup, Trust, retention,
+    why_not_counted,
 };
 use crate::drift::Baseline;
 use crate::execute::event::UnexpectedLines;
@@ -183,7 +184,7 @@ impl Session {
         let policy = &self.cluster.backup;
         let scope = self.backup_scope();
         let needed = needed_backups(&self.state, &self.cluster, &scope, None)?;
-        Ok(Repository::of(policy).pruning(&scope, policy.keep, &needed)?)
+        Ok(Repository::of(policy).pruning(&self.cluster, &scope, &needed)?)
     }
 
     /// Removes the backups that the retention policy does not keep.
@@ -192,7 +193,7 @@ impl Session {
         let scope = self.backup_scope();
         let needed = needed_backups(&self.state, &self.cluster, &scope, None)?;
         self.lock.as_ref().map_or(Ok(()), |lock| lock.check())?;
-        Ok(Repository::of(policy).prune(&scope, policy.keep, &needed).map(drop)?)
+        Ok(Repository::of(policy).prune(&self.cluster, &scope, &needed).map(drop)?)
     }
 }
 
@@ -237,7 +238,7 @@ fn shared_with_other_branches<'b>(
     taken: &'b [StoredBackup],
 ) -> Result<Vec<&'b StoredBackup>, BackupError> {
     let (Some(own), false) = (&scope.record, taken.is_empty()) else { return Ok(Vec::new()) };
-    let published = BranchStore::of(cluster, scope).records()?;
+    let published = BranchStore::of(cluster, scope).records(&Trust::of(cluster))?;
     let branches = Branches::gather(own, published.iter().chain([own]), &[]);
     let mut others = branches.open();
     others.retain(|other| other.branch() != own.branch());
@@ -250,6 +251,7 @@ fn shared_with_other_branches<'b>(
 ///
 /// - those needed by runs in this state
 /// - those that anyone is restoring
+/// - those that are unsigned or dated in the future, which count for nothing below
 /// - the last one from before a loss of data
 /// - those from before a rebuild, which the other branch needs if it still runs
 /// - those taken before a change by a run with a different state, since only that state records whether the change
@@ -273,6 +275,10 @@ pub(in crate::session) fn needed_backups(
     };
     for (id, record) in repository.unfinished_restores(&taken)? {
         needed.entry(id).or_insert_with(|| restored_by(Holder::read(&record).as_ref()));
+    }
+    let Sifted { credible: taken, doubtful } = repository.sift(taken, &Trust::of(cluster))?;
+    for (backup, reason) in doubtful {
+        needed.entry(backup.manifest.id).or_insert_with(|| why_not_counted(reason));
     }
     if let Some(id) = scope.record.as_ref().and_then(|record| retention::before_loss(record, &taken)) {
         needed.insert(id, "the last one from before the cluster lost data".to_owned());
@@ -437,6 +443,6 @@ impl Session {
     }
 
     pub(crate) fn change_log(&self) -> ChangeLog {
-        ChangeLog::of(&self.cluster, &self.backup_scope())
+        ChangeLog::of(&self.cluster, &self.backup_scope()).trusting(self.trust())
     }
 }

@@ -114,7 +114,8 @@ fn read_body(
     let updates_kubeadm = runtime::updates_kubeadm(section, &runtime, cx);
     let hooks = hook::read_all(section, &runtime, cx);
     let maintenance = maintenance::read(section, &runtime, cx);
-    let backup = section.block("backup", cx).map(|block| policies::backup(file, block, tool, cx));
+    let (backup, backup_signers) =
+        section.block("backup", cx).map(|block| policies::backup(file, block, tool, cx)).unzip();
     if backup.as_ref().is_some_and(|backup| backup.include_keys) {
         let has_hosts = !section.blocks("connection").is_empty() || members.iter().all(|member| !member.is_local);
         check_keys_are_reachable(section, &runtime, has_hosts, cx);
@@ -123,6 +124,7 @@ fn read_body(
     let (absent, members): (Vec<_>, Vec<_>) = members.into_iter().partition(|read| read.is_absent);
     Some(Cluster {
         backup: policies::for_cluster(backup.unwrap_or_else(|| policies::default_backup(tool)), name.as_ref()?),
+        backup_signers: backup_signers.unwrap_or_default(),
         shared_state: tool.shared_state.clone(),
         name: name?,
         identity,

@@ -58,6 +58,7 @@ pub const BACKUP: Schema = Schema {
         "log_interval",
         "verify",
         "encrypt_to",
+        "signed_by",
         "include_keys",
         "include_files",
         "region",
@@ -214,7 +215,8 @@ pub(crate) fn default_backup_of(tool: &ToolSettings, cluster: &ClusterName) -> B
     for_cluster(default_backup(tool), cluster)
 }
 
-pub fn backup(file: FileId, block: &Block, tool: &ToolSettings, cx: &mut Cx) -> BackupPolicy {
+/// Returns the policy, and the public keys in `signed_by`.
+pub fn backup(file: FileId, block: &Block, tool: &ToolSettings, cx: &mut Cx) -> (BackupPolicy, Vec<String>) {
     let section = Section::from_block(file, block, "backup block", cx).checked_against(&BACKUP, cx);
     let mut policy = default_backup(tool);
     let keep = section.whole_number("keep", 1..=MAX_KEEP, cx).and_then(|keep| u32::try_from(keep.value).ok());
@@ -226,7 +228,7 @@ pub fn backup(file: FileId, block: &Block, tool: &ToolSettings, cx: &mut Cx) -> 
     }
     let encrypt_to = store::recipients(&section, cx);
     let (include_keys, include_files) = store::included(&section, !encrypt_to.is_empty(), cx);
-    BackupPolicy {
+    let policy = BackupPolicy {
         encrypt_to,
         include_keys,
         include_files,
@@ -234,7 +236,8 @@ pub fn backup(file: FileId, block: &Block, tool: &ToolSettings, cx: &mut Cx) -> 
         verify: verify.unwrap_or(policy.verify),
         retention: retention(&section, cx),
         ..policy
-    }
+    };
+    (policy, store::signers(&section, cx))
 }
 
 fn retention(section: &Section, cx: &mut Cx) -> Retention {

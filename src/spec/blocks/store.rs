@@ -1,4 +1,4 @@
-//! The `state` blocks of object stores, and the store and encryption attributes of the `backup` block.
+//! The `state` blocks of object stores, and the store, encryption and signing attributes of the `backup` block.
 
 use super::super::model::{SharedState, StoreKind, StoreLocation};
 use super::super::section::wrong_type;
@@ -111,12 +111,7 @@ pub fn checked(
 pub fn recipients(section: &Section, cx: &mut Cx) -> Vec<String> {
     const NAME: &str = "encrypt_to";
     let Some(Placed { value, site }) = section.plain_value(NAME, cx) else { return Vec::new() };
-    // A key that was read from a file ends with a newline.
-    let text_of = |item: &Value| if let Value::String(key) = item { Some(key.trim().to_owned()) } else { None };
-    let keys: Option<Vec<String>> = match &value {
-        Value::List(items, _) | Value::Set(items) => items.iter().map(text_of).collect(),
-        _ => None,
-    };
+    let keys = key_list(&value);
     let mut texts = Vec::new();
     value.collect_texts(&mut texts);
     let words = texts.iter().flat_map(|text| text.split_whitespace());
@@ -146,6 +141,48 @@ pub fn recipients(section: &Section, cx: &mut Cx) -> Vec<String> {
     };
     cx.reports.error(SpecRule::Value, site, "Invalid encrypt_to", detail);
     Vec::new()
+}
+
+/// Reads `signed_by`.
+pub fn signers(section: &Section, cx: &mut Cx) -> Vec<String> {
+    const NAME: &str = "signed_by";
+    let Some(Placed { value, site }) = section.plain_value(NAME, cx) else { return Vec::new() };
+    let mut texts = Vec::new();
+    value.collect_texts(&mut texts);
+    let private = texts.iter().filter(|text| text.contains("PRIVATE KEY"));
+    let private_lines: Vec<String> = private.flat_map(|text| text.lines()).map(str::to_owned).collect();
+    let detail = match key_list(&value) {
+        _ if !private_lines.is_empty() => {
+            cx.secrets.extend(private_lines.into_iter().filter(|line| !line.trim().is_empty()));
+            "This is a private key. Use its public key, which `ssh-keygen -y -f FILE` prints.".to_owned()
+        }
+        Some(keys) if keys.is_empty() => {
+            "The list is empty. Add a public key, or set signed_by = null for backups without signatures.".to_owned()
+        }
+        Some(keys) => match keys.iter().find(|key| !crypto::is_public_key(key)) {
+            Some(key) => format!(
+                "{} is not an Ed25519 public key. Use the line in the .pub file that `ssh-keygen -t ed25519` writes.",
+                text::quoted(key)
+            ),
+            None => return keys,
+        },
+        None => {
+            wrong_type(site, NAME, "a list of public keys", &value, cx);
+            return Vec::new();
+        }
+    };
+    cx.reports.error(SpecRule::Value, site, "Invalid signed_by", detail);
+    Vec::new()
+}
+
+/// Returns `None` unless the value is a list of strings.
+fn key_list(value: &Value) -> Option<Vec<String>> {
+    // A key that was read from a file ends with a newline.
+    let text_of = |item: &Value| if let Value::String(key) = item { Some(key.trim().to_owned()) } else { None };
+    match value {
+        Value::List(items, _) | Value::Set(items) => items.iter().map(text_of).collect(),
+        _ => None,
+    }
 }
 
 /// Reads `include_keys` and `include_files`.

@@ -120,6 +120,24 @@ fn a_url_without_a_host_follows_the_address() {
 }
 
 #[test]
+fn signed_by_takes_only_public_keys() {
+    let errors = |keys: &str| {
+        Fixture::new(&format!(
+            r#"cluster "prod" {{
+              version = "3.5.37"
+              member "kv-0" {{ address = "kv-0" }}
+              backup {{ signed_by = {keys} }}
+            }}"#
+        ))
+        .rendered_errors()
+    };
+    assert!(errors("[]").contains("The list is empty"));
+    assert!(errors(r#"["ssh-rsa AAAA"]"#).contains("is not an Ed25519 public key"));
+    let private = errors(r#"["-----BEGIN OPENSSH PRIVATE KEY-----\nb3BlbnNzaC1rZXk\n"]"#);
+    assert!(private.contains("This is a private key") && !private.contains("b3BlbnNzaC1rZXk"), "{private}");
+}
+
+#[test]
 fn keys_can_be_included_only_where_the_hosts_are_reachable() {
     let with_keys = |blocks: &str| {
         Fixture::new(&format!(

@@ -9,6 +9,7 @@ use crate::plan::model::{Action, CheckOutcome, Foreseen, GoesOn, NoReturn, Note,
 use crate::plan::rules::PlanRule;
 use crate::units::escape::escape;
 use crate::units::{MemberName, Span};
+use crate::view::plans::actions::member::installed_paths;
 use crate::view::plans::actions::{
     Description, Marker, auth, certificates, describe, keys, membership, role_name, space, tools,
 };
@@ -226,8 +227,28 @@ fn write_changes(page: &mut Page, plan: &Plan) {
     for text in super::hooks::before_job(plan) {
         write_attribute(page, 2, "!", "hook", &text);
     }
+    write_installed_paths(page, plan);
     write_moves_and_followers(page, plan);
     write_options(page, 2, plan.steps());
+}
+
+/// The store chooses these paths, and root writes them, so none is left out. Members with the same paths share one block.
+fn write_installed_paths(page: &mut Page, plan: &Plan) {
+    let mut blocks: Vec<(Vec<String>, Vec<MemberName>)> = Vec::new();
+    for step in plan.steps() {
+        let Action::InstallMember(action) = &step.action else { continue };
+        let paths = installed_paths(action);
+        match blocks.iter_mut().find(|(other, _)| *other == paths) {
+            Some((_, members)) => members.push(action.member.clone()),
+            None => blocks.push((paths, vec![action.member.clone()])),
+        }
+    }
+    for (paths, members) in blocks.iter().filter(|(paths, _)| !paths.is_empty()) {
+        write_attribute(page, 2, "+", "files", &format!("on {}", names(members)));
+        for path in paths {
+            page.verbatim(6, Tone::Good, &escape(&format!("+ {path}")));
+        }
+    }
 }
 
 fn write_moves_and_followers(page: &mut Page, stage: &Plan) {

@@ -132,6 +132,14 @@ pub fn verified_text(verified: &[Verified], style: Style) -> String {
     page.finish()
 }
 
+pub(crate) fn warnings_text(warnings: &[crate::plan::model::Note], style: Style) -> String {
+    let mut page = Page::new(style);
+    for note in warnings {
+        page.hanging(0, Tone::Warn, "Warning:", &format!("{} ({})", note.text, note.rule));
+    }
+    page.finish()
+}
+
 pub fn verified_json(verified: &[Verified]) -> Value {
     let bad = verified.iter().filter(|one| one.problem.is_some()).count();
     Output::BackupVerify { count: verified.len(), bad, backups: verified }.to_value()

@@ -59,7 +59,7 @@ impl Store {
         for (number, first, last) in TIMELINES {
             let timeline = TimelineId { number, ..TIMELINE };
             let start = Position { timeline, revision: Revision(first), until: Timestamp(first * PACE), tail: None };
-            let mut queue = BlockQueue::new(start, Vec::new());
+            let mut queue = BlockQueue::new(start, Vec::new(), None);
             for revision in first + 1..=last {
                 queue.add(vec![transaction(revision, revision * PACE)], BTreeMap::new()).unwrap();
                 queue.confirm(Revision(revision), Timestamp(revision * PACE + 1));

@@ -14,16 +14,13 @@ use time::OffsetDateTime;
 use super::interface::{Folder, Sink, WriteBackup};
 use crate::backup::error::BackupError;
 use crate::backup::formats::damage::{self, Stamp};
-use crate::backup::formats::manifest::{
-    Broken, CHECKSUM_FILE, FILE, Listing, MAX_MANIFEST_SIZE, Manifest, StoredBackup,
-};
+use crate::backup::formats::limits::MAX_RECORD_SIZE;
+use crate::backup::formats::manifest::{Broken, CHECKSUM_FILE, FILE, Listing, Manifest, StoredBackup};
 use crate::backup::formats::{directory, unfinished};
 use crate::erased::CollectMap as _;
 use crate::store::{Bucket, Listed, Object, StoreError, Upload};
 use crate::units::Bytes;
 
-/// A segment of the change log never splits a revision, which may delete millions of keys.
-const MAX_OBJECT_SIZE: u64 = 1 << 30;
 const INCOMPLETE: &str = "incomplete";
 /// A younger upload may still be in progress, in a run with another state.
 const ABANDONED_AFTER: Duration = Duration::from_secs(24 * 3600);
@@ -45,8 +42,8 @@ impl Folder for Bucket {
         Ok(self.list("")?.iter().map(|object| (object.key.clone(), Stamp::of_object(object))).collect_map())
     }
 
-    fn read_all(&self, keys: &[String]) -> Vec<Result<Option<Vec<u8>>, BackupError>> {
-        let objects = self.get_all(keys, MAX_OBJECT_SIZE).into_iter();
+    fn read_all(&self, keys: &[String], max: Bytes) -> Vec<Result<Option<Vec<u8>>, BackupError>> {
+        let objects = self.get_all(keys, max.0).into_iter();
         objects.map(|object| Ok(object?.map(|object| object.bytes))).collect()
     }
 
@@ -71,7 +68,7 @@ impl Folder for Bucket {
         folders.retain(|_, files| !is_unfinished(files));
         let keys: Vec<String> =
             folders.keys().flat_map(|id| [FILE, CHECKSUM_FILE].map(|name| format!("{id}/{name}"))).collect();
-        let mut objects = self.get_all(&keys, MAX_MANIFEST_SIZE).into_iter();
+        let mut objects = self.get_all(&keys, MAX_RECORD_SIZE.0).into_iter();
         let mut listing = Listing::default();
         for (id, files) in folders {
             let mut next = || objects.next().unwrap_or(Ok(None));
@@ -88,14 +85,14 @@ impl Folder for Bucket {
     }
 
     fn manifest(&self, id: &str) -> Option<Manifest> {
-        let object = self.child(id).get(FILE, MAX_MANIFEST_SIZE).ok()??;
+        let object = self.child(id).get(FILE, MAX_RECORD_SIZE.0).ok()??;
         Manifest::parse(&object.bytes, None, &self.url(id)).ok()
     }
 
     fn add_backup(&self, id: &str, write: WriteBackup<'_>) -> Result<Manifest, BackupError> {
         directory::check_id(id)?;
         let folder = self.child(id);
-        if folder.get(FILE, MAX_MANIFEST_SIZE)?.is_some() {
+        if folder.get(FILE, MAX_RECORD_SIZE.0)?.is_some() {
             return Err(BackupError::AlreadyThere { path: self.url(id) });
         }
         folder.put(INCOMPLETE, b"\n".to_vec())?;

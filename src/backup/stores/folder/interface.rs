@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use crate::backup::error::BackupError;
 use crate::backup::formats::damage::Stamp;
+use crate::backup::formats::limits;
 use crate::backup::formats::manifest::{Listing, Manifest, StoredBackup};
 use crate::store::StoreError;
 use crate::units::Bytes;
@@ -27,8 +28,12 @@ pub(in crate::backup) trait Folder: std::fmt::Debug + Send + Sync {
     /// Returns the files in this folder and in those directly below it, by key.
     fn files(&self) -> Result<BTreeMap<String, Stamp>, BackupError>;
 
-    /// Reads whole files, with `None` for one that does not exist.
-    fn read_all(&self, keys: &[String]) -> Vec<Result<Option<Vec<u8>>, BackupError>>;
+    /// Reads whole files, with `None` for one that does not exist. One that is larger than `max` is an error.
+    fn read_all(&self, keys: &[String], max: Bytes) -> Vec<Result<Option<Vec<u8>>, BackupError>>;
+
+    fn read_one(&self, key: &str, max: Bytes) -> Result<Option<Vec<u8>>, BackupError> {
+        self.read_all(&[key.to_owned()], max).remove(0)
+    }
 
     /// Creates or replaces a file, atomically and durably.
     fn write(&self, key: &str, bytes: Vec<u8>) -> Result<(), BackupError>;
@@ -70,9 +75,8 @@ pub(in crate::backup) trait Folder: std::fmt::Debug + Send + Sync {
 
     /// Reads a small file whose size is known.
     fn read(&self, key: &str, size: Bytes) -> Result<Vec<u8>, BackupError> {
-        let mut bytes = Vec::new();
-        let read = self.open(key, size).and_then(|file| file.take(size.0 + 1).read_to_end(&mut bytes));
-        read.map(|_| bytes).map_err(|error| stream_error(&self.path().join(key), error))
+        let read = self.open(key, size).and_then(|file| limits::read_to_end(file, size));
+        read.map_err(|error| stream_error(&self.path().join(key), error))
     }
 }
 

@@ -13,7 +13,7 @@ use crate::backup::error::BackupError;
 use crate::backup::formats::damage::Stamp;
 use crate::backup::formats::directory::{self, PRIVATE_FILE, PartDir};
 use crate::backup::formats::manifest::{self, Listing, Manifest, StoredBackup};
-use crate::backup::formats::unfinished;
+use crate::backup::formats::{limits, unfinished};
 use crate::erased::CollectMap as _;
 use crate::units::Bytes;
 
@@ -49,8 +49,8 @@ impl Folder for LocalFolder {
         Ok(paths.iter().filter_map(stamped).collect_map())
     }
 
-    fn read_all(&self, keys: &[String]) -> Vec<Result<Option<Vec<u8>>, BackupError>> {
-        let read = |path: PathBuf| match std::fs::read(&path) {
+    fn read_all(&self, keys: &[String], max: Bytes) -> Vec<Result<Option<Vec<u8>>, BackupError>> {
+        let read = |path: PathBuf| match limits::read(&path, max) {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
             read => read.map(Some).map_err(|error| BackupError::file(path, &error)),
         };
@@ -80,7 +80,7 @@ impl Folder for LocalFolder {
     }
 
     fn open(&self, key: &str, _size: Bytes) -> io::Result<Box<dyn Read>> {
-        Ok(Box::new(File::open(self.0.join(key))?))
+        Ok(Box::new(limits::open(&self.0.join(key))?))
     }
 
     fn create(&self, key: &str) -> Result<Box<dyn Sink>, BackupError> {
@@ -120,9 +120,9 @@ impl Folder for LocalFolder {
 }
 
 fn entries(dir: &Path) -> Result<Vec<PathBuf>, BackupError> {
-    let found: Vec<DirEntry> = match std::fs::read_dir(dir) {
+    let found: Vec<DirEntry> = match limits::entries(dir) {
         Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => Vec::new(),
-        found => found.and_then(Iterator::collect).map_err(|error| BackupError::file(dir, &error))?,
+        found => found.map_err(|error| BackupError::file(dir, &error))?,
     };
     Ok(found.iter().map(DirEntry::path).collect())
 }

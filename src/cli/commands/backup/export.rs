@@ -10,7 +10,7 @@ use crate::cli::context::Context;
 use crate::cli::exit::Exit;
 use crate::cli::failure::{Failure, session_failure};
 use crate::cli::session::runtime;
-use crate::cli::source::SourceOptions;
+use crate::cli::source::{SourceOptions, TrustOptions};
 use crate::cli::{session, specs};
 use crate::units::BranchId;
 use crate::view::records::export::{exported_json, exported_text};
@@ -32,6 +32,8 @@ pub(super) struct ExportArgs {
     /// A file with a private age key that decrypts the backup. Can be repeated.
     #[arg(long, alias = "identity", value_name = "FILE")]
     age_key: Vec<PathBuf>,
+    #[command(flatten)]
+    trust: TrustOptions,
     #[command(flatten)]
     json: Json,
     #[command(flatten)]
@@ -57,6 +59,7 @@ impl Command for ExportArgs {
 fn run(args: &ExportArgs, context: &Context) -> Result<Exit, Failure> {
     let mut session = session::open(context)?;
     session.identity_files = args.age_key.iter().map(|path| specs::expand_home(path)).collect();
+    session.allows_unsigned = args.trust.allow_unsigned;
     session.chosen_branch = args.branch;
     let files = args.files.as_deref().map(specs::expand_home);
     let source = args.source.source();

@@ -12,6 +12,7 @@ use crate::cli::exit::Exit;
 use crate::cli::failure::{Failure, session_failure};
 use crate::cli::keys::KeyOptions;
 use crate::cli::session::runtime;
+use crate::cli::source::TrustOptions;
 use crate::cli::{again, session, specs};
 use crate::view::ProgressFormat;
 use crate::view::records::change_log::{found_json, found_text, incomplete_text};
@@ -34,6 +35,8 @@ pub(super) struct LogArgs {
     #[arg(long, alias = "identity", value_name = "FILE")]
     age_key: Vec<PathBuf>,
     #[command(flatten)]
+    trust: TrustOptions,
+    #[command(flatten)]
     json: Json,
     #[command(flatten)]
     declared: SpecOptions,
@@ -54,6 +57,7 @@ impl Command for LogArgs {
 fn run(args: &LogArgs, context: &Context) -> Result<Exit, Failure> {
     let mut session = session::open(context)?;
     session.identity_files = args.age_key.iter().map(|path| specs::expand_home(path)).collect();
+    session.allows_unsigned = args.trust.allow_unsigned;
     let search = Search { filter: args.keys.filter(), only_deletions: args.deletions, limit: args.limit as usize };
     // In a file or a pipe, the list stands alone.
     let shows_progress = context.screen.progress_format() == ProgressFormat::Live;
@@ -68,6 +72,7 @@ fn run(args: &LogArgs, context: &Context) -> Result<Exit, Failure> {
     let searched = searched.map_err(|error| session_failure(error, &session))?;
     let mut restore = again::command(context, &["restore"], &session.sensitive);
     restore.words.extend(again::identity_options(&session.identity_files));
+    restore.words.extend(args.trust.option());
     context.screen.warn(|style| incomplete_text(&searched, style));
     context.screen.print(|| found_json(&searched), |style| found_text(&searched, &search, &restore, style));
     Ok(Exit::Success)

@@ -8,7 +8,6 @@ use clap::Args;
 use tokio::sync::{Semaphore, oneshot};
 
 use super::take::take;
-use crate::backup::Repository;
 use crate::cli::context::Context;
 use crate::cli::exit::Exit;
 use crate::cli::failure::{Failure, failure_of};
@@ -134,7 +133,7 @@ impl Service<'_> {
     fn introduce(&self, session: &Session) {
         let cluster = &session.cluster;
         if !self.board.knows(&cluster.name) {
-            let backups = session.backup_scope().own(Repository::of(&cluster.backup).list().unwrap_or_default());
+            let backups = session.sifted_backups().credible;
             self.board.add(&cluster.name, backups.last().map(backup_summary).as_ref());
         }
     }

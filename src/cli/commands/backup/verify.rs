@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 
-use crate::backup::{BackupError, Identities, Repository, StoredBackup, open_path};
+use crate::backup::{BackupError, Identities, Repository, StoredBackup, Trust, open_path};
 use crate::cli::args::{Json, SpecOptions};
 use crate::cli::command::{Command, Example, Invocation, PartialLine, example};
 use crate::cli::context::Context;
@@ -12,13 +12,16 @@ use crate::cli::exit::Exit;
 use crate::cli::failure::{Failure, failure_of};
 use crate::cli::fleet::args::ClusterOptions;
 use crate::cli::session::runtime;
+use crate::cli::source::TrustOptions;
 use crate::cli::{session, specs};
 use crate::erased::Order as _;
 use crate::facts::log_damage::DamagedPart;
-use crate::session::{BrokenBackup, CommandRule, SessionError, change_log};
+use crate::facts::origin::Doubts;
+use crate::plan::origin;
+use crate::session::{BrokenBackup, CommandRule, SessionError, change_log, doubts_about};
 use crate::spec::model::StoreLocation;
 use crate::units::{Bytes, Hinted, Timestamp, fix, quorate};
-use crate::view::{Verified, verified_json, verified_text};
+use crate::view::{Verified, verified_json, verified_text, warnings_text};
 
 /// Verify a backup against its checksums, and replay the change log after it.
 #[derive(Debug, Args)]
@@ -29,6 +32,8 @@ pub(super) struct VerifyArgs {
     /// A file with a private age key that decrypts the backup. Can be repeated.
     #[arg(long, alias = "identity", value_name = "FILE")]
     age_key: Vec<PathBuf>,
+    #[command(flatten)]
+    trust: TrustOptions,
     #[command(flatten)]
     json: Json,
     #[command(flatten)]
@@ -155,13 +160,21 @@ fn verify_stored_backups(args: &VerifyArgs, context: &Context) -> Result<Vec<Ver
     let identities = identities(args, chosen.iter().map(|(_, kept)| kept))?;
     let runtime = runtime()?;
     let mut verified = Vec::new();
+    let mut doubts = Doubts::default();
     for backups in chosen.chunk_by(|(one, _), (other, _)| one.name == other.name) {
         let cluster = backups[0].0;
         let repository = Repository::of(&cluster.backup);
-        let log = records.change_log(cluster);
+        let trust = Trust::of(cluster).allowing_unsigned(args.trust.allow_unsigned);
+        let log = records.change_log(cluster).trusting(trust.clone());
         let restorable = log.restorable().map_err(not_verified)?;
         let scratch = records.state.scratch_dir().unwrap_or_else(|_| std::env::temp_dir());
         for (_, kept) in backups {
+            let found = doubts_about(kept, &repository, &records.state, &trust).map_err(not_verified)?;
+            if let Some(doubt) = trust.refuses(&found) {
+                verified.push(result(&kept.manifest.id, kept.manifest.size(), Some(origin::problem(doubt).observed)));
+                continue;
+            }
+            doubts.used.extend(found);
             let checked = unless_outage(runtime.block_on(repository.verify(kept, &identities)))?;
             if checked.as_ref().is_err_and(BackupError::is_damage) {
                 // An account that may only read cannot, and the result says so either way.
@@ -181,6 +194,7 @@ fn verify_stored_backups(args: &VerifyArgs, context: &Context) -> Result<Vec<Ver
             verified.push(one);
         }
     }
+    context.screen.warn(|style| warnings_text(&origin::warnings(&doubts), style));
     // A base that is gone is in no listing of the backups.
     if args.id() == ALL {
         for cluster in &records.clusters {

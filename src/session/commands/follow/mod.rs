@@ -16,8 +16,9 @@ use serde::Serialize;
 use tokio::sync::Notify;
 
 use super::backup::BackupSummary;
-use crate::backup::BackupError;
 use crate::backup::log::{Base, BlockQueue, ChangeLog, Extent, Inherited, TimelineId, Upkeep};
+use crate::backup::{BackupError, load_signing_key};
+use crate::crypto::SigningKey;
 use crate::erased::tasks;
 use crate::execute::StopSignal;
 use crate::facts::identity::{BranchBasis, IdentityRecord};
@@ -139,6 +140,7 @@ struct Recorder<'a, H> {
     record: IdentityRecord,
     log: ChangeLog,
     upkeep: Upkeep,
+    signing_key: Option<SigningKey>,
     name: String,
     /// `None` until there is a timeline.
     queue: RefCell<Option<BlockQueue>>,
@@ -215,6 +217,7 @@ async fn blocking<T: Send + 'static>(
 impl<'a, H: Host> Recorder<'a, H> {
     async fn start(host: &'a H) -> Result<Self, Problem> {
         let session = host.open()?;
+        let signing_key = load_signing_key(&session.trust()).map_err(|error| error.problem())?;
         let basis = Box::pin(session.settle_backup_scope()).await.map_err(advised)?;
         let scope = session.backup_scope();
         // A recorder that only guesses its branch could displace the one that records it.
@@ -243,7 +246,10 @@ impl<'a, H: Host> Recorder<'a, H> {
             log,
             record,
             name,
-            queue: RefCell::new(end.map(|end| BlockQueue::new(end, cluster.backup.encrypt_to.clone()))),
+            queue: RefCell::new(
+                end.map(|end| BlockQueue::new(end, cluster.backup.encrypt_to.clone(), signing_key.clone())),
+            ),
+            signing_key,
             cluster,
             newest_timeline: restorable.catalog.newest_timeline(),
             broken: Cell::default(),
@@ -274,9 +280,13 @@ impl<'a, H: Host> Recorder<'a, H> {
     /// Returns `None` if the `backup` block has changed, or the spec now declares another cluster.
     fn reopen(&self) -> Option<Result<Session, Problem>> {
         match self.host.open() {
-            Ok(session) if session.cluster.backup != self.cluster.backup || self.is_for_other(&session) => None,
+            Ok(session) if self.has_other_backup_block(&session.cluster) || self.is_for_other(&session) => None,
             opened => Some(opened),
         }
+    }
+
+    fn has_other_backup_block(&self, declared: &Cluster) -> bool {
+        declared.backup != self.cluster.backup || declared.backup_signers != self.cluster.backup_signers
     }
 
     fn is_for_other(&self, session: &Session) -> bool {

@@ -209,7 +209,8 @@ impl<H: Host> Recorder<'_, H> {
             TimelineId { number, cluster_id, nonce: getrandom::u32().unwrap_or_else(|_| std::process::id()) };
         let position = Position { timeline, revision, until, tail: None };
         if self.with_queue(|queue| queue.switch(position)).transpose()?.is_none() {
-            self.queue.replace(Some(BlockQueue::new(position, self.cluster.backup.encrypt_to.clone())));
+            let recipients = self.cluster.backup.encrypt_to.clone();
+            self.queue.replace(Some(BlockQueue::new(position, recipients, self.signing_key.clone())));
         }
         self.broken.set(None);
         self.attempts.set(0);

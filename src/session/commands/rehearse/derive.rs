@@ -232,7 +232,7 @@ pub(super) fn blueprint(
     Some(Blueprint { before, after, options, omitted })
 }
 
-/// Returns the cluster with a local state, with its backups unencrypted in `dir`, and without hooks, which are meant for the
+/// Returns the cluster with a local state, with its backups unencrypted and unsigned in `dir`, and without hooks, which are meant for the
 /// real hosts.
 pub(super) fn without_outside_references(declared: &Cluster, dir: &Path) -> Cluster {
     let backup = BackupPolicy {
@@ -243,7 +243,14 @@ pub(super) fn without_outside_references(declared: &Cluster, dir: &Path) -> Clus
         include_files: Vec::new(),
         ..declared.backup.clone()
     };
-    Cluster { backup, shared_state: None, hooks: Vec::new(), updates_kubeadm: false, ..declared.clone() }
+    Cluster {
+        backup,
+        backup_signers: Vec::new(),
+        shared_state: None,
+        hooks: Vec::new(),
+        updates_kubeadm: false,
+        ..declared.clone()
+    }
 }
 
 /// Returns the names for the clone's certificates. etcd can take a client's common name as its user.

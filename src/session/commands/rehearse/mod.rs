@@ -198,7 +198,12 @@ impl Session {
             Some(backup) => {
                 let mut source = open(self.cluster.clone())?;
                 source.identity_files.clone_from(&self.identity_files);
+                source.allows_unsigned = self.allows_unsigned;
                 let opened = source.open_backup(backup, &events).await?;
+                // Only the user's state has a record of the backup.
+                if let Some(stored) = opened.stored() {
+                    self.check_origin(&self.repository_of(stored).map_err(SessionError::NotRestorable)?, stored)?;
+                }
                 let path = opened.as_local_backup().await.map_err(SessionError::NotRestorable)?.display().to_string();
                 (path, Some(opened))
             }

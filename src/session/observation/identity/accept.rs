@@ -9,6 +9,7 @@ use crate::plan::identity::check_not_elsewhere;
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
 use crate::session::observation::observe::{Live, Scope};
+use crate::session::stored::origin::require_signing_key;
 use crate::spec::model::Toggle;
 use crate::units::{ClusterId, ClusterIdentity, ClusterName, Revision};
 
@@ -112,7 +113,8 @@ impl Session {
         }
         // The other branch learns of the choice only from the store.
         if acceptance == Acceptance::Branch {
-            self.branches_by_name().publish(&record).map_err(SessionError::from)?;
+            let key = require_signing_key(&self.trust())?;
+            self.branches_by_name().publish(&record, key.as_ref()).map_err(SessionError::from)?;
         }
         if !self.replace_identity(&record, observed) {
             return Err(AcceptError::NotSaved);

@@ -50,8 +50,8 @@ impl Session {
     }
 
     pub(in crate::session) fn stored_records(&self) -> Result<StoredRecords, SessionError> {
-        let backups = BackupsByName::in_listing(&self.cluster, &Repository::of(&self.cluster.backup).list()?);
-        Ok(StoredRecords { backups, published: self.branches_by_name().records()? })
+        let backups = BackupsByName::in_listing(&self.cluster, Repository::of(&self.cluster.backup).list()?)?;
+        Ok(StoredRecords { backups, published: self.branches_by_name().records(&self.trust())? })
     }
 
     /// Refuses a backup from the cluster's store that is another cluster's. One that the user names by its path is meant to be,

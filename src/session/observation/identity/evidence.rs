@@ -79,7 +79,7 @@ impl Session {
         let backups = self.backups_by_name.clone().unwrap_or_default().of(&self.cluster);
         // A store that has just failed is not waited for again.
         if backups.is_ok() {
-            evidence.branches.extend(self.branches_by_name().records().unwrap_or_default());
+            evidence.branches.extend(self.branches_by_name().records(&self.trust()).unwrap_or_default());
         }
         evidence.backups = Lookup::Made(backups);
         // A backup may be newer than the reading.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::backup::{BackupScope, BranchStore};
+use crate::backup::{BackupScope, BranchStore, load_signing_key};
 use crate::erased::join_all;
 use crate::execute::event::Event;
 use crate::facts::identity::{BranchBasis, IdentityRecord};
@@ -36,9 +36,10 @@ impl Session {
 
     async fn published_branches(&self) -> Vec<IdentityRecord> {
         let store = self.branches_by_name();
+        let trust = self.trust();
         let (sender, receiver) = tokio::sync::oneshot::channel();
         // The runtime would wait for one of its own threads before the command exits.
-        let _ = std::thread::Builder::new().spawn(move || sender.send(store.records().unwrap_or_default()));
+        let _ = std::thread::Builder::new().spawn(move || sender.send(store.records(&trust).unwrap_or_default()));
         tokio::time::timeout(STORE_TIMEOUT, receiver).await.ok().and_then(Result::ok).unwrap_or_default()
     }
 
@@ -61,8 +62,11 @@ impl Session {
         if found.branch_basis != BranchBasis::Members || own.is_copy() {
             return;
         }
-        if let Err(error) = self.branches_by_name().publish(own) {
-            let error = error.with_inline_hints();
+        let published = match load_signing_key(&self.trust()) {
+            Ok(key) => self.branches_by_name().publish(own, key.as_ref()).map_err(|error| error.with_inline_hints()),
+            Err(error) => Err(error.with_inline_hints()),
+        };
+        if let Err(error) = published {
             let text = format!("the store does not show this branch of the cluster until its next backup: {error}");
             events(Event::Notice { text });
         }

@@ -1,6 +1,7 @@
 //! Describes the actions that create, stop, start or restart members.
 
 use super::{Description, Marker, member_list, names_or_count, role_name};
+use crate::erased::Order as _;
 use crate::plan::model::{CreateAction, InstallAction, Kind, MemberAction, Operation, Plan, Role};
 use crate::units::{MemberName, Span};
 use crate::view::plans::phrases::{joined, operation};
@@ -138,7 +139,16 @@ pub(super) fn end_turn(member: &MemberName, hooks: &[crate::plan::model::HookCal
     }
 }
 
-pub(super) fn install(InstallAction { member, files, reissued, removes, .. }: &InstallAction) -> Description {
+/// Returns every path that an installation writes. A directory ends with a slash.
+pub(in crate::view) fn installed_paths(action: &InstallAction) -> Vec<String> {
+    let directories = action.directories.iter().map(|path| format!("{path}/"));
+    let mut paths: Vec<String> = action.files.iter().chain(&action.programs).cloned().chain(directories).collect();
+    paths.order();
+    paths
+}
+
+pub(super) fn install(action: &InstallAction) -> Description {
+    let InstallAction { member, files, reissued, removes, .. } = action;
     if *removes {
         return Description {
             verb: "remove",
@@ -153,7 +163,7 @@ pub(super) fn install(InstallAction { member, files, reissued, removes, .. }: &I
             ..Description::default()
         };
     }
-    let mut details = vec![("files", files.join(", "))];
+    let mut details = vec![("files", installed_paths(action).join(", "))];
     let mut summary = format!("install {member} from the backup: {}", count(files.len(), "file", "files"));
     if !reissued.is_empty() {
         summary.push_str(&format!(", {} signed again", count(reissued.len(), "certificate", "certificates")));

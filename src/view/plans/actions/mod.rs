@@ -5,7 +5,7 @@ pub(super) mod certificates;
 mod data;
 pub(super) mod followers;
 pub(super) mod keys;
-mod member;
+pub(super) mod member;
 pub(super) mod membership;
 pub(in crate::view) mod moves;
 mod replacement;

@@ -1,0 +1,51 @@
+//! Removes the backups of a repository that the retention policy does not keep.
+
+use std::collections::BTreeMap;
+
+use super::error::BackupError;
+use super::formats::manifest::{Listing, Pruning, decide_pruning};
+use super::formats::scope::BackupScope;
+use super::formats::trust::Trust;
+use super::origin::Sifted;
+use super::repository::Repository;
+use crate::facts::origin::DoubtReason;
+use crate::spec::model::Cluster;
+
+impl Repository {
+    /// Decides which of the cluster's own backups to remove.
+    pub fn pruning(
+        &self,
+        cluster: &Cluster,
+        scope: &BackupScope,
+        needed: &BTreeMap<String, String>,
+    ) -> Result<Pruning, BackupError> {
+        let Sifted { credible, doubtful } = self.sift(scope.own(self.list()?), &Trust::of(cluster))?;
+        let own = Listing { complete: credible, broken: Vec::new() };
+        let mut pruning = decide_pruning(own, &scope.cluster, cluster.backup.keep, needed);
+        pruning.keep.extend(doubtful.into_iter().map(|(backup, reason)| (backup, why_not_counted(reason))));
+        Ok(pruning)
+    }
+
+    /// Removes the backups that [`Self::pruning`] selects, except those that the store retains, and returns their IDs.
+    pub fn prune(
+        &self,
+        cluster: &Cluster,
+        scope: &BackupScope,
+        needed: &BTreeMap<String, String>,
+    ) -> Result<Vec<String>, BackupError> {
+        let mut removed = Vec::new();
+        for backup in self.pruning(cluster, scope, needed)?.remove {
+            if self.root.remove_backup(&backup.manifest.id)? {
+                removed.push(backup.manifest.id);
+            }
+        }
+        self.root.sweep()?;
+        Ok(removed)
+    }
+}
+
+/// Returns the reason for keeping a doubtful backup, in the form that [`Pruning`] has.
+pub(crate) fn why_not_counted(reason: DoubtReason) -> String {
+    let doubt = if reason == DoubtReason::DatedInFuture { "dated in the future" } else { "not signed" };
+    format!("it is {doubt}, so pruning neither counts nor removes it")
+}
