@@ -94,6 +94,7 @@ pub fn cluster(declared: &str, names: &[String]) -> Cluster {
         requires_sandbox: false,
         hooks: Vec::new(),
         updates_kubeadm: false,
+        backup_signers: Vec::new(),
         maintenance: None,
         members: names.iter().enumerate().map(member).collect(),
         runtime: Runtime::Systemd(Systemd {

@@ -43,6 +43,7 @@ pub use planning::plan::Planned;
 pub(crate) use planning::spec_check::SpecCheck;
 #[cfg(any(test, feature = "sim"))]
 pub(crate) use stored::history::outcome_after;
+pub(crate) use stored::origin::doubts_about;
 #[cfg(any(test, feature = "sim"))]
 pub(crate) use stored::past_changes::changes;
 pub use stored::records::{
