@@ -12,8 +12,8 @@ mod observation;
 mod planning;
 mod stored;
 
-pub(crate) use base::context::check_declared;
 pub use base::context::{Events, Session, check_cluster, knowledge_of};
+pub(crate) use base::context::{SpecCheck, check_declared};
 pub use base::error::SessionError;
 pub(crate) use base::lock_wait;
 pub use base::locks::{is_here, run_under_way, this_process};
@@ -40,7 +40,6 @@ pub(crate) use observation::identity;
 pub use observation::observe::Live;
 pub(crate) use planning::certificates::ClientSubject;
 pub use planning::plan::Planned;
-pub(crate) use planning::spec_check::SpecCheck;
 #[cfg(any(test, feature = "sim"))]
 pub(crate) use stored::history::outcome_after;
 pub(crate) use stored::origin::doubts_about;

@@ -15,14 +15,20 @@ use crate::knowledge::{Knowledge, KnowledgeError};
 use crate::plan::checks::external::{HostCommand, check_command};
 use crate::plan::model::Plan;
 use crate::runtime::Templates;
-use crate::session::planning::spec_check::SpecCheck;
 use crate::spec::model::{Cluster, DriftPolicy};
 use crate::spec::{Diagnostic, Inputs, declared_clusters, default_state_dir};
 use crate::state::{State, StateLock};
-use crate::units::{BranchId, ClusterName, Minor, Span};
+use crate::units::{BranchId, ClusterName, MemberName, Minor, Span};
 
 /// The callback that receives a run's events.
 pub type Events<'a> = &'a (dyn Fn(crate::execute::event::Event) + Send + Sync);
+
+/// Marks a session that was opened from the spec, to apply a saved plan with `-check-spec`.
+#[derive(Default)]
+pub(crate) struct SpecCheck {
+    /// The members that the command line asks to replace.
+    pub replace: Vec<MemberName>,
+}
 
 /// A loaded spec with one selected cluster, and its state directory.
 pub struct Session {

@@ -5,16 +5,8 @@
 use super::plan::Planned;
 use crate::plan::model::Plan;
 use crate::plan::{basis, comparison};
-use crate::session::base::context::{Events, Session};
+use crate::session::base::context::{Events, Session, SpecCheck};
 use crate::session::base::error::SessionError;
-use crate::units::MemberName;
-
-/// Marks a session that was opened from the spec, to apply a saved plan with `-check-spec`.
-#[derive(Default)]
-pub(crate) struct SpecCheck {
-    /// The members that the command line asks to replace.
-    pub replace: Vec<MemberName>,
-}
 
 impl Session {
     /// A plan that was saved with `-until` does less than the spec declares.
