@@ -219,6 +219,7 @@ pub(in crate::session) const ETCD_DEADLINE: Span = Span::from_secs(5);
 mod tests {
     use super::*;
     use crate::session::Records;
+    use crate::spec::VarArgument;
 
     #[test]
     fn values_absent_from_the_plan_are_sensitive() {
