@@ -219,7 +219,7 @@ copy_tree() ( # FROM TO [COPIER]
     done
     set -f
     [ $# = 0 ] || "$copier" "$@" || exit
-    copy_access "$pinned_tree" .
+    touch -r "$pinned_tree" . && copy_access "$pinned_tree" .
 )
 
 # The usual COPIER. It makes reflinks if it can, and otherwise sparse files, because etcd's 64 MB WAL files are mostly unwritten.

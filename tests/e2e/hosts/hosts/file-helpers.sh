@@ -59,8 +59,10 @@ copies_keep_each_owner() {
   reset
   as_other sh -c "cd $home && mkdir -p data/member/snap && echo db >data/member/snap/db && chmod 640 data/member/snap/db && ln -s x data/l"
   install -D -m 600 "$secret/file" "$home/data/member/roots/.file"
+  touch -d @1000000000 "$home/data/member"
   run_expect 0 helpers "copy_tree $home/data $home/copy && stage_file $home/like $home/data/member/snap/db echo new"
   assert_eq "$(find "$home/copy" -printf '%P %U %m %y\n' | sort)" "$(find "$home/data" -printf '%P %U %m %y\n' | sort)" "the copy"
+  assert_eq "$(stat -c %Y "$home/copy/member")" 1000000000 "the time of a copied directory"
   diff -r --no-dereference "$home/data" "$home/copy" || fail "the copy has other content"
   assert_eq "$(cat "$home/like") $(access "$home/like")" "new $other 640"
 }
