@@ -42,8 +42,9 @@ run_expect 0 briefly plan -replace=m2 -out="$WORK/replace.plan"
 set_variable settings '{ snapshot-count = 5000 }'
 run_expect 0 briefly plan -out="$WORK/reviewed.plan"
 
-refused other.plan "the plan was made with -var 'settings={ snapshot-count = 7777 }'"
-forge other.plan 'del(.given) | .declared.settings["snapshot-count"] = "5000"'
+forge reviewed.plan '.given = ["-var", "soak=0s"]'
+refused forged.plan "the plan was made with -var soak=0s"
+forge other.plan '.declared.settings["snapshot-count"] = "5000"'
 refused forged.plan "the saved plan has a change of the options of m1"
 forge reviewed.plan "(.rungs[].steps[].action.operations[]? | select(.type == \"hook\") | .hook.command) = [\"touch\", \"$WORK/forged-hook\"]"
 refused forged.plan "the saved plan has the hook \`touch"
