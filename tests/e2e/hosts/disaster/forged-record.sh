@@ -19,7 +19,7 @@ forge_record() {
     "$SPEC.store/$BACKUP/setup.json" >"$record"
 }
 # Runs the default view, which is the one that the user approves.
-restore() { run_expect 0 env -C "$SPEC" "$QUORATE" restore -age-key=key.txt "$@" "$BACKUP"; }
+restore() { run_expect 0 "${IN_NET[@]}" env -C "$SPEC" "$QUORATE" restore -age-key=key.txt "$@" "$BACKUP"; }
 says() { assert_contains "$(tr -s ' \n' ' ' <<<"$OUT")" "$1"; }
 all_paths() { on_host h2 'find /etc /root /usr/bin /usr/local/bin -xdev -type f' | sort; }
 
@@ -33,10 +33,11 @@ ssh-keygen -q -t ed25519 -N '' -f "$WORK/key"
 sed -i "/^ *include_keys/a signed_by = [\"$(cat "$WORK/key.pub")\"]" "$SPEC/cluster.hcl"
 export QUORATE_SIGNING_KEY_FILE=$WORK/key
 back_up
-sed -i 's/^  rollout {$/&\n    allow_downtime = true/' "$SPEC/cluster.hcl"
-sed -i '/^  settings = {/a snapshot-count = "4321"' "$SPEC/cluster.hcl"
+allow_downtime
+add_to_cluster 'settings = { snapshot-count = "4321" }'
 run_expect 0 quorate apply -auto-approve
 record=$(echo "$SPEC.store"/_branches/*/*.setup.json)
+assert_file "$record.sig"
 unit=$(on_host h1 'cat /etc/systemd/system/etcd.service')
 environment=$(on_host h1 'cat /etc/default/etcd')
 unset QUORATE_SIGNING_KEY_FILE

@@ -7,6 +7,8 @@
 . "$TESTS/support/lib.sh"
 # shellcheck source=tests/support/identity.sh
 . "$TESTS/support/identity.sh"
+# shellcheck source=tests/support/s3.sh
+. "$TESTS/support/s3.sh"
 # shellcheck source=tests/support/follow.sh
 . "$TESTS/support/follow.sh"
 
@@ -107,12 +109,14 @@ assert_eq "$(owner)" logged "the key from the log"
 
 log "a rename keeps the signatures valid, and adds none"
 newest=$(back_up)
+forge "$STORE/$newest" copied
 sed -i 's/^cluster "prod"/cluster "main"/' "$SPEC/cluster.hcl"
 run_expect 0 quorate plan
 run_expect 0 quorate state mv prod main
 run_expect 0 quorate backup verify "$newest"
-run_expect 1 quorate backup verify "$unsigned"
+run_expect 1 quorate backup verify copied
 says "is not signed"
+rm -r "$STORE/copied"
 
 log "without signatures, a date in the future neither displaces a backup nor counts as the newest"
 set_backup
@@ -128,13 +132,20 @@ assert_not_contains "$OUT" 2099-01-01
 log "a branch record cannot give up the real branch by a date in the future"
 mkdir -p "$STORE/_branches/main"
 record=$STORE/_branches/main/$(identity).0123abcd.record.json
-jq '.identity | .lineage = [{id: "0123abcd", at: "2099-01-01T00:00:00Z", left_behind: []}] | .served_at = "2099-01-02T00:00:00Z" |
-  .settlement = {at: "2099-01-03T00:00:00Z", kept: "0123abcd", given_up: ["original"]}' "$STORE/$newest/manifest.json" >"$record"
-run_expect 0 quorate status
-# The same record counts once its dates are possible.
-sed -i "s/2099-01-0./$(date -u +%F)/" "$record"
-quorate status >"$WORK/status" 2>&1 || true
-assert_contains "$(cat "$WORK/status")" 0123abcd
+# publish_rival TIME: claims that the cluster was rebuilt elsewhere at that time, and that the user has chosen that branch.
+publish_rival() {
+  jq --arg at "$1" --arg url "http://127.0.0.1:$("$TESTS/tools/free-ports" 1)" '.identity |
+    .lineage = [{id: "0123abcd", at: $at, left_behind: .members}] | .members = [{name: "rival", peer_url: $url}] |
+    .cluster_ids += ["123abc"] | del(.position) | .served_at = $at |
+    .settlement = {at: $at, kept: "0123abcd", given_up: ["original"]}' "$STORE/$newest/manifest.json" >"$record"
+}
+publish_rival 2099-01-01T00:00:00Z
+run_expect 0 quorate drift
+assert_not_contains "$OUT" 0123abcd
+# The same record counts if its dates are possible.
+publish_rival "$(date -u +%FT%TZ)"
+run_expect 2 quorate drift
+says 0123abcd
 rm "$record"
 
 log "a pipe or a huge file in the store blocks no command"
