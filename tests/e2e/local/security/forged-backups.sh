@@ -120,6 +120,8 @@ rm -r "$STORE/copied"
 
 log "without signatures, a date in the future neither displaces a backup nor counts as the newest"
 set_backup
+# drift would report that the recorder has stopped.
+rm -r "$STORE/_log"
 newest=$(back_up)
 forge "$STORE/$newest" future '.taken_at = "2099-01-01T00:00:00Z"'
 run_expect 0 quorate backup prune
