@@ -5,7 +5,7 @@
 //! file cannot be read, are they used unproved.
 
 use std::collections::BTreeMap;
-use std::os::unix::fs::DirBuilderExt as _;
+use std::os::unix::fs::{DirBuilderExt as _, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
@@ -257,6 +257,7 @@ impl<'a> Search<'a> {
             std::fs::DirBuilder::new().mode(0o700).create(&dir).map_err(UnpackError::Local)?;
             let kept = dir.join(cache::ARCHIVE);
             std::fs::rename(&archive, &kept).map_err(UnpackError::Local)?;
+            std::fs::set_permissions(&kept, PermissionsExt::from_mode(0o600)).map_err(UnpackError::Local)?;
             let archive = std::fs::File::open(&kept).map_err(UnpackError::Local)?;
             unpack::unpack(archive, &top, &platform, &dir, limits)
         });

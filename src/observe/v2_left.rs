@@ -130,8 +130,8 @@ mod tests {
     use super::*;
 
     fn run_script(data: &Path, shell: &[&str]) -> Option<ScanResult> {
-        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("src/observe/v2-left.sh");
-        let output = Command::new(shell[0]).args(&shell[1..]).arg(script).arg("n0").arg(data).output().unwrap();
+        let output =
+            Command::new(shell[0]).args(&shell[1..]).args(["-c", SCRIPT, "sh", "n0"]).arg(data).output().unwrap();
         assert!(output.stderr.is_empty(), "{}", String::from_utf8_lossy(&output.stderr));
         read(&String::from_utf8_lossy(&output.stdout), "n0")
     }

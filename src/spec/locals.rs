@@ -1,6 +1,7 @@
 //! Orders `locals`, `module` blocks and the `quorate` block. They can refer to each other in any order, as long as
 //! there is no cycle.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use hcl_edit::expr::{Expression, Traversal, TraversalOperator};
@@ -8,6 +9,7 @@ use hcl_edit::structure::{Block, Structure};
 use hcl_edit::visit::{Visit, visit_traversal};
 
 use super::eval::site_of;
+use crate::erased::Order as _;
 use crate::spec::diagnostic::Failed;
 use crate::spec::eval::Cx;
 use crate::spec::rule::SpecRule;
@@ -141,6 +143,12 @@ fn sort(locals: &BTreeMap<String, Local>) -> Vec<String> {
         }
     }
     let mut ready: Vec<&str> = waiting.iter().filter(|(_, count)| **count == 0).map(|(name, _)| *name).collect();
+    // Only the first errors in the source are shown, and only the first that are found get a hint.
+    ready.order_by_key(|name| {
+        let local = &locals[*name];
+        let is_local = matches!(local.node, Node::Local { .. });
+        (!is_local, is_local.then_some(Reverse(local.site)))
+    });
     let mut order = Vec::new();
     while let Some(name) = ready.pop() {
         order.push(name.to_owned());

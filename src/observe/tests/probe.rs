@@ -509,8 +509,11 @@ fn the_version_is_read_past_the_notice_about_the_architecture() {
     std::fs::write(&etcd, text).unwrap();
     std::fs::set_permissions(&etcd, std::fs::Permissions::from_mode(0o755)).unwrap();
     let functions = SCRIPT.trim_end().rsplit_once('\n').unwrap().0;
-    std::fs::write(dir.path().join("probe"), format!("{functions}\ngoarch=arm64\nreport_version file \"$1\"\n"))
-        .unwrap();
+    std::fs::write(
+        dir.path().join("probe"),
+        format!("{functions}\ngoarch=arm64\nreport_version file \"$1\" open_program\n"),
+    )
+    .unwrap();
     let output = Command::new("sh").arg(dir.path().join("probe")).arg(&etcd).output().unwrap();
     assert_eq!(String::from_utf8_lossy(&output.stdout), "@version file etcd Version: 3.4.23\n");
 }

@@ -161,8 +161,9 @@ fn many_errors_are_counted_and_not_all_shown() {
 fn the_search_for_intended_names_ends_after_many_errors() {
     let locals: String = (1000..3000).map(|n| format!("name{n} = local.nme{n}\n")).collect();
     let errors = Fixture::new(&format!("locals {{\n{locals}}}\n")).errors();
+    let errors: Vec<_> = errors.iter().filter(|error| error.detail.starts_with("No local named")).collect();
     assert!(errors[0].detail.contains("Did you mean local.name1000?"), "{}", errors[0].detail);
-    assert!(!errors[99].detail.contains("Did you mean"), "{}", errors[99].detail);
+    assert!(!errors[90].detail.contains("Did you mean"), "{}", errors[90].detail);
 }
 
 #[test]
