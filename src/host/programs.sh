@@ -27,7 +27,7 @@ open_program() { # FILE
     fi
 }
 
-# Like open_program, for a program that gets no rights whoever owns it. Outside its container, that is any program of an image.
+# Like open_program, for a program that gets no rights, whatever its owner. Outside its container, that is any program of an image.
 open_unprivileged() { # FILE
     program=$1 program_account=''
     needs_pin "$1" || return 0

@@ -32,7 +32,7 @@ impl Stamp {
         Self { size: object.size, changed: (object.modified, 0) }
     }
 
-    /// Whoever writes the file cannot choose this time.
+    /// An account that writes the file cannot choose this time.
     pub fn changed_at(self) -> Timestamp {
         Timestamp(u64::try_from(self.changed.0).unwrap_or_default().saturating_mul(1000))
     }
