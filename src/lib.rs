@@ -16,6 +16,9 @@
 //!
 //! `docs/architecture.md` and each directory's `mod.rs` describe the modules and what each may depend on.
 
+// The layout of an effect's future is computed through every call down to the transport.
+#![recursion_limit = "256"]
+
 pub mod artifact;
 mod atomic_file;
 pub mod backup;

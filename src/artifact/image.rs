@@ -16,6 +16,14 @@ pub(crate) fn is_from_host(release_dir: &Path) -> bool {
     release_dir.extension().is_some_and(|extension| extension == SUFFIX)
 }
 
+/// Marks a directory whose etcdutl is the image's own, and not that of an archive.
+const OWN_ETCDUTL: &str = "etcdutl.from-image";
+
+/// Returns whether a program is an etcdutl that may be sent to a host whose image has none. One that a host has supplied may not.
+pub(crate) fn may_supplement_image(program: &Path) -> bool {
+    program.ends_with("etcdutl") && !program.with_file_name(OWN_ETCDUTL).exists()
+}
+
 /// An image of one release.
 #[derive(Clone)]
 pub(crate) struct Image {
@@ -57,7 +65,7 @@ impl Image {
     }
 
     /// Copies the programs in `dir` into the cache. The error is a sentence for the user.
-    pub(crate) fn install(self, dir: &Path, cache: &Path) -> Result<Release, String> {
+    pub(crate) fn install(self, dir: &Path, has_own_etcdutl: bool, cache: &Path) -> Result<Release, String> {
         let local = |error: std::io::Error| format!("cannot cache the release in {}: {error}", cache.display());
         let staging = cache::create_staging_dir(cache).map_err(local)?;
         let prepared = staging.path().join("release");
@@ -67,6 +75,9 @@ impl Image {
             Err(UnpackError::Content(why)) => return Err(format!("{}: {why}", self.name)),
             Err(UnpackError::Local(error)) => return Err(local(error)),
         };
+        if has_own_etcdutl {
+            std::fs::write(prepared.join(OWN_ETCDUTL), "").map_err(local)?;
+        }
         let place = self.place(&cache.canonicalize().map_err(local)?);
         let Self { name, digest, version, platform } = self;
         let dir = place.clone();

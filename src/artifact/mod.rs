@@ -26,7 +26,7 @@ use std::path::{Path, PathBuf};
 
 pub use error::{ArtifactError, Attempt};
 pub use fetch::FETCH_STALL;
-pub(crate) use image::{Image, is_from_host};
+pub(crate) use image::{Image, is_from_host, may_supplement_image};
 pub use platform::Platform;
 use serde::{Deserialize, Serialize};
 

@@ -511,7 +511,10 @@ fn the_programs_of_an_image_move_out_of_the_place_of_an_archive() {
     let platform = Platform::linux("amd64");
     let former_place = cache::release_dir(&cache, &VERSION, &platform);
     let image = Image { name: "etcd:3.5.33".into(), digest: Sha256::of(b"image"), version: VERSION, platform };
-    let release = image.clone().install(dir.path(), &cache).unwrap();
+    let release = image.clone().install(dir.path(), true, &cache).unwrap();
+    assert!(!may_supplement_image(&release.dir.join("etcdutl")));
+    let supplemented = image.clone().install(dir.path(), false, &dir.path().join("other")).unwrap();
+    assert!(may_supplement_image(&supplemented.dir.join("etcdutl")));
     assert!(is_from_host(&release.dir) && !is_from_host(&former_place));
 
     std::fs::rename(&release.dir, &former_place).unwrap();

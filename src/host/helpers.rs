@@ -39,6 +39,11 @@ impl Command {
         Self::script(concat!(path_helpers!(), "from_file \"$1\" cat"), &[path], &[])
     }
 
+    /// Creates a directory, unless anything has that path.
+    pub(crate) fn make_missing_dir(path: &str) -> Self {
+        Self::script(concat!(file_helpers!(), "[ -e \"$1\" ] || make_dir \"$1\""), &[path], &[])
+    }
+
     /// Removes a directory with its contents.
     pub(crate) fn remove_tree(path: &str) -> Self {
         Self::script(concat!(file_helpers!(), "remove_tree \"$1\""), &[path], &[])

@@ -23,7 +23,8 @@ use crate::spec::model::Become;
 use crate::units::host_text::sanitize;
 use crate::units::{Fix, Hinted};
 
-const SCRIPT: &str = include_str!("lock.sh");
+pub(super) const SCRIPT: &str =
+    concat!("# shellcheck disable=SC2317,SC2034,SC2030,SC2031\n", super::file_helpers!(), include_str!("lock.sh"));
 
 /// The interval between heartbeats.
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(5);
@@ -286,7 +287,6 @@ impl Host {
     /// Takes a lock on this host. If the host allows only one session per connection, the lock gets a dedicated
     /// connection.
     pub async fn lock(&self, request: &LockRequest) -> Result<HostLock, LockError> {
-        self.set_timer_dir(format!("{}/{}.timer", request.folder, request.name));
         self.take_lock(request, Attempt::First).await
     }
 
@@ -354,8 +354,12 @@ impl Host {
             LinkError::Start(reason) => HostError::Start { host: host(), command: command.clone(), reason },
         })?;
         let mut process = LockProcess::new(running, &marker);
-        let path = request.path();
-        match timeout(ACQUIRE_TIMEOUT, process.start()).await {
+        let response = timeout(ACQUIRE_TIMEOUT, process.start()).await;
+        let path = process.path_of(request, "lock");
+        if matches!(&response, Ok(Some(line)) if !line.starts_with("failed")) {
+            self.set_timer_dir(process.path_of(request, "timer"));
+        }
+        match response {
             Err(_) => Err(HostError::Deadline { host: host(), command, deadline: ACQUIRE_TIMEOUT }.into()),
             Ok(Some(line)) => match line.split_once(' ').unwrap_or((&line, "")) {
                 ("held", rest) => Ok(LockProcess { found_timer: rest == "timer", ..process }),
@@ -380,22 +384,17 @@ impl Host {
         // The first heartbeat measures the link.
         pulse.request.notify_one();
         let found_timer = process.found_timer;
+        let path = process.path_of(request, "lock");
         let heartbeats =
             Heartbeats { state: sender, request: Arc::clone(&pulse.request), latency: Arc::clone(&self.0.latency) };
         let task = tasks::spawn(keep_alive(process, own, heartbeats, released));
         HostLock {
             host: self.label().to_owned(),
-            path: request.path(),
+            path,
             kind: LockKind::Script { host: self.clone(), request: request.clone(), found_timer, hold: Some(hold) },
             pulse,
             task,
         }
-    }
-}
-
-impl LockRequest {
-    fn path(&self) -> String {
-        format!("{}/{}.lock", self.folder, self.name)
     }
 }
 
@@ -465,6 +464,8 @@ struct LockProcess {
     read: Vec<u8>,
     errors: JoinHandle<Vec<u8>>,
     found_timer: bool,
+    /// The directory that the script uses in place of the requested one.
+    other_dir: Option<String>,
 }
 
 impl LockProcess {
@@ -479,10 +480,16 @@ impl LockProcess {
             read: Vec::new(),
             errors,
             found_timer: false,
+            other_dir: None,
         }
     }
 
-    /// Sends the script, and returns its first line of output.
+    fn path_of(&self, request: &LockRequest, extension: &str) -> String {
+        let dir = self.other_dir.as_ref().unwrap_or(&request.folder);
+        format!("{dir}/{}.{extension}", request.name)
+    }
+
+    /// Sends the script, and returns the line that says whether it has the lock.
     async fn start(&mut self) -> Option<String> {
         // The shell reads the whole script before running it. The rest of stdin carries the heartbeats.
         let text = format!("{{\n{SCRIPT}\nexit\n}}\n");
@@ -492,6 +499,9 @@ impl LockProcess {
         };
         // A failed write shows up in the response.
         let _ = sent.await;
+        let line = self.line().await?;
+        let Some(dir) = line.strip_prefix("in ") else { return Some(line) };
+        self.other_dir = Some(dir.to_owned());
         self.line().await
     }
 

@@ -1,10 +1,11 @@
-# shellcheck shell=sh disable=SC2317,SC2034
 # Holds a lock for as long as heartbeats arrive on standard input.
 #
 # Arguments: DIR NAME RECORD TRIES TIMEOUT RESUMES. RECORD is one line that identifies the holder to other runs. Prints "held",
 # "taken RECORD" or "failed REASON" on the first line, then "beat" for each line that it reads. "held timer" means that an earlier
 # run has left a restart timer. Exits and releases the lock at the end of its input, after TIMEOUT seconds without input, or when it
 # is killed.
+#
+# If root cannot use DIR as it is, "in DIRECTORY" comes before all that. The script needs the helpers for files.
 #
 # If RESUMES is `yes`, this run has held the lock before, and gets it only if no other run has had it since.
 set -uf
@@ -15,14 +16,17 @@ export PATH
 unset CDPATH
 umask 022
 directory=$1 name=$2 record=$3 tries=$4 idle_timeout=$5 resumes=$6
-lock=$directory/$name.lock
-timer=$directory/$name.timer
-# The record and the process of the last holder. It stays after the release.
-last=$directory/$name.last
 own=''
 
 main() {
-    make_directory
+    choose_directory
+    lock=$directory/$name.lock
+    timer=$directory/$name.timer
+    # The record and the process of the last holder. It stays after the release.
+    last=$directory/$name.last
+    for file in "$lock" "$last"; do
+        [ ! -L "$file" ] || fail "$file is a symbolic link"
+    done
     touch_errors=$({ : >>"$lock"; } 2>&1) || fail "$touch_errors"
     [ "$resumes" = no ] || end_earlier_holder
     if command -v flock >/dev/null 2>&1; then
@@ -84,13 +88,23 @@ require_last_holder() {
     exit 0
 }
 
-make_directory() {
-    [ -d "$directory" ] || output=$(mkdir -p -- "$directory" 2>&1) || fail "$output"
-    # In another user's directory the lock file could be anything, including a link to another file.
-    [ -O "$directory" ] || [ "$(id -u)" = 0 ] || fail "$directory is owned by another user"
-    for file in "$lock" "$last"; do
-        [ ! -L "$file" ] || fail "$file is a symbolic link"
-    done
+# The lock, the fence and the restart timer use plain commands, and the timer runs the scripts that it finds. So root keeps their
+# files only where no other account can reach.
+choose_directory() {
+    output=$(make_dir "$directory" 2>&1) || fail "$output"
+    if ! is_privileged; then
+        # In another user's directory the lock file could be anything, including a link to another file.
+        [ -O "$directory" ] || [ "$(id -u)" = 0 ] || fail "$directory is owned by another user"
+        return
+    fi
+    resolve_links "$directory" || fail "$link_error"
+    case $resolved_path in *[[:cntrl:]]*) fail "$directory leads to a path with a control character" ;; esac
+    if ! root_controls "$resolved_path"; then
+        resolved_path=/run/quorate/for$resolved_path
+        output=$(make_dir "$resolved_path" 2>&1) || fail "$output"
+    fi
+    [ "$resolved_path" = "$directory" ] || printf 'in %s\n' "$resolved_path"
+    directory=$resolved_path
 }
 
 release_lock() {

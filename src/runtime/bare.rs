@@ -60,7 +60,11 @@ impl<'a> Bare<'a> {
 
     async fn output(&self, words: &[&str], input: String) -> Result<Vec<u8>, RuntimeError> {
         let command = Command::new("sh", &[&["-c", ENGINE, "sh"], words].concat());
-        let output = self.host.run(&command.stdin(input).deadline(DEADLINE)).await?;
+        self.output_of(command.stdin(input)).await
+    }
+
+    async fn output_of(&self, command: Command) -> Result<Vec<u8>, RuntimeError> {
+        let output = self.host.run(&command.deadline(DEADLINE)).await?;
         if output.success() { Ok(output.stdout) } else { Err(self.failure(&String::from_utf8_lossy(&output.stderr))) }
     }
 
@@ -218,7 +222,7 @@ impl<'a> Bare<'a> {
         }
         // Unlike Docker, podman refuses a missing directory, and a member that has lost its data must still be disabled.
         for mount in model.mounts().iter().filter(|mount| mount.source.starts_with('/')) {
-            self.output(&["sh", "-c", r#"[ -e "$0" ] || mkdir -p -- "$0""#, &mount.source], String::new()).await?;
+            self.output_of(Command::make_missing_dir(&mount.source)).await?;
         }
         let unknown = || self.failure("podman does not know the command that created it");
         let (arguments, variables) = model.podman_arguments(wanted, (name, policy)).ok_or_else(unknown)?;

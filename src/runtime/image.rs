@@ -17,6 +17,7 @@ use super::{
     Installer, Keep, Kept, Preflight, PreflightOutcome, PreparedSwap, Program, Refusal, Staged, Swap, SwapBack,
     SwapState, SwapTarget, Trial, TrialOutcome,
 };
+use crate::artifact::may_supplement_image;
 use crate::facts::inventory::Engine;
 use crate::facts::settings::{FileEdit, SettingsKind};
 use crate::formats::compose_image::Project;
@@ -212,6 +213,8 @@ impl Installer for ImageInstaller<'_> {
     async fn stage_image(&self, name: &str, version: &Version, programs: &[Program]) -> Result<(), RuntimeError> {
         let fixed = [self.image.engine.word(), usable_image(self.host, name).await?, &self.image.store];
         let mut args: Vec<String> = fixed.into_iter().map(str::to_owned).chain([version.to_string()]).collect();
+        let supplement = programs.iter().find(|program| may_supplement_image(&program.local));
+        args.push(supplement.map(|program| program.name.clone()).unwrap_or_default());
         args.extend(programs.iter().flat_map(|program| [program.name.clone(), program.digest.to_string()]));
         let args: Vec<&str> = args.iter().map(String::as_str).collect();
         run_script(self.host, scripts::STAGE_IMAGE, &args, PULL_DEADLINE).await.map(drop)

@@ -29,27 +29,7 @@ const TOOL_ATTEMPTS: u32 = 3;
 /// Progress is reported in steps of this many bytes.
 const PROGRESS_STEP: u64 = 256 * 1024;
 
-/// Creates the backup in a private directory, streams it to stdout, and always removes it. etcdctl sees the member's
-/// directories through symlinks, because before 2.3 it has no option for a separate WAL directory. Since 3.3 it creates
-/// a v3 database without keys (observed 3.3.27), which is removed: 3.0 to 3.2 create none, and a restore expects none.
-const PULL_SCRIPT: &str = r#"
-etcdctl=$1 data=$2 wal=$3
-umask 077
-tmp=$(mktemp -d /var/tmp/quorate-backup.XXXXXX) || exit 70
-trap 'rm -rf "$tmp"' EXIT
-trap 'exit 129' HUP
-trap 'exit 130' INT
-trap 'exit 141' PIPE
-trap 'exit 143' TERM
-mkdir "$tmp/from" "$tmp/from/member" || exit 70
-ln -s "$data/member/snap" "$tmp/from/member/snap" || exit 70
-ln -s "${wal:-$data/member/wal}" "$tmp/from/member/wal" || exit 70
-ETCDCTL_API=2 "$etcdctl" backup --data-dir "$tmp/from" --backup-dir "$tmp/to" >&2 || exit 71
-[ -d "$tmp/to/member/wal" ] || exit 72
-rm -f -- "$tmp/to/member/snap/db" || exit 70
-{ tar -C "$tmp/to" -cf - member || : >"$tmp/failed"; } | gzip -1 || exit 73
-[ ! -e "$tmp/failed" ] || exit 73
-"#;
+const PULL_V2: &str = concat!(crate::host::file_helpers!(), include_str!("pull-v2.sh"));
 const TOOL_FAILED: i32 = 71;
 
 /// A v2 backup on disk.
@@ -90,8 +70,8 @@ pub(in crate::backup) async fn pull(
     let (size, sha256) = loop {
         attempt += 1;
         let mut file = HashingWriter::create(&path, request).await?;
-        let args = ["-c", PULL_SCRIPT, "quorate-v2-backup", etcdctl, part.data_dir, part.wal_dir.unwrap_or_default()];
-        let mut command = Command::new("sh", &args).deadline(PULL_TIMEOUT);
+        let args = [etcdctl, part.data_dir, part.wal_dir.unwrap_or_default()];
+        let mut command = Command::script(PULL_V2, &args, &[]).deadline(PULL_TIMEOUT);
         command.privilege = Privilege::Elevated;
         let output = request.source.host.receive(&command, &mut file, PACKED_LIMIT).await?;
         if output.success() {

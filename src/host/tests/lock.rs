@@ -5,11 +5,10 @@ use std::path::Path;
 use std::process::{Child, ChildStdin, Command as Process, Stdio};
 use std::time::{Duration, Instant};
 
+use crate::host::lock::SCRIPT;
 use crate::host::tests::sshd::Sshd;
 use crate::host::*;
 use crate::spec::model::Connection;
-
-const SCRIPT: &str = include_str!("../lock.sh");
 
 fn request(dir: &Path, record: &str) -> LockRequest {
     let folder = dir.join("store").display().to_string();
@@ -46,6 +45,22 @@ async fn assert_excludes(first: &Host, second: &Host) {
     drop(held);
     let again = first.lock(&mine).await.unwrap();
     again.check().await.unwrap();
+}
+
+#[tokio::test]
+#[ignore = "needs root"]
+async fn root_keeps_its_lock_and_timer_out_of_another_accounts_directory() {
+    let dir = tempfile::tempdir().unwrap();
+    std::os::unix::fs::chown(dir.path(), Some(4100), None).unwrap();
+    let instead = format!("/run/quorate/for{}", dir.path().canonicalize().unwrap().display());
+    let host = local().await;
+    let held = host.lock(&request(dir.path(), "alice")).await.unwrap();
+    assert_eq!(std::fs::read_dir(dir.path().join("store")).unwrap().count(), 0);
+    assert_eq!(host.timer_place().unwrap().dir, format!("{instead}/store/m 1.timer"));
+    let error = local().await.lock(&request(dir.path(), "bob")).await.unwrap_err();
+    assert!(matches!(&error, LockError::Taken { path, .. } if path.starts_with(&instead)), "{error:?}");
+    held.release().await;
+    std::fs::remove_dir_all(instead).unwrap();
 }
 
 #[tokio::test]

@@ -2,6 +2,10 @@
 
 # Reports the holder of the lock, if it is still alive. That cannot be determined without flock(1).
 report_lock() {
+    # Root's lock is there if another account can change its usual directory (host/lock.sh).
+    if [ -d /run/quorate/for ] && resolve_links "$lock" && [ -f "/run/quorate/for$resolved_path" ]; then
+        lock=/run/quorate/for$resolved_path
+    fi
     [ -f "$lock" ] && [ ! -L "$lock" ] || return 0
     from_file "$lock" flock -s -n 0 2>/dev/null
     [ $? = 1 ] || return 0

@@ -299,8 +299,7 @@ fn claim_next_start<'a>(member: &'a SurveyedMember<'a>, claims: &mut Vec<Claim<'
     });
 }
 
-/// Claims scratch space for `etcdctl backup`, which copies the raft snapshot and the WAL there until the v2 backup is
-/// fetched.
+/// Claims scratch space for `etcdctl backup`, which gets one copy of the raft snapshot and the WAL, and writes another.
 fn claim_backup_scratch<'a>(input: &Input<'_>, survey: &'a Survey<'a>, claims: &mut Vec<Claim<'a>>) {
     let Some(action) = backup::action(input.cluster, survey, input.knowledge, &input.cluster.version) else { return };
     let member = survey.members.iter().find(|member| member.view.name == action.member && action.v2.is_some());
@@ -314,7 +313,7 @@ fn claim_backup_scratch<'a>(input: &Input<'_>, survey: &'a Survey<'a>, claims: &
         rule: PlanRule::DiskBackup,
         path: "/var/tmp".to_owned(),
         purpose: "the v2 backup until it is fetched".to_owned(),
-        size: Bytes(all.0.saturating_sub(data.db_size.unwrap_or_default().0)),
+        size: Bytes(all.0.saturating_sub(data.db_size.unwrap_or_default().0).saturating_mul(2)),
         free,
         device: host.scratch_device,
     });

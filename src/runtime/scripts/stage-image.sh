@@ -1,16 +1,16 @@
-# Copies programs from an image to STORE/VERSION, if they have the planned digests. Arguments: ENGINE IMAGE STORE VERSION [NAME DIGEST]...
+# Copies programs from an image to STORE/VERSION, if they have the planned digests.
+# Arguments: ENGINE IMAGE STORE VERSION SUPPLEMENT [NAME DIGEST]... The controller sends the program SUPPLEMENT if the image lacks it.
 main() {
-    image=$2 store=$3 version=$4
+    image=$2 store=$3 version=$4 supplement=$5
     pull_or_refuse "$1" "$image"
-    shift 4
+    shift 5
     case " $* " in
         *' etcdctl '* | *' etcdutl '*) copy_programs "$image" "$store" etcd etcdctl etcdutl ;;
         *) copy_programs "$image" "$store" etcd ;;
     esac
     must "creating $store/$version" make_dir "$store/$version"
     while [ $# -ge 2 ]; do
-        # The controller sends the etcdutl of an image that has none.
-        if [ "$1" = etcdutl ] && [ ! -f "$work/$1" ]; then
+        if [ "$1" = "$supplement" ] && [ ! -f "$work/$1" ]; then
             shift 2
             continue
         fi

@@ -121,7 +121,8 @@ async fn fetch(
     let download =
         ImageDownload { engine: source.engine, image: &image.name, store: &store, version, unsupported_arch };
     download_programs(source.host, &download, dir.path()).await.map_err(describe)?;
-    if needs_etcdutl && !dir.path().join("etcdutl").exists() {
+    let has_own_etcdutl = dir.path().join("etcdutl").exists();
+    if needs_etcdutl && !has_own_etcdutl {
         let upstream =
             if sources.is_empty() { find_archive(&[ReleaseSource::Upstream], &image, cache).await } else { None };
         // Without it, the planner refuses whatever needs it.
@@ -130,7 +131,7 @@ async fn fetch(
         }
     }
     let cache = cache.to_owned();
-    let installed = tasks::spawn_blocking(move || image.install(dir.path(), &cache)).await;
+    let installed = tasks::spawn_blocking(move || image.install(dir.path(), has_own_etcdutl, &cache)).await;
     let release = installed.map_err(|error| error.to_string())??;
     Ok(FromImage { found: Found { release, is_unproved: false }, archive })
 }

@@ -30,7 +30,7 @@ C
 "$TESTS/fixtures/release-dir" "$RELEASES" $old $new
 start_lab 1
 on_host h1 "mkdir -p /var/lib/etcd $disk && ln -s $disk $data && install -D -m 600 /etc/hostname /root/private/member/file"
-lab_etcd $old --config env --user etcd --data $data
+lab_etcd $old --config env --user etcd --data $data --set enable-v2=true
 on_host h1 "chown -h etcd: /var/lib/etcd $data /srv/disk"
 ask put key before >/dev/null
 before=$(roots_files)
@@ -60,6 +60,15 @@ assert_eq "$(roots_files)" "$before" "root's files after an upgrade"
 assert_eq "$(on_host h1 "stat -c %U $BINARY; find $disk/ ! -user etcd")" etcd "the owner of the binary, and data that is not etcd's"
 run_expect 1 on_host h1 "find /usr/local/lib/quorate -user etcd | grep ."
 run_expect 1 on_host h1 test -e /tmp/tool-ran-as.0
+
+log "a backup of v2 keys does not follow a link among the raft snapshots"
+put_data_v2 "$ENDPOINTS"
+run_expect 0 quorate backup -var release=$new
+planted=$disk/member/snap/00000000000000ff-00000000000000ff.snap
+as_etcd ln -s /root/private/member/file $planted
+run_expect 1 quorate backup -var release=$new
+assert_contains "$OUT$ERR" "not permitted to follow it"
+as_etcd rm $planted
 
 log "the link to the data now leads to root's files"
 as_etcd ln -sfn /root/private $data
