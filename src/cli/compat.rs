@@ -7,9 +7,9 @@ use super::signals::Signals;
 #[doc(hidden)]
 #[deprecated = "renamed"]
 pub use super::wait_notice::with_wait_notice as patiently;
+use crate::plan::commands::restore::Begin;
+use crate::plan::commands::rollback::RollbackRequest;
 use crate::plan::model::Plan;
-use crate::plan::restore::Begin;
-use crate::plan::rollback::RollbackRequest;
 use crate::session::{CommandRule, Events, Live, Planned, Ran, RollbackPlanned, Session};
 use crate::view::Again;
 use crate::watch::Trouble;

@@ -74,7 +74,7 @@ pub fn certificate_expiries(survey: &Survey<'_>) -> Vec<CertificateEnd> {
 
 /// Detects a member that is down and whose binary is too old to start in its cluster.
 fn binary_too_old(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Option<Judged> {
-    let cluster = crate::plan::checks::safe_start::too_old_for(member, survey, input.knowledge)?;
+    let cluster = crate::plan::preconditions::checks::safe_start::too_old_for(member, survey, input.knowledge)?;
     let binary = &member.facts()?.binary;
     let found = format!("the file is {}, which cannot start in a {cluster} cluster", binary.version.as_ref()?);
     Some(one(Some(Problem::new(format!("{} is a {cluster} release", binary.path), found))))

@@ -9,10 +9,10 @@ use crate::drift::judge::Judge;
 use crate::drift::{Check, Input, LastRun, LogDamage, RunOutcome};
 use crate::facts::survey::Survey;
 use crate::health::{Judged, NotMade, one};
-use crate::plan::data_swap::{self, Notes};
+use crate::plan::commands::unattended::Owed;
 use crate::plan::model::Refusal;
 use crate::plan::options_differ;
-use crate::plan::unattended::Owed;
+use crate::plan::preconditions::data_swap::{self, Notes};
 use crate::units::{Age, Problem, Span, fix, quorate};
 
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, judge: &mut Judge) {

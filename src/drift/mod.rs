@@ -48,9 +48,9 @@ use crate::health::causes::{self, Cause, RunHistory};
 use crate::health::exposure::Exposure;
 use crate::health::{NotMade, one};
 use crate::knowledge::Knowledge;
+use crate::plan::commands::rebuild::outlook::RestoreOutlook;
+use crate::plan::commands::unattended::Owed;
 use crate::plan::model::ReleasePin;
-use crate::plan::rebuild::outlook::RestoreOutlook;
-use crate::plan::unattended::Owed;
 use crate::spec::model::{Cluster, DriftPolicy, ExposurePolicy, ToolPolicy};
 use crate::units::{ClusterName, Fix, MemberName, TypedFixes, Version};
 

@@ -3,7 +3,7 @@
 use super::judge::Judge;
 use super::{Check, Finding, Input, fixes};
 use crate::health::NotMade;
-use crate::plan::rebuild::outlook::RestoreOutlook;
+use crate::plan::commands::rebuild::outlook::RestoreOutlook;
 
 /// Records the check if the spec asks for backups to be checked. Returns the problems that are only advice.
 pub(super) fn check(

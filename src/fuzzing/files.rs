@@ -57,7 +57,7 @@ fn check_plan(plan: &Plan, path: &Path) {
     }
     assert_displayable(&saved_text(plan, Some(path), &AGAIN, STYLE));
     assert_safe_json(&plan_json(plan));
-    assert_eq!(crate::plan::basis::differences(&plan.basis, &plan.basis), Vec::<String>::new());
+    assert_eq!(crate::plan::base::basis::differences(&plan.basis, &plan.basis), Vec::<String>::new());
     walk(plan);
 }
 

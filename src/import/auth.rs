@@ -9,7 +9,7 @@ use crate::units::Permission;
 /// Adds the block at the end of the spec's cluster.
 pub(crate) fn with_auth(spec: String, inventory: &Inventory) -> String {
     let mut versions = inventory.members.iter().filter_map(|view| Some(&view.etcd.known()?.server_version));
-    let facts = if versions.all(crate::plan::auth::is_supported) {
+    let facts = if versions.all(crate::plan::changes::auth::is_supported) {
         inventory.auth.as_ref().and_then(|auth| auth.known())
     } else {
         None

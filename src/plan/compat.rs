@@ -1,6 +1,6 @@
 //! Exported items that only earlier releases need.
 
-use crate::plan::hold::Held;
+use crate::plan::base::hold::Held;
 use crate::plan::model::{Plan, StepId};
 use crate::units::renamed_methods;
 
@@ -19,5 +19,5 @@ pub mod file {
 
 #[doc(hidden)]
 pub mod replacing {
-    pub use crate::plan::data_swap::*;
+    pub use crate::plan::preconditions::data_swap::*;
 }

@@ -127,7 +127,7 @@ pub async fn keep_binary(
 ) -> Result<Kept, RuntimeError> {
     let source = check_path("binary", source)?;
     let args = [source.as_str(), &digest.to_string(), store, &version.to_string()];
-    let response = run_script(host, scripts::KEEP, &args, COPY_DEADLINE).await?;
+    let response = run_script(host, scripts::SAVE_BINARY, &args, COPY_DEADLINE).await?;
     Ok(Kept { path: response.require("path")?.to_owned(), copied: response.require("copied")? == "yes" })
 }
 
@@ -139,7 +139,7 @@ pub async fn find_kept(
     version: &Version,
 ) -> Result<Option<String>, RuntimeError> {
     let args = [&digest.to_string(), store, &version.to_string()];
-    let response = run_script(host, scripts::FIND_KEPT, &args, COPY_DEADLINE).await?;
+    let response = run_script(host, scripts::FIND_SAVED_BINARY, &args, COPY_DEADLINE).await?;
     Ok(response.get("path").map(str::to_owned))
 }
 
@@ -204,6 +204,6 @@ pub async fn swap_back(host: &Host, back: &SwapBack) -> Result<SwapState, Runtim
     let kept = check_path("binary", &back.kept)?;
     let target = back.old_target.as_deref().unwrap_or_default();
     let args = [path.as_str(), &kept, target, &back.old.to_string(), &back.new.to_string()];
-    let response = run_script(host, scripts::RESTORE_BINARY, &args, COPY_DEADLINE).await?;
+    let response = run_script(host, scripts::ROLLBACK_BINARY, &args, COPY_DEADLINE).await?;
     Ok(if response.require("state")? == "already" { SwapState::Already } else { SwapState::Swapped })
 }

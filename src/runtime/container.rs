@@ -74,7 +74,7 @@ impl MemberRuntime for ContainerMember<'_> {
     }
 
     fn is_running(&self, digest: Digest) -> HostCall<'_, MemberNow> {
-        Box::pin(async move { parse_state(&self.run(scripts::NOW_CONTAINER, &[digest.word()], MARGIN).await?) })
+        Box::pin(async move { parse_state(&self.run(scripts::STATUS_CONTAINER, &[digest.word()], MARGIN).await?) })
     }
 
     /// A container can outlive its unit, so the engine always has the last word.

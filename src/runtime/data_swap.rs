@@ -54,7 +54,7 @@ pub async fn stage_rollback_point(
     let (data, wal) = checked(to)?;
     let (point, point_wal) = checked(point)?;
     let args = [data.as_str(), &wal, check_id(id)?, &point, &point_wal];
-    let copying = run_script(host, scripts::STAGE_COPY, &args, deadline);
+    let copying = run_script(host, scripts::STAGE_POINT, &args, deadline);
     let dirs: Vec<&str> = [data.as_str(), &wal].into_iter().filter(|dir| !dir.is_empty()).collect();
     let response = while_copying(host, &dirs, &format!("in-{id}"), progress, copying).await?;
     Ok(StagedCopy {
@@ -78,7 +78,7 @@ pub async fn mark_replacement(host: &Host, at: DataPaths<'_>, marker: &str) -> R
 /// there is no marker file.
 pub async fn replace_data(host: &Host, at: DataPaths<'_>, id: &str) -> Result<Replaced, RuntimeError> {
     let (data, wal) = checked(at)?;
-    let response = run_script(host, scripts::REPLACE_DATA, &[&data, &wal, check_id(id)?], RENAME_DEADLINE).await?;
+    let response = run_script(host, scripts::SWAP_DATA, &[&data, &wal, check_id(id)?], RENAME_DEADLINE).await?;
     Ok(Replaced { aside: response.require("aside")?.to_owned(), replaced: response.require("replaced")? == "yes" })
 }
 

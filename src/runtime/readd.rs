@@ -34,7 +34,7 @@ async fn run_empty_ready_script(
     what: &str,
 ) -> Result<DataState, RuntimeError> {
     let (data, wal) = checked(at)?;
-    let response = run_script(host, scripts::EMPTY_READY, &[&data, &wal, check_id(id)?, what], RENAME_DEADLINE).await?;
+    let response = run_script(host, scripts::STAGE_EMPTY, &[&data, &wal, check_id(id)?, what], RENAME_DEADLINE).await?;
     let is_yes = |key: &str| Ok::<_, RuntimeError>(response.require(key)? == "yes");
     Ok(DataState {
         holds_data: is_yes("holds")?,

@@ -78,7 +78,7 @@ pub async fn restore_beside(
     let user = request.user.unwrap_or_default();
     let wal = site.wal_dir.as_deref().unwrap_or_default();
     let need = (room_for_restore(request.size).0 / 1024).to_string();
-    let room = run_script(host, scripts::RESTORE_ROOM, &[&site.data_dir, wal, id, &need, user], CHECK_TIMEOUT).await?;
+    let room = run_script(host, scripts::RESTORE_DIR, &[&site.data_dir, wal, id, &need, user], CHECK_TIMEOUT).await?;
     if room.require("state")? != "already" {
         let dir = check_path("directory", room.require("room")?)?;
         match request.from {

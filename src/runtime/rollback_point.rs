@@ -155,7 +155,7 @@ pub async fn abandon_points(host: &Host, run: &str, points: &[String]) -> Result
         args.push(check_path("rollback point", point)?);
     }
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
-    run_script(host, scripts::GIVE_UP_POINTS, &args, RENAME_DEADLINE).await.map(drop)
+    run_script(host, scripts::ABANDON_POINTS, &args, RENAME_DEADLINE).await.map(drop)
 }
 
 fn dirs(point: &RollbackPoint) -> Vec<&str> {

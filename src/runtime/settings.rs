@@ -97,7 +97,7 @@ pub(super) async fn apply_edit(
         args.extend(hunk.new.iter().cloned());
     }
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
-    let response = run_script(host, scripts::EDIT_SETTINGS, &args, DEADLINE).await?;
+    let response = run_script(host, scripts::WRITE_SETTINGS, &args, DEADLINE).await?;
     Ok(match response.require("state")? {
         "already" => SettingsState::Already,
         "ready" => SettingsState::Ready,

@@ -52,7 +52,7 @@ pub async fn stage(
         args.extend([check_program(&program.name)?.to_owned(), program.digest.to_string()]);
     }
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
-    let response = run_script(host, scripts::FOLDER, &args, PREFLIGHT_DEADLINE).await?;
+    let response = run_script(host, scripts::RELEASE_DIR, &args, PREFLIGHT_DEADLINE).await?;
     let present = response.all("there");
     if present.len() != programs.len() {
         return Err(response.malformed("it lists the wrong number of programs", ""));

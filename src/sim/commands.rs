@@ -4,12 +4,13 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use crate::facts::inventory::Inventory;
-use crate::plan::decision::Decision as _;
+use crate::plan::commands::decision::Decision as _;
+use crate::plan::commands::restore::{Begin, RestoreInput};
+use crate::plan::commands::rollback::{Rollback, RollbackInput, RollbackMethod, RollbackRequest};
+use crate::plan::commands::{apply, recover, restore, rollback};
 use crate::plan::model::{Plan, Refusal};
-use crate::plan::needs::{Gathered, Lookup, Need, NoPlan, PlanResult, needs};
-use crate::plan::restore::{Begin, RestoreInput};
-use crate::plan::rollback::{Rollback, RollbackInput, RollbackMethod, RollbackRequest};
-use crate::plan::{Creation, Input, apply, recover, restore, rollback};
+use crate::plan::preconditions::needs::{Gathered, Lookup, Need, NoPlan, PlanResult, needs};
+use crate::plan::{Creation, Input};
 use crate::runtime::Templates;
 use crate::sim::controller::{Applied, Command, Halt, Sim};
 use crate::sim::scenario::KNOWLEDGE;

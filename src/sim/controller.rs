@@ -5,10 +5,12 @@ use std::collections::BTreeMap;
 
 use crate::facts::inventory::Inventory;
 use crate::journal::Ending;
+use crate::plan::Held;
+use crate::plan::base::basis;
+use crate::plan::commands::restore::Begin;
+use crate::plan::commands::rollback::RollbackMethod;
 use crate::plan::model::{Action, Kind, Plan, Refusal};
-use crate::plan::restore::Begin;
-use crate::plan::rollback::RollbackMethod;
-use crate::plan::{Held, basis, data_swap};
+use crate::plan::preconditions::data_swap;
 use crate::sim::backups::Saved;
 use crate::sim::commands::Decision;
 use crate::sim::invariants::CurrentRun;

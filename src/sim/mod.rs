@@ -56,8 +56,8 @@ pub use mutation::Mutation;
 pub use scenario::Weather;
 
 use crate::journal::Ending;
+use crate::plan::commands::restore::Begin;
 use crate::plan::model::Refusal;
-use crate::plan::restore::Begin;
 use crate::sim::controller::{Command, Halt, Sim};
 use crate::sim::past_runs::PastRuns;
 use crate::sim::world::{ReleaseNo, TICK};

@@ -1,9 +1,9 @@
 //! The earlier runs, as the state directory stores them. A rollback reads them with the product's own function.
 
 use crate::journal::{Entry, JOURNAL_FORMAT, Line};
-use crate::plan::membership::{History, RunOutcome};
+use crate::plan::changes::membership::{History, RunOutcome};
+use crate::plan::commands::rollback::LastRun;
 use crate::plan::model::{Kind, Plan};
-use crate::plan::rollback::LastRun;
 use crate::session::{changes, outcome_after};
 use crate::sim::replacement_files::run_id;
 use crate::spec::model::Cluster;

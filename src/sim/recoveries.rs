@@ -3,9 +3,9 @@
 
 use crate::facts::inventory::{Inventory, Observed};
 use crate::journal::{Effect, Ending, Entry, FailureCause};
+use crate::plan::commands::recover::RecoveryRequest;
 use crate::plan::model::{Kind, MembershipOperation, Plan};
-use crate::plan::needs::{Proof, ProofVerdict};
-use crate::plan::recover::RecoveryRequest;
+use crate::plan::preconditions::needs::{Proof, ProofVerdict};
 use crate::runtime::TrialOutcome;
 use crate::sim::controller::{Applied, Command, Halt, Sim};
 use crate::sim::member::Declared;

@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
+use crate::plan::commands::restore::Begin;
 use crate::plan::model::{Proof, RestoreSource, SavedV2, SavedV3};
-use crate::plan::restore::Begin;
 use crate::sim::backups::Saved;
 use crate::sim::controller::{Applied, Command, Halt, Sim};
 use crate::sim::world::TICK;

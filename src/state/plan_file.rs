@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use crate::atomic_file::{self, WriteMode};
 use crate::erased::json;
-use crate::plan::fleet::FleetPlan;
+use crate::plan::commands::fleet::FleetPlan;
 use crate::plan::model::{PLAN_FORMAT, Plan};
 use crate::units::{Bytes, ConstFix, Sha256, const_fix};
 

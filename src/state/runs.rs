@@ -12,7 +12,7 @@ use serde::de::DeserializeOwned;
 use crate::erased::Order as _;
 use crate::journal::Entry;
 use crate::plan::model::{Kind, Plan, StepId};
-use crate::plan::summary::pace::StepTook;
+use crate::plan::steps::summary::pace::StepTook;
 use crate::state::journal_file::ReadBack;
 use crate::state::store::StateStore as _;
 use crate::state::{State, StateError, write_private};

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use crate::plan::checks::external::{HostCommand, check_command};
+use crate::plan::preconditions::checks::external::{HostCommand, check_command};
 use crate::spec::capabilities::{BootStart, MemberAccess};
 use crate::spec::model::Runtime;
 

@@ -5,13 +5,13 @@
 //! from text or numbers. This module does no I/O and knows nothing about etcd's rules, which are data in
 //! `modules/etcd`.
 
-mod advice;
 mod as_text;
 mod compat;
 pub(crate) mod escape;
 mod feature;
 mod fixes;
 mod go_duration;
+mod hinted;
 mod histogram;
 pub(crate) mod host_text;
 mod identity;
@@ -31,8 +31,6 @@ mod sizes;
 mod timestamp;
 mod version;
 
-pub(crate) use advice::one_line;
-pub use advice::{Advised, Hinted};
 pub(crate) use as_text::stored_as_text;
 pub(crate) use compat::{renamed, renamed_methods};
 pub(crate) use feature::MissingFeature;
@@ -40,6 +38,8 @@ pub(crate) use fixes::{
     ConstFix, Fix, FixStep, HostAction, Invocation, SpecEdit, TypedFixes, const_fix, fix, mention, quorate,
 };
 pub use go_duration::GoDuration;
+pub(crate) use hinted::one_line;
+pub use hinted::{Advised, Hinted};
 pub(crate) use histogram::Histogram;
 pub(crate) use identity::{Anchor, BranchId, ClusterIdentity};
 pub(crate) use ids::Hasher;

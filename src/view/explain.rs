@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use crate::health::catalogue;
 use crate::knowledge::{Explanation, Fact, FactKind, Flag, Knowledge, Replacement, Rung};
-use crate::plan::grounds::{self, Grounds};
+use crate::plan::preconditions::grounds::{self, Grounds};
 use crate::units::{Rule, RuleKind};
 use crate::view::output::{NameEntry, Output};
 use crate::view::terminal::page::{Page, Style, Tone, cell};

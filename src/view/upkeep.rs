@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::facts::holds::{Hold, OutOfService, Reservation};
-use crate::plan::unattended::{Agenda, Chore, Delay, DueChore, Expiring, Hindrance, MAX_REPLACEMENTS, Owed};
+use crate::plan::commands::unattended::{Agenda, Chore, Delay, DueChore, Expiring, Hindrance, MAX_REPLACEMENTS, Owed};
 use crate::session::maintain::MaintenanceCheck;
 use crate::units::{ClusterName, MemberName, Timestamp, quorate, whole_second};
 use crate::view::fleet::{ClusterOutcome, Row};

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::Trouble;
 use super::send::{ALERTS, Sender};
-use crate::plan::unattended::Chore;
+use crate::plan::commands::unattended::Chore;
 use crate::spec::model::DriftPolicy;
 use crate::units::{ClusterName, Span, Timestamp};
 use crate::view::fleet::ClusterOutcome;

@@ -10,7 +10,7 @@ use crate::cli::failure::{Failure, failure_of};
 use crate::cli::screen::Format;
 use crate::cli::session::runtime;
 use crate::cli::{approve, session};
-use crate::plan::leftovers::Extent;
+use crate::plan::commands::leftovers::Extent;
 use crate::session::{Cleaning, Place, Session};
 use crate::units::{Bytes, fix, quorate};
 use crate::view::{CleanReport, Left, clean_done_text, clean_json, clean_text};

@@ -8,7 +8,7 @@ use crate::cli::command::{Command, Example, Invocation, example};
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::frontend::plan_and_run;
-use crate::plan::maintenance::Job;
+use crate::plan::changes::maintenance::Job;
 
 /// Defragment all members, one at a time, and disarm NOSPACE once there is room.
 #[derive(Debug, Args)]

@@ -11,7 +11,7 @@ use crate::cli::failure::{Failure, session_failure};
 use crate::cli::frontend::TerminalFrontend;
 use crate::cli::session;
 use crate::cli::session::runtime;
-use crate::plan::destroy::DestroyOptions;
+use crate::plan::commands::destroy::DestroyOptions;
 use crate::session::frontend::Frontend as _;
 
 /// Back up a cluster that quorate created, stop it, and move its members aside.

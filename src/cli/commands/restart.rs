@@ -17,7 +17,7 @@ use crate::cli::fleet::{self};
 use crate::cli::frontend::{TerminalFrontend, plan_and_run};
 use crate::cli::session;
 use crate::cli::session::runtime;
-use crate::plan::maintenance::Job;
+use crate::plan::changes::maintenance::Job;
 use crate::session::frontend::Frontend as _;
 
 /// Restart all members, one at a time.

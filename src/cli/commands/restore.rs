@@ -15,7 +15,7 @@ use crate::cli::keys::KeyOptions;
 use crate::cli::session::runtime;
 use crate::cli::source::{SourceOptions, TrustOptions, parse_number};
 use crate::cli::{again, session, specs};
-use crate::plan::restore::Begin;
+use crate::plan::commands::restore::Begin;
 use crate::session::RestoreRequest;
 use crate::session::frontend::Frontend;
 use crate::session::restore_keys::KeyRequest;

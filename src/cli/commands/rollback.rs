@@ -11,7 +11,7 @@ use crate::cli::failure::{Failure, session_failure};
 use crate::cli::frontend::TerminalFrontend;
 use crate::cli::session::runtime;
 use crate::cli::{again, session};
-use crate::plan::rollback::{RollbackMethod, RollbackRequest};
+use crate::plan::commands::rollback::{RollbackMethod, RollbackRequest};
 use crate::session::{Planned, RollbackPlanned, Session};
 use crate::units::Version;
 use crate::view::{choices_json, choices_text, nothing_json, nothing_text};

@@ -8,7 +8,7 @@ use crate::cli::failure::{Failure, failure_of};
 use crate::cli::screen::{Format, Screen};
 use crate::cli::{again, session};
 use crate::erased::Order as _;
-use crate::plan::fleet::{ClusterPlan, FleetPlan, Wave};
+use crate::plan::commands::fleet::{ClusterPlan, FleetPlan, Wave};
 use crate::plan::model::Plan;
 use crate::session::fleet::{Fleet, pool, waves};
 use crate::session::rehearse::Rehearsal;
@@ -116,7 +116,8 @@ async fn make_one(
             session::make_plan(session, &[], &events).await?
         }
         FleetJob::Restart => {
-            let planned = Box::pin(session.plan_maintenance(crate::plan::maintenance::Job::Restart, &events)).await;
+            let planned =
+                Box::pin(session.plan_maintenance(crate::plan::changes::maintenance::Job::Restart, &events)).await;
             planned.map_err(|error| crate::cli::failure::session_failure(error, session))?
         }
     };

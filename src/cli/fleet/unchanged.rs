@@ -8,7 +8,7 @@ use super::plan::{FleetJob, make};
 use super::report::{self, Report};
 use crate::cli::context::{Context, Given};
 use crate::cli::failure::Failure;
-use crate::plan::fleet::{FleetPlan, Wave};
+use crate::plan::commands::fleet::{FleetPlan, Wave};
 use crate::session::CommandRule;
 use crate::session::fleet::Fleet;
 use crate::session::fleet::waves::remove_blocked;

@@ -15,7 +15,7 @@ use crate::cli::{again, session};
 use crate::drift::status::Role;
 use crate::erased::Order as _;
 use crate::journal::Ending;
-use crate::plan::fleet::{ClusterPlan, FleetPlan, Wave};
+use crate::plan::commands::fleet::{ClusterPlan, FleetPlan, Wave};
 use crate::plan::model::Plan;
 use crate::session::fleet::waves::{self, WaveVerdict};
 use crate::session::{CommandRule, Session};

@@ -7,7 +7,7 @@ use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::facts::urls::host_of;
 use crate::journal::{Detail, EffectResult};
-use crate::plan::layout;
+use crate::plan::base::layout;
 use crate::plan::model::{MembershipChange, Plan};
 use crate::runtime::PortState;
 use crate::units::{MemberName, fix};

@@ -13,9 +13,9 @@ use crate::execute::interfaces::event::Event;
 use crate::facts::inventory::V2Entries;
 use crate::journal::{Detail, EffectResult};
 use crate::observe::wal::WalTail;
-use crate::plan::checks::advice;
 use crate::plan::model::{Action, RaftSnapshots, Step, StepId, V2KeysInSnapshot};
-use crate::plan::preparation::raft_snapshots::{MAX_NO_OPS, until_next};
+use crate::plan::preconditions::checks::spec_hints;
+use crate::plan::preconditions::preparation::raft_snapshots::{MAX_NO_OPS, until_next};
 use crate::spec::model::Cluster;
 use crate::units::{Bytes, Fix, MemberName, RaftIndex, fix};
 
@@ -231,7 +231,7 @@ fn snapshot_not_taken(names: &[&str], start: RaftIndex, when: &str) -> EffectRes
 /// because from 3.4 they do not serve it.
 fn v2_keys_found(names: &[String], cluster: &Cluster) -> EffectResult {
     let delete =
-        advice::missing_to_delete_v2_keys(cluster).map(|missing| format!(", with {missing}")).unwrap_or_default();
+        spec_hints::missing_to_delete_v2_keys(cluster).map(|missing| format!(", with {missing}")).unwrap_or_default();
     EffectResult::failure(
         format!(
             "{}: the v2 store still contains keys, users or roles, although the v2 API is not served; the new \
@@ -240,7 +240,7 @@ fn v2_keys_found(names: &[String], cluster: &Cluster) -> EffectResult {
         ),
         Vec::new(),
         vec![
-            Fix::from(format!("no member was stopped. To read the keys, {}", advice::to_serve_v2_again(cluster))),
+            Fix::from(format!("no member was stopped. To read the keys, {}", spec_hints::to_serve_v2_again(cluster))),
             fix!(
                 "then save what you need, declare the new version again{delete}, and apply, which backs up and \
                  deletes the keys"

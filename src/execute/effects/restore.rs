@@ -14,7 +14,7 @@ use crate::execute::interfaces::event::Event;
 use crate::host::TRANSFER_STALL;
 use crate::journal::{Detail, EffectResult, KeysCompared};
 use crate::knowledge::RestoreMeans;
-use crate::plan::layout;
+use crate::plan::base::layout;
 use crate::plan::model::{Action, RestoreAction, RestoreMember, Step};
 use crate::runtime::{Identity, RestoreFrom, RestoreRequest, Site, StagedRestore};
 use crate::units::{Bytes, MemberName, Revision, fix};

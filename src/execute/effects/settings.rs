@@ -5,8 +5,9 @@ use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::facts::settings::{FileEdit, KEPT_SETTINGS_FORMAT, KeptSettings, SettingsChange};
 use crate::journal::Detail;
+use crate::plan::base::layout;
+use crate::plan::kept_settings_name;
 use crate::plan::model::{Action, MemberAction, Plan};
-use crate::plan::{kept_settings_name, layout};
 use crate::runtime::{KeepSettings, SettingsState};
 use crate::units::{MemberName, Version};
 

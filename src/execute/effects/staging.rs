@@ -211,7 +211,7 @@ impl Performer<'_> {
         };
         let count = u32::try_from(args.len()).unwrap_or(u32::MAX);
         let planned_binary = self.plan.binary_for(name, version);
-        let default_path = || crate::plan::layout::staged(&self.world.cluster.runtime, version, "etcd");
+        let default_path = || crate::plan::base::layout::staged(&self.world.cluster.runtime, version, "etcd");
         let request = Preflight {
             binary: planned_binary.map_or_else(default_path, |binary| binary.staged.clone()),
             sha256: if checked == Checked::Earlier { planned_binary.map(|binary| binary.new_sha256) } else { None },

@@ -15,7 +15,7 @@ use crate::facts::inventory::V2Entries;
 use crate::journal::EffectResult;
 use crate::knowledge::Feature;
 use crate::plan::model::{Action, MembershipChange, Plan, RaftSnapshots, Step, StepId, V2KeysInSnapshot};
-use crate::plan::preparation::raft_snapshots::{SNAPSHOT_COUNT, effective_count, timeout};
+use crate::plan::preconditions::preparation::raft_snapshots::{SNAPSHOT_COUNT, effective_count, timeout};
 use crate::spec::listed;
 use crate::units::{Hinted, MemberName, Version, quorate};
 

@@ -1,7 +1,7 @@
 //! The engine decides which directive comes next, without I/O or a clock. Its state is the fold of the journal's
 //! entries, so starting and resuming are the same.
 
-mod advice;
+mod failure_hints;
 mod hooks;
 mod manual_recovery;
 

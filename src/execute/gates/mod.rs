@@ -11,8 +11,8 @@ use crate::erased::Order as _;
 use crate::execute::interfaces::error::ExecuteError;
 use crate::facts::inventory::{Alarm, EtcdFacts, ListedMember, Observed};
 use crate::facts::raft::RaftProgress;
-use crate::plan::checks::quorum::MIN_VOTERS;
 use crate::plan::model::{Gate, MemberAction};
+use crate::plan::preconditions::checks::quorum::MIN_VOTERS;
 use crate::units::{MemberId, MemberName, Minor, RaftIndex, RaftTerm, Sha256, Version};
 
 /// How far a voter may lag behind the leader and still count as caught up when another member is about to be stopped.

@@ -18,7 +18,7 @@ use crate::execute::live::world::{RestoreWorld, World};
 use crate::journal::Detail;
 use crate::knowledge::Feature;
 use crate::observe::declared_login;
-use crate::plan::layout;
+use crate::plan::base::layout;
 use crate::plan::model::{BackupAction, InstallAction, Plan, RestoreAction};
 use crate::runtime::installation::MemberInstallation;
 use crate::spec::model::Verify;

@@ -4,8 +4,8 @@ use super::hooks::{describe_failure, launch};
 use crate::execute::interfaces::environment::{Events, Turn};
 use crate::execute::interfaces::error::ExecuteError;
 use crate::execute::live::world::World;
-use crate::plan::hooks::{self, Veto};
 use crate::plan::model::Plan;
+use crate::plan::steps::hooks::{self, Veto};
 use crate::runtime::hook::HookOutcome;
 
 /// The status with which a hook says "not now". Any other failure means that the hook is broken.

@@ -17,7 +17,7 @@ use super::{Cause, CauseKind as Kind, DiagnosisInput, diagnose};
 use crate::drift::status::{Status, from_inventory};
 use crate::facts::inventory::{HashKv, Metrics, Observed};
 use crate::knowledge::Crash;
-use crate::plan::cures::advise_refusals;
+use crate::plan::base::cures::advise_refusals;
 use crate::plan::model::ReplacementPhase;
 use crate::plan::tests::builders::*;
 use crate::units::{Bytes, Histogram, MemberId, Revision};

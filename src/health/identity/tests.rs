@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::*;
 use crate::facts::identity::{DataDoubt, ForeignOwner, HostMarker, RunNote};
-use crate::plan::identity::{Intent, declared, require};
+use crate::plan::preconditions::identity::{Intent, declared, require};
 use crate::plan::tests::builders::{Situation, empty_hosts, healthy, member_id, name};
 use crate::spec::model::{External, Runtime};
 use crate::units::{ClusterId, RaftIndex};

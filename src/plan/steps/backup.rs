@@ -1,10 +1,10 @@
 //! The steps of a backup. Planners find here also what to back up, and its checks.
 
 use crate::facts::survey::Survey;
-pub use crate::plan::checks::backup::{check, check_test_restore_release};
-use crate::plan::estimate as estimates;
+use crate::plan::base::estimate as estimates;
 use crate::plan::model::{Action, BackupAction, Step};
-pub use crate::plan::preparation::backup::{action, host_program, tools};
+pub use crate::plan::preconditions::checks::backup::{check, check_test_restore_release};
+pub use crate::plan::preconditions::preparation::backup::{action, host_program, tools};
 use crate::spec::model::Cluster;
 use crate::units::{Bytes, Span};
 

@@ -4,14 +4,14 @@ use std::collections::BTreeSet;
 
 use crate::facts::settings::SettingsChange;
 use crate::facts::survey::{Survey, SurveyedMember};
-use crate::plan::findings::{Findings, names_with_verb};
-use crate::plan::input::Input;
+use crate::plan::base::findings::{Findings, names_with_verb};
+use crate::plan::base::input::Input;
+use crate::plan::base::transition::{StoppedMember, Transition, stopped, version_of};
+use crate::plan::base::{estimate, layout};
 use crate::plan::model::{Action, BinaryChange, Gate, MemberAction, Operation, Role, Step, Undo};
-use crate::plan::preparation::settings;
+use crate::plan::preconditions::preparation::settings;
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::upgrade::{StepInputs, cluster_gates, member_gates, with_readd_rollback};
-use crate::plan::transition::{StoppedMember, Transition, stopped, version_of};
-use crate::plan::{estimate, layout};
 use crate::spec::model::OnFailure;
 use crate::units::{MemberName, Problem, Sha256, Version};
 

@@ -1,6 +1,6 @@
 //! Builds a step.
 
-use crate::plan::estimate;
+use crate::plan::base::estimate;
 use crate::plan::model::{Action, Gate, MembershipAction, MembershipChange, Step, StepId, Undo};
 use crate::units::{MemberName, Span};
 

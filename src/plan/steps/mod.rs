@@ -3,10 +3,17 @@
 pub(crate) mod backup;
 pub(crate) mod bring_up;
 mod builder;
+pub(crate) mod clients;
 pub(crate) mod defrag;
+pub(crate) mod first_member;
+pub(crate) mod hooks;
+pub(super) mod pass;
+pub(super) mod projection;
 pub(crate) mod readd;
 pub(crate) mod rolling;
 pub(crate) mod settle;
+pub(super) mod stages;
+pub(crate) mod summary;
 pub(crate) mod upgrade;
 
 pub(super) use builder::action;

@@ -10,11 +10,11 @@ use crate::facts::inventory::ListedMember;
 use crate::facts::settings::SettingsChange;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::knowledge::Knowledge;
-use crate::plan::checks::readd::rolls_back_by_readd;
 use crate::plan::model::{
     BinaryChange, MemberReplacement, Operation, REPLACEMENT_FORMAT, Replacement, ReplacementKind, ReplacementPhase,
 };
-use crate::plan::preparation::settings;
+use crate::plan::preconditions::checks::readd::rolls_back_by_readd;
+use crate::plan::preconditions::preparation::settings;
 use crate::units::{Span, Version};
 
 /// The effect of a re-add on clients and monitoring.

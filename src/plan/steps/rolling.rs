@@ -3,8 +3,8 @@
 use crate::erased::Order as _;
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::knowledge::Feature;
-use crate::plan::checks::quorum;
 use crate::plan::model::{Gate, HandOver, Role};
+use crate::plan::preconditions::checks::quorum;
 use crate::plan::steps::upgrade::StepInputs;
 use crate::units::{MemberName, Version};
 

@@ -2,7 +2,7 @@
 
 use crate::facts::survey::SurveyedMember;
 use crate::plan::model::Gate;
-use crate::plan::preparation::backup::v2_size;
+use crate::plan::preconditions::preparation::backup::v2_size;
 use crate::plan::steps::upgrade::StepInputs;
 use crate::units::Span;
 

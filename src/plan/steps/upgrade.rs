@@ -6,20 +6,21 @@ use crate::facts::inventory::{ListedMembers, MemberFacts};
 use crate::facts::settings::SettingsChange;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::knowledge::{Feature, Knowledge};
-use crate::plan::checks::hosts::rollback_point_size;
-use crate::plan::checks::quota;
-use crate::plan::checks::readd::rolls_back_by_readd;
+use crate::plan::base::releases::release_size;
+use crate::plan::base::transition::{Transition, needs_change};
+use crate::plan::base::{estimate, layout, releases, transition};
 use crate::plan::model::{
     Action, BinaryChange, DowngradeOrder, Gate, MemberAction, Moment, Operation, ReleasePin, Role, Step, Undo,
     V2KeysInSnapshot,
 };
-use crate::plan::path::downgrade_path;
-use crate::plan::preparation::{first_write, raft_snapshots, settings, v2_content};
-use crate::plan::releases::release_size;
+use crate::plan::preconditions::checks::hosts::rollback_point_size;
+use crate::plan::preconditions::checks::quota;
+use crate::plan::preconditions::checks::readd::rolls_back_by_readd;
+use crate::plan::preconditions::images;
+use crate::plan::preconditions::path::downgrade_path;
+use crate::plan::preconditions::preparation::{first_write, raft_snapshots, settings, v2_content};
+use crate::plan::steps::summary::clients;
 use crate::plan::steps::{backup, bring_up, defrag, readd, rolling, settle};
-use crate::plan::summary::clients;
-use crate::plan::transition::{Transition, needs_change};
-use crate::plan::{estimate, images, layout, releases, transition};
 use crate::spec::model::{Cluster, Toggle};
 use crate::units::{MemberName, RaftIndex, Sha256, Span, Version};
 

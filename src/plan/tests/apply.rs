@@ -5,12 +5,13 @@ use std::path::Path;
 
 use super::builders::{Situation, healthy};
 use crate::diff::Diff;
-use crate::plan::membership::History;
+use crate::plan::base::releases::MissingRelease;
+use crate::plan::changes::membership::History;
+use crate::plan::commands::apply;
 use crate::plan::model::{Kind, Plan, Refusal};
-use crate::plan::needs::{Gathered, Lookup, Need, NoPlan, PlanResult, ProofVerdict};
-use crate::plan::releases::MissingRelease;
+use crate::plan::preconditions::needs::{Gathered, Lookup, Need, NoPlan, PlanResult, ProofVerdict};
 use crate::plan::testing::KNOWLEDGE;
-use crate::plan::{Held, Input, apply};
+use crate::plan::{Held, Input};
 use crate::site::Templates;
 use crate::units::MemberName;
 

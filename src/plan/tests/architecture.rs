@@ -2,8 +2,8 @@
 
 use super::builders::*;
 use crate::facts::inventory::OptionSource;
+use crate::plan::base::releases::test_restore_releases;
 use crate::plan::model::{Action, Plan};
-use crate::plan::releases::test_restore_releases;
 use crate::spec::model::{SettingsPolicy, Verify};
 
 fn on(arch: &str, mut situation: Situation) -> Situation {

@@ -6,7 +6,7 @@ use std::path::Path;
 use crate::facts::inventory::*;
 use crate::facts::raft::{RaftMembers, RaftProgress, Roles};
 use crate::knowledge::Feature;
-use crate::plan::decision::Decision as _;
+use crate::plan::commands::decision::Decision as _;
 use crate::plan::model::{Plan, Refusal, ReleasePin};
 pub use crate::plan::testing::*;
 use crate::plan::{Creation, Held, Input, plan};

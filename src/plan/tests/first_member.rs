@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use super::builders::*;
 use crate::plan::Held;
-use crate::plan::first_member::{UnfinishedPass, attach};
-use crate::plan::maintenance::{self, Job};
+use crate::plan::changes::maintenance::{self, Job};
 use crate::plan::model::{FirstMemberHold, PausedPass, Plan, StageSubject};
+use crate::plan::steps::first_member::{UnfinishedPass, attach};
 use crate::spec::model::HoldPoint;
 use crate::units::Sha256;
 use crate::view::{Style, plan_text};
@@ -110,7 +110,7 @@ fn a_stage_that_only_calls_hooks_leaves_the_pass_to_the_next_stage() {
     let rest = upgrade().runs("m1", "3.2.32").plan().unwrap();
     let mut hooks_only = rest.clone().about(StageSubject::Clients);
     hooks_only.rungs[0].steps.truncate(1);
-    let both = with_hold(crate::plan::stages::join(vec![hooks_only, rest]).unwrap(), paused_after_m1(&first));
+    let both = with_hold(crate::plan::steps::stages::join(vec![hooks_only, rest]).unwrap(), paused_after_m1(&first));
     assert!(continues(&both));
     assert!(!shown(&both).contains("(hold_after)"));
 }

@@ -6,7 +6,7 @@ use super::builders::*;
 use super::other_clusters::backed_up;
 use crate::facts::inventory::{Device, FreeSpace, Holds, NextStart, Observed, PlaceHere};
 use crate::facts::settings::{SettingsFile, SettingsKind};
-use crate::plan::basis;
+use crate::plan::base::basis;
 use crate::spec::model::{Toggle, Verify};
 use crate::units::{Bytes, ClusterId};
 

@@ -4,9 +4,10 @@ use super::builders::*;
 use crate::facts::inventory::{Device, Observed};
 use crate::facts::settings::{SettingsFile, SettingsKind};
 use crate::formats::options::Sources;
+use crate::plan::changes::membership;
 use crate::plan::model::{Action, Gate, MembershipChange, Operation, Plan, Refusal};
-use crate::plan::needs::{Gathered, NoPlan};
-use crate::plan::{Held, Input, membership};
+use crate::plan::preconditions::needs::{Gathered, NoPlan};
+use crate::plan::{Held, Input};
 use crate::spec::model::HoldPoint;
 use crate::units::Bytes;
 use crate::view::{Style, plan_text};
@@ -146,7 +147,8 @@ fn declared_paths_of_a_new_container_are_checked_on_its_host() {
         .every_facts(|facts| facts.container = Some(container.clone()))
         .setting("cert-file", "/certs/server.crt")
         .not_created("m4");
-    let derived = crate::plan::membership::derived_cluster(&cluster, &inventory, &cluster.members[3], &KNOWLEDGE);
+    let derived =
+        crate::plan::changes::membership::derived_cluster(&cluster, &inventory, &cluster.members[3], &KNOWLEDGE);
     assert_eq!(derived.unwrap().settings["cert-file"], "/etc/ssl/etcd/server.crt");
 }
 
@@ -385,7 +387,7 @@ fn a_replacement_is_not_repeated_before_the_upgrade_that_follows_it() {
     let is_done = |now: Situation, outcome| {
         let runs = [(&upgrade, outcome), (&replacement, Succeeded)];
         let history = membership::History::from_runs(&now.cluster, runs.into_iter());
-        let crate::plan::membership::Replacements { done, left } =
+        let crate::plan::changes::membership::Replacements { done, left } =
             history.split_done(&[name("m1"), name("m2")], &now.inventory);
         assert!(left.contains(&name("m2")));
         done == [name("m1")]

@@ -1,7 +1,6 @@
 //! Tests of the whole planner: the plan or refusals for each state that a cluster can be in, and invariants of all
 //! plans over random clusters.
 
-mod advice;
 mod apply;
 mod architecture;
 mod authentication;
@@ -34,6 +33,7 @@ mod safe_start;
 mod saved;
 mod settings;
 mod setup_records;
+mod spec_hints;
 mod stages;
 mod unattended;
 mod upgrades;

@@ -190,7 +190,11 @@ fn every_upgrade_goes_one_minor_at_a_time() {
         for to in minors.iter().skip(low + 1) {
             let (Some(running), Some(declared)) = (KNOWLEDGE.latest(*from), KNOWLEDGE.latest(*to)) else { continue };
             let situation = healthy(&running.to_string()).to(&declared.to_string());
-            let legs = crate::plan::versions::multi_version::legs(&situation.cluster, &situation.inventory, &KNOWLEDGE);
+            let legs = crate::plan::changes::versions::multi_version::legs(
+                &situation.cluster,
+                &situation.inventory,
+                &KNOWLEDGE,
+            );
             let visited: Vec<Minor> = legs.iter().map(Version::minor).collect();
             let expected: Vec<Minor> = minors.iter().copied().filter(|minor| minor > from && minor <= to).collect();
             assert_eq!(visited, expected, "{running} to {declared}");

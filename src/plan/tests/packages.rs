@@ -5,8 +5,9 @@ use insta::assert_snapshot;
 use super::builders::*;
 use crate::drift::Check;
 use crate::facts::inventory::{Observed, OwningPackage, PackageManager};
+use crate::plan::base::basis;
 use crate::plan::model::{Action, Plan};
-use crate::plan::{basis, wanted_releases};
+use crate::plan::wanted_releases;
 
 const OLD: &str = "3.4.23";
 const NEW: &str = "3.5.37";

@@ -5,10 +5,10 @@ use std::collections::BTreeMap;
 use super::apply::refusals;
 use super::builders::*;
 use crate::facts::inventory::StartScript;
+use crate::plan::changes::versions::intermediate;
 use crate::plan::model::Plan;
-use crate::plan::needs::Gathered;
+use crate::plan::preconditions::needs::Gathered;
 use crate::plan::rules::PlanRule;
-use crate::plan::versions::intermediate;
 use crate::spec::model::{ReleaseSource, UrlSource};
 use crate::units::Sha256;
 

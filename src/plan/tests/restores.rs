@@ -8,10 +8,10 @@ use insta::assert_snapshot;
 use super::builders::*;
 use crate::execute::engine::effects;
 use crate::journal::Effect;
+use crate::plan::commands::restore::{Begin, RestoreInput, plan};
 use crate::plan::model::{
     Action, Gate, Plan, Proof, Refusal, Replacement, ReplacementPhase, RestoreSource, SavedV2, SavedV3, SnapshotFile,
 };
-use crate::plan::restore::{Begin, RestoreInput, plan};
 use crate::plan::{Creation, Input};
 use crate::runtime::Templates;
 use crate::units::{Bytes, Revision, Sha256};
@@ -164,7 +164,7 @@ fn many_records_lengthen_the_estimate_for_each_start_of_etcd() {
         let mut plan = restore(healthy("3.2.32"), backup("3.2.32")).plan().unwrap();
         plan.defers_test_restore = defers_test_restore;
         let before = plan.summary.estimate.duration();
-        crate::plan::estimate::add_indexing(&mut plan, 10_000_000);
+        crate::plan::base::estimate::add_indexing(&mut plan, 10_000_000);
         assert_eq!((plan.summary.estimate.duration() - before).as_secs(), seconds);
     }
 }

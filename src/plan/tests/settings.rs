@@ -11,7 +11,7 @@ use crate::facts::survey::Survey;
 use crate::formats::config_file;
 use crate::formats::options::Sources;
 use crate::plan::model::{Action, MemberAction, Operation, Plan, Step};
-use crate::plan::preparation::settings;
+use crate::plan::preconditions::preparation::settings;
 use crate::plan::tests::rollback::{completed, mixed, rollback_of};
 use crate::spec::model::{SettingsPolicy, V2Content};
 use crate::units::{Minor, Version};
@@ -225,7 +225,7 @@ fn a_file_that_was_changed_since_makes_the_plan_stale() {
     let plan = rewriting(to_3_7()).plan().unwrap();
     let later = to_3_7().facts("m1", |facts| facts.files[0].text.push_str("# me\n"));
     let differences =
-        crate::plan::basis::differences(&plan.basis, &crate::plan::basis::from_inventory(&later.inventory));
+        crate::plan::base::basis::differences(&plan.basis, &crate::plan::base::basis::from_inventory(&later.inventory));
     assert_eq!(differences.len(), 1, "{differences:?}");
     assert!(differences[0].starts_with("m1: digest of its settings files was"), "{differences:?}");
 }

@@ -7,7 +7,7 @@ use time::OffsetDateTime;
 use super::builders::{healthy, name};
 use crate::facts::setup::{ClusterSetup, FileContent, FileRole, HostFile, MemberSetup};
 use crate::pki::new_ca;
-use crate::plan::rebuild::records::{Secrets, combine};
+use crate::plan::commands::rebuild::records::{Secrets, combine};
 
 const CA: &str = "/pki/ca.crt";
 const CERTIFICATE: &str = "/pki/server.crt";

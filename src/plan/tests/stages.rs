@@ -12,7 +12,7 @@ use crate::diff::{self, Diff};
 use crate::facts::auth::AuthFacts;
 use crate::facts::inventory::{HostAddresses, MemberFacts, Observed};
 use crate::plan::model::{Action, Plan, StageSubject};
-use crate::plan::needs::NoPlan;
+use crate::plan::preconditions::needs::NoPlan;
 use crate::plan::rules::PlanRule;
 use crate::spec::auth::{Auth, User};
 use crate::spec::model::{Certificates, Pem, TlsMode};

@@ -5,13 +5,13 @@ use std::time::Duration;
 use super::builders::{KNOWLEDGE, Situation, healthy};
 use crate::facts::boot::{BootFacts, BootObstacle};
 use crate::facts::holds::{Hold, Reservation};
-use crate::plan::membership::RunOutcome;
+use crate::plan::changes::membership::RunOutcome;
+use crate::plan::commands::unattended::{
+    self, Agenda, Cadence, Chore, Fault, FaultKind, Hindrance, Owed, OwedTurn, RecentRun, refuse_unread,
+};
 use crate::plan::model::Note;
 use crate::plan::rules::PlanRule;
 use crate::plan::testing::name;
-use crate::plan::unattended::{
-    self, Agenda, Cadence, Chore, Fault, FaultKind, Hindrance, Owed, OwedTurn, RecentRun, refuse_unread,
-};
 use crate::spec::hooks::RollingOperation;
 use crate::spec::maintenance::{Maintenance, Window};
 use crate::units::Timestamp;

@@ -46,7 +46,7 @@ impl MemberRuntime for ProcessMember<'_> {
 
     fn is_running(&self, digest: Digest) -> HostCall<'_, MemberNow> {
         Box::pin(async move {
-            parse_state(&run_script(self.host, scripts::NOW_PROCESS, &[self.dir, digest.word()], MARGIN).await?)
+            parse_state(&run_script(self.host, scripts::STATUS_PROCESS, &[self.dir, digest.word()], MARGIN).await?)
         })
     }
 

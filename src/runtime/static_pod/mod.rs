@@ -55,7 +55,7 @@ impl MemberRuntime for PodMember<'_> {
     }
 
     fn is_running(&self, digest: Digest) -> HostCall<'_, MemberNow> {
-        Box::pin(async move { parse_state(&self.run(scripts::NOW_POD, &[digest.word()], MARGIN).await?) })
+        Box::pin(async move { parse_state(&self.run(scripts::STATUS_POD, &[digest.word()], MARGIN).await?) })
     }
 
     fn stop(&self, timeout: Duration, room: Room) -> HostCall<'_, StopOutcome> {

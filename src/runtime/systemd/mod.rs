@@ -54,7 +54,7 @@ impl MemberRuntime for SystemdMember<'_> {
 
     fn is_running(&self, digest: Digest) -> HostCall<'_, MemberNow> {
         Box::pin(async move {
-            parse_state(&run_script(self.host, scripts::NOW_SYSTEMD, &[self.unit, digest.word()], MARGIN).await?)
+            parse_state(&run_script(self.host, scripts::STATUS_SYSTEMD, &[self.unit, digest.word()], MARGIN).await?)
         })
     }
 

@@ -4,8 +4,8 @@ use super::frontend::{ApplyError, ApplyProgress, Approval, Approver, Completed, 
 use super::upgrade_path::stop_at;
 use crate::execute::StopSignal;
 use crate::journal::Ending;
-use crate::plan::hooks;
 use crate::plan::model::{Kind, Plan};
+use crate::plan::steps::hooks;
 use crate::session::base::context::{Events, Session};
 use crate::session::observation::observe::Live;
 use crate::session::planning::plan::Planned;

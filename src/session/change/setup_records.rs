@@ -9,7 +9,7 @@ use crate::facts::inventory::{Inventory, MemberView};
 use crate::facts::origin::Doubts;
 use crate::facts::setup::ClusterSetup;
 use crate::observe::Purpose;
-use crate::plan::rebuild::records::{self, Secrets};
+use crate::plan::commands::rebuild::records::{self, Secrets};
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
 use crate::session::observation::observe::Live;

@@ -3,7 +3,7 @@
 use super::sources::RestoreOrigin;
 use crate::backup::Opened;
 use crate::facts::identity::{CopySource, IdentityRecord, KnownMember};
-use crate::plan::rebuild::copy;
+use crate::plan::commands::rebuild::copy;
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
 use crate::spec::model::Cluster;

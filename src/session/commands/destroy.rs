@@ -1,8 +1,8 @@
 //! Plans the destruction of a cluster, and records that it is gone.
 
-use crate::plan::checks::external::HostCommand;
-use crate::plan::destroy::{self, DestroyOptions, DestroyRequest};
-use crate::plan::identity::Intent;
+use crate::plan::commands::destroy::{self, DestroyOptions, DestroyRequest};
+use crate::plan::preconditions::checks::external::HostCommand;
+use crate::plan::preconditions::identity::Intent;
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
 use crate::session::planning::plan::Planned;

@@ -7,7 +7,7 @@ use futures_util::{StreamExt as _, stream};
 use super::drift::reason;
 use super::fleet::hosts::boot_id;
 use crate::facts::inventory::Inventory;
-use crate::plan::reboot::{Boots, ObservedNeighbor, other_processes};
+use crate::plan::commands::reboot::{Boots, ObservedNeighbor, other_processes};
 use crate::session::base::context::Session;
 use crate::session::base::error::SessionError;
 use crate::session::observation::observe::{Live, OpenNeighbor};

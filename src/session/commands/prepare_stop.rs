@@ -39,9 +39,10 @@ impl Session {
     ) -> Result<StopConditions, SessionError> {
         let holds = self.stored_holds()?;
         let owed = self.owed()?.unwrap_or_default();
-        crate::plan::prepare_stop::check_turn(member, &holds, &owed).map_err(SessionError::Refused)?;
-        let decided =
-            self.decide(live, &|_| (), |input, _| Ok(crate::plan::prepare_stop::decide(input, member)?)).await;
+        crate::plan::commands::prepare_stop::check_turn(member, &holds, &owed).map_err(SessionError::Refused)?;
+        let decided = self
+            .decide(live, &|_| (), |input, _| Ok(crate::plan::commands::prepare_stop::decide(input, member)?))
+            .await;
         decided.map_err(|error| self.with_diagnosis(error, live))
     }
 }

@@ -1,10 +1,10 @@
 //! Gathers what the planner of a reboot needs.
 
 use crate::erased::{CollectMap as _, join_all};
-use crate::plan::checks::external::HostCommand;
-use crate::plan::first_member;
+use crate::plan::commands::reboot::{self, Boots, RebootRequest, Turn};
 use crate::plan::model::Plan;
-use crate::plan::reboot::{self, Boots, RebootRequest, Turn};
+use crate::plan::preconditions::checks::external::HostCommand;
+use crate::plan::steps::first_member;
 use crate::runtime::boot;
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;

@@ -13,17 +13,18 @@ use crate::health::cluster::is_without_data;
 use crate::journal::Ending;
 use crate::knowledge::Feature;
 use crate::observe::declared_login;
-use crate::plan::checks::external::HostCommand;
-use crate::plan::findings::Findings;
-use crate::plan::identity::{Intent, branches, check_source};
+use crate::plan::base::estimate;
+use crate::plan::base::findings::Findings;
+use crate::plan::commands::rebuild::{self, attempt, copy};
+use crate::plan::commands::restore::{self, Begin, RestoreInput};
 use crate::plan::model::{
     Action, CopyPlan, Kind, Note, Plan, Proof, RestoreSource, SavedV2, SavedV3, SnapshotFile, StepId,
 };
-use crate::plan::provenance;
-use crate::plan::rebuild::{self, attempt, copy};
-use crate::plan::restore::{self, Begin, RestoreInput};
+use crate::plan::preconditions::checks::external::HostCommand;
+use crate::plan::preconditions::identity::{Intent, branches, check_source};
+use crate::plan::preconditions::origin;
+use crate::plan::preconditions::provenance;
 use crate::plan::rules::PlanRule;
-use crate::plan::{estimate, origin};
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
 use crate::session::change::frontend::{ApplyProgress, Frontend};

@@ -1,8 +1,8 @@
 //! Plans a rollback from the live cluster and the recent runs in the state.
 
-use crate::plan::checks::external::HostCommand;
-use crate::plan::first_member;
-use crate::plan::rollback::{self, Choices, Rollback, RollbackMethod, RollbackRequest};
+use crate::plan::commands::rollback::{self, Choices, Rollback, RollbackMethod, RollbackRequest};
+use crate::plan::preconditions::checks::external::HostCommand;
+use crate::plan::steps::first_member;
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
 use crate::session::observation::observe::Scope;

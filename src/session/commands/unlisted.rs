@@ -7,7 +7,7 @@ use crate::facts::inventory::{Inventory, ListedMember};
 use crate::facts::survey::Survey;
 use crate::host::sudo::is_password_rejected;
 use crate::host::{Command, Privilege};
-use crate::plan::membership::unlisted;
+use crate::plan::changes::membership::unlisted;
 use crate::plan::model::Plan;
 use crate::session::base::context::{Events, Session};
 use crate::spec::model::{Cluster, Connection, Member};

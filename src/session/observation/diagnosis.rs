@@ -7,7 +7,7 @@ use crate::facts::inventory::Inventory;
 use crate::health::causes::{self, Cause, RunHistory};
 use crate::journal::Ending;
 use crate::observe::Purpose;
-use crate::plan::cures::{advise_refusals, refuse_if_partly_destroyed};
+use crate::plan::base::cures::{advise_refusals, refuse_if_partly_destroyed};
 use crate::plan::model::{Note, Plan, Refusal};
 use crate::plan::rules::PlanRule;
 use crate::session::base::context::Session;

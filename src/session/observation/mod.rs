@@ -1,8 +1,8 @@
 //! Locks a cluster, connects to it, and observes and identifies it.
 
-mod advice;
 pub(super) mod connect;
 pub(super) mod connector;
+mod cure_inputs;
 pub(super) mod diagnosis;
 pub(crate) mod identity;
 pub(super) mod kubeadm;

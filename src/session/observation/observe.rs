@@ -25,9 +25,9 @@ use crate::observe::{
     FileCache, Observation, ObserveOptions, Purpose, addresses, combine_observations, links, observe_member_for,
     progress,
 };
-use crate::plan::identity::Intent;
-use crate::plan::membership;
-use crate::plan::needs::Gathered;
+use crate::plan::changes::membership;
+use crate::plan::preconditions::identity::Intent;
+use crate::plan::preconditions::needs::Gathered;
 use crate::session::base::context::Session;
 use crate::session::base::error::SessionError;
 use crate::spec::model::{Cluster, Connection, Toggle};

@@ -13,7 +13,7 @@ use crate::facts::inventory::{Inventory, Unobserved};
 use crate::facts::pod::PodTroubleKind;
 use crate::host::{Host, HostLock, LockError};
 use crate::kubernetes::{Helper, HelperRequest, HelperSize, KubeError, Lease, LeaseOutcome, PodSet, SetPod, Strategy};
-use crate::plan::checks::runtimes::stateful_set;
+use crate::plan::preconditions::checks::runtimes::stateful_set;
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
 use crate::session::base::lock_wait::RETRY_DELAY;

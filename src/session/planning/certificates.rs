@@ -13,7 +13,7 @@ use crate::facts::kubeadm::KubeadmPaths;
 use crate::facts::tls_files::{Side, TlsFile};
 use crate::observe::{as_reached, tls_files};
 use crate::pki::{Authorities, Authority, Certificate, KeyAndCertificate, SigningRequest, Usage, to_pem};
-use crate::plan::certificates::{self, in_block};
+use crate::plan::changes::certificates::{self, in_block};
 use crate::plan::model::Plan;
 use crate::runtime::{read_certificate_files, read_certificates, read_key};
 use crate::session::base::context::{Events, Session};
@@ -236,7 +236,7 @@ impl Session {
         let ca = DeclaredCa { trust: Vec::new(), ..declared.client_ca() };
         let authority = if [&ca.ca_cert, &ca.ca_key].iter().any(|pem| matches!(pem, Pem::OnHost(_))) {
             let live = self.observe(Toggle::Off).await?;
-            self.require_identity(&live, crate::plan::identity::Intent::Preserve)?;
+            self.require_identity(&live, crate::plan::preconditions::identity::Intent::Preserve)?;
             let authority = self.authority(Side::Client, &ca, validity, &live.hosts).await;
             live.close().await;
             authority?

@@ -4,14 +4,18 @@ use crate::artifact::{Platform, warm_up};
 use crate::facts::inventory::Inventory;
 use crate::journal::Entry;
 use crate::observe::Purpose;
-use crate::plan::apply::{self, ApplyRequest, Past};
-use crate::plan::identity::{self, Intent};
-use crate::plan::maintenance::{self, Job};
+use crate::plan::base::basis;
+use crate::plan::changes::maintenance::{self, Job};
+use crate::plan::commands::apply::{self, ApplyRequest, Past};
+use crate::plan::commands::correct_voters;
 use crate::plan::model::{Action, Note, Plan};
-use crate::plan::needs::{Gathered, refused_anyway};
+use crate::plan::preconditions::data_swap;
+use crate::plan::preconditions::identity::{self, Intent};
+use crate::plan::preconditions::needs::{Gathered, refused_anyway};
 use crate::plan::rules::PlanRule;
-use crate::plan::summary::pace::{self, StepTook};
-use crate::plan::{Input, basis, correct_voters, data_swap, first_member, refused_creation};
+use crate::plan::steps::first_member;
+use crate::plan::steps::summary::pace::{self, StepTook};
+use crate::plan::{Input, refused_creation};
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
 use crate::session::observation::connector::NeedsFiles;
@@ -99,7 +103,7 @@ impl Session {
             return self.plan(events).await;
         }
         let mut live = self.observe(Toggle::Off).await?;
-        let plan = self.decide(&mut live, events, crate::plan::external::for_rehearsal).await;
+        let plan = self.decide(&mut live, events, crate::plan::commands::external::for_rehearsal).await;
         Ok(Planned { plan: plan.map_err(|error| self.with_diagnosis(error, &live))?, live })
     }
 

@@ -7,7 +7,7 @@ use crate::host::Host;
 use crate::knowledge::fatal_message;
 use crate::observe::data_check::{self, ReadError};
 use crate::plan::model::StepId;
-use crate::plan::needs::{Proof, ProofVerdict};
+use crate::plan::preconditions::needs::{Proof, ProofVerdict};
 use crate::runtime::{Refusal, RuntimeError, Site, TrialOutcome, member_runtime};
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;

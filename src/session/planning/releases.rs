@@ -9,9 +9,9 @@ use crate::artifact::{ArtifactError, Checked, FETCH_STALL, Fetched, Found, Platf
 use crate::erased::{CollectMap as _, join_all};
 use crate::execute::event::Event;
 use crate::knowledge::Feature;
+use crate::plan::base::releases::MissingRelease;
 use crate::plan::model::{PinnedBinary, ReleasePin, StepId};
-use crate::plan::provenance::SandboxGap;
-use crate::plan::releases::MissingRelease;
+use crate::plan::preconditions::provenance::SandboxGap;
 use crate::sandbox::Sandbox;
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;

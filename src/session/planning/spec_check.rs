@@ -3,8 +3,9 @@
 //! Anyone who can write a plan file can put any step into it. So the saved plan only shows what was reviewed.
 
 use super::plan::Planned;
+use crate::plan::base::basis;
+use crate::plan::commands::comparison;
 use crate::plan::model::Plan;
-use crate::plan::{basis, comparison};
 use crate::session::base::context::{Events, Session, SpecCheck};
 use crate::session::base::error::SessionError;
 

@@ -8,7 +8,7 @@ use crate::facts::identity::IdentityRecord;
 use crate::facts::inventory::Inventory;
 use crate::health::causes::FailedCommand;
 use crate::health::identity::Evidence;
-use crate::plan::apply::FormerName;
+use crate::plan::commands::apply::FormerName;
 use crate::session::base::context::Session;
 use crate::session::base::error::SessionError;
 use crate::units::{ClusterId, ClusterName, MemberName, TypedFixes, fix, quorate};

@@ -3,7 +3,7 @@
 use crate::backup::{BackupError, Manifest, Repository, Sifted, StoredBackup, Trust, load_signing_key};
 use crate::crypto::SigningKey;
 use crate::facts::origin::Doubt;
-use crate::plan::origin;
+use crate::plan::preconditions::origin;
 use crate::session::base::context::Session;
 use crate::session::base::error::SessionError;
 use crate::state::State;

@@ -11,7 +11,7 @@ use crate::drift::trouble::Trouble;
 use crate::drift::{Finding, Severity};
 use crate::health::exposure::Exposure;
 use crate::journal::Ending;
-use crate::plan::fleet::ClusterPlan;
+use crate::plan::commands::fleet::ClusterPlan;
 use crate::plan::model::Plan;
 use crate::session::BackupSummary;
 use crate::session::fleet::waves::Skip;

@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use crate::drift::sweep::{MissingShard, ShardGap, Shards};
 use crate::drift::trouble::Trouble;
-use crate::plan::fleet::ClusterPlan;
+use crate::plan::commands::fleet::ClusterPlan;
 use crate::units::ClusterName;
 use crate::units::escape::escape;
 use crate::view::Again;

@@ -11,7 +11,7 @@ use crate::drift::sweep::{Checked, LastSweep, Shards};
 use crate::drift::{Drift, Outcome, Severity};
 use crate::health::exposure::Exposure;
 use crate::knowledge::FlawKind;
-use crate::plan::unattended::Chore;
+use crate::plan::commands::unattended::Chore;
 use crate::units::escape::escape;
 use crate::units::{Bytes, ClusterName, Revision, Timestamp};
 

@@ -6,7 +6,7 @@ use time::{Duration, OffsetDateTime};
 
 use crate::drift::change::{Change, Key, Sight};
 use crate::drift::{Drift, Finding, Severity};
-use crate::plan::unattended::Chore;
+use crate::plan::commands::unattended::Chore;
 use crate::units::{ClusterName, Timestamp};
 use crate::view::fleet::{ClusterOutcome, Row};
 use crate::view::health::drift::{headline, subject};

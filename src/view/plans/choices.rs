@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::plan::rollback::{Choices, PointSet};
+use crate::plan::commands::rollback::{Choices, PointSet};
 use crate::units::{Fix, fix};
 use crate::view::again::Again;
 use crate::view::output::{Output, PointsOption, RestoreOption};

@@ -21,7 +21,7 @@ pub(super) fn of_steps(steps: &[&Step]) -> Vec<String> {
 }
 
 pub(super) fn before_job(plan: &Plan) -> Vec<String> {
-    let calls = crate::plan::hooks::before_job(plan);
+    let calls = crate::plan::steps::hooks::before_job(plan);
     let first_member = calls.first().map(|(member, _)| *member);
     calls.iter().filter(|(member, _)| Some(*member) == first_member).map(|(_, call)| describe(call)).collect()
 }

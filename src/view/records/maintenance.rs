@@ -96,7 +96,7 @@ pub fn verified_text(verified: &[Verified], style: Style) -> String {
         };
         page.row(0, &[cell(tone, word, 6)], Tone::Plain, &text);
         if one.is_database {
-            page.hanging(6, Tone::Warn, "Warning:", crate::plan::restore::DATABASE_WARNING);
+            page.hanging(6, Tone::Warn, "Warning:", crate::plan::commands::restore::DATABASE_WARNING);
         }
         if let Some(LogCheck { last_revision, checkpoints }) = one.log {
             let checked = match checkpoints {

@@ -17,7 +17,7 @@ use crate::cli::{session, specs};
 use crate::erased::Order as _;
 use crate::facts::log_damage::DamagedPart;
 use crate::facts::origin::Doubts;
-use crate::plan::origin;
+use crate::plan::preconditions::origin;
 use crate::session::{BrokenBackup, CommandRule, SessionError, change_log, doubts_about};
 use crate::spec::model::StoreLocation;
 use crate::units::{Bytes, Hinted, Timestamp, fix, quorate};

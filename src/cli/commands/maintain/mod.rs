@@ -23,7 +23,7 @@ use crate::cli::fleet::report;
 use crate::cli::service::{parse_interval, parse_listen_address};
 use crate::cli::session;
 use crate::journal::Ending;
-use crate::plan::unattended::Cadence;
+use crate::plan::commands::unattended::Cadence;
 use crate::units::Span;
 use crate::view::fleet::{ClusterOutcome, FleetCommand, fleet_json, fleet_text};
 use crate::view::upkeep::maintenance_line;

@@ -2,8 +2,8 @@
 
 use super::*;
 use crate::plan::Input;
-use crate::plan::advice::AdvicePlanner;
-use crate::plan::apply::{ApplyRequest, Past};
+use crate::plan::commands::apply::{ApplyRequest, Past};
+use crate::plan::commands::cure_trial::AdvicePlanner;
 
 fn planned_cause(situation: &Situation) -> Cause {
     let mut causes = status(situation).causes;

@@ -86,7 +86,7 @@ fn interrupted_start_resumes_with_the_stopped_members() {
 
 #[test]
 fn saved_plan_is_stale_during_another_replacement() {
-    use crate::plan::data_swap::differs;
+    use crate::plan::preconditions::data_swap::differs;
     let case = completed("3.1.20", "3.2.32");
     let fresh = rollback_of(case.clone()).by_points().plan();
     assert_eq!(differs(&fresh, &case.inventory), None);
@@ -114,9 +114,12 @@ fn writes_after_an_interrupted_rollback_are_not_silently_lost() {
     rollback_of(ran(&["m1", "m3"])).refused(&["served-meanwhile"]);
     assert_eq!(shape(&rollback_of(ran(&["m1"])).plan()), POINTS_ROLLBACK_STEPS, "a single member cannot accept writes");
     let planned_while_down = rollback_of(all_down(case.clone())).plan();
-    assert_eq!(crate::plan::data_swap::differs(&planned_while_down, &all_down(case.clone()).inventory), None);
+    assert_eq!(
+        crate::plan::preconditions::data_swap::differs(&planned_while_down, &all_down(case.clone()).inventory),
+        None
+    );
     assert!(
-        crate::plan::data_swap::differs(&planned_while_down, &ran(&NAMES).inventory)
+        crate::plan::preconditions::data_swap::differs(&planned_while_down, &ran(&NAMES).inventory)
             .unwrap()
             .contains("have been started since")
     );
@@ -126,7 +129,7 @@ fn writes_after_an_interrupted_rollback_are_not_silently_lost() {
         ..rollback_of(case.clone())
     };
     assert_snapshot!(by_cancel(&case).planned());
-    assert_eq!(crate::plan::data_swap::differs(&by_cancel(&case).plan(), &case.inventory), None);
+    assert_eq!(crate::plan::preconditions::data_swap::differs(&by_cancel(&case).plan(), &case.inventory), None);
     assert_eq!(shape(&by_cancel(&all_down(case.clone())).plan()), ["end"]);
     let id = "20260102T040000Z-bbbbbbbb";
     let partly_replaced =
@@ -136,7 +139,7 @@ fn writes_after_an_interrupted_rollback_are_not_silently_lost() {
     // replacement.
     let saved = by_cancel(&case).plan();
     assert!(
-        crate::plan::data_swap::differs(&saved, &partly_replaced.inventory)
+        crate::plan::preconditions::data_swap::differs(&saved, &partly_replaced.inventory)
             .unwrap()
             .contains("has already replaced the data")
     );

@@ -11,11 +11,11 @@ use proptest::prelude::*;
 
 use super::builders::*;
 use crate::facts::inventory::*;
+use crate::plan::commands::rollback::{
+    BackupTaken, LastRun, Rollback, RollbackInput, RollbackMethod, RollbackRequest, plan as plan_rollback,
+};
 use crate::plan::model::{
     Action, Kind, Operation, Plan, Refusal, ReleasePin, Replacement, ReplacementKind, ReplacementPhase, Step,
-};
-use crate::plan::rollback::{
-    BackupTaken, LastRun, Rollback, RollbackInput, RollbackMethod, RollbackRequest, plan as plan_rollback,
 };
 use crate::plan::{Creation, Input, plan_backup};
 use crate::runtime::Templates;

@@ -148,7 +148,7 @@ fn where_one_index_is_not_known_the_last_point_is_the_newest() {
 /// A saved plan is stale if there are newer points, or its points were abandoned or removed.
 #[test]
 fn saved_rollback_is_stale_if_its_points_change() {
-    use crate::plan::data_swap::differs;
+    use crate::plan::preconditions::data_swap::differs;
     let case = completed("3.1.20", "3.2.32");
     let saved = rollback_of(case.clone()).by_points().plan();
     let newer = points(case.clone(), "3.1.20", &[("m2", 59, 25_000)]).facts("m2", |facts| {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::erased::join_all;
 use crate::host::{Command, Host, Privilege};
-use crate::plan::fleet::HostId;
+use crate::plan::commands::fleet::HostId;
 use crate::session::base::context::Session;
 use crate::session::observation::observe::Live;
 use crate::spec::model::Connection;

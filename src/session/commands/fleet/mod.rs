@@ -14,7 +14,7 @@ use std::sync::Arc;
 pub(crate) use selection::Selection;
 
 use crate::erased::CollectMap as _;
-use crate::plan::fleet::Wave;
+use crate::plan::commands::fleet::Wave;
 use crate::session::base::backups_by_name::BackupsByName;
 pub(crate) use crate::session::base::choose::{alternatives, is_glob};
 use crate::session::base::context::{Modules, Session};

@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
 use crate::erased::Order as _;
-use crate::plan::fleet::HostId;
+use crate::plan::commands::fleet::HostId;
 
 /// The size of the main thread's stack, where the work on a single cluster runs.
 const STACK_BYTES: usize = 8 * 1024 * 1024;

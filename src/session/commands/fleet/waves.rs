@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 use super::pool;
-use crate::plan::fleet::{ClusterPlan, HostId, Wave};
+use crate::plan::commands::fleet::{ClusterPlan, HostId, Wave};
 use crate::units::ClusterName;
 
 /// What a cluster's run means for the other clusters.

@@ -15,7 +15,7 @@ use crate::etcd::{Client, EtcdError, MAX_WATCHED_BACKLOG};
 use crate::facts::survey::Survey;
 use crate::knowledge::Feature;
 use crate::observe::Purpose;
-use crate::plan::identity::Intent;
+use crate::plan::preconditions::identity::Intent;
 use crate::session::base::context::Session;
 use crate::session::observation::observe::Scope;
 use crate::spec::model::Toggle;

@@ -12,9 +12,11 @@ use crate::drift::compares_hashes;
 use crate::facts::inventory::Inventory;
 use crate::health::causes::{Cause, CauseKind, crash_loop};
 use crate::observe::Purpose;
+use crate::plan::commands::reboot::Boots;
+use crate::plan::commands::unattended::{
+    self, Agenda, Cadence, Chore, Dispute, DueChore, Fault, FaultKind, Owed, Situation,
+};
 use crate::plan::model::Plan;
-use crate::plan::reboot::Boots;
-use crate::plan::unattended::{self, Agenda, Cadence, Chore, Dispute, DueChore, Fault, FaultKind, Owed, Situation};
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
 use crate::session::base::locks::run_under_way;

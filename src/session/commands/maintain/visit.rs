@@ -1,7 +1,7 @@
 //! What one round of maintenance finds and does in one cluster.
 
 use super::MaintenanceCheck;
-use crate::plan::unattended::{Agenda, Chore, Delay, DueChore, Hindrance};
+use crate::plan::commands::unattended::{Agenda, Chore, Delay, DueChore, Hindrance};
 use crate::session::commands::fleet::Selected;
 use crate::session::commands::fleet::waves::Skip;
 

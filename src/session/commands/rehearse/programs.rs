@@ -8,7 +8,7 @@ use super::worker::{Job, STATE};
 use super::{RehearseError, derive, pki};
 use crate::artifact::{Checked, Platform, Release};
 use crate::execute::event::Event;
-use crate::plan::provenance::{Provenance, SandboxGap};
+use crate::plan::preconditions::provenance::{Provenance, SandboxGap};
 use crate::sandbox::{self, Access, Sandbox};
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;

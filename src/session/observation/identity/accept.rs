@@ -5,7 +5,7 @@ use serde::Serialize;
 use crate::facts::identity::{Conflict, DataVerdict, Identification, IdentityRecord, IdentityVerdict};
 use crate::facts::survey::Survey;
 use crate::health::identity::{Lookup, accepted_record};
-use crate::plan::identity::check_not_elsewhere;
+use crate::plan::preconditions::identity::check_not_elsewhere;
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
 use crate::session::observation::observe::{Live, Scope};

@@ -19,7 +19,7 @@ use crate::facts::identity::{BranchBasis, Identification};
 use crate::facts::inventory::Inventory;
 use crate::health::identity::{Evidence, Lookup, Need, identify};
 use crate::observe::Observation;
-use crate::plan::identity::{self, Intent};
+use crate::plan::preconditions::identity::{self, Intent};
 use crate::session::base::context::Session;
 use crate::session::base::error::SessionError;
 use crate::units::Timestamp;

@@ -4,7 +4,7 @@ use crate::backup::Repository;
 use crate::facts::inventory::{Inventory, Observed};
 use crate::health::causes::LeftByRun;
 use crate::journal::{Detail, Effect, EffectResult, Ending, Entry};
-use crate::plan::destroy::Begun;
+use crate::plan::commands::destroy::Begun;
 use crate::session::base::context::Session;
 use crate::session::stored::records::{changing_runs, has_succeeded};
 use crate::state::StoredRun;

@@ -2,7 +2,7 @@
 
 use crate::journal::{Effect, Ending, Entry, FailureCause, Line};
 use crate::plan::Held;
-use crate::plan::membership::{History, RunOutcome};
+use crate::plan::changes::membership::{History, RunOutcome};
 use crate::plan::model::MembershipOperation;
 use crate::session::base::context::Session;
 use crate::session::stored::records::{changing_runs, has_succeeded};

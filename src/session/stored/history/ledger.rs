@@ -6,10 +6,10 @@
 use serde::{Deserialize, Serialize};
 
 use super::read_run::ReadRun;
-use crate::plan::clients::{ClientUrls, affects_clients};
-use crate::plan::membership::RunOutcome;
+use crate::plan::changes::membership::RunOutcome;
+use crate::plan::commands::unattended::{Chore, MAX_REPLACEMENTS, Owed, OwedTurn};
 use crate::plan::model::{Action, Kind, Step};
-use crate::plan::unattended::{Chore, MAX_REPLACEMENTS, Owed, OwedTurn};
+use crate::plan::steps::clients::{ClientUrls, affects_clients};
 use crate::session::base::context::Session;
 use crate::session::base::error::SessionError;
 use crate::session::base::locks::run_under_way;

@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 
 use super::read_run::ReadRun;
-use crate::plan::first_member::UnfinishedPass;
-use crate::plan::membership::RunOutcome;
+use crate::plan::changes::membership::RunOutcome;
 use crate::plan::model::{FirstMemberHold, PausedPass};
+use crate::plan::steps::first_member::UnfinishedPass;
 use crate::session::base::context::Session;
 use crate::session::stored::records::changing_runs;
 use crate::units::MemberName;

@@ -2,7 +2,7 @@
 
 use super::last_run::outcome_after;
 use crate::journal::{Detail, Effect, EffectResult, Ending, Entry, Line};
-use crate::plan::membership::RunOutcome;
+use crate::plan::changes::membership::RunOutcome;
 use crate::plan::model::{Operation, Plan, StepId};
 use crate::runtime::hook;
 use crate::spec::hooks::HookPoint;

@@ -1,10 +1,10 @@
 //! What the runs of the last day have done to each member.
 
 use super::read_run::ReadRun;
-use crate::plan::membership::RunOutcome;
+use crate::plan::changes::membership::RunOutcome;
+use crate::plan::commands::reboot::EarlierTurn;
+use crate::plan::commands::unattended::{Chore, Owed, RecentRun};
 use crate::plan::model::Kind;
-use crate::plan::reboot::EarlierTurn;
-use crate::plan::unattended::{Chore, Owed, RecentRun};
 use crate::session::base::context::Session;
 use crate::session::base::error::SessionError;
 use crate::session::stored::records::{changing_runs, has_succeeded};

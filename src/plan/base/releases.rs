@@ -1,0 +1,179 @@
+//! Determines which releases a plan needs, and refuses if one is unavailable.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use crate::facts::inventory::Inventory;
+use crate::facts::survey::Survey;
+use crate::knowledge::Feature;
+use crate::plan::base::findings::Findings;
+use crate::plan::base::input::Input;
+use crate::plan::model::{Action, Plan, Refusal, ReleasePin, Step};
+use crate::plan::rules::PlanRule;
+use crate::spec::capabilities::MemberAccess;
+use crate::spec::model::{Cluster, ReleaseSource, Verify};
+use crate::units::{Bytes, Problem, Version};
+
+/// Returns the declared release for the architecture of each observed host.
+pub fn declared_releases(cluster: &Cluster, inventory: &Inventory) -> BTreeSet<(Version, String)> {
+    for_each_host(inventory, std::slice::from_ref(&cluster.version))
+}
+
+pub(crate) fn for_each_host(inventory: &Inventory, versions: &[Version]) -> BTreeSet<(Version, String)> {
+    let hosts = inventory.members.iter().filter_map(|member| member.host.known());
+    hosts.flat_map(|host| versions.iter().map(|version| (version.clone(), host.arch.clone()))).collect()
+}
+
+/// Returns the target release for each architecture among the hosts.
+pub fn pins<'a>(input: &Input<'a>, survey: &Survey<'_>, findings: &mut Findings) -> BTreeMap<String, &'a ReleasePin> {
+    let mut found = BTreeMap::new();
+    let architectures: BTreeSet<&str> =
+        survey.members.iter().filter_map(|member| member.host()).map(|host| host.arch.as_str()).collect();
+    for arch in architectures {
+        let pin = input.releases.iter().find(|pin| pin.version == input.cluster.version && pin.arch == arch);
+        match pin {
+            Some(pin) => {
+                found.insert(arch.to_owned(), pin);
+            }
+            None => findings.rule(PlanRule::ReleaseAvailable).refuse(
+                Problem::observed(why_missing(input, &input.cluster.version, arch))
+                    .expected(format!(
+                        "etcd {} for linux-{arch} must be available from a declared source",
+                        input.cluster.version
+                    ))
+                    .fix(missing_release_hint(input).to_owned()),
+            ),
+        }
+    }
+    found
+}
+
+pub(in crate::plan) fn missing_release_hint(input: &Input<'_>) -> &'static str {
+    if input.cluster.runtime.uses_images() && input.inventory.access() != MemberAccess::EtcdApi {
+        "load the image on every host, or name one that they can pull: release { image = \"registry.example/etcd:${version}-0\" }"
+    } else if input.cluster.releases.iter().all(ReleaseSource::is_upstream) {
+        "give this machine access to the upstream releases, or set another source with a `release` block in the \
+         cluster: release { url = \"file:///srv/etcd/etcd-v${version}-${os}-${arch}.tar.gz\" }"
+    } else {
+        "check the `release` blocks, or put the release at one of their locations"
+    }
+}
+
+/// A release that could not be fetched.
+#[derive(Debug, Clone)]
+pub(crate) struct MissingRelease {
+    pub version: Version,
+    pub arch: String,
+    pub reason: String,
+    /// It failed for another reason than that no source has it, such as a wrong digest.
+    pub was_rejected: bool,
+    /// How long the attempt took.
+    pub took: Duration,
+}
+
+impl MissingRelease {
+    /// The exported [`Input::missing_releases`] holds only strings, so each one starts with the key of its release.
+    pub fn to_exported(&self) -> String {
+        exported_key(&self.version, &self.arch) + &self.reason
+    }
+}
+
+fn exported_key(version: &Version, arch: &str) -> String {
+    format!("{version}/{arch}: ")
+}
+
+/// Returns why one release is missing. Other missing releases get their own refusals.
+pub(in crate::plan) fn why_missing(input: &Input<'_>, version: &Version, arch: &str) -> String {
+    let key = exported_key(version, arch);
+    match input.missing_releases.iter().find_map(|missing| missing.strip_prefix(&key)) {
+        Some(reason) => reason.to_owned(),
+        None if input.missing_releases.is_empty() => format!("etcd {version} for linux-{arch} is not available"),
+        None => input.missing_releases.join("; "),
+    }
+}
+
+/// Returns the version of each test restore in the plan.
+pub(in crate::plan) fn test_restore_versions(plan: &Plan) -> impl Iterator<Item = &Version> {
+    plan.steps_of_all_stages().filter_map(|step| match &step.action {
+        Action::Backup(backup) if backup.verify == Verify::Restore => Some(&backup.tools),
+        _ => None,
+    })
+}
+
+/// Returns the releases that the plan's test restores need on a controller of architecture `arch`, and that it has not
+/// pinned yet.
+pub(crate) fn test_restore_releases(plan: &Plan, arch: &str) -> BTreeSet<(Version, String)> {
+    let tools = test_restore_versions(plan);
+    let is_pinned = |version: &Version| plan.releases.iter().any(|pin| pin.version == *version && pin.arch == arch);
+    tools.filter(|version| !is_pinned(version)).map(|version| (version.clone(), arch.to_owned())).collect()
+}
+
+/// Pins the releases for the test restores in the plan, taking them from `input`.
+pub(crate) fn pin_test_restore_releases(input: &Input<'_>, plan: &mut Plan, arch: &str) -> Result<(), Vec<Refusal>> {
+    let mut findings = Findings::default();
+    for (version, _) in test_restore_releases(plan, arch) {
+        let Some(pin) = input.releases.iter().find(|pin| pin.version == version && pin.arch == arch) else {
+            findings.rule(PlanRule::ReleaseAvailable).refuse(
+                Problem::observed(why_missing(input, &version, arch))
+                    .expected(format!(
+                        "etcd {version} for linux-{arch} must be available, because the test restore runs on \
+                         this machine, which is {arch}"
+                    ))
+                    .fix(format!(
+                        "{}; or set verify = \"hash\" in the `backup` block to skip the test restore",
+                        missing_release_hint(input)
+                    )),
+            );
+            continue;
+        };
+        plan.releases.push(pin.clone());
+    }
+    let is_tested = |pin: &&ReleasePin| {
+        let tests = |step: &Step| matches!(&step.action, Action::Backup(it) if it.verify == Verify::Restore && it.tools == pin.version);
+        pin.arch == arch && plan.steps().any(tests)
+    };
+    check_restore_tool(input, plan.releases.iter().filter(is_tested), &mut findings);
+    findings.stop_if_refused()
+}
+
+/// Refuses an image that cannot restore a snapshot, if its release archive is not available either.
+pub(in crate::plan) fn check_restore_tool<'p>(
+    input: &Input<'_>,
+    pins: impl Iterator<Item = &'p ReleasePin>,
+    findings: &mut Findings,
+) {
+    let lacks_tool = |pin: &&ReleasePin| {
+        !pin.binaries.contains_key("etcdutl") && input.knowledge.features(&pin.version).has(Feature::Etcdutl)
+    };
+    for (pin, image) in pins.filter(lacks_tool).filter_map(|pin| Some((pin, pin.image()?))) {
+        findings.rule(PlanRule::ReleaseAvailable).refuse(
+            Problem::observed(format!(
+                "{image} has no etcdutl, and the release archive of etcd {} could not be fetched",
+                pin.version
+            ))
+            .expected("etcdutl must be available, because it restores snapshots")
+            .fix(
+                "give this machine access to the upstream releases, or add a source for the archive: release { \
+                 url = \"file:///srv/etcd/etcd-v${version}-${os}-${arch}.tar.gz\" }",
+            ),
+        );
+    }
+}
+
+/// Warns if the hosts are to get a release that no known checksum has verified.
+pub(in crate::plan) fn warn_unverified(pins: &BTreeMap<String, &ReleasePin>, findings: &mut Findings) {
+    if let Some(pin) = pins.values().find(|pin| pin.checked == "first-use") {
+        findings.rule(PlanRule::ReleaseChecksum).warn(format!("the checksum of etcd {} is unverified", pin.version));
+    }
+}
+
+/// Returns the disk space that a release takes on a host.
+pub fn release_size(pin: &ReleasePin) -> Bytes {
+    Bytes(pin.binaries.values().fold(0, |sum, binary| sum.saturating_add(binary.size.0)))
+}
+
+/// Returns all programs of the releases. A new member's host also gets the tools, for operators to use.
+pub fn programs<'a>(releases: impl IntoIterator<Item = &'a ReleasePin>) -> Vec<String> {
+    let all: BTreeSet<&String> = releases.into_iter().flat_map(|pin| pin.binaries.keys()).collect();
+    all.into_iter().cloned().collect()
+}

@@ -1,0 +1,117 @@
+//! Turns the steps of a restart into those of a move.
+
+use super::Mover;
+use crate::facts::survey::Survey;
+use crate::plan::base::draft::{Draft, edit_steps};
+use crate::plan::base::findings::Findings;
+use crate::plan::base::input::Input;
+use crate::plan::base::transition::{self, StoppedMember};
+use crate::plan::base::{basis, estimate};
+use crate::plan::changes::maintenance::{self, Job};
+use crate::plan::model::{
+    Action, BinaryChange, Kind, MemberAction, Operation, Plan, Refusal, Role, StageSubject, Step, UnfinishedMove,
+};
+use crate::spec::model::{OnFailure, Rollout};
+use crate::units::{Bytes, MemberName};
+
+pub(super) fn plan(input: &Input<'_>, movers: &[Mover<'_>], begun: &[UnfinishedMove]) -> Result<Plan, Vec<Refusal>> {
+    let survey = Survey::from_inventory(input.inventory);
+    let mut plan = if survey.stopped().next().is_some() {
+        move_and_start(input, movers)?
+    } else if movers.is_empty() {
+        let version = survey.members.iter().find_map(transition::version_of).unwrap_or(&input.cluster.version);
+        Draft::at(Kind::Upgrade, version).steps(Vec::new(), Vec::new()).finish(input, &survey, Findings::default())
+    } else {
+        move_in_turn(input, movers)?
+    };
+    let mut subject = StageSubject::Start;
+    if let Some((prepare, rung)) = prepare(movers, begun).zip(plan.rungs.first_mut()) {
+        let preflight = rung.steps.iter().position(|step| matches!(step.action, Action::Preflight { .. }));
+        rung.steps.insert(preflight.map_or(0, |at| at + 1), prepare);
+        subject = StageSubject::Data;
+    }
+    edit_steps(&mut plan, |_| true);
+    plan.kind = Kind::Upgrade;
+    plan.basis = basis::from_inventory(input.inventory);
+    plan.moves = movers.iter().map(Mover::planned).collect();
+    plan.unfinished_moves = begun.to_vec();
+    Ok(plan.about(subject))
+}
+
+fn prepare(movers: &[Mover<'_>], begun: &[UnfinishedMove]) -> Option<Step> {
+    let (members, why): (Vec<MemberName>, _) = match (movers, begun) {
+        ([], []) => return None,
+        ([], _) => (
+            begun.iter().map(|unfinished| unfinished.member.clone()).collect(),
+            "an interrupted move has left a copy, on which a member must never start",
+        ),
+        _ => (
+            movers.iter().map(|mover| mover.name().clone()).collect(),
+            "only what changes from here on has to be copied while a member is down",
+        ),
+    };
+    let size = Bytes(movers.iter().map(|mover| mover.size().0).sum());
+    Some(Step::new(Action::Prepare { members }, why).takes(estimate::read(size)))
+}
+
+fn move_in_turn(input: &Input<'_>, movers: &[Mover<'_>]) -> Result<Plan, Vec<Refusal>> {
+    let mut inventory = input.inventory.clone();
+    movers.iter().for_each(|mover| mover.project_space(&mut inventory));
+    let mut plan = maintenance::plan(&Input { inventory: &inventory, ..*input }, Job::Restart)?;
+    edit_steps(&mut plan, |step| {
+        let Action::Member(restart) = &mut step.action else { return true };
+        let Some(mover) = movers.iter().find(|mover| *mover.name() == restart.member) else { return false };
+        restart.operations.retain(|operation| matches!(operation, Operation::HandOver { .. }));
+        restart.operations.extend(switch(mover, &input.cluster.rollout));
+        restart.operations.push(Operation::Start { timeout: input.cluster.rollout.ready_timeout });
+        restart.settings = Some(mover.switch.change.clone());
+        true
+    });
+    Ok(plan)
+}
+
+fn move_and_start(input: &Input<'_>, movers: &[Mover<'_>]) -> Result<Plan, Vec<Refusal>> {
+    let mut inventory = input.inventory.clone();
+    // The disks of the others are probably as full, but they are not restarted in this stage.
+    for view in input.inventory.members.iter().filter(|view| view.etcd.known().is_some()) {
+        if let Some(facts) = super::host_in(&mut inventory, &view.name).and_then(|host| host.member.as_mut()) {
+            facts.data_dir.free = Bytes(u64::MAX);
+        }
+    }
+    movers.iter().for_each(|mover| mover.project(&mut inventory));
+    let mut plan = maintenance::plan(&Input { inventory: &inventory, ..*input }, Job::Restart)?;
+    edit_steps(&mut plan, |step| match &step.action {
+        Action::Member(action) => action.only_starts(),
+        action => matches!(action, Action::StartTogether { .. } | Action::Finish { .. }),
+    });
+    if let Some(rung) = plan.rungs.first_mut() {
+        rung.steps.splice(..0, movers.iter().filter_map(|mover| move_stopped(mover, &input.cluster.rollout)));
+    }
+    Ok(plan)
+}
+
+/// The stop ends a crash loop.
+fn move_stopped(mover: &Mover<'_>, rollout: &Rollout) -> Option<Step> {
+    let StoppedMember { facts, version, sha256 } = transition::stopped(&mover.member)?;
+    let path = || facts.binary.path.clone();
+    let action = MemberAction {
+        member: mover.name().clone(),
+        role: Role::Down,
+        from: version.clone(),
+        to: version.clone(),
+        binary: BinaryChange { path: path(), old_sha256: None, new_sha256: sha256, staged: path(), kept: path() },
+        operations: switch(mover, rollout).into(),
+        on_failure: OnFailure::Halt,
+        readd: None,
+        settings: Some(mover.switch.change.clone()),
+    };
+    Some(Step::new(Action::Member(action), "it is down, and may not be able to start where it is"))
+}
+
+fn switch(mover: &Mover<'_>, rollout: &Rollout) -> [Operation; 3] {
+    [
+        Operation::Stop { timeout: rollout.stop_timeout },
+        Operation::CopyDataDir { from: mover.record.from.clone(), wal_dir: None, size: mover.size() },
+        Operation::RewriteSettings,
+    ]
+}

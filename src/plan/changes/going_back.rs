@@ -1,0 +1,197 @@
+//! Lists what goes back in time together with a member's data or its settings files, and what that exposes.
+
+use std::collections::BTreeSet;
+
+use crate::diff::tls::Usage;
+use crate::facts::inventory::MemberFacts;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::facts::url_list::{self, ADVERTISE_CLIENT, ADVERTISE_PEER};
+use crate::knowledge::Knowledge;
+use crate::plan::base::findings::Findings;
+use crate::plan::base::input::Input;
+use crate::plan::model::{Action, Plan, Refusal};
+use crate::plan::preconditions::preparation::settings::at_start;
+use crate::plan::rules::PlanRule;
+use crate::plan::steps::clients::{self, ClientUrls};
+use crate::settings::after_change;
+use crate::spec::listed;
+use crate::spec::model::Cluster;
+use crate::units::{MemberName, Problem, Version, const_fix, fix, quorate};
+
+/// Adds the warnings to the plan of a rollback, a restore or a recovery. Refuses one that would cut its members off from each
+/// other.
+pub(in crate::plan) fn review(plan: &mut Plan, input: &Input<'_>) -> Result<(), Vec<Refusal>> {
+    let survey = Survey::from_inventory(input.inventory);
+    let mut findings = Findings::default();
+    let replaces_data = plan.steps().any(|step| matches!(step.action, Action::ReplaceData(_)));
+    if uses_authentication(input.cluster, &survey) {
+        warn_of_users(plan, replaces_data, input.cluster, &mut findings);
+    }
+    for step in plan.steps() {
+        let (name, change, to) = match &step.action {
+            Action::Member(action) => (&action.member, &action.settings, &action.to),
+            Action::ReplaceData(action) => (&action.member, &action.replacement.settings, &action.to),
+            _ => continue,
+        };
+        let (Some(member), Some(change)) = (survey.member(name), change) else { continue };
+        // Its options go forward, to what the spec declares.
+        if member.view.unfinished_rebuild().is_some() {
+            continue;
+        }
+        let Some(now) = member.facts().map(at_start) else { continue };
+        let Some(then) = after_change(&now, change, to, input.knowledge) else { continue };
+        let reverted = Reverted { member, now: &now, then: &then };
+        reverted.warn(to, input.knowledge, &mut findings);
+        reverted.check_peer_urls(to, replaces_data, &mut findings);
+    }
+    findings.stop_if_refused()?;
+    plan.warnings.extend(findings.warnings);
+    if !plan.kind.recovers() {
+        let new = client_urls_after(plan, input);
+        clients::note_change(plan, input, clients::current(input), new);
+    }
+    Ok(())
+}
+
+/// Returns the client URLs that a rollback or a restore leaves.
+pub(crate) fn client_urls_after(plan: &Plan, input: &Input<'_>) -> ClientUrls {
+    let mut urls = ClientUrls::new();
+    for member in Survey::from_inventory(input.inventory).members {
+        let name = &member.view.name;
+        let Some(facts) = member.facts() else {
+            urls.extend(plan.creation_of(name).iter().flat_map(|create| create.spec.advertise_client_urls.clone()));
+            continue;
+        };
+        let restarted = plan.steps().find_map(|step| match &step.action {
+            Action::Member(action) if action.member == *name => {
+                after_change(&at_start(facts), action.settings.as_ref()?, &action.to, input.knowledge)
+            }
+            _ => None,
+        });
+        let changed = after_data_swap(plan, name, facts, input.knowledge).or(restarted);
+        urls.extend(clients::advertised(changed.as_ref().unwrap_or(facts)));
+    }
+    urls
+}
+
+/// Returns the member's facts with the options that it starts with on its new data, or `None` if the plan leaves its data.
+pub(crate) fn after_data_swap(
+    plan: &Plan,
+    name: &MemberName,
+    facts: &MemberFacts,
+    knowledge: &Knowledge,
+) -> Option<MemberFacts> {
+    let swap = plan.steps().find_map(|step| match &step.action {
+        Action::ReplaceData(swap) if swap.member == *name => Some(swap),
+        _ => None,
+    })?;
+    let now = at_start(facts);
+    let reverted =
+        swap.replacement.settings.as_ref().and_then(|change| after_change(&now, change, &swap.to, knowledge));
+    Some(reverted.unwrap_or_else(|| now.into_owned()))
+}
+
+fn uses_authentication(cluster: &Cluster, survey: &Survey<'_>) -> bool {
+    cluster.auth.as_ref().is_some_and(|auth| auth.enabled)
+        || survey.serving().any(|(_, etcd)| etcd.auth_enabled == Some(true))
+        || (cluster.client.login.is_some() && !survey.any_serving())
+}
+
+fn warn_of_users(plan: &Plan, replaces_data: bool, cluster: &Cluster, findings: &mut Findings) {
+    let cause = if plan.kind.restores() {
+        "the backup also brings back the users and roles of its time"
+    } else if replaces_data {
+        "the rollback points also bring back the users and roles of their time"
+    } else if plan.survivor().is_some() {
+        "changes of users and roles may be among the lost writes"
+    } else {
+        return;
+    };
+    let cure = match cluster.auth {
+        Some(_) => const_fix!("Run ", quorate!("apply"), " right afterwards").text,
+        None => "Repeat the later changes right afterwards",
+    };
+    findings.rule(PlanRule::AuthAsDeclared).warn(format!(
+        "{cause}. Deleted users, old passwords and revoked permissions work again, and if authentication was off then, \
+         every client can read and write all keys. {cure}"
+    ));
+}
+
+/// A member's options before and after its files go back.
+struct Reverted<'a> {
+    member: &'a SurveyedMember<'a>,
+    now: &'a MemberFacts,
+    then: &'a MemberFacts,
+}
+
+impl Reverted<'_> {
+    /// Options that only one of the two versions has go back as part of the version.
+    fn warn(&self, to: &Version, knowledge: &Knowledge, findings: &mut Findings) {
+        let Self { member, now, then } = *self;
+        let is_shared = |name: &&str| {
+            knowledge.has_flag(name, to)
+                && now.binary.version.as_ref().is_none_or(|from| knowledge.has_flag(name, from))
+        };
+        let names: BTreeSet<&str> =
+            now.options.iter().chain(&then.options).map(|option| option.name.as_str()).collect();
+        let changed = names
+            .into_iter()
+            .filter(is_shared)
+            .filter(|name| url_list::value(now, name) != url_list::value(then, name));
+        let changed: Vec<&str> = changed.collect();
+        if changed.is_empty() {
+            return;
+        }
+        let before = Usage::of(now);
+        let after = Usage::of(then);
+        let exposures = [
+            (after.serves_plain && !before.serves_plain, "clients are served over plain HTTP again"),
+            (before.serves_tls && !after.serves_tls, "HTTPS clients are cut off"),
+            (before.requires_certificate && !after.requires_certificate, "no client certificate is required"),
+            (before.has_peer_tls && !after.has_peer_tls, "peer traffic is neither encrypted nor authenticated"),
+            (changed.contains(&ADVERTISE_CLIENT), "clients need the former URLs"),
+        ];
+        let exposures: Vec<&str> =
+            exposures.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text).collect();
+        let result = if exposures.is_empty() { String::new() } else { format!(". Then {}", listed(exposures)) };
+        findings.rule(PlanRule::GoesBack).member(member.view).warn(format!(
+            "these options go back to what they were under {to}: {}{result}. To change them again, declare {to} \
+             and run {}",
+            changed.join(", "),
+            quorate!("apply")
+        ));
+    }
+
+    /// The member list is part of the data. It goes back with the options only if the data does.
+    fn check_peer_urls(&self, to: &Version, replaces_data: bool, findings: &mut Findings) {
+        // Read both as the old version does, because an interrupted run may have put its options back already.
+        let peer_urls = |facts: &MemberFacts| {
+            let mut facts = facts.clone();
+            facts.binary.version = Some(to.clone());
+            url_list::urls(&facts, ADVERTISE_PEER)
+        };
+        let now = peer_urls(self.now);
+        let then = peer_urls(self.then);
+        let name = &self.member.view.name;
+        let old = then.join(", ");
+        let hosts = then.iter().filter_map(|url| crate::facts::urls::host_of(url));
+        let has_moved = hosts.into_iter().any(|host| !url_list::has_host(&now, host));
+        if !replaces_data && !url_list::are_same(&now, &then) {
+            findings.rule(PlanRule::GoesBack).member(self.member.view).refuse(
+                Problem::observed(format!(
+                    "the old settings of {name} have the peer URL {old}, but it has {} now",
+                    now.join(", ")
+                ))
+                .expected("a member that is rolled back must stay at the URL in the member list")
+                .fix(fix!(
+                    "stay on this version, or declare the old one and run ",
+                    quorate!("restore", "BACKUP"),
+                    " with a new backup"
+                )),
+            );
+        } else if has_moved {
+            let text = format!("it goes back to {old}. It cannot start unless its host still has that address");
+            findings.rule(PlanRule::GoesBack).member(self.member.view).warn(text);
+        }
+    }
+}

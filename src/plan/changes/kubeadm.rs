@@ -1,0 +1,29 @@
+//! Plans the edit of the ConfigMap `kubeadm-config`, once the members are as declared.
+
+use crate::diff::kubeadm::changes;
+use crate::facts::inventory::{Inventory, Observed};
+use crate::facts::survey::Survey;
+use crate::plan::base::draft::{Draft, Projected};
+use crate::plan::base::findings::Findings;
+use crate::plan::base::input::Input;
+use crate::plan::model::{Action, Kind, Plan, Refusal, StageSubject, Step};
+use crate::plan::rules::PlanRule;
+
+pub(in crate::plan) fn plan(input: &Input<'_>) -> Result<Projected, Vec<Refusal>> {
+    let mut findings = Findings::default();
+    let kubeadm_changes = changes(input.cluster, input.inventory, input.knowledge).unwrap_or_else(|mismatch| {
+        findings.rule(PlanRule::KubeadmConfig).refuse(mismatch.problem());
+        Vec::new()
+    });
+    findings.stop_if_refused()?;
+    if let Some(why) = input.inventory.kubeadm.as_ref().and_then(Observed::why) {
+        findings
+            .rule(PlanRule::KubeadmConfig)
+            .warn(format!("the run waits for kubeadm-config, which is unreadable: {why}"));
+    }
+    let step = Step::new(Action::ReplaceTools { tools: Vec::new() }, "`kubeadm upgrade` writes the manifests from it");
+    let draft = Draft::at(Kind::Tools, &input.cluster.version).steps(vec![step], Vec::new());
+    let plan = draft.finish(input, &Survey::from_inventory(input.inventory), findings);
+    let plan = Plan { kubeadm_changes, ..plan }.about(StageSubject::Kubeadm);
+    Ok(Projected { plan, after: Inventory { kubeadm: None, ..input.inventory.clone() } })
+}

@@ -1,0 +1,173 @@
+//! The plan that installs the members. It also makes those checks of the restore that need no member.
+
+use std::path::Path;
+
+use super::{Installation, Installations, declared};
+use crate::facts::setup::{FileRole, HostFile, MemberSetup};
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::facts::urls::address_of;
+use crate::health::traces;
+use crate::plan::base::draft::Draft;
+use crate::plan::base::findings::Findings;
+use crate::plan::base::releases;
+use crate::plan::changes::create;
+use crate::plan::commands::destroy;
+use crate::plan::commands::restore::{self, RestoreInput};
+use crate::plan::model::{Action, InstallAction, Kind, Plan, Refusal, Step};
+use crate::plan::preconditions::checks::disk_space;
+use crate::plan::preconditions::needs::{Gathered, PlanResult};
+use crate::plan::rules::PlanRule;
+use crate::units::{Problem, quorate};
+
+/// `findings` are those of preparing the installations. `arguments` repeat the restore.
+pub(crate) fn decide(
+    from: &RestoreInput<'_>,
+    installations: &Installations,
+    findings: &Findings,
+    arguments: &[String],
+    gathered: &Gathered,
+) -> PlanResult {
+    let wanted = restore::wanted_releases(from, gathered)?;
+    gathered.plan(&from.input, &wanted, &[], |input| {
+        plan(&RestoreInput { input: *input, ..*from }, installations, findings.clone(), arguments)
+    })
+}
+
+fn plan(
+    from: &RestoreInput<'_>,
+    installations: &Installations,
+    mut findings: Findings,
+    arguments: &[String],
+) -> Result<Plan, Vec<Refusal>> {
+    let input = &from.input;
+    let cluster = input.cluster;
+    let survey = Survey::from_inventory(input.inventory);
+    restore::check_before_installing(from, &survey, &mut findings);
+    let pins = releases::pins(input, &survey, &mut findings);
+    releases::warn_unverified(&pins, &mut findings);
+    releases::check_restore_tool(input, pins.values().copied(), &mut findings);
+    let size = pins.values().map(|pin| releases::release_size(pin)).max().unwrap_or_default();
+    disk_space::check_store(input, &survey, size, &mut findings);
+    create::disks_mounted(&survey, &mut findings);
+    if !cluster.runtime.is_managed() {
+        for member in &survey.members {
+            if let Some(installation) = installations.get(&member.view.name) {
+                check_host(member, installation, &mut findings);
+            }
+        }
+    }
+    for member in &cluster.members {
+        if let (false, Some(installation)) = (cluster.runtime.is_managed(), installations.get(&member.name)) {
+            declared::warn_of_remaining(cluster, member, &installation.setup, &mut findings);
+        }
+    }
+    if cluster.auth.is_some() {
+        let text = format!(
+            "the users and roles are those of the backup. For the declared ones, run {} afterwards",
+            quorate!("apply")
+        );
+        findings.rule(PlanRule::AuthAsDeclared).warn(text);
+    }
+    warn_of_survivors(&survey, &mut findings);
+    findings.stop_if_refused()?;
+
+    let mut steps = Vec::new();
+    let installs_programs = !cluster.runtime.is_managed() && !cluster.runtime.uses_images();
+    if installs_programs {
+        let stage = Action::Stage {
+            version: cluster.version.clone(),
+            members: installations.keys().cloned().collect(),
+            folder: cluster.runtime.store(),
+            programs: releases::programs(input.releases),
+        };
+        steps.push(Step::new(stage, "the binaries are staged and verified before any member is installed"));
+    }
+    let earlier = survey.members.iter().filter(|member| installations.contains_key(&member.view.name));
+    steps.extend(destroy::retirement_steps(cluster, &earlier.collect::<Vec<_>>()));
+    for (member, Installation { setup, reissues }) in installations {
+        let (directories, files): (Vec<_>, Vec<_>) =
+            setup.files.iter().partition(|file| file.role == FileRole::Directory);
+        let action = InstallAction {
+            member: member.clone(),
+            files: files.iter().map(|file| file.path.clone()).collect(),
+            directories: with_data_dir(&directories, setup),
+            programs: if installs_programs { program_paths(setup) } else { Vec::new() },
+            reissued: reissues.iter().map(|reissue| reissue.path.clone()).collect(),
+            restore_arguments: arguments.to_vec(),
+            removes: false,
+        };
+        steps.push(Step::new(
+            Action::InstallMember(action),
+            "the host is empty. The member starts only once it has its data",
+        ));
+    }
+    let draft = Draft::new(Kind::Install, None, &cluster.version).steps(steps, Vec::new());
+    Ok(draft.releases(pins.into_values()).finish(input, &survey, findings))
+}
+
+/// The restore that follows fills the data directory, whether or not the record lists it.
+fn with_data_dir(directories: &[&HostFile], setup: &MemberSetup) -> Vec<String> {
+    let mut paths: Vec<String> = directories.iter().map(|directory| directory.path.clone()).collect();
+    if !paths.contains(&setup.data_dir) {
+        paths.push(setup.data_dir.clone());
+    }
+    paths
+}
+
+/// The record chooses the path of the binary, and its tools go beside it.
+fn program_paths(setup: &MemberSetup) -> Vec<String> {
+    let binary = Path::new(&setup.binary);
+    let tools = ["etcdctl", "etcdutl"].map(|tool| binary.with_file_name(tool).display().to_string());
+    [setup.binary.clone()].into_iter().chain(tools).collect()
+}
+
+/// This plan stops nothing, but the restore that follows it does.
+fn warn_of_survivors(survey: &Survey<'_>, findings: &mut Findings) {
+    let has_data = |member: &&SurveyedMember<'_>| member.facts().is_some_and(|facts| facts.data_dir.has_member);
+    for member in survey.members.iter().filter(has_data).filter(|member| member.view.unfinished_rebuild().is_none()) {
+        findings.rule(PlanRule::BackupRebuilds).member(&member.view.name).warn(format!(
+            "it still has data. The restore stops it, and replaces that by the backup. {} shows how to keep it instead",
+            quorate!("status")
+        ));
+    }
+}
+
+fn check_host(member: &SurveyedMember<'_>, Installation { setup, .. }: &Installation, findings: &mut Findings) {
+    let Some(host) = member.host() else { return };
+    let mut refuse = |rule: PlanRule, observed: String, fix: &str| {
+        let problem = Problem::observed(observed).expected("the host must be ready for the member").fix(fix);
+        findings.rule(rule).member(member.view).refuse(problem);
+    };
+    if host.unprivileged {
+        refuse(PlanRule::BackupRebuilds, "quorate is not root on its host".to_owned(), traces::BECOME_ROOT);
+    }
+    // The data and the ports are those of the earlier attempt, whose member is retired first.
+    if member.view.has_data() && member.view.unfinished_rebuild().is_some() {
+        return;
+    }
+    for data in host.elsewhere.data.iter().filter(|path| **path == setup.data_dir) {
+        refuse(
+            PlanRule::HostsEmpty,
+            format!("its host has member data in {data}"),
+            "check the address. Move that data away only if no cluster needs it",
+        );
+    }
+    if host.pod.as_ref().is_some_and(|pod| !pod.kubelet_runs) {
+        let fix = "start it with a staticPodPath and without a kubeconfig, as docs/how-to/rebuild.md shows";
+        refuse(PlanRule::KubeletRunning, "the kubelet is not running on its host".to_owned(), fix);
+    }
+    let ports: Vec<u16> = match setup.container.as_ref().and_then(|container| container.ports.as_ref()) {
+        Some(published) => published.iter().map(|published| published.port).collect(),
+        None => {
+            let urls = setup.options.iter().filter(|(option, _)| option.starts_with("listen-"));
+            urls.flat_map(|(_, urls)| urls.split(',')).filter_map(|url| Some(address_of(url)?.1)).collect()
+        }
+    };
+    for port in ports.iter().filter(|port| host.listening.contains(port)) {
+        refuse(
+            PlanRule::PortsFree,
+            format!("port {port} is in use on its host"),
+            "find the listener with `ss -ltnp`, and stop it",
+        );
+    }
+}

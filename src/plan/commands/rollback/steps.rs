@@ -1,0 +1,190 @@
+//! The steps that replace a whole cluster's data and start it again, from the phase recorded on the hosts.
+
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::plan::base::estimate;
+use crate::plan::model::{
+    Action, BinaryChange, Gate, MemberAction, Moment, Operation, ReplaceAction, Replacement, ReplacementPhase, Role,
+    Step, Undo,
+};
+use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
+use crate::spec::model::{Cluster, OnFailure};
+use crate::units::{MemberName, Sha256};
+
+/// Returns the remaining steps for the replacement's current phase.
+pub fn steps(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement) -> Vec<Step> {
+    let mut steps = Vec::new();
+    if replacement.phase == ReplacementPhase::Replacing {
+        add_preparation(survey, replacement, &mut steps);
+        replace(cluster, replacement, &mut steps);
+        steps.push(mark(replacement, ReplacementPhase::Starting));
+    }
+    start(cluster, survey, replacement, &mut steps);
+    end(cluster, survey, replacement, &mut steps);
+    steps
+}
+
+fn add_preparation(survey: &Survey<'_>, replacement: &Replacement, steps: &mut Vec<Step>) {
+    let members: Vec<MemberName> = replacement.members.keys().cloned().collect();
+    let size = replacement.members.values().map(|member| member.size).max().unwrap_or_default();
+    let why = "finds options that the old binary does not recognize before any member is stopped";
+    let preflight = Action::Preflight { version: replacement.to.clone(), members: members.clone() };
+    steps.push(Step::new(preflight, why));
+    let why = "copying while the members are running keeps the points intact and shortens the downtime";
+    let stage = Action::ReadyData { id: replacement.id.clone(), members: replacement.members.clone() };
+    steps.push(Step::new(stage, why).takes(estimate::read(size)));
+    let swapped: Vec<MemberName> = survey
+        .members
+        .iter()
+        .filter(|member| {
+            let change = replacement.members.get(&member.view.name).and_then(|planned| planned.binary.as_ref());
+            change.is_some_and(|change| {
+                member.facts().is_some_and(|facts| Some(change.new_sha256) != facts.binary.sha256)
+            })
+        })
+        .map(|member| member.view.name.clone())
+        .collect();
+    if !swapped.is_empty() {
+        let why = "the kept binaries are verified and staged next to the new ones";
+        steps.push(Step::new(Action::Prepare { members: swapped }, why));
+    }
+}
+
+fn replace(cluster: &Cluster, replacement: &Replacement, steps: &mut Vec<Step>) {
+    let members: Vec<MemberName> = replacement.members.keys().cloned().collect();
+    let why = "all members are rolled back together, because none may keep data from the newer version";
+    let stop = Action::StopAll { members, timeout: cluster.rollout.stop_timeout };
+    steps.push(Step::new(stop, why).undo(Undo::StopAgain));
+    steps.push(mark(replacement, ReplacementPhase::Replacing));
+    for (name, member) in &replacement.members {
+        let why = "takes two renames and a binary swap, and deletes nothing";
+        let swap = Action::ReplaceData(Box::new(ReplaceAction {
+            member: name.clone(),
+            id: replacement.id.clone(),
+            from: replacement.from.clone(),
+            to: replacement.to.clone(),
+            replacement: member.clone(),
+        }));
+        steps.push(Step::new(swap, why).undo(Undo::MoveBack));
+    }
+}
+
+fn mark(replacement: &Replacement, phase: ReplacementPhase) -> Step {
+    let why = match phase {
+        ReplacementPhase::Replacing => {
+            "if the run is interrupted after this, the next run detects the rollback and either finishes it or refuses"
+        }
+        ReplacementPhase::Starting => "records that all data is replaced, so members only have to be started",
+        ReplacementPhase::Joining => "records that the quorum has served, so its writes are never discarded",
+    };
+    let action = Action::MarkReplacement(Box::new(Replacement { phase, ..replacement.clone() }));
+    Step::new(action, why)
+}
+
+/// Adds the steps that start the members: all of them, except those that an interrupted run already started.
+fn start(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, steps: &mut Vec<Step>) {
+    let rollout = &cluster.rollout;
+    let resumed = replacement.phase != ReplacementPhase::Replacing;
+    let joins = replacement.phase == ReplacementPhase::Joining;
+    let up = |name: &MemberName| resumed && survey.member(name).is_some_and(SurveyedMember::has_process);
+    // Once the first quorum has served, any running member may be the leader, including one that was due to start
+    // later.
+    let others_up = replacement.then.iter().filter(|name| joins && up(name));
+    let mut serving: Vec<MemberName> = replacement.first.iter().chain(others_up).cloned().collect();
+    let runs = |name: &MemberName| {
+        let sha256 = digest(replacement, name)?;
+        let member = name.clone();
+        let version = replacement.to.clone();
+        Some(Gate::RunsVersion { member, version, sha256, within: rollout.ready_timeout })
+    };
+    let down: Vec<MemberName> = replacement.first.iter().filter(|name| !up(name)).cloned().collect();
+    if !down.is_empty() {
+        let mut after: Vec<Gate> = replacement.first.iter().filter_map(runs).collect();
+        after.push(Gate::Serving { members: serving.clone(), within: rollout.ready_timeout });
+        let why = "exactly a quorum starts first and includes the longest log, so no other member can win the election and \
+             none of that log is lost";
+        steps.push(
+            Step::new(Action::StartTogether { members: down }, why)
+                .undo(Undo::StopAgain)
+                .takes(estimate::START)
+                .after(after),
+        );
+    }
+    let has_served = Gate::Serving { members: serving.clone(), within: rollout.ready_timeout };
+    steps.push(mark(replacement, ReplacementPhase::Joining).before(vec![has_served]));
+    for name in &replacement.then {
+        if !serving.contains(name) {
+            serving.push(name.clone());
+        }
+        let Some(sha256) = digest(replacement, name) else { continue };
+        if up(name) {
+            continue;
+        }
+        let mut after: Vec<Gate> = runs(name).into_iter().collect();
+        after.push(Gate::CaughtUp {
+            member: name.clone(),
+            entries: CAUGHT_UP_ENTRIES,
+            within: rollout.catch_up_timeout,
+        });
+        after.push(Gate::Serving { members: serving.clone(), within: rollout.ready_timeout });
+        let path = binary(replacement, name).map_or_else(String::new, |binary| binary.path.clone());
+        let action = MemberAction {
+            member: name.clone(),
+            role: Role::Down,
+            from: replacement.to.clone(),
+            to: replacement.to.clone(),
+            binary: BinaryChange {
+                old_sha256: None,
+                new_sha256: sha256,
+                staged: path.clone(),
+                kept: path.clone(),
+                path,
+            },
+            operations: vec![Operation::Start { timeout: rollout.ready_timeout }],
+            on_failure: OnFailure::Halt,
+            readd: None,
+            settings: None,
+        };
+        let duration = estimate::member(&action.operations, &after);
+        let why = "its log is shorter, so it starts too late to be elected and catches up from the others".to_owned();
+        let change = Action::Member(action);
+        steps.push(Step::new(change, why).after(after).undo(Undo::StopAgain).takes(duration));
+    }
+}
+
+/// Returns the steps that cancel a replacement.
+pub fn cancel_steps(replacement: &Replacement) -> Vec<Step> {
+    let why = "no data was replaced, so removing the marker files leaves all members as they were";
+    let end = Action::EndReplacement { gives_up: replacement.id.clone(), members: replacement.members.clone() };
+    vec![Step::new(end, why)]
+}
+
+fn binary<'r>(replacement: &'r Replacement, name: &MemberName) -> Option<&'r BinaryChange> {
+    replacement.members.get(name)?.binary.as_ref()
+}
+
+fn digest(replacement: &Replacement, name: &MemberName) -> Option<Sha256> {
+    binary(replacement, name).map(|binary| binary.new_sha256)
+}
+
+fn end(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, steps: &mut Vec<Step>) {
+    let rollout = &cluster.rollout;
+    let within = rollout.gate_timeout;
+    let mut health_gates = vec![Gate::AllHealthy { within }, Gate::OneLeader { within }];
+    health_gates.push(Gate::DeclaredMembers { names: replacement.members.keys().cloned().collect(), within });
+    let minor = replacement.to.minor();
+    let mut after = health_gates.clone();
+    after.push(Gate::ClusterVersion { minor, within: rollout.version_timeout });
+    if !rollout.soak.is_zero() {
+        after.push(Gate::Soak { span: rollout.soak });
+    }
+    let why = "all members must be serving at the old cluster version";
+    let finish = Action::Finish { version: replacement.to.clone(), minor };
+    steps.push(Step::new(finish, why).takes(estimate::member(&[], &after)).after(after));
+    let size = survey.serving().filter_map(|(_, etcd)| etcd.db_size).max().unwrap_or_default();
+    let why = "confirms that the start order was correct: all members must hold the same data";
+    let compare = Action::CompareData { moment: Moment::AtTheEnd };
+    steps.push(Step::new(compare, why).before(health_gates).takes(estimate::read(size)));
+    let why = "the rollback is complete, so other commands are allowed again";
+    let end = Action::EndReplacement { gives_up: None, members: replacement.members.clone() };
+    steps.push(Step::new(end, why));
+}

@@ -1,0 +1,52 @@
+//! Plans the rest of the turns that earlier runs owe. It stops no member, so it needs no backup and no window.
+
+use super::OwedTurn;
+use crate::facts::survey::Survey;
+use crate::plan::base::draft::{Draft, edit_steps};
+use crate::plan::base::findings::Findings;
+use crate::plan::base::input::Input;
+use crate::plan::changes::maintenance::{self, Job};
+use crate::plan::model::{Action, Gate, Kind, Rung, Step};
+use crate::plan::preconditions::needs::{Gathered, PlanResult};
+use crate::plan::steps::hooks;
+use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
+use crate::spec::hooks::HookPoint;
+use crate::spec::model::Cluster;
+
+/// The agenda has made sure that no member is stopped, unless one of these turns has stopped it.
+pub(crate) fn decide(input: &Input<'_>, turns: &[&OwedTurn], gathered: &Gathered) -> PlanResult {
+    let survey = Survey::from_inventory(input.inventory);
+    let mut plan = match survey.serving().next() {
+        Some((_, etcd)) if survey.stopped().next().is_none() => {
+            let version = &etcd.server_version;
+            let rung = Rung::new(Some(version.minor()), version.minor(), Vec::new());
+            Draft::new(Kind::Restart, Some(version), version).rungs(Some(rung)).finish(
+                input,
+                &survey,
+                Findings::default(),
+            )
+        }
+        _ => maintenance::without_hooks(input, Job::Restart, gathered)?,
+    };
+    if let Some(rung) = plan.rungs.last_mut() {
+        rung.steps.extend(turns.iter().map(|turn| end_turn(input.cluster, turn)));
+    }
+    edit_steps(&mut plan, |step| match &step.action {
+        Action::Member(action) => action.only_starts(),
+        Action::StartTogether { .. } | Action::EndTurn { .. } => true,
+        _ => false,
+    });
+    Ok(plan)
+}
+
+fn end_turn(cluster: &Cluster, turn: &OwedTurn) -> Step {
+    let calls = turn.hooks.iter().flat_map(|operation| hooks::calls(&cluster.hooks, HookPoint::AfterStart, *operation));
+    let action = Action::EndTurn { member: turn.member.clone(), hooks: calls.collect() };
+    let members = cluster.members.iter().map(|member| member.name.clone()).collect();
+    let within = cluster.rollout.catch_up_timeout;
+    let gates = vec![
+        Gate::Serving { members, within: cluster.rollout.ready_timeout },
+        Gate::CaughtUp { member: turn.member.clone(), entries: CAUGHT_UP_ENTRIES, within },
+    ];
+    Step::new(action, format!("run {} has left this turn unfinished", turn.run)).after(gates)
+}

@@ -1,0 +1,412 @@
+//! Checks that each member is run in a way that can be stopped and started safely.
+
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use crate::diff::data::{destination, is_movable};
+use crate::diff::may_edit;
+use crate::diff::options;
+use crate::facts::data_move::DataPart;
+use crate::facts::inventory::{CertificateFacts, MemberFacts, MemberView};
+use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+use crate::health;
+use crate::health::traces::{self, missed_data_dir, other_data_dir};
+use crate::knowledge::{FlagState, Knowledge};
+use crate::plan::base::findings::{Findings, names_with_verb};
+use crate::plan::base::layout;
+use crate::plan::base::transition::Transition;
+use crate::plan::preconditions::checks::runtimes::planner;
+use crate::plan::preconditions::checks::{architecture, declared, packages, restart};
+use crate::plan::preconditions::preparation::settings;
+use crate::plan::rules::PlanRule;
+use crate::settings::{line_to_write, live};
+use crate::spec::model::{Cluster, SettingsPolicy, Toggle, ToolPolicy};
+use crate::units::{Bytes, MemberName, Problem};
+
+/// Checks all hosts.
+pub fn check(
+    cluster: &Cluster,
+    survey: &Survey<'_>,
+    path: &Transition,
+    knowledge: &Knowledge,
+    findings: &mut Findings,
+) {
+    let before = findings.refusals.len();
+    let has_own_units = cluster.members.iter().any(|member| member.unit.is_some() || member.container.is_some());
+    for member in &survey.members {
+        // A member that is already upgraded is not touched again.
+        if path.left.contains(&member.view.name) {
+            binary(member, findings);
+            warn_shared_binary(member, findings);
+            warn_misleading_binary_path(cluster, member, findings);
+            restart::check(member, findings);
+            architecture::check_rung(cluster, path, member, knowledge, findings);
+        }
+        // A lookup for each member is slow with a thousand members.
+        let runtime = match has_own_units {
+            true => Cow::Owned(cluster.runtime_of(&member.view.name)),
+            false => Cow::Borrowed(&cluster.runtime),
+        };
+        planner(&runtime).check_member(cluster, member, knowledge, findings);
+        certificates(member, findings);
+    }
+    if cluster.tools == ToolPolicy::Keep {
+        warn_etcdctl_not_upgraded(cluster, survey, path, findings);
+    }
+    let is_replaced = |member: &&SurveyedMember<'_>| {
+        member.facts().is_some_and(|facts| facts.binary.version.as_ref() != Some(&path.to))
+    };
+    packages::warn_package_owned(survey.members.iter().filter(is_replaced), findings);
+    if findings.refusals.len() == before {
+        findings.pass(PlanRule::HostsReady, "units or processes found, certificates valid");
+    }
+}
+
+/// Checks that the runtime can start the member, and that its certificates are usable.
+pub fn check_service(cluster: &Cluster, member: &SurveyedMember<'_>, knowledge: &Knowledge, findings: &mut Findings) {
+    planner(&cluster.runtime_of(&member.view.name)).check_member(cluster, member, knowledge, findings);
+    certificates(member, findings);
+}
+
+/// Compares the spec's declarations with the configuration of the existing members.
+pub fn check_declared(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge, findings: &mut Findings) {
+    // An option is a mistake in the spec if the declared version rejects it, or if it is unknown and no member has it.
+    let has = |option: &str| {
+        survey.members.iter().any(|member| member.facts().is_some_and(|facts| facts.option(option).is_some()))
+    };
+    let is_invalid = |option: &str| match knowledge.flag_state(option, &cluster.version) {
+        FlagState::Absent { .. } => true,
+        FlagState::Unknown => !has(option),
+        _ => false,
+    };
+    for (option, value) in cluster.settings.iter().filter(|(option, _)| is_invalid(option)) {
+        declared::refuse_setting(option, value, &cluster.version, knowledge, findings);
+    }
+    for member in &survey.members {
+        check_declared_options(cluster, member, knowledge, &is_invalid, findings);
+        check_binary_exists(member, findings);
+    }
+}
+
+pub(crate) fn election_timeout(member: &SurveyedMember<'_>, knowledge: &Knowledge) -> Duration {
+    let version = member.etcd().map(|etcd| &etcd.server_version);
+    let version = version.or_else(|| member.facts()?.binary.version.as_ref());
+    let set = member.facts().and_then(|facts| facts.option("election-timeout")).map(|option| option.value.as_str());
+    let value = knowledge.flag("election-timeout").zip(version).and_then(|(flag, at)| flag.effective(set, at));
+    Duration::from_millis(value.and_then(|value| value.trim().parse().ok()).unwrap_or_default())
+}
+
+/// Warns if the binary's symlink target or directory name will no longer match the member's version.
+fn warn_misleading_binary_path(cluster: &Cluster, member: &SurveyedMember<'_>, findings: &mut Findings) {
+    let (Some(facts), Some(etcd)) = (member.facts(), member.etcd()) else { return };
+    let present = &etcd.server_version;
+    let declared = &cluster.version;
+    let path = &facts.binary.path;
+    let own = member.host().and_then(|host| host.processes.iter().find(|process| process.is_declared_member));
+    let file = own.map_or(path, |process| &process.exe);
+    let dir = file.rsplit_once('/').map_or("", |(dir, _)| dir);
+    if present == declared || facts.container.is_some() {
+        return;
+    }
+    if let Some(target) = &facts.binary.link_target {
+        let new = layout::staged(&cluster.runtime, declared, "etcd");
+        let text = format!("{path} is a symlink to {target}; it will point to {new}, and {target} is left unchanged");
+        findings.rule(PlanRule::BinaryLink).member(member.view).warn(text);
+    } else if dir.contains(&present.to_string()) {
+        let text = format!(
+            "the new binary replaces the old one at {file}, in a directory named after {present}. To use a directory \
+             named after {declared}, first have the unit start etcd from there"
+        );
+        findings.rule(PlanRule::BinaryFolder).member(member.view).warn(text);
+    }
+}
+
+/// Warns that etcdctl is not upgraded, with one warning for all members that share a path.
+fn warn_etcdctl_not_upgraded(cluster: &Cluster, survey: &Survey<'_>, path: &Transition, findings: &mut Findings) {
+    let mut by_dir: BTreeMap<&str, Vec<MemberName>> = BTreeMap::new();
+    for member in survey.members.iter().filter(|member| path.left.contains(&member.view.name)) {
+        let (Some(facts), Some(etcd)) = (member.facts(), member.etcd()) else { continue };
+        if facts.binary.with_etcdctl && etcd.server_version.minor() != cluster.version.minor() {
+            let dir = facts.binary.path.rsplit_once('/').map_or("", |(dir, _)| dir);
+            by_dir.entry(dir).or_default().push(member.view.name.clone());
+        }
+    }
+    for (dir, members) in by_dir {
+        let text = format!(
+            "{dir}/etcdctl stays at the version that {} now. To update it to {}, add release {{ tools = \"update\" }}",
+            names_with_verb(&members, "has", "have"),
+            cluster.version
+        );
+        findings.rule(PlanRule::EtcdctlStays).warn(text);
+    }
+}
+
+/// Warns if another etcd uses the member's binary, because it would run the new version at its next start.
+fn warn_shared_binary(member: &SurveyedMember<'_>, findings: &mut Findings) {
+    let (Some(host), Some(facts)) = (member.host(), member.facts()) else { return };
+    if facts.container.is_some() {
+        return;
+    }
+    let path = &facts.binary.path;
+    // A process's executable path has all symlinks resolved, including those in its directories.
+    let own = host.processes.iter().find(|process| process.is_declared_member).map(|process| &process.exe);
+    let file = own.or(facts.binary.link_target.as_ref()).unwrap_or(path);
+    let others = host
+        .processes
+        .iter()
+        .filter(|process| !process.is_declared_member && !process.in_container && process.exe == *file);
+    let others: Vec<String> =
+        others.map(|process| format!("pid {} (belongs to {})", process.pid, process.owner())).collect();
+    if !others.is_empty() {
+        let text = format!(
+            "{path} on {} is also used by {}, which is not in this cluster. At its next start that etcd runs \
+             whichever binary is installed: the new version, or the old one after a rollback. Upgrade both clusters \
+             back to back, or give each its own binary",
+            host.hostname,
+            others.join(", ")
+        );
+        findings.rule(PlanRule::BinaryOfOthers).member(member.view).warn(text);
+    }
+}
+
+/// Refuses if a running member's binary is missing from disk, because the member could not restart.
+fn check_binary_exists(member: &SurveyedMember<'_>, findings: &mut Findings) {
+    let (MemberState::Serving { facts: Some(facts), .. } | MemberState::Silent { facts, .. }) = member.status else {
+        return;
+    };
+    if facts.binary.size.is_some() {
+        return;
+    }
+    if let Some(container) = &facts.container {
+        findings.rule(PlanRule::BinaryOnDisk).member(member.view).refuse(
+            Problem::observed(format!(
+                "{} names the image {}, which the host does not have",
+                facts.binary.path, container.image
+            ))
+            .expected("the image of the next start must be the running one or the declared release")
+            .fix("name the running image in that file again, or pull this one; then plan again"),
+        );
+        return;
+    }
+    if facts.binary.unseen {
+        findings.rule(PlanRule::BinaryOnDisk).member(member.view).refuse(
+            Problem::observed(match facts.binary.path.as_str() {
+                "" => {
+                    format!(
+                        "{} is running, but quorate's account lacks permission to identify its binary",
+                        member.view.name
+                    )
+                }
+                path => format!(
+                    "{} is running, but quorate's account cannot access the directory of its binary {path}",
+                    member.view.name
+                ),
+            })
+            .expected("quorate must be able to read and replace a member's binary")
+            .fix(match member.host() {
+                Some(host) if host.unprivileged => traces::BECOME_ROOT.to_owned(),
+                _ => "find out what denies root access on that host (SELinux, a squashed NFS mount)".to_owned(),
+            }),
+        );
+        return;
+    }
+    let process = member.host().and_then(|host| host.processes.iter().find(|process| process.is_declared_member));
+    let copy = process.map_or_else(
+        || "restore the running binary at that path".to_owned(),
+        |process| {
+            format!(
+                "run `cp /proc/{}/exe {}` on that host and restore the file's owner",
+                process.pid, facts.binary.path
+            )
+        },
+    );
+    findings.rule(PlanRule::BinaryOnDisk).member(member.view).refuse(
+        Problem::observed(format!("{} is running, but its binary {} is missing", member.view.name, facts.binary.path))
+            .expected("the binary on disk must be the running one or the declared release")
+            .fix(format!("while the member is still running, {copy}; then plan again")),
+    );
+}
+
+/// Returns the size of a member's rollback point: its data directory, plus its WAL if that is stored elsewhere.
+pub fn rollback_point_size(facts: &MemberFacts) -> Bytes {
+    let wal =
+        if facts.data_dir.wal_dir.is_some() { facts.data_dir.wal_size.unwrap_or_default() } else { Default::default() };
+    Bytes(facts.data_dir.size.0.saturating_add(wal.0))
+}
+
+/// Returns whether rollback points are taken. Either all members to be changed take one or none does, because a
+/// rollback needs the full set.
+pub fn takes_rollback_points(cluster: &Cluster, survey: &Survey<'_>, path: &Transition) -> Toggle {
+    let wanted = cluster.rollback_points.enabled == Toggle::On && path.is_rung();
+    if wanted && too_large_for_rollback_points(cluster, survey, path).is_empty() { Toggle::On } else { Toggle::Off }
+}
+
+/// Returns the members whose data exceeds `rollback_points.max_size`, with their sizes.
+pub fn too_large_for_rollback_points<'s>(
+    cluster: &Cluster,
+    survey: &'s Survey<'_>,
+    path: &Transition,
+) -> Vec<(&'s SurveyedMember<'s>, Bytes)> {
+    let left = survey.members.iter().filter(|member| path.left.contains(&member.view.name));
+    left.filter_map(|member| Some((member, rollback_point_size(member.facts()?))))
+        .filter(|(_, size)| *size > cluster.rollback_points.max_size)
+        .collect()
+}
+
+/// Checks that a stopped member's binary can be identified, because the member will be started on it.
+fn binary(member: &SurveyedMember<'_>, findings: &mut Findings) {
+    let MemberState::Stopped { facts } = member.status else {
+        return;
+    };
+    if facts.binary.version.is_none() || facts.binary.sha256.is_none() {
+        let (what, fix) = match &facts.container {
+            Some(container) => {
+                (&container.image, format!("name the image that the other members run in {}", facts.binary.path))
+            }
+            None => (
+                &facts.binary.path,
+                "install the release that the other members run at that path, start the member".to_owned(),
+            ),
+        };
+        findings.rule(PlanRule::MemberBinary).member(member.view).refuse(
+            Problem::observed(format!("{} is down, and {what} is missing or does not run", member.view.name))
+                .expected(
+                    "the binary of a stopped member must report its version, so that quorate knows which version \
+                     wrote its data",
+                )
+                .fix(format!("{fix}, then plan again")),
+        );
+    }
+}
+
+fn check_declared_options(
+    cluster: &Cluster,
+    member: &SurveyedMember<'_>,
+    knowledge: &Knowledge,
+    is_invalid: &dyn Fn(&str) -> bool,
+    findings: &mut Findings,
+) {
+    let Some(facts) = member.facts() else {
+        return;
+    };
+    let may_change = cluster.rollout.settings == SettingsPolicy::Rewrite;
+    let not_rewritable = settings::unsettable_options(cluster, member, knowledge);
+    for (name, declared) in cluster.settings.iter().filter(|(name, _)| !is_invalid(name)) {
+        let live = live(facts, name, knowledge);
+        let why = not_rewritable.get(name);
+        let is_location = settings::is_data_location(name);
+        if is_location && destination(cluster, member, DataPart::Wal).is_some() {
+            continue;
+        }
+        if !options::differs(facts, name, declared, knowledge) || (may_change && why.is_none() && !is_location) {
+            continue;
+        }
+        let live_text = live.map_or_else(|| "not set".to_owned(), |value| format!("\"{value}\""));
+        let caveat = if facts.is_guessed(name) {
+            ", according to its current unit (quorate's account cannot read the settings of the running process)"
+        } else {
+            ""
+        };
+        let present =
+            member.etcd().map(|etcd| &etcd.server_version).filter(|present| !knowledge.has_flag(name, present));
+        let fix = match present {
+            Some(present) => format!(
+                "remove it from `settings` until all members run {}, because {present} does not recognize it",
+                cluster.version
+            ),
+            None => match facts
+                .config_file
+                .as_ref()
+                .map(|file| (file, line_to_write(name, declared, &cluster.version, knowledge)))
+            {
+                Some((file, Ok(line))) => {
+                    format!("write {line} in {file} and restart the member, or remove it from `settings`")
+                }
+                Some((_, Err(_))) => {
+                    "configure the member with arguments instead of a config file, or remove the option from \
+                     `settings`"
+                        .to_owned()
+                }
+                None => "set it in the member's configuration and restart the member, or remove it from `settings`"
+                    .to_owned(),
+            },
+        };
+        let instead = match why {
+            _ if is_location => format!(" (move the WAL too){}", consent_to_move(cluster)),
+            Some(why) => format!(" (quorate cannot change it: {why})"),
+            None => "; or set settings = \"rewrite\" in the `rollout` block to have quorate set it and restart the \
+                 members one at a time"
+                .to_owned(),
+        };
+        findings.rule(PlanRule::SettingsAsDeclared).member(member.view).refuse(
+            Problem::observed(format!("{name} is {live_text} on {}{caveat}", member.view.name))
+                .expected(format!("the spec declares {name} = \"{declared}\""))
+                .fix(format!("{fix}{instead}")),
+        );
+    }
+    if let Some(wanted) = other_data_dir(cluster, member)
+        && !is_movable(cluster, member)
+    {
+        findings.rule(PlanRule::DataDirAsDeclared).member(member.view).refuse(
+            Problem::observed(format!("{} keeps its data in {}", member.view.name, facts.data_dir.path))
+                .expected(format!("the spec sets data_dir = \"{wanted}\""))
+                .fix(format!("correct data_dir in the spec, or remove it{}", consent_to_move(cluster))),
+        );
+    }
+}
+
+fn consent_to_move(cluster: &Cluster) -> &'static str {
+    if may_edit(cluster) || cluster.runtime.shares_one_template() {
+        return "";
+    }
+    ". To have quorate move it, set settings = \"rewrite\" in the `rollout` block"
+}
+
+/// A member whose `data-dir` was mistyped looks as if it had lost its data.
+pub(crate) fn check_data_not_elsewhere(cluster: &Cluster, survey: &Survey<'_>, findings: &mut Findings) {
+    for member in &survey.members {
+        let Some(facts) = member.facts() else { continue };
+        let Some(wanted) = missed_data_dir(cluster, member) else {
+            continue;
+        };
+        findings.rule(PlanRule::DataDirAsDeclared).member(member.view).refuse(
+            Problem::observed(format!(
+                "{} is configured with {}, which has no data",
+                member.view.name, facts.data_dir.path
+            ))
+            .expected(format!("the spec sets data_dir = \"{wanted}\", where its data may still be"))
+            .fix(
+                "correct the member's data-dir and start it. If the new directory is right, correct data_dir in \
+                 the spec",
+            ),
+        );
+    }
+}
+
+pub fn certificates(member: &SurveyedMember<'_>, findings: &mut Findings) {
+    if let Some(facts) = member.facts() {
+        let fix = "fix the files (owner, mode, content), or correct the path";
+        check_certificate_files(member.view, &facts.certificates, fix, findings);
+    }
+}
+
+/// Checks the certificates of an existing or new member. `fix` is the hint for an unusable one.
+pub fn check_certificate_files(
+    view: &MemberView,
+    certificates: &[CertificateFacts],
+    fix: &str,
+    findings: &mut Findings,
+) {
+    for certificate in certificates {
+        if let Some(problem) = health::certificates::readable(certificate) {
+            let expected =
+                "a member's certificates and keys must be readable and match each other, or it fails to restart";
+            findings.rule(PlanRule::CertificateReadable).member(view).refuse(problem.fix(fix).expected(expected));
+        } else if let Some(problem) = health::certificates::valid(certificate) {
+            let expected = "certificates must be currently valid, or the member's peers reject it after a restart";
+            let problem = problem.fix("renew the certificate first");
+            findings.rule(PlanRule::CertificateValid).member(view).refuse(problem.expected(expected));
+        }
+    }
+}

@@ -1,0 +1,526 @@
+//! Checks that the new binary accepts every option of every member, using the flags and config rules in `modules/etcd`.
+
+use std::borrow::Cow;
+use std::collections::BTreeSet;
+
+use crate::diff::obsolete::newer_form;
+use crate::facts::inventory::{MemberFacts, OptionFact, OptionSource};
+use crate::facts::peer_identity;
+use crate::facts::survey::SurveyedMember;
+use crate::knowledge::{ConfigRule, ConfigRuleKind, Effect, FlagState, Knowledge, LooksAt, Replacement, YamlType};
+use crate::plan::base::findings::{Findings, names_with_verb};
+use crate::plan::base::transition;
+use crate::plan::base::transition::Transition;
+use crate::plan::preconditions::checks::config_keys;
+use crate::plan::preconditions::checks::declared::wrong_values;
+use crate::plan::preconditions::preparation::settings;
+use crate::plan::preconditions::preparation::settings::option_turned_off;
+use crate::plan::rules::{FactRule, PlanRule};
+use crate::settings::{FEATURE_GATES, Rewrite, UnrewritableOption, gates, line_to_write, older_form};
+use crate::spec::model::{Cluster, SettingsPolicy};
+use crate::units::{Problem, Version};
+
+/// Checks the members that have not been changed yet.
+pub fn check(
+    cluster: &Cluster,
+    path: &Transition,
+    members: &[SurveyedMember<'_>],
+    knowledge: &Knowledge,
+    findings: &mut Findings,
+) {
+    let before = findings.refusals.len();
+    let mut options = 0;
+    for member in members.iter().filter(|member| path.left.contains(&member.view.name)) {
+        let rewrite = || settings::proposed(cluster, path, member, knowledge);
+        let check = |rewritten: Option<&Rewrite>, findings: &mut Findings| {
+            check_member(cluster, path, knowledge, member, rewritten, findings)
+        };
+        if cluster.rollout.settings == SettingsPolicy::Rewrite {
+            options += check(rewrite().as_ref(), findings);
+            continue;
+        }
+        let first = findings.refusals.len();
+        options += check(None, findings);
+        // Suggest a rewrite only for a refusal that it resolves. Without a new version no step would perform it.
+        let is_refused = findings.refusals.len() > first && path.from != path.to;
+        let Some(rewritten) = is_refused.then(rewrite).flatten() else { continue };
+        let mut remaining = Findings::default();
+        check(Some(&rewritten), &mut remaining);
+        let is_resolved_by_rewrite = |index: &usize| {
+            let refusal = &findings.refusals[*index];
+            !remaining.refusals.iter().any(|other| other.rule == refusal.rule && other.seen == refusal.seen)
+        };
+        if let Some((index, change)) =
+            (first..findings.refusals.len()).rfind(is_resolved_by_rewrite).zip(rewritten.change)
+        {
+            let instead = "; or set settings = \"rewrite\" in the `rollout` block to have quorate edit the file as shown \
+                 during the member's step, and revert the edit on rollback";
+            findings.propose(index, instead, change.diff());
+        }
+    }
+    if findings.refusals.len() == before && options > 0 {
+        findings.pass(
+            FactRule::OptionsAccepted,
+            format!("{options} options across all members are recognized by {}", path.to),
+        );
+        if members.iter().any(|member| transition::needs_change(member, path)) {
+            findings.later(
+                FactRule::OptionsAccepted,
+                format!("the options are tested against the flag parser of {} before any member is stopped", path.to),
+            );
+        }
+    }
+}
+
+/// Checks the options that the member would start with, after applying `rewritten` if given. Returns the number of
+/// options.
+fn check_member(
+    cluster: &Cluster,
+    path: &Transition,
+    knowledge: &Knowledge,
+    member: &SurveyedMember<'_>,
+    rewritten: Option<&Rewrite>,
+    findings: &mut Findings,
+) -> usize {
+    let Some(facts) = member.facts() else { return 0 };
+    let at_start = match rewritten {
+        Some(rewrite) => Cow::Borrowed(&rewrite.after),
+        None => settings::at_start(facts),
+    };
+    config_keys::check(cluster, member, &at_start, current_version(member, path), &path.to, knowledge, findings);
+    for option in at_start.options.iter().filter(|option| option.effective || !is_in_file(option)) {
+        let not_rewritable = rewritten.and_then(|rewrite| why_not_rewritable(option, rewrite));
+        flag(option, path, member, &at_start, not_rewritable, knowledge, findings);
+    }
+    if let Some(change) = rewritten.and_then(|rewrite| rewrite.change.as_ref()) {
+        let files: Vec<&str> = change.files.iter().map(|file| file.path.as_str()).collect();
+        let text = format!(
+            "{} of {} is edited in the member's step, which shows the diff",
+            files.join(" and "),
+            member.view.name
+        );
+        findings.pass(PlanRule::SettingsRewritten, text);
+    }
+    for rule in knowledge.config_rules(&path.to) {
+        let broken = violations(cluster, path, knowledge, rule, member, &at_start);
+        let before = if broken.is_empty() || rewritten.is_none() {
+            Vec::new()
+        } else {
+            violations(cluster, path, knowledge, rule, member, &settings::at_start(facts))
+        };
+        for broken in broken {
+            // The member does not have this violation yet, so the spec introduces it.
+            let is_declared = rewritten.is_some() && !before.contains(&broken);
+            report(rule, &broken, is_declared, path, member, &at_start, findings);
+        }
+    }
+    at_start.options.len()
+}
+
+/// Checks that the member's previous binary would start with its current config file. The flag parser test before the
+/// first stop does not read that file.
+pub fn check_file(member: &SurveyedMember<'_>, back_to: &Version, knowledge: &Knowledge, findings: &mut Findings) {
+    let Some(facts) = member.facts().map(settings::at_start) else { return };
+    for rule in knowledge.config_rules(back_to).filter(|rule| rule.effect == Effect::Exits) {
+        let ConfigRuleKind::ConfigKeyType { keys, yaml_type } = &rule.rule else { continue };
+        for (key, actual) in config_types(&facts, keys, *yaml_type) {
+            findings
+                .rule(&rule.fact)
+                .member(member.view)
+                .source(rule.fact.sources.first().map(ToString::to_string).as_deref())
+                .refuse(
+                    Problem::observed(describe_wrong_type(key, actual, member))
+                        .expected(rule.fact.what.clone())
+                        .fix(rule.fact.fix.clone().unwrap_or_default()),
+                );
+        }
+    }
+}
+
+/// Returns why quorate cannot rewrite the option, if it cannot.
+fn why_not_rewritable<'r>(option: &OptionFact, rewrite: &'r Rewrite) -> Option<&'r str> {
+    let is_match = |unfit: &&UnrewritableOption| unfit.option == option.name && unfit.source == option.source;
+    rewrite.unfit.iter().find(is_match).map(|unfit| unfit.why.as_str())
+}
+
+fn is_in_file(option: &OptionFact) -> bool {
+    matches!(option.source, OptionSource::ConfigFile { .. })
+}
+
+fn flag(
+    option: &OptionFact,
+    path: &Transition,
+    member: &SurveyedMember<'_>,
+    facts: &MemberFacts,
+    not_rewritable: Option<&str>,
+    knowledge: &Knowledge,
+    findings: &mut Findings,
+) {
+    let FlagState::Absent { gone_after, comes_with, instead, guards, advice } =
+        knowledge.flag_state(&option.name, &path.to)
+    else {
+        return;
+    };
+    // An empty value counts as unset, as in etcd's sample config file. An empty argument still makes the server exit.
+    let is_empty = option.value.trim().is_empty();
+    if is_empty && option.source != OptionSource::Argument {
+        return;
+    }
+    // If the running version does not recognize the option either, it already has no effect and the rung changes
+    // nothing.
+    let known_to_running = member.etcd().is_none_or(|etcd| {
+        !matches!(knowledge.flag_state(&option.name, &etcd.server_version), FlagState::Absent { .. })
+    });
+    let location = describe_source(option, member);
+    let added_in = if path.is_downgrade() { comes_with } else { None };
+    let since = match (gone_after, added_in) {
+        (_, Some(first)) => format!(" (added in {first})"),
+        (Some(last), None) => format!(" (last supported in {last})"),
+        (None, None) => String::new(),
+    };
+    let unguarded = if has_equivalent_replacement(option, instead, facts) { None } else { guards };
+    let other = if is_empty {
+        Vec::new()
+    } else if path.is_downgrade() {
+        older_form(&option.name, &option.value, &path.to, knowledge).into_iter().flatten().collect()
+    } else {
+        newer_form(option, instead, facts)
+    };
+    let present = current_version(member, path);
+    let instead = removed_option_hint(option, &other, present, &path.to, knowledge);
+    let advice = match advice {
+        Some(advice) if !path.is_downgrade() => format!(" ({})", advice.trim_end_matches('.')),
+        _ => String::new(),
+    };
+    let not_rewritable = not_rewritable.map_or_else(String::new, |why| format!(" (quorate cannot change it: {why})"));
+    let next_step = if knowledge.flag(&option.name).is_some_and(|flag| flag.stays_on) {
+        format!(
+            "do not restart the member before its upgrade ({present} does not start without this option once it has \
+             used it), and plan again"
+        )
+    } else {
+        format!("restart the member on {present}, then plan again")
+    };
+    match option.source {
+        OptionSource::Argument => findings.rule(PlanRule::OptionRemoved).member(member.view).refuse(
+            Problem::observed(format!("--{} is set {location}", option.name))
+                .expected(format!("{} does not recognize this option{since} and would exit with code 2", path.to))
+                .fix(format!("{instead}{advice}{not_rewritable}; {next_step}")),
+        ),
+        OptionSource::Environment | OptionSource::ConfigFile { .. } if known_to_running && unguarded.is_some() => {
+            findings.rule(PlanRule::OptionThatGuards).member(member.view).refuse(
+                Problem::observed(format!("{} is set {location}", option.name))
+                    .expected(format!(
+                        "{} does not recognize this option{since} and silently ignores it. {}",
+                        path.to,
+                        unguarded.unwrap_or_default()
+                    ))
+                    .fix(format!("{instead}{advice}{not_rewritable}; {next_step}")),
+            );
+        }
+        OptionSource::Environment | OptionSource::ConfigFile { .. } if known_to_running => {
+            findings.rule(PlanRule::OptionWithoutEffect).member(member.view).warn(format!(
+                "{} is set {location}; {} does not recognize it{since} and silently ignores it: \
+                 {instead}{advice}{not_rewritable}",
+                option.name, path.to
+            ))
+        }
+        OptionSource::Environment | OptionSource::ConfigFile { .. } => {}
+    }
+}
+
+/// Returns whether the option's replacement is already set to an equivalent value.
+fn has_equivalent_replacement(option: &OptionFact, instead: Option<&Replacement>, facts: &MemberFacts) -> bool {
+    let Some(Replacement::Options { set, .. }) = instead else { return false };
+    set.iter().all(|(name, value)| {
+        let wanted = value.replace("{value}", &option.value);
+        facts.option(name).is_some_and(|existing| existing.value == wanted)
+    })
+}
+
+/// Returns the hint for an option that the target version does not recognize. The running version may not recognize the
+/// replacement, and a member restarted with it would fail to start.
+fn removed_option_hint(
+    option: &OptionFact,
+    replacements: &[(String, String)],
+    current_version: &Version,
+    to: &Version,
+    knowledge: &Knowledge,
+) -> String {
+    if replacements.is_empty() {
+        return "remove it".to_owned();
+    }
+    let text = if is_in_file(option) {
+        let lines: Result<Vec<_>, _> =
+            replacements.iter().map(|(name, value)| line_to_write(name, value, to, knowledge)).collect();
+        match lines {
+            Ok(lines) => lines.join(" and "),
+            Err(why) => return format!("remove it ({why})"),
+        }
+    } else {
+        replacements.iter().map(|(name, value)| format!("--{name}={value}")).collect::<Vec<_>>().join(" ")
+    };
+    let accepts = |name: &str| !matches!(knowledge.flag_state(name, current_version), FlagState::Absent { .. });
+    if replacements.iter().all(|(name, _)| accepts(name)) {
+        format!("write {text} instead")
+    } else {
+        format!("remove it ({current_version} does not accept {text}, so add that once {to} is running)")
+    }
+}
+
+/// Returns the member's version at the start of the rung.
+fn current_version<'a>(member: &SurveyedMember<'a>, path: &'a Transition) -> &'a Version {
+    let running = member.etcd().map(|etcd| &etcd.server_version);
+    running.or_else(|| member.facts()?.binary.version.as_ref()).unwrap_or(&path.from)
+}
+
+pub fn describe_source(option: &OptionFact, member: &SurveyedMember<'_>) -> String {
+    match &option.source {
+        OptionSource::Argument => "as an argument".to_owned(),
+        OptionSource::Environment => "in its environment".to_owned(),
+        OptionSource::ConfigFile { key, .. } => {
+            let file = member.facts().and_then(|facts| facts.config_file.as_deref()).unwrap_or("its config file");
+            format!("as {key} in {file}")
+        }
+    }
+}
+
+fn report(
+    rule: &ConfigRule,
+    broken: &str,
+    is_declared: bool,
+    path: &Transition,
+    member: &SurveyedMember<'_>,
+    facts: &MemberFacts,
+    findings: &mut Findings,
+) {
+    let fact = &rule.fact;
+    let instead = match &rule.rule {
+        ConfigRuleKind::FeatureGatesKnown { gates } => {
+            facts.option(FEATURE_GATES).map(|set| unknown_gates_hint(set, gates))
+        }
+        _ => None,
+    };
+    let source = fact.sources.first().map(ToString::to_string);
+    match rule.effect {
+        Effect::Exits | Effect::RefusesConnections => {
+            findings.rule(fact).member(member.view).source(source.as_deref()).refuse(
+                Problem::observed(broken)
+                    .expected(match rule.versions.since(&path.to) {
+                        Some(since) if !rule.versions.is_all() => format!("since {since}: {}", fact.what),
+                        _ => fact.what.clone(),
+                    })
+                    .fix(match (&fact.fix, instead) {
+                        _ if is_declared => {
+                            "correct it in the spec's `settings`; no member runs with that value yet".to_owned()
+                        }
+                        (_, Some(instead)) => instead,
+                        (Some(fix), None) => fix.clone(),
+                        (None, None) => "change it while the member still runs its current version".to_owned(),
+                    }),
+            )
+        }
+        // A rule that also applies to the running version is not introduced by this rung.
+        Effect::TakesAnother | Effect::Warns if !rule.versions.contains(&path.from) => {
+            findings.rule(fact).member(member.view).source(source.as_deref()).warn(format!("{broken}. {}", fact.what));
+        }
+        Effect::TakesAnother | Effect::Warns => {}
+    }
+}
+
+/// Returns the hint for feature gates that the target version does not recognize.
+fn unknown_gates_hint(set: &OptionFact, known: &[String]) -> String {
+    let remaining: Vec<String> = gates(&set.value)
+        .filter(|(gate, _)| known.iter().any(|known| known == gate))
+        .map(|(gate, value)| format!("{gate}={value}"))
+        .collect();
+    let write = match remaining.as_slice() {
+        [] => format!("remove {FEATURE_GATES}"),
+        remaining => format!("write {FEATURE_GATES}={} instead", remaining.join(",")),
+    };
+    format!("{write}, restart the member on its current version, then plan again")
+}
+
+/// Returns one sentence for each violation of `rule` in the member's configuration.
+fn violations(
+    cluster: &Cluster,
+    path: &Transition,
+    knowledge: &Knowledge,
+    rule: &ConfigRule,
+    member: &SurveyedMember<'_>,
+    facts: &MemberFacts,
+) -> Vec<String> {
+    if rule.looks_at == LooksAt::ArgumentsAndEnvironment && facts.config_file.is_some() {
+        return Vec::new();
+    }
+    let name = &member.view.name;
+    let value = |option: &str| facts.option(option).map(|set| set.value.as_str());
+    let describe = |option: &str| match facts.option(option) {
+        Some(set) => format!("{option} is \"{}\", set {}", set.value, describe_source(set, member)),
+        None => format!("{option} is not set on {name}"),
+    };
+    match &rule.rule {
+        ConfigRuleKind::SetInOnePlace {} => set_twice(facts)
+            .into_iter()
+            .map(|option| format!("{option} is set both as an argument and in the environment of {name}"))
+            .collect(),
+        ConfigRuleKind::ConfigKeyType { keys, yaml_type } => config_types(facts, keys, *yaml_type)
+            .map(|(key, actual)| describe_wrong_type(key, actual, member))
+            .collect(),
+        ConfigRuleKind::ConfigKeysHaveValues { keys } => config_keys::without_value(facts, keys)
+            .map(|key| format!("{key} has no value in the config file of {name}"))
+            .collect(),
+        ConfigRuleKind::OffInConfigFile { .. } => option_turned_off(rule, facts, &path.from)
+            .map(|option| {
+                format!("the config file of {name} does not set {option}, which is on by default in {}", path.from)
+            })
+            .into_iter()
+            .collect(),
+        ConfigRuleKind::Needs { option, needs } => {
+            let wrong = value(option).is_some() && value(needs).is_none();
+            wrong.then(|| format!("{}, but {needs} is not set", describe(option))).into_iter().collect()
+        }
+        ConfigRuleKind::AtMostOneOf { options } => {
+            // etcd's sample config file sets some of them to empty values.
+            let is_set = |option: &&String| value(option).is_some_and(|value| !value.is_empty());
+            let set: Vec<_> = options.iter().filter(is_set).cloned().collect();
+            (set.len() > 1).then(|| format!("{} are set on {name}", set.join(" and "))).into_iter().collect()
+        }
+        ConfigRuleKind::DataDirMode { mode } => {
+            let actual = facts.data_dir.mode.trim_start_matches('0');
+            let wrong = facts.data_dir.has_member && actual != mode.trim_start_matches('0');
+            wrong.then(|| format!("{} has mode {}", facts.data_dir.path, facts.data_dir.mode)).into_iter().collect()
+        }
+        ConfigRuleKind::PeerCertificatesNameHosts { unless } => {
+            if is_on(unless, facts, &path.to, knowledge) {
+                Vec::new()
+            } else {
+                peer_certificate(cluster, member, facts)
+            }
+        }
+        ConfigRuleKind::CertificatesHaveNames {} => facts
+            .certificates
+            .iter()
+            .filter(|certificate| certificate.problem.is_none() && !certificate.option.contains("ca"))
+            // Only server certificates need a name.
+            .filter(|certificate| !certificate.option.contains("client"))
+            .filter(|certificate| certificate.dns_names.is_empty() && certificate.ip_addresses.is_empty())
+            .map(|certificate| format!("{} ({}) has no subject alternative name", certificate.path, certificate.option))
+            .collect(),
+        ConfigRuleKind::OneNameOfARenamedOption {} => replaced(facts, knowledge)
+            .filter_map(|(option, by)| match by {
+                Replacement::Renamed { to } => {
+                    // In a config file, a key counts even without a value.
+                    let is_set = |set: &OptionFact| set.name == *to && (set.effective || is_in_file(set));
+                    facts.options.iter().any(is_set).then(|| format!("{option} and {to} are both set on {name}"))
+                }
+                _ => None,
+            })
+            .collect(),
+        ConfigRuleKind::OptionOrItsFeatureGate {} => replaced(facts, knowledge)
+            .filter_map(|(option, by)| match by {
+                Replacement::FeatureGate { gate } => gates(value(FEATURE_GATES).unwrap_or_default())
+                    .any(|(set, _)| set == gate)
+                    .then(|| format!("{option} and its feature gate {gate} are both set on {name}")),
+                _ => None,
+            })
+            .collect(),
+        // These are reported for each option, with its location (`option-without-effect`, `option-that-guards`).
+        ConfigRuleKind::UnknownConfigKeys {}
+        | ConfigRuleKind::ConfigKeysGuard { .. }
+        | ConfigRuleKind::UnknownEnvironment {} => Vec::new(),
+        value_rule => wrong_values(value_rule, value)
+            .into_iter()
+            .map(|wrong| match wrong.why {
+                Some(why) => format!("{}: {why}", describe(wrong.option)),
+                None => describe(wrong.option),
+            })
+            .collect(),
+    }
+}
+
+/// Returns whether version `to` reads `switch` as true, under any name that it recognizes.
+fn is_on(switch: &str, facts: &MemberFacts, to: &Version, knowledge: &Knowledge) -> bool {
+    let Some(flag) = knowledge.flag(switch) else { return false };
+    let renamed = match &flag.replacement {
+        Some(Replacement::Renamed { to }) => knowledge.flag(to),
+        _ => None,
+    };
+    std::iter::once(flag).chain(renamed).filter(|flag| flag.versions.contains(to)).any(|flag| {
+        facts
+            .option(&flag.name)
+            .is_some_and(|set| set.value == "true" && (!is_in_file(set) || flag.is_read_from_config(to)))
+    })
+}
+
+/// Returns the member's options that have a replacement in a later version.
+fn replaced<'f>(facts: &'f MemberFacts, knowledge: &'f Knowledge) -> impl Iterator<Item = (&'f str, &'f Replacement)> {
+    let by = |name: &str| knowledge.flag(name)?.replacement.as_ref();
+    facts.options.iter().filter_map(move |option| Some((option.name.as_str(), by(&option.name)?)))
+}
+
+fn set_twice(facts: &MemberFacts) -> Vec<String> {
+    let from = |source: fn(&OptionSource) -> bool| -> BTreeSet<&str> {
+        facts.options.iter().filter(|option| source(&option.source)).map(|option| option.name.as_str()).collect()
+    };
+    let environment = from(|source| matches!(source, OptionSource::Environment));
+    if environment.is_empty() {
+        return Vec::new();
+    }
+    let arguments = from(|source| matches!(source, OptionSource::Argument));
+    arguments.intersection(&environment).map(|&name| name.to_owned()).collect()
+}
+
+fn describe_wrong_type(key: &str, actual: &str, member: &SurveyedMember<'_>) -> String {
+    format!("{key} in the config file of {} has type {actual}", member.view.name)
+}
+
+fn config_types<'f>(
+    facts: &'f MemberFacts,
+    keys: &'f [String],
+    wanted: YamlType,
+) -> impl Iterator<Item = (&'f str, &'f str)> {
+    facts.options.iter().filter_map(move |option| match &option.source {
+        OptionSource::ConfigFile { key, yaml_type } if keys.contains(key) && !wanted.takes(yaml_type) => {
+            Some((key.as_str(), yaml_type.as_str()))
+        }
+        _ => None,
+    })
+}
+
+/// The options that make a member require certificates from its peers. Without one of them, no peer presents a
+/// certificate.
+const PEER_AUTH_OPTIONS: [&str; 2] = ["peer-client-cert-auth", "peer-ca-file"];
+
+/// Checks that a member's peer certificate names the address that it connects from, or a DNS name that resolves to it.
+fn peer_certificate(cluster: &Cluster, member: &SurveyedMember<'_>, facts: &MemberFacts) -> Vec<String> {
+    let is_enabled = |name: &&str| facts.option(name).is_some_and(|set| !set.value.is_empty() && set.value != "false");
+    let Some(certificate) = peer_identity::shown_to_peers(&facts.certificates) else {
+        return Vec::new();
+    };
+    if !PEER_AUTH_OPTIONS.iter().any(is_enabled) {
+        return Vec::new();
+    }
+    let name = &member.view.name;
+    let declared = cluster.members.iter().find(|declared| declared.name == *name).map_or("", |found| &found.address);
+    let Some(address) = peer_identity::peer_address(member.etcd(), declared) else { return Vec::new() };
+    // etcd does not check a certificate that has no names.
+    let nameless = certificate.ip_addresses.is_empty() && certificate.dns_names.is_empty();
+    if certificate.problem.is_some() || nameless || peer_identity::names_address(certificate, address) {
+        return Vec::new();
+    }
+    let named = certificate.ip_addresses.iter().chain(&certificate.dns_names).map(String::as_str).collect::<Vec<_>>();
+    let named = named.join(", ");
+    let path = &certificate.path;
+    if certificate.dns_names.is_empty() {
+        return vec![format!("{path} names [{named}], but {name} connects to its peers from {address}")];
+    }
+    if certificate.not_found_by.is_empty() {
+        return Vec::new();
+    }
+    let resolvers = names_with_verb(&certificate.not_found_by, "resolves", "resolve");
+    vec![format!(
+        "{path} names [{named}], but {resolvers} none of these names to {address}, from which {name} connects to its \
+         peers"
+    )]
+}

@@ -1,0 +1,82 @@
+//! The database quota. A cluster that has reached it is normally refused, except by the plans that make room.
+
+use std::collections::BTreeMap;
+
+use crate::erased::CollectMap as _;
+use crate::facts::inventory::{Alarm, MemberFacts};
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::health::capacity::{QUOTA_OPTION, configured_quota, effective_quota, has_room, running_quota};
+use crate::knowledge::Knowledge;
+use crate::plan::base::findings::Findings;
+use crate::plan::base::transition::Transition;
+use crate::plan::preconditions::preparation::settings::at_start;
+use crate::plan::rules::PlanRule;
+use crate::spec::model::Cluster;
+use crate::units::{Bytes, MemberName, Version};
+
+/// Returns the quota of a member that has only the declared settings.
+pub fn declared(cluster: &Cluster, knowledge: &Knowledge) -> Option<Bytes> {
+    effective_quota(cluster.settings.get(QUOTA_OPTION).map(String::as_str), &cluster.version, knowledge)
+}
+
+/// Returns the quota of a member that starts `version` with its present options.
+pub fn at_next_start(facts: &MemberFacts, version: &Version, knowledge: &Knowledge) -> Option<Bytes> {
+    effective_quota(configured_quota(&at_start(facts)), version, knowledge)
+}
+
+/// Returns each member's quota once it has started with the declared settings.
+pub fn after_restart(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge) -> BTreeMap<MemberName, Bytes> {
+    let declared = cluster.settings.get(QUOTA_OPTION).map(String::as_str);
+    let quota = |member: &SurveyedMember<'_>| {
+        let facts = at_start(member.facts()?);
+        let quota = effective_quota(declared.or(configured_quota(&facts)), &cluster.version, knowledge)?;
+        Some((member.view.name.clone(), quota))
+    };
+    survey.members.iter().filter_map(quota).collect_map()
+}
+
+/// Returns whether every serving member's database fits these quotas.
+pub fn all_fit(survey: &Survey<'_>, quotas: &BTreeMap<MemberName, Bytes>) -> bool {
+    survey
+        .serving()
+        .all(|(view, etcd)| etcd.db_size.zip(quotas.get(&view.name)).is_none_or(|(size, quota)| has_room(size, *quota)))
+}
+
+pub fn has_alarm(survey: &Survey<'_>) -> bool {
+    survey.serving().flat_map(|(_, etcd)| &etcd.alarms).any(|alarm| alarm.kind == Alarm::NO_SPACE)
+}
+
+/// Returns whether NOSPACE is active, or may be raised at any moment.
+pub fn is_exhausted(survey: &Survey<'_>, knowledge: &Knowledge) -> bool {
+    let is_full = |member: &SurveyedMember<'_>| {
+        let size = member.etcd().and_then(|etcd| etcd.db_size);
+        size.zip(running_quota(member, knowledge)).is_some_and(|(size, quota)| !has_room(size, quota))
+    };
+    has_alarm(survey) || survey.members.iter().any(is_full)
+}
+
+/// Returns whether the plan works on a full cluster. It never does while versions change.
+pub fn is_tolerated(survey: &Survey<'_>, path: &Transition, knowledge: &Knowledge) -> bool {
+    path.from == path.to
+        && !path.cluster_version_behind
+        && path.downgrade_target.is_none()
+        && is_exhausted(survey, knowledge)
+}
+
+/// Returns whether the cluster is full, and the spec declares a quota that gives every member room.
+pub fn is_raised(cluster: &Cluster, survey: &Survey<'_>, path: &Transition, knowledge: &Knowledge) -> bool {
+    cluster.settings.contains_key(QUOTA_OPTION)
+        && is_tolerated(survey, path, knowledge)
+        && all_fit(survey, &after_restart(cluster, survey, knowledge))
+}
+
+/// Withdraws the refusals of a full cluster. Any other alarm is still refused.
+pub fn tolerate(survey: &Survey<'_>, findings: &mut Findings) {
+    findings.refusals.retain(|refusal| !refusal.is(PlanRule::QuotaRoom));
+    let mut alarms = survey.serving().flat_map(|(_, etcd)| &etcd.alarms);
+    if has_alarm(survey) && alarms.all(|alarm| alarm.kind == Alarm::NO_SPACE) {
+        findings.refusals.retain(|refusal| !refusal.is(PlanRule::NoAlarm));
+        let text = "NOSPACE is active: etcd rejects writes until every member has room and the alarm is disarmed";
+        findings.rule(PlanRule::NoAlarm).warn(text);
+    }
+}

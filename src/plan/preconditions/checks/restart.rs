@@ -1,0 +1,154 @@
+//! Checks that a member would restart with its current data and configuration, whichever binary it gets.
+
+use crate::facts::inventory::{DeniedFile, MemberFacts, OptionFact, Permission};
+use crate::facts::settings::SettingsKind;
+use crate::facts::surroundings::RunnerState;
+use crate::facts::survey::SurveyedMember;
+use crate::health::volume::missing_volume;
+use crate::plan::base::findings::Findings;
+use crate::plan::rules::PlanRule;
+use crate::units::Problem;
+
+/// Checks a member that will be stopped and started.
+pub fn check(member: &SurveyedMember<'_>, findings: &mut Findings) {
+    let Some(facts) = member.facts() else { return };
+    check_volume(member, findings);
+    check_inheritance(member, findings);
+    for file in &facts.restart.denied {
+        refuse_denied(member, file, findings);
+    }
+    match data_dir_change_in_options(facts).or_else(|| data_dir_change_in_config_file(facts)) {
+        Some(seen) => refuse_data_dir_change(member, &seen, findings),
+        None => warn_pending_changes(member, facts, findings),
+    }
+}
+
+pub(in crate::plan) fn check_volume(member: &SurveyedMember<'_>, findings: &mut Findings) {
+    if let Some(problem) = missing_volume(member.view) {
+        findings.rule(PlanRule::ContainerReplaceable).member(member.view).refuse(problem);
+    }
+}
+
+/// A replacement must not remove a member that nothing could start again.
+pub(in crate::plan) fn check_runner(member: &SurveyedMember<'_>, findings: &mut Findings) {
+    let Some(runner) = member.host().and_then(|host| host.vitals.surroundings.runner_fault.as_ref()) else { return };
+    if !runner.is_mount() && !matches!(runner.state, RunnerState::Failed | RunnerState::Masked) {
+        return;
+    }
+    let unit = &runner.unit;
+    findings.rule(PlanRule::MemberCanJoin).member(member.view).refuse(
+        Problem::observed(format!("it needs {unit}, which is not active"))
+            .expected("a member must be able to start before the member list changes")
+            .fix(format!("correct what {unit} reports (`journalctl -u {unit}`), and start it")),
+    );
+}
+
+/// Compares what the next start gets from its host with what the process has.
+fn check_inheritance(member: &SurveyedMember<'_>, findings: &mut Findings) {
+    let (Some(host), Some(etcd)) = (member.host(), member.etcd()) else { return };
+    let surroundings = &host.vitals.surroundings;
+    if surroundings.inherited.is_empty() {
+        return;
+    }
+    let changes = crate::spec::listed(surroundings.inherited.iter().map(String::as_str));
+    let observed = format!("its next start gets {changes}, which the running process does not have");
+    let mut peer_urls =
+        etcd.members.iter().filter(|entry| entry.id != etcd.member_id).flat_map(|entry| &entry.peer_urls);
+    match peer_urls.find(|url| surroundings.next_proxies.divert(url) && !surroundings.proxies.divert(url)) {
+        Some(url) => findings.rule(PlanRule::NextStart).member(member.view).refuse(
+            Problem::new(
+                "a restarted member must reach its peers",
+                format!("{observed}. It would connect to {url} through that proxy"),
+            )
+            .fix("add the addresses of all members to NO_PROXY there, or remove the proxy"),
+        ),
+        None => findings.rule(PlanRule::NextStart).member(member.view).warn(observed),
+    }
+}
+
+/// Checks that a running member writes to its configured data directory, before that directory is read.
+pub fn check_data_dir(member: &SurveyedMember<'_>, findings: &mut Findings) {
+    if let Some(seen) = member.facts().and_then(data_dir_change_in_config_file) {
+        refuse_data_dir_change(member, &seen, findings);
+    }
+}
+
+fn data_dir_change_in_options(facts: &MemberFacts) -> Option<String> {
+    // There is nothing to compare if the options for the next start are unknown.
+    let next = facts.next_start.as_ref().filter(|next| !next.options.is_empty())?;
+    ["data-dir", "wal-dir"].into_iter().find_map(|name| {
+        let value_in = |options: &[OptionFact]| {
+            let set = options.iter().find(|option| option.name == name && option.effective);
+            set.map_or("none", |option| option.value.trim_end_matches('/')).to_owned()
+        };
+        let now = value_in(&facts.options);
+        let at_restart = value_in(&next.options);
+        (now != at_restart).then(|| format!("runs with {name} {now}, but would restart with {name} {at_restart}"))
+    })
+}
+
+fn data_dir_change_in_config_file(facts: &MemberFacts) -> Option<String> {
+    let (open, file) = facts.restart.open_elsewhere.as_ref().zip(facts.config_file.as_ref())?;
+    let wal = facts.data_dir.wal_dir.as_ref().map(|wal| format!(" and wal-dir {wal}")).unwrap_or_default();
+    Some(format!("writes to {open}, but {file} would restart it with data-dir {}{wal}", facts.data_dir.path))
+}
+
+fn refuse_data_dir_change(member: &SurveyedMember<'_>, seen: &str, findings: &mut Findings) {
+    findings.rule(PlanRule::DataAtNextStart).member(member.view).refuse(
+        Problem::observed(format!("{} {seen}, because its configuration changed after it started", member.view.name))
+            .expected("a member must find its data after a restart")
+            .fix("revert that option. To move the data, then change data_dir or wal-dir in the spec"),
+    );
+}
+
+fn refuse_denied(member: &SurveyedMember<'_>, file: &DeniedFile, findings: &mut Findings) {
+    let DeniedFile { path, needs, account, owner, mode } = file;
+    let verb = match needs {
+        Permission::Read => "read",
+        Permission::Run => "run",
+    };
+    findings.rule(PlanRule::StartPermitted).member(member.view).refuse(
+        Problem::observed(format!(
+            "the account {account}, which runs {}, cannot {verb} {path} (owner {owner}, mode {mode}; a parent \
+             directory may also deny access)",
+            member.view.name
+        ))
+        .expected("a member must be able to run its binary and read its config file, or it fails to restart")
+        .fix(format!("allow {account} to {verb} the file (chmod, chown), then plan again")),
+    );
+}
+
+fn warn_pending_changes(member: &SurveyedMember<'_>, facts: &MemberFacts, findings: &mut Findings) {
+    let name = &member.view.name;
+    let via_wrapper = facts.started_by_other.then(|| {
+        format!(
+            "the unit of {name} does not start etcd directly, so quorate cannot tell whether {name} would restart \
+             with its current options. Check that its configuration has not changed since it started"
+        )
+    });
+    let is_unknown_edit = facts.restart.config_is_newer && !has_own_last_edit(member, facts);
+    let in_file = if is_unknown_edit {
+        facts.config_file.as_ref().map(|file| {
+        format!(
+            "{file} was modified after {name} read it. The restart applies the new content, and quorate cannot tell \
+             what that changes. If the change should not be part of this run, revert the file first"
+        )
+    })
+    } else {
+        None
+    };
+    let in_options = facts.changes_at_next_start().map(|(added, dropped)| {
+        format!("its configuration changed after it started: the restart adds {added} and drops {dropped}")
+    });
+    for text in [via_wrapper, in_file, in_options].into_iter().flatten() {
+        findings.rule(PlanRule::NextStart).member(name).warn(text);
+    }
+}
+
+/// Whether the config file is as a run has left it, which edits `initial-cluster` without a restart.
+fn has_own_last_edit(member: &SurveyedMember<'_>, facts: &MemberFacts) -> bool {
+    let Some(file) = facts.files.iter().find(|file| file.kind == SettingsKind::ConfigFile) else { return false };
+    let mut records = member.host().into_iter().flat_map(|host| &host.kept_settings);
+    records
+        .any(|kept| kept.member == member.view.name && kept.edit.path == file.path && kept.edit.after == file.sha256())
+}

@@ -1,0 +1,73 @@
+//! The runtime-specific part of planning.
+
+mod container;
+mod process;
+pub(crate) mod stateful_set;
+pub(in crate::plan) mod static_pod;
+mod systemd;
+
+pub(in crate::plan) use container::{check_start_scripts, check_untried_starts, refuse_launch_problem};
+pub(in crate::plan) use stateful_set::check_resolved;
+
+use crate::facts::inventory::{HostFacts, Inventory, MemberFacts};
+use crate::facts::survey::SurveyedMember;
+use crate::knowledge::Knowledge;
+use crate::plan::base::findings::Findings;
+use crate::plan::model::{Plan, Refusal};
+use crate::site::{CreateSpec, SiteError};
+use crate::spec::model::{Cluster, External, Runtime};
+
+pub(in crate::plan) trait RuntimePlanner {
+    /// Checks that this runtime runs the member, and can stop and start it safely.
+    fn check_member(
+        &self,
+        cluster: &Cluster,
+        member: &SurveyedMember<'_>,
+        knowledge: &Knowledge,
+        findings: &mut Findings,
+    );
+
+    /// Checks the move of a member's data or WAL, which leaves it with the facts `_after`.
+    fn check_move(
+        &self,
+        _cluster: &Cluster,
+        _member: &SurveyedMember<'_>,
+        _after: &MemberFacts,
+        _findings: &mut Findings,
+    ) {
+    }
+
+    /// Checks a finished plan as a whole, and may add warnings to it.
+    fn review(&self, _plan: &mut Plan, _cluster: &Cluster, _inventory: &Inventory) -> Result<(), Vec<Refusal>> {
+        Ok(())
+    }
+
+    /// What to do when releases cannot be staged in `store` on this host.
+    fn read_only_store_hint(&self, store: &str, host: &HostFacts) -> String;
+
+    /// The text of the file that defines a new member's service, if the runtime needs one.
+    fn service_definition(&self, _spec: &CreateSpec) -> Result<Option<String>, SiteError> {
+        Ok(None)
+    }
+}
+
+pub(in crate::plan) fn planner(runtime: &Runtime) -> &dyn RuntimePlanner {
+    match runtime {
+        Runtime::Systemd(systemd) => systemd,
+        Runtime::Process(process) => process,
+        Runtime::StaticPod(pod) => pod,
+        Runtime::Container(container) => container,
+        Runtime::External(external) => external,
+        Runtime::StatefulSet(set) => set,
+    }
+}
+
+impl RuntimePlanner for External {
+    fn check_member(&self, _: &Cluster, member: &SurveyedMember<'_>, _: &Knowledge, findings: &mut Findings) {
+        findings.refusals.push(super::external::refusal(format!("{} would be restarted", member.view.name)));
+    }
+
+    fn read_only_store_hint(&self, _store: &str, _host: &HostFacts) -> String {
+        super::external::HINT.to_owned()
+    }
+}

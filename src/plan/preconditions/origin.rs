@@ -1,0 +1,80 @@
+//! The warnings and refusals about content of the backup store whose origin is in doubt.
+
+use std::collections::BTreeSet;
+
+use crate::facts::origin::{Doubt, DoubtReason, Doubts, StoredContent};
+use crate::plan::base::findings::Findings;
+use crate::plan::model::{Note, Refusal};
+use crate::plan::rules::PlanRule;
+use crate::spec::listed;
+use crate::units::{Problem, fix, quorate};
+
+/// Returns one warning for each reason, however much content it concerns.
+pub(crate) fn warnings(doubts: &Doubts) -> Vec<Note> {
+    let mut texts = Vec::new();
+    for (reason, contents) in by_reason(&doubts.used) {
+        texts.push(describe(reason, &contents));
+    }
+    for (reason, contents) in by_reason(&doubts.ignored) {
+        texts.push(format!("{}, so the rebuild takes no files from there", describe(reason, &contents)));
+    }
+    texts.into_iter().map(|text| Note::new(PlanRule::BackupOrigin, text)).collect()
+}
+
+pub(crate) fn problem(doubt: &Doubt) -> Problem {
+    let fix = match doubt.reason {
+        DoubtReason::Unsigned => fix!(
+            "if it is older than signed_by and you trust all who can write to the store, add -allow-unsigned. If its key \
+             was replaced, add the old public key to signed_by"
+        ),
+        _ => fix!("find out who has written to the store, and choose another backup from ", quorate!("backup", "list")),
+    };
+    Problem::observed(describe(doubt.reason, &[name(&doubt.content)])).fix(fix)
+}
+
+pub(crate) fn refusal(doubt: &Doubt) -> Vec<Refusal> {
+    let mut findings = Findings::default();
+    let expected = "what is read from the store must be what quorate has written";
+    findings.rule(PlanRule::BackupOrigin).refuse(problem(doubt).expected(expected));
+    findings.refusals
+}
+
+/// Refuses to write to the store without the key that the spec asks for.
+pub(crate) fn cannot_sign(problem: Problem) -> Vec<Refusal> {
+    let mut findings = Findings::default();
+    findings.rule(PlanRule::BackupSigned).refuse(problem.expected("with signed_by, every new backup must be signed"));
+    findings.refusals
+}
+
+fn by_reason(doubts: &BTreeSet<Doubt>) -> Vec<(DoubtReason, Vec<String>)> {
+    let mut groups: Vec<(DoubtReason, Vec<String>)> = Vec::new();
+    for Doubt { reason, content } in doubts {
+        match groups.last_mut() {
+            Some((last, names)) if last == reason => names.push(name(content)),
+            _ => groups.push((*reason, vec![name(content)])),
+        }
+    }
+    groups
+}
+
+fn name(content: &StoredContent) -> String {
+    match content {
+        StoredContent::Backup(id) => format!("backup {id}"),
+        StoredContent::SetupRecord => "the store's record of the members' files".to_owned(),
+        StoredContent::ChangeLog => "the change log".to_owned(),
+    }
+}
+
+fn describe(reason: DoubtReason, contents: &[String]) -> String {
+    let names = listed(contents.iter().map(String::as_str));
+    let is = if contents.len() == 1 { "is" } else { "are" };
+    match reason {
+        DoubtReason::Differs => format!("{names} {is} not the backup that the state has recorded under that ID"),
+        DoubtReason::Unsigned => format!("{names} {is} not signed by a key in signed_by"),
+        DoubtReason::DatedInFuture => format!("{names} {is} dated in the future"),
+        DoubtReason::Unproved => {
+            format!("without signed_by or a digest in the state, nothing proves who wrote {names}")
+        }
+        DoubtReason::Unencrypted => format!("{names} {is} not encrypted, although the spec has encrypt_to"),
+    }
+}

@@ -1,0 +1,56 @@
+//! Gives the planner what it needs to try the advice of a diagnosis. Only hosts and the state are read for that.
+
+use crate::diff::certificates::Observed;
+use crate::facts::inventory::Inventory;
+use crate::health::causes::Cause;
+use crate::plan::Input;
+use crate::plan::commands::apply::{ApplyRequest, Past};
+use crate::plan::commands::cure_trial::AdvicePlanner;
+use crate::session::base::context::Session;
+
+impl Session {
+    /// The input of a planner, without releases and without what earlier runs have left.
+    pub(in crate::session) fn plain_input<'a>(&'a self, inventory: &'a Inventory) -> Input<'a> {
+        Input {
+            cluster: &self.cluster,
+            state_dir: self.state.dir(),
+            modules_dir: self.modules.dir.as_deref(),
+            templates: &self.modules.templates,
+            inventory,
+            knowledge: &self.modules.knowledge,
+            releases: &[],
+            missing_releases: &[],
+            held: None,
+            creation: crate::plan::Creation::NotKnown,
+            cut_off: false,
+            until: self.until,
+        }
+    }
+
+    pub(in crate::session) fn revise_advice(
+        &self,
+        inventory: &Inventory,
+        certificates: Option<&Observed>,
+        causes: &mut [Cause],
+    ) {
+        if causes.is_empty() {
+            return;
+        }
+        let inventory = inventory.without_absent(&self.cluster);
+        let held = self.paused_at();
+        let input = Input {
+            held: held.as_ref(),
+            creation: self.creation(),
+            cut_off: self.was_interrupted(),
+            ..self.plain_input(&inventory)
+        };
+        let apply = ApplyRequest {
+            replace: &[],
+            history: &self.membership_history(),
+            is_partly_destroyed: self.begun_destruction().is_some(),
+            certificates,
+            past: &Past::default(),
+        };
+        AdvicePlanner { input, apply, forced: self.forced_member() }.revise(causes);
+    }
+}
