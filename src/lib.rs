@@ -23,6 +23,7 @@ pub mod artifact;
 mod atomic_file;
 pub mod backup;
 pub mod cli;
+mod clock;
 pub mod crypto;
 mod diff;
 mod doctor;

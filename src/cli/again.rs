@@ -36,7 +36,7 @@ fn for_plan(context: &Context, plan: &Plan, mut words: Vec<String>, sensitive: &
 /// Returns the `-until` option, if the plan stops before the declared version.
 fn until(plan: &Plan) -> Option<String> {
     let goal = plan.goal().minor();
-    let changes_version = plan.kind.moves_to_declared_version();
+    let changes_version = plan.kind().moves_to_declared_version();
     let changes_version = changes_version && plan.summary.from.as_ref() != Some(&plan.summary.to);
     let changes_version = changes_version || plan.later.iter().any(|later| later.from != later.to);
     // The other stages stop short of the declared version, without leaving a difference, only if they were told to.

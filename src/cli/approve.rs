@@ -126,7 +126,7 @@ pub(super) fn ask(
     let cluster = plan.cluster.as_str();
     let screen = &context.screen;
     let guard = exit_on_interrupt(command, screen);
-    let asked = if plan.kind.ends_cluster() {
+    let asked = if plan.kind().ends_cluster() {
         let what = "Quorate will stop all of its members for good, and move their data aside.";
         confirm_with(&format!("Do you really want to destroy cluster \"{cluster}\"?"), what, cluster, command, screen)
     } else {

@@ -10,7 +10,7 @@ use crate::units::{fix, quorate, shell_words};
 
 /// Refuses a plan that this checkout and this command line do not declare.
 pub(super) fn require_declared(plan: &Plan, context: &Context) -> Result<(), Failure> {
-    if plan.kind.rolls_back() {
+    if plan.kind().rolls_back() {
         return Err(Failure::hinted(
             CommandRule::SavedPlanHolds,
             "the saved plan is a rollback, which a spec does not declare".to_owned(),

@@ -5,7 +5,7 @@ use super::{DoctorFinding, DoctorInput, Measured};
 use crate::facts::inventory::KeyUsage;
 use crate::health::capacity;
 use crate::health::catalogue::DoctorCheck;
-use crate::health::causes::{Cure, CureStep, HostAction};
+use crate::health::causes::{Cure, CureStep, HostAction, RepairCommand};
 use crate::units::{Bytes, Span, quorate};
 
 /// etcd's alerts warn of a database that will be full within this time.
@@ -34,7 +34,7 @@ fn warning(check: DoctorCheck, summary: String, measured: String, threshold: &st
 }
 
 fn compact_now() -> Cure {
-    Cure::of([CureStep::command(quorate!("defrag", "-compact"))])
+    Cure::of([CureStep::repair(RepairCommand::Compact)])
         .when("to free the history now")
         .risk("Old revisions can no longer be read.")
 }

@@ -124,6 +124,10 @@ impl HostFile {
 }
 
 impl MemberSetup {
+    pub(crate) fn sees_host_paths(&self) -> bool {
+        self.container.is_none()
+    }
+
     pub fn empty(address: &str, version: &Version) -> Self {
         Self {
             address: address.to_owned(),

@@ -11,7 +11,7 @@ pub(crate) fn is_unfit(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> bool
     if !is_down
         || member.etcd().is_some()
         || facts.binary.unseen
-        || facts.container.is_some()
+        || !facts.has_binary_on_host()
         || !facts.data_dir.has_member
     {
         return false;

@@ -118,7 +118,7 @@ pub(crate) fn running(member: &SurveyedMember<'_>) -> Judged {
     }
     let state = host.service().map(|service| format!("; {}", service.describe_stopped())).unwrap_or_default();
     let ended = host.ended.as_ref().map(|ended| format!(": {ended}")).unwrap_or_default();
-    let program = if facts.container.is_some() { "etcd" } else { &facts.binary.path };
+    let program = if facts.has_binary_on_host() { &facts.binary.path } else { "etcd" };
     one(Some(Problem::new("the member is running", format!("no {program} process is running{ended}{state}"))))
 }
 

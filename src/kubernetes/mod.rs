@@ -13,7 +13,7 @@ mod objects;
 mod set;
 
 use std::sync::OnceLock;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 pub(crate) use error::KubeError;
 use futures_util::future::BoxFuture;
@@ -26,8 +26,6 @@ use crate::erased::tasks::Runtime;
 
 /// The name under which Kubernetes records the fields that quorate has written.
 const FIELD_MANAGER: &str = "quorate";
-const MIN_POLL_INTERVAL: Duration = Duration::from_millis(30);
-const MAX_POLL_INTERVAL: Duration = Duration::from_millis(200);
 const CLEANUP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// One namespace of one Kubernetes cluster. Nothing is contacted until the first request.
@@ -68,26 +66,13 @@ fn finish_now(request: impl Future<Output = Result<(), KubeError>> + Send + 'sta
     tracing::debug!(?outcome, "cleaned up in Kubernetes");
 }
 
-/// The pace and the limit of a loop that polls the API server.
-pub(crate) struct Wait {
-    since: Instant,
-    timeout: Duration,
-}
-
-impl Wait {
-    pub fn up_to(timeout: Duration) -> Self {
-        Self { since: Instant::now(), timeout }
-    }
-
-    pub fn elapsed(&self) -> Duration {
-        self.since.elapsed()
-    }
-
-    pub async fn pause(&self, obstacle: impl FnOnce() -> String) -> Result<(), KubeError> {
-        if self.elapsed() > self.timeout {
-            return Err(KubeError::TimedOut { obstacle: obstacle(), waited: self.timeout });
+impl crate::clock::TimedWait<'_> {
+    /// Sleeps until the next request to the API server, or reports what is still in the way.
+    pub async fn pause_or(&self, obstacle: impl FnOnce() -> String) -> Result<(), KubeError> {
+        if self.pause().await {
+            Ok(())
+        } else {
+            Err(KubeError::TimedOut { obstacle: obstacle(), waited: self.timeout })
         }
-        tokio::time::sleep((self.elapsed() / 8).clamp(MIN_POLL_INTERVAL, MAX_POLL_INTERVAL)).await;
-        Ok(())
     }
 }

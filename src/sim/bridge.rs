@@ -13,9 +13,9 @@ use std::time::{Duration, Instant, SystemTime};
 use futures_util::future::BoxFuture;
 use tokio::sync::watch;
 
+use crate::clock::{Clock, Task, TaskHandle};
 use crate::execute::availability::Quiet;
 use crate::execute::driver::{RunRecords, drive};
-use crate::execute::interfaces::clock::{Clock, Task, TaskHandle};
 use crate::execute::interfaces::environment::{Environment, MemberHandle};
 use crate::execute::wait::millis;
 use crate::execute::world::{facts_of, site};

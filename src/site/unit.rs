@@ -5,6 +5,7 @@ use minijinja::{AutoEscape, Environment, UndefinedBehavior, context};
 use crate::site::create_spec::invalid;
 use crate::site::{CreateSpec, SiteError, UnitTemplate, check_unit, member_args};
 use crate::spec::model::{Runtime, Systemd};
+use crate::units::is_account_name;
 
 const UNIT_TEMPLATE: &str = include_str!("../../modules/runtime/systemd/etcd.service.j2");
 
@@ -79,10 +80,7 @@ pub(crate) fn render_unit(spec: &CreateSpec) -> Result<String, SiteError> {
 
 pub(crate) fn check_user(systemd: &Systemd) -> Result<&str, SiteError> {
     let user = systemd.user.as_str();
-    let good = user.starts_with(|c: char| c.is_ascii_lowercase() || c == '_')
-        && user.len() <= 31
-        && user.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'-' || b == b'_');
-    if good { Ok(user) } else { Err(invalid("user", user, "is not a plain account name")) }
+    if is_account_name(user) { Ok(user) } else { Err(invalid("user", user, "is not a plain account name")) }
 }
 
 /// Checks that a program path has only plain characters. systemd does not unescape `$$` in that path, so it must not

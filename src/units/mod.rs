@@ -45,6 +45,7 @@ pub(crate) use identity::{Anchor, BranchId, ClusterIdentity};
 pub(crate) use ids::Hasher;
 pub use ids::{ClusterId, MemberId, RaftIndex, RaftTerm, Revision, Sha256};
 pub(crate) use interface::interface;
+pub(crate) use names::is_account_name;
 pub use names::{ClusterName, MemberName, NameError};
 pub(crate) use paths::has_extension;
 pub use paths::{absolute, is_below};

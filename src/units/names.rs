@@ -95,6 +95,12 @@ name! {
     ClusterName
 }
 
+/// Whether `useradd` and systemd accept this as the name of a member's account.
+pub(crate) fn is_account_name(name: &str) -> bool {
+    let has_valid_start = name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_');
+    has_valid_start && name.len() <= 32 && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

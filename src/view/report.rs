@@ -148,7 +148,7 @@ fn context(input: &ReportInput<'_>) -> Value {
         "points": summary.as_ref().map(points).unwrap_or_default(),
         "points_use": summary.as_ref().map(|summary| parts(&use_of_points(summary).to_string())),
         "go_back": input.again.clone().unwrap_or_else(|| bare_command(record)).as_command("rollback").command(),
-        "points_put_back": summary.as_ref().is_some_and(|summary| !summary.kind.downgrades()),
+        "points_put_back": summary.as_ref().is_some_and(|summary| !summary.kind().downgrades()),
         "hooks": input.lines.iter().filter_map(hook_output).collect::<Vec<_>>(),
         "unexpected": input.unexpected,
         "plan": input.plan.map(plan_part),
@@ -219,7 +219,7 @@ fn next(input: &ReportInput<'_>, summary: Option<&RunSummary>) -> Vec<Fix> {
             })
             .into_iter()
             .collect(),
-        Some(Ending::Held { .. }) if summary.kind.repeats_members() => {
+        Some(Ending::Held { .. }) if summary.kind().repeats_members() => {
             vec![fix!("run ", again, " to continue from the pause")]
         }
         Some(Ending::Held { .. }) => {

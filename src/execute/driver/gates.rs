@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use super::{Driver, StopSignal, TERMINATE};
+use crate::clock::millis;
 use crate::execute::effects::log_watch::{LogWatch, READ_INTERVAL};
 use crate::execute::effects::logs::Logs;
 use crate::execute::gates::wait::{Verdict, Wait, gates_failed_entry, gates_passed_entry};
 use crate::execute::gates::{GateObservation, Judgement, judge};
-use crate::execute::interfaces::clock::millis;
 use crate::execute::interfaces::event::Event;
 use crate::journal::{Entry, GateStage};
 use crate::plan::model::{Gate, Step};

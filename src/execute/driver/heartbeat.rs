@@ -3,8 +3,8 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use crate::clock::millis;
 use crate::execute::effects::log_watch::{LogWatch, READ_INTERVAL};
-use crate::execute::interfaces::clock::millis;
 use crate::execute::interfaces::environment::{Environment, Events};
 use crate::execute::interfaces::event::Event;
 use crate::journal::{Effect, EffectResult};

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::{Driver, StopSignal, stop_requested};
-use crate::execute::interfaces::clock::millis;
+use crate::clock::millis;
 use crate::execute::interfaces::environment::LinkState;
 use crate::execute::interfaces::event::Event;
 use crate::journal::Ending;

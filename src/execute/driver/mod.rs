@@ -10,16 +10,16 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
+use crate::clock::{Clock, Stopwatch, millis};
 use crate::execute::driver::heartbeat::{Activity, AwaitedMember, Heartbeat};
 use crate::execute::driver::link::LinkWatch;
 use crate::execute::driver::timer::TimerWatch;
+use crate::execute::effects::Performer;
 use crate::execute::effects::stale_voters::{self, Cleared, NotCleared};
-use crate::execute::effects::{Performer, rollback_point};
 use crate::execute::engine::{Directive, Engine};
 use crate::execute::gates::Judgement;
 use crate::execute::gates::observer::Observer;
 use crate::execute::gates::wait::{Wait, gates_failed_entry, is_stale};
-use crate::execute::interfaces::clock::{Clock, Stopwatch, millis};
 use crate::execute::interfaces::environment::{
     AvailabilityProbe, Environment, Events, FinalStats, JournalWriter, TurnMoment,
 };
@@ -155,7 +155,7 @@ impl<'a> Driver<'a> {
         self.performer.finish_flush().await;
         self.performer.clean_up().await;
         self.performer.report_unexpected_log_lines().await;
-        if ending == Ending::Succeeded && !self.performer.plan.kind.ends_cluster() {
+        if ending == Ending::Succeeded && !self.performer.plan.kind().ends_cluster() {
             self.report_late_problems(stop).await?;
         }
         Ok(ending)
@@ -207,7 +207,7 @@ impl<'a> Driver<'a> {
             let was_responding = plan.basis.members.get(&member).is_some_and(|was| was.server_version.is_some());
             // A backup is not expected to start members that were already down, and an installation starts none.
             if is_absent
-                || (plan.kind.only_reads() && !was_responding)
+                || (plan.kind().only_reads() && !was_responding)
                 || plan.kind == crate::plan::model::Kind::Install
             {
                 continue;
@@ -253,7 +253,7 @@ impl<'a> Driver<'a> {
                     if stage == GateStage::Before && !stop_written {
                         tokio::select! {
                             biased;
-                            () = rollback_point::preload(&self.performer, step) => {}
+                            () = self.performer.warm_up(step) => {}
                             _ = stop_requested(stop) => continue,
                         }
                     }

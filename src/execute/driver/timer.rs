@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use super::{Driver, StopSignal};
+use crate::clock::Stopwatch;
 use crate::execute::effects::restart_timer::{Continuation, TurnPhase};
 use crate::execute::gates::Judgement;
 use crate::execute::gates::wait::gates_failed_entry;
-use crate::execute::interfaces::clock::Stopwatch;
 use crate::execute::interfaces::error::ExecuteError;
 use crate::journal::{Effect, Ending, Entry, GateStage};
 use crate::plan::model::{Operation, Step};

@@ -4,13 +4,12 @@ use crate::etcd::{AuthRequest, EtcdAdmin, EtcdError};
 use crate::execute::effects::{Performer, done};
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::journal::{Detail, EffectResult};
-use crate::plan::model::{Action, AuthChange, Step};
+use crate::plan::model::{AuthAction, AuthChange};
 use crate::spec::auth::ROOT;
 use crate::spec::model::Cluster;
 use crate::units::fix;
 
-pub(super) async fn change(performer: &Performer<'_>, step: &Step) -> Performed {
-    let Action::Auth(action) = &step.action else { return Err(step.mismatch()) };
+pub(super) async fn change(performer: &Performer<'_>, action: &AuthAction) -> Performed {
     let cluster = performer.world.cluster;
     let client = performer.world.member(&action.through)?.client;
     let accounts = client.accounts().await?;

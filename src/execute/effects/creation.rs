@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use super::NONE_CAME_UP;
+use crate::clock::Clock;
 use crate::erased::join_all;
 use crate::execute::effects::{Performer, done, member, stale_voters};
 use crate::execute::gates::observer::Observer;
-use crate::execute::interfaces::clock::Clock;
 use crate::execute::interfaces::environment::MemberHandle;
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::journal::{Detail, EffectResult, FailureCause};
-use crate::plan::model::{Action, CreateAction, Step};
+use crate::plan::model::CreateAction;
 use crate::runtime::{Room, StartOutcome, StopOutcome, Templates};
 use crate::units::{MemberName, one_line};
 
@@ -35,10 +35,7 @@ impl Performer<'_> {
     }
 
     /// Starts the members in parallel, because the members of a new cluster wait for each other.
-    pub(super) async fn start_together(&self, step: &Step, observer: &mut Observer<'_>) -> Performed {
-        let Action::StartTogether { members } = &step.action else {
-            return Err(step.mismatch());
-        };
+    pub(super) async fn start_together(&self, members: &[MemberName], observer: &mut Observer<'_>) -> Performed {
         for name in members {
             observer.forget(name);
         }

@@ -1,6 +1,6 @@
 //! Moves a member's data or WAL, and moves it back if the member fails at the new place.
 
-use crate::execute::effects::member::{copy_timeout, start_member};
+use crate::execute::effects::member::{copy_timeout, start_member, stop_member};
 use crate::execute::effects::rollback::stop_for_rollback;
 use crate::execute::effects::{Performer, done, restart_timer};
 use crate::execute::gates::observer::Observer;
@@ -10,33 +10,34 @@ use crate::execute::interfaces::event::Event;
 use crate::facts::data_move::MoveSide;
 use crate::facts::settings::SettingsChange;
 use crate::journal::{Detail, Effect, EffectResult};
-use crate::plan::model::{Action, DataMove, MemberAction, Operation, Role, Step, StepId, UnfinishedMove};
+use crate::plan::model::{DataMove, MemberAction, MoveOperation, Operation, Role, Step, StepId, UnfinishedMove, Work};
+use crate::runtime::Room;
 use crate::runtime::data_move::CopyMoment;
 use crate::units::Hinted;
 
-/// Returns `None` for an effect that is the same as in a restart.
 pub(super) async fn perform(
-    performer: &Performer<'_>,
+    performer: &mut Performer<'_>,
     step: &Step,
+    turn: &MemberAction,
+    planned: &DataMove,
     effect: &Effect,
     observer: &mut Observer<'_>,
-) -> Option<Performed> {
-    if *effect == Effect::Prepare {
-        return Some(prepare(performer, step).await);
+) -> Performed {
+    let moving = Move::new(performer, step.id, planned)?;
+    performer.world.member(&turn.member)?.host.be_ready();
+    let Effect::Operate { operation, .. } = effect else { return moving.roll_back(turn, observer).await };
+    match (turn.move_operation(operation), operation) {
+        (Some(MoveOperation::FinishCopy { .. }), _) => moving.finish_copy().await,
+        (Some(MoveOperation::SwitchPaths), _) => moving.switch(turn).await,
+        (Some(MoveOperation::StartAtTarget), _) => moving.start(turn, observer).await,
+        // The disk that the member leaves may be full.
+        (None, Operation::Stop { timeout }) => stop_member(performer, turn, *timeout, Room::Whatever, observer).await,
+        (None, _) => performer.operate(step, turn, operation, observer).await,
     }
-    let (moving, action) = Move::of_step(performer, step)?;
-    performer.world.member(&action.member).ok()?.host.be_ready();
-    Some(match effect {
-        Effect::Operate { operation: Operation::CopyDataDir { .. }, .. } => moving.finish_copy().await,
-        Effect::Operate { operation: Operation::RewriteSettings, .. } => moving.switch(action).await,
-        Effect::Operate { operation: Operation::Start { .. }, .. } => moving.start(action, observer).await,
-        Effect::PutBack { .. } => moving.roll_back(action, observer).await,
-        _ => return None,
-    })
 }
 
 /// Ends what earlier runs have begun, and copies the bulk. It takes one member at a time, because a busy disk slows it down.
-async fn prepare(performer: &Performer<'_>, step: &Step) -> Performed {
+pub(super) async fn prepare(performer: &Performer<'_>, step: &Step) -> Performed {
     for UnfinishedMove { member, record, in_use } in &performer.plan.unfinished_moves {
         for aside in performer.world.moving(member)?.mover.end(record, *in_use, performer.run).await? {
             performer.notice(format!("the old {} of {member} is in {aside}", record.part.noun()));
@@ -53,7 +54,7 @@ async fn prepare(performer: &Performer<'_>, step: &Step) -> Performed {
 
 /// Copies what the step's member has written since, which also brings both sides into memory. Call it before the step's gates.
 pub(super) async fn catch_up(performer: &Performer<'_>, step: &Step) {
-    let Some((moving, _)) = Move::of_step(performer, step) else { return };
+    let Some(moving) = Move::of_step(performer, step) else { return };
     let timeout = copy_timeout(moving.planned.size);
     (performer.events)(Event::slow_operation(step.id, "updating the copy of its data", Some(timeout)));
     if let Err(error) = moving.copy(CopyMoment::WhileRunning).await {
@@ -63,7 +64,7 @@ pub(super) async fn catch_up(performer: &Performer<'_>, step: &Step) {
 
 /// Replaces the copy of a member that its restart timer has started at the source again.
 pub(super) async fn begin_again(performer: &Performer<'_>, step: &Step) -> Result<(), ExecuteError> {
-    let Some((moving, _)) = Move::of_step(performer, step) else { return Ok(()) };
+    let Some(moving) = Move::of_step(performer, step) else { return Ok(()) };
     moving.member.enter(MovePhase::Copying);
     moving.end(MoveSide::Source).await?;
     moving.begin().await?;
@@ -95,9 +96,9 @@ impl<'a> Move<'a> {
         Ok(Self { performer, step, planned, member: performer.world.moving(&planned.member)? })
     }
 
-    fn of_step(performer: &'a Performer<'a>, step: &'a Step) -> Option<(Self, &'a MemberAction)> {
-        let Action::Member(action) = &step.action else { return None };
-        Some((Self::new(performer, step.id, performer.plan.move_by(action)?).ok()?, action))
+    fn of_step(performer: &'a Performer<'a>, step: &'a Step) -> Option<Self> {
+        let Work::MoveData(_, planned) = performer.plan.work(&step.action) else { return None };
+        Self::new(performer, step.id, planned).ok()
     }
 
     async fn begin(&self) -> Result<(), ExecuteError> {

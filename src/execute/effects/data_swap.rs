@@ -1,6 +1,7 @@
 //! Replaces the data of a whole cluster at the user's request: stops all members, replaces each member's data, and
 //! starts them again. Each effect can be repeated, whatever an earlier run left.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::erased::join_all;
@@ -17,11 +18,13 @@ use crate::runtime::{DataPaths, Digest, MemberNow, Room, START_WATCH, StagedCopy
 use crate::units::{Bytes, Fix, Hinted, MemberName, Span};
 
 /// Stages copies of the rollback points on all hosts in parallel, while the members are running.
-pub async fn stage_all_data(performer: &Performer<'_>, step: &Step) -> Performed {
-    let Action::ReadyData { id, members } = &step.action else {
-        return Err(step.mismatch());
-    };
-    let id = replacement_id(performer, id.as_deref());
+pub async fn stage_all_data(
+    performer: &Performer<'_>,
+    step: &Step,
+    id: Option<&str>,
+    members: &BTreeMap<MemberName, MemberReplacement>,
+) -> Performed {
+    let id = replacement_id(performer, id);
     let each = members.iter().map(async |(name, member)| stage_data(performer, step.id, id, name, member).await);
     let mut size = 0;
     let mut already = 0;
@@ -55,11 +58,13 @@ const PEER_LOSS_DELAY: Duration = Duration::from_millis(300);
 /// Stops the followers in parallel, and the leader a moment later. If it were stopped with them, it would try for
 /// seconds to transfer leadership. If any member does not stop, the others are restarted, because no data has been
 /// replaced yet.
-pub async fn stop_all(performer: &Performer<'_>, step: &Step, observer: &mut Observer<'_>) -> Performed {
-    let Action::StopAll { members, timeout } = &step.action else {
-        return Err(step.mismatch());
-    };
-    if !performer.plan.kind.may_stop_all() {
+pub async fn stop_all(
+    performer: &Performer<'_>,
+    members: &[MemberName],
+    timeout: Span,
+    observer: &mut Observer<'_>,
+) -> Performed {
+    if !performer.plan.kind().may_stop_all() {
         return Err(ExecuteError::MayNotStopAll);
     }
     let finishes = performer.plan.replacement().is_some_and(|replacement| replacement.id.is_some());
@@ -85,7 +90,7 @@ pub async fn stop_all(performer: &Performer<'_>, step: &Step, observer: &mut Obs
             performer.world.clock.sleep(PEER_LOSS_DELAY).await;
         }
         outcomes
-            .extend(join_all(wave.iter().map(async |name| (*name, stop_one(performer, name, *timeout).await))).await);
+            .extend(join_all(wave.iter().map(async |name| (*name, stop_one(performer, name, timeout).await))).await);
     }
     let mut stopped = Vec::new();
     let mut errors = Vec::new();
@@ -190,17 +195,14 @@ async fn find_early_members(
 }
 
 /// Writes the marker file on all hosts in parallel, so that any one host shows that a replacement is in progress.
-pub async fn mark(performer: &Performer<'_>, step: &Step) -> Performed {
-    let Action::MarkReplacement(replacement) = &step.action else {
-        return Err(step.mismatch());
-    };
+pub async fn mark(performer: &Performer<'_>, step: &Step, replacement: &Replacement) -> Performed {
     let errors = find_early_members(performer, step, replacement).await?;
     if !errors.is_empty() {
         return Ok(EffectResult::failure(errors.join("; "), Vec::new(), Vec::new(), None));
     }
     let replacement = Replacement {
         id: Some(replacement_id(performer, replacement.id.as_deref()).to_owned()),
-        ..(**replacement).clone()
+        ..replacement.clone()
     };
     let marker =
         serde_json::to_string(&replacement).map_err(|error| ExecuteError::Note { reason: error.to_string() })?;
@@ -222,8 +224,7 @@ pub async fn mark(performer: &Performer<'_>, step: &Step) -> Performed {
 }
 
 /// Replaces one member's data, using renames on its host.
-pub async fn replace(performer: &Performer<'_>, step: &Step) -> Performed {
-    let action = action_of(step)?;
+pub async fn replace(performer: &Performer<'_>, action: &ReplaceAction) -> Performed {
     let id = replacement_id(performer, action.id.as_deref());
     let host = performer.world.member(&action.member)?.host;
     host.abandon_points(id, &action.replacement.given_up).await?;
@@ -235,8 +236,11 @@ pub async fn replace(performer: &Performer<'_>, step: &Step) -> Performed {
 }
 
 /// Installs the binary that matches the data.
-pub async fn replace_binary(performer: &mut Performer<'_>, step: &Step, observer: &mut Observer<'_>) -> Performed {
-    let action = action_of(step)?;
+pub async fn replace_binary(
+    performer: &mut Performer<'_>,
+    action: &ReplaceAction,
+    observer: &mut Observer<'_>,
+) -> Performed {
     if let Some(change) = &action.replacement.settings {
         settings::install(performer, &action.member, &action.from, &action.to, change).await?;
     }
@@ -260,10 +264,7 @@ pub async fn replace_binary(performer: &mut Performer<'_>, step: &Step, observer
 }
 
 /// Removes the marker files and any unused copies, once all members are serving.
-pub async fn end(performer: &Performer<'_>, step: &Step) -> Performed {
-    let Action::EndReplacement { members, .. } = &step.action else {
-        return Err(step.mismatch());
-    };
+pub async fn end(performer: &Performer<'_>, members: &BTreeMap<MemberName, MemberReplacement>) -> Performed {
     let each = members.iter().map(async |(name, member)| {
         let host = performer.world.member(name)?.host;
         Ok::<_, ExecuteError>(host.unmark_replacement(paths(member)).await?)
@@ -277,13 +278,6 @@ pub async fn end(performer: &Performer<'_>, step: &Step) -> Performed {
 /// Returns the ID of the run that started the replacement, which is this run unless the plan names another.
 fn replacement_id<'a>(performer: &Performer<'a>, id: Option<&'a str>) -> &'a str {
     id.unwrap_or(performer.run)
-}
-
-fn action_of(step: &Step) -> Result<&ReplaceAction, ExecuteError> {
-    match &step.action {
-        Action::ReplaceData(action) => Ok(action),
-        _ => Err(step.mismatch()),
-    }
 }
 
 fn paths(member: &MemberReplacement) -> DataPaths<'_> {

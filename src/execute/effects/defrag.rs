@@ -1,5 +1,7 @@
 //! Reclaims database space: compaction, defragmentation, and disarming NOSPACE.
 
+use std::collections::BTreeMap;
+
 use crate::etcd::{Alarm, EtcdError};
 use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::gates::observer::Observer;
@@ -7,36 +9,31 @@ use crate::execute::interfaces::error::Performed;
 use crate::execute::interfaces::event::Event;
 use crate::health::capacity::has_room;
 use crate::journal::{Detail, EffectResult};
-use crate::plan::model::{Action, Step};
-use crate::units::{fix, quorate};
+use crate::plan::model::{DefragAction, Step};
+use crate::units::{Bytes, MemberName, Revision, Span, fix, quorate};
 
 /// Compacts through every member in turn. The first request compacts the whole cluster, but each member frees its pages
 /// in the background, and only its own response shows that it is done.
-pub async fn compact(performer: &Performer<'_>, step: &Step) -> Performed {
-    let Action::Compact { revision, within } = &step.action else {
-        return Err(step.mismatch());
-    };
+pub async fn compact(performer: &Performer<'_>, step: &Step, revision: Revision, within: Span) -> Performed {
     let mut compacted = false;
     for (name, member) in &performer.world.members {
         let what = format!("waiting for {name} to compact");
         (performer.events)(Event::slow_operation(step.id, what, Some(within.duration())));
-        match member.client.compact(*revision, within.duration()).await {
+        match member.client.compact(revision, within.duration()).await {
             Ok(()) => compacted = true,
             Err(EtcdError::Compacted { .. }) => {}
             Err(error) => return Err(error.into()),
         }
     }
-    Ok(if compacted {
-        done(Detail::Compacted { revision: *revision })
-    } else {
-        skipped("that revision is already compacted")
-    })
+    Ok(if compacted { done(Detail::Compacted { revision }) } else { skipped("that revision is already compacted") })
 }
 
-pub async fn defragment(performer: &Performer<'_>, step: &Step, observer: &mut Observer<'_>) -> Performed {
-    let Action::Defragment(action) = &step.action else {
-        return Err(step.mismatch());
-    };
+pub async fn defragment(
+    performer: &Performer<'_>,
+    step: &Step,
+    action: &DefragAction,
+    observer: &mut Observer<'_>,
+) -> Performed {
     let member = performer.world.member(&action.member)?;
     let client = member.client;
     let timeout = action.within.duration();
@@ -56,8 +53,8 @@ pub async fn defragment(performer: &Performer<'_>, step: &Step, observer: &mut O
 }
 
 /// Disarms NOSPACE, unless a member is still so full that it would raise the alarm again.
-pub async fn disarm(performer: &Performer<'_>, step: &Step) -> Performed {
-    let (Action::DisarmNoSpace { quotas }, Some(any)) = (&step.action, performer.world.members.values().next()) else {
+pub async fn disarm(performer: &Performer<'_>, step: &Step, quotas: &BTreeMap<MemberName, Bytes>) -> Performed {
+    let Some(any) = performer.world.members.values().next() else {
         return Err(step.mismatch());
     };
     let mut alarms = any.client.alarms().await?;

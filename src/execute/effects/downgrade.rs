@@ -13,7 +13,7 @@ use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::journal::{Detail, EffectResult};
 use crate::knowledge::Feature;
-use crate::plan::model::{Action, DowngradeOrder, Step};
+use crate::plan::model::DowngradeOrder;
 use crate::units::{Hinted, MemberName, Minor, Problem, Version, fix, quorate};
 
 /// The interval between polls of the members' status.
@@ -29,10 +29,7 @@ struct DowngradeStatus {
     target: Option<Minor>,
 }
 
-pub async fn enable(performer: &Performer<'_>, step: &Step) -> Performed {
-    let Action::EnableDowngrade(order) = &step.action else {
-        return Err(step.mismatch());
-    };
+pub async fn enable(performer: &Performer<'_>, order: &DowngradeOrder) -> Performed {
     let responses = poll_status(performer).await?;
     match enabled_target(&responses) {
         Some(to) if to == order.to => return Ok(skipped(&format!("the downgrade to {to} is already enabled"))),
@@ -81,10 +78,7 @@ pub async fn enable(performer: &Performer<'_>, step: &Step) -> Performed {
     })
 }
 
-pub async fn cancel(performer: &Performer<'_>, step: &Step) -> Performed {
-    let Action::CancelDowngrade(order) = &step.action else {
-        return Err(step.mismatch());
-    };
+pub async fn cancel(performer: &Performer<'_>, order: &DowngradeOrder) -> Performed {
     match enabled_target(&poll_status(performer).await?) {
         None => return Ok(skipped("no downgrade is enabled any more")),
         Some(to) if to == order.to => {}
@@ -103,9 +97,9 @@ async fn cancel_and_confirm(
     to: Minor,
     order: &DowngradeOrder,
 ) -> Result<Result<(), EffectResult>, ExecuteError> {
-    let started = performer.world.clock.stopwatch();
+    let mut wait = performer.world.clock.wait_up_to(order.within.duration()).every(RETRY_DELAY);
     let mut last = None;
-    while started.elapsed() < order.within.duration() {
+    while wait.next_attempt().await {
         let responses = poll_status(performer).await?;
         for client in callers(performer, &responses) {
             last = client.downgrade_cancel().await.err();
@@ -113,7 +107,6 @@ async fn cancel_and_confirm(
                 return Ok(Ok(()));
             }
         }
-        performer.world.clock.sleep(RETRY_DELAY).await;
     }
     let last_response = last.map_or_else(|| "etcd reports success".to_owned(), |error| error.to_string());
     let reason = format!(
@@ -186,7 +179,7 @@ fn callers<'a>(performer: &Performer<'a>, responses: &BTreeMap<MemberName, Downg
 
 /// Waits until all responding members report `wanted` as the downgrade target. Returns false on timeout.
 async fn await_target(performer: &Performer<'_>, wanted: Option<Minor>) -> Result<bool, ExecuteError> {
-    let started = performer.world.clock.stopwatch();
+    let wait = performer.world.clock.wait_up_to(STATUS_TIMEOUT).every(RETRY_DELAY);
     loop {
         let responses = poll_status(performer).await?;
         let supports_downgrade =
@@ -195,9 +188,8 @@ async fn await_target(performer: &Performer<'_>, wanted: Option<Minor>) -> Resul
         if supporting.peek().is_some() && supporting.all(|state| state.target == wanted) {
             return Ok(true);
         }
-        if started.elapsed() > STATUS_TIMEOUT {
+        if !wait.pause().await {
             return Ok(false);
         }
-        performer.world.clock.sleep(RETRY_DELAY).await;
     }
 }

@@ -6,17 +6,14 @@ use crate::erased::try_join_all;
 use crate::execute::effects::{Performer, done};
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::journal::Detail;
-use crate::plan::model::{Action, FIRST_KEY, Step};
+use crate::plan::model::{FIRST_KEY, FirstWrite, Step};
 use crate::units::{MemberName, Revision};
 
 /// The delay between attempts, each of which goes through the next member.
 const RETRY_DELAY: Duration = Duration::from_millis(500);
 
-pub async fn write(performer: &Performer<'_>, step: &Step) -> Performed {
-    let Action::FirstWrite(wanted) = &step.action else {
-        return Err(step.mismatch());
-    };
-    let started = performer.world.clock.stopwatch();
+pub async fn write(performer: &Performer<'_>, step: &Step, wanted: &FirstWrite) -> Performed {
+    let wait = performer.world.clock.wait_up_to(wanted.within.duration()).every(RETRY_DELAY);
     // Rotate through the members, so that one failing member does not block the write.
     let mut error = None;
     for through in wanted.members.iter().cycle() {
@@ -24,10 +21,9 @@ pub async fn write(performer: &Performer<'_>, step: &Step) -> Performed {
             Ok(revision) => return Ok(done(Detail::FirstWrite { revision })),
             Err(failed) => error = Some(failed),
         }
-        if started.elapsed() > wanted.within.duration() {
+        if !wait.pause().await {
             break;
         }
-        performer.world.clock.sleep(RETRY_DELAY).await;
     }
     Err(error.unwrap_or(step.mismatch()))
 }

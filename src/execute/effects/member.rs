@@ -14,7 +14,7 @@ use crate::execute::interfaces::error::ExecuteError;
 use crate::facts::settings::SettingsChange;
 use crate::journal::{Detail, EffectResult};
 use crate::knowledge::fatal_message;
-use crate::plan::model::{Action, BinaryChange, HandOver, MemberAction, Operation, Step};
+use crate::plan::model::{Action, BinaryChange, HandOver, MemberAction, Step};
 use crate::runtime::{
     COPY_DEADLINE, Death, Digest, Exit, Keep, MemberNow, PreparedSwap, Room, StartOutcome, StopOutcome, Swap, SwapState,
 };
@@ -36,10 +36,8 @@ pub fn copy_timeout(size: Bytes) -> Duration {
 pub(in crate::execute) async fn prepare(
     performer: &mut Performer<'_>,
     step: &Step,
+    members: &[MemberName],
 ) -> Result<EffectResult, ExecuteError> {
-    let Action::Prepare { members } = &step.action else {
-        return Err(step.mismatch());
-    };
     let changes: Vec<BinarySwap<'_>> = performer
         .plan
         .steps()
@@ -233,6 +231,7 @@ pub(in crate::execute) async fn stop_member(
     performer: &mut Performer<'_>,
     action: &MemberAction,
     timeout: Span,
+    room: Room,
     observer: &mut Observer<'_>,
 ) -> Result<EffectResult, ExecuteError> {
     let member = performer.world.member(&action.member)?;
@@ -256,15 +255,6 @@ pub(in crate::execute) async fn stop_member(
     let away = member.disconnect().await;
     observer.forget(&action.member);
     performer.stopped_at.insert(action.member.clone(), performer.timestamp());
-    let copies = action.operations.iter().any(|operation| matches!(operation, Operation::CopyDataDir { .. }));
-    // The disk that a member leaves may be full.
-    let room = if performer.plan.moves_data() {
-        Room::Whatever
-    } else if copies && performer.copied_ahead.get(&action.member) != Some(&true) {
-        Room::ForCopy
-    } else {
-        Room::ForStart
-    };
     let stopped = member.runtime.stop(timeout.duration(), room).await;
     drop(away);
     match stopped? {

@@ -37,6 +37,7 @@ use std::time::Duration;
 use tokio::sync::Mutex;
 
 use crate::backup::ExaminedV3;
+use crate::clock::{TaskHandle, millis};
 use crate::erased::join_all;
 use crate::execute::effects::log_watch::LogWatch;
 use crate::execute::effects::logs::Logs;
@@ -45,12 +46,11 @@ use crate::execute::effects::membership::readd::Readd;
 use crate::execute::effects::rollback::roll_back;
 use crate::execute::engine::can_roll_back;
 use crate::execute::gates::observer::Observer;
-use crate::execute::interfaces::clock::{TaskHandle, millis};
 use crate::execute::interfaces::environment::{Environment, Turn};
 use crate::execute::interfaces::error::Performed;
 use crate::execute::interfaces::event::Event;
 use crate::journal::{Detail, Effect, EffectResult};
-use crate::plan::model::{Action, HandOver, MemberAction, Operation, Plan, Step, StepId};
+use crate::plan::model::{HandOver, MemberAction, Operation, Plan, Step, StepId, Work};
 use crate::runtime::{FLUSH_DEADLINE, PreflightOutcome, PreparedSwap, RollbackPoint};
 use crate::state::stamp_of;
 use crate::units::{Bytes, Hinted, MemberName, Version, one_line};
@@ -196,6 +196,14 @@ impl<'a> Performer<'a> {
         }
     }
 
+    /// Shortens the downtime of the step's member. Call it before the step's gates.
+    pub async fn warm_up(&self, step: &Step) {
+        match self.plan.work(&step.action) {
+            Work::MoveData(..) => data_move::catch_up(self, step).await,
+            _ => rollback_point::preload(self, step).await,
+        }
+    }
+
     /// Performs an effect and returns its result. Errors become results too, and the engine decides what they mean.
     pub async fn perform(&mut self, step: &Step, effect: &Effect, observer: &mut Observer<'_>) -> EffectResult {
         self.logs.mark(self.world).await;
@@ -203,78 +211,94 @@ impl<'a> Performer<'a> {
         {
             self.logs.expect(member);
         }
-        if self.plan.moves_data()
-            && let Some(result) = data_move::perform(self, step, effect, observer).await
-        {
-            return result.unwrap_or_else(|error| EffectResult::from_error(&error, error.log()));
-        }
-        let result = match effect {
-            Effect::Compact => defrag::compact(self, step).await,
-            Effect::Defragment { .. } => defrag::defragment(self, step, observer).await,
-            Effect::Certificates => match (&step.action, self.world.certificates) {
-                (Action::Certificates(action), Some(files)) => {
-                    files.apply(self.run, action).await.map(|()| done(Detail::Nothing))
-                }
-                _ => Err(step.mismatch()),
-            },
-            Effect::DisarmNoSpace => defrag::disarm(self, step).await,
-            Effect::Operate { member, operation: Operation::HandOver { how } }
-                if matches!(step.action, Action::Defragment(_)) =>
-            {
-                self.hand_over(member, *how, observer).await
-            }
-            Effect::Operate { member, operation: operation @ Operation::Hook(_) } => {
-                self.work_on_host(step, member, operation, observer).await
-            }
-            Effect::Stage => self.stage(step).await,
-            Effect::Preflight => self.preflight(step).await,
-            Effect::Prepare => member::prepare(self, step).await,
-            Effect::Backup => take_backup::take(self, step).await,
-            Effect::CompareData => {
-                let progress = (self.events, step.id);
-                compare::compare(self.world, progress, self.plan).await
-            }
-            Effect::ReplaceTools => tools::replace(self, step).await,
-            Effect::RepairBinary => repair::repair_binary(self, step, observer).await,
-            Effect::FirstWrite => first_write::write(self, step).await,
-            Effect::DeleteV2Keys => v2_keys::delete(self, step).await,
-            Effect::Auth => auth::change(self, step).await,
-            Effect::RestoreKeys => restore_keys::write(self, step).await,
-            Effect::TakeRaftSnapshots => raft_snapshots::take(self, step).await,
-            Effect::EnableDowngrade => downgrade::enable(self, step).await,
-            Effect::CancelDowngrade => downgrade::cancel(self, step).await,
-            Effect::ReadyData => data_swap::stage_all_data(self, step).await,
-            Effect::AssembleData => restore::assemble_all(self, step).await,
-            Effect::LayRestored => restore::stage_all(self, step).await,
-            Effect::CompareRestored => restore::compare(self, step).await,
-            Effect::StopAll => data_swap::stop_all(self, step, observer).await,
-            Effect::MarkReplacement => data_swap::mark(self, step).await,
-            Effect::ReplaceData { .. } => data_swap::replace(self, step).await,
-            Effect::ReplaceBinary { .. } => data_swap::replace_binary(self, step, observer).await,
-            Effect::EndReplacement => data_swap::end(self, step).await,
-            Effect::Operate { operation, .. } => match &step.action {
-                Action::Member(action) => self.operate(step, action, operation, observer).await,
-                _ => Err(step.mismatch()),
-            },
-            Effect::Create { .. } => match &step.action {
-                Action::InstallMember(action) => {
-                    self.world.backups.install(self.run, action).await.map(|()| done(Detail::Nothing))
-                }
-                Action::CreateMember(action) => self.create(action).await,
-                _ => Err(step.mismatch()),
-            },
-            Effect::StartTogether => self.start_together(step, observer).await,
-            Effect::Membership { operation, .. } => membership::perform(self, step, *operation, observer).await,
-            Effect::PutBack { .. } => match &step.action {
-                // A hook or a reboot has failed, in a step that changes nothing of the member.
-                Action::Member(action) if !can_roll_back(action) => {
-                    member::start_member(self, action, self.plan.declared.rollout.ready_timeout, observer).await
-                }
-                Action::Member(action) => roll_back(self, action, observer).await,
-                _ => Err(step.mismatch()),
-            },
-        };
+        let result = self.dispatch(step, effect, observer).await;
         result.unwrap_or_else(|error| EffectResult::from_error(&error, error.log()))
+    }
+
+    /// The effect matters only for work that has several.
+    async fn dispatch(&mut self, step: &Step, effect: &Effect, observer: &mut Observer<'_>) -> Performed {
+        match self.plan.work(&step.action) {
+            Work::PrepareSwaps(members) => member::prepare(self, step, members).await,
+            Work::ChangeMember(turn) => self.change_member(step, turn, effect, observer).await,
+            Work::PrepareMoves(_) => data_move::prepare(self, step).await,
+            Work::MoveData(turn, planned) => data_move::perform(self, step, turn, planned, effect, observer).await,
+            Work::EndTurn(..) | Work::NotifyClients(..) => match effect {
+                Effect::Operate { member, operation } => self.work_on_host(step, member, operation, observer).await,
+                _ => Err(step.mismatch()),
+            },
+            Work::EditKubeadmConfig(changes) => {
+                self.world.host_work.ok_or(step.mismatch())?.update_kubeadm(changes).await
+            }
+            Work::ReplaceTools(changes) => tools::replace(self, changes).await,
+            Work::Compact(revision, within) => defrag::compact(self, step, revision, within).await,
+            Work::Defragment(action) => match effect {
+                Effect::Operate { member, operation: Operation::HandOver { how } } => {
+                    self.hand_over(member, *how, observer).await
+                }
+                Effect::Operate { member, operation } => self.work_on_host(step, member, operation, observer).await,
+                _ => defrag::defragment(self, step, action, observer).await,
+            },
+            Work::DisarmNoSpace(quotas) => defrag::disarm(self, step, quotas).await,
+            Work::Certificates(action) => {
+                self.world.certificates.ok_or(step.mismatch())?.apply(self.run, action).await?;
+                Ok(done(Detail::Nothing))
+            }
+            Work::Stage { version, members, dir, programs } => self.stage(step, version, members, dir, programs).await,
+            Work::Preflight(version, members) => self.preflight(step, version, members).await,
+            Work::Backup(action) => take_backup::take(self, step, action).await,
+            Work::CompareData(_) => compare::compare(self.world, (self.events, step.id), self.plan).await,
+            Work::RepairBinary(action) => repair::repair_binary(self, action, observer).await,
+            Work::FirstWrite(write) => first_write::write(self, step, write).await,
+            Work::DeleteV2Keys { through, hidden, .. } => v2_keys::delete(self, through, hidden).await,
+            Work::Auth(action) => auth::change(self, action).await,
+            Work::RestoreKeys(_) => restore_keys::write(self, step).await,
+            Work::TakeRaftSnapshots(wanted) => raft_snapshots::take(self, step, wanted).await,
+            Work::EnableDowngrade(order) => downgrade::enable(self, order).await,
+            Work::CancelDowngrade(order) => downgrade::cancel(self, order).await,
+            Work::ReadyData(id, members) => data_swap::stage_all_data(self, step, id, members).await,
+            Work::LayRestored(action) => match effect {
+                Effect::AssembleData => restore::assemble_all(self, action).await,
+                _ => restore::stage_all(self, step, action).await,
+            },
+            Work::CompareRestored(backup) => restore::compare(self, backup).await,
+            Work::StopAll(members, timeout) => data_swap::stop_all(self, members, timeout, observer).await,
+            Work::MarkReplacement(replacement) => data_swap::mark(self, step, replacement).await,
+            Work::ReplaceData(action) => match effect {
+                Effect::ReplaceBinary { .. } => data_swap::replace_binary(self, action, observer).await,
+                _ => data_swap::replace(self, action).await,
+            },
+            Work::EndReplacement(members) => data_swap::end(self, members).await,
+            Work::InstallMember(action) => {
+                self.world.backups.install(self.run, action).await.map(|()| done(Detail::Nothing))
+            }
+            Work::CreateMember(action) => self.create(action).await,
+            Work::StartTogether(members) => self.start_together(members, observer).await,
+            Work::Membership(action) => match effect {
+                Effect::Membership { operation, .. } => {
+                    membership::perform(self, step, action, *operation, observer).await
+                }
+                _ => Err(step.mismatch()),
+            },
+            Work::Finish(..) => Err(step.mismatch()),
+        }
+    }
+
+    async fn change_member(
+        &mut self,
+        step: &Step,
+        turn: &MemberAction,
+        effect: &Effect,
+        observer: &mut Observer<'_>,
+    ) -> Performed {
+        match effect {
+            Effect::Operate { operation, .. } => self.operate(step, turn, operation, observer).await,
+            Effect::PutBack { .. } if can_roll_back(turn) => roll_back(self, turn, observer).await,
+            // A hook or a reboot has failed, in a step that changes nothing of the member.
+            Effect::PutBack { .. } => {
+                member::start_member(self, turn, self.plan.declared.rollout.ready_timeout, observer).await
+            }
+            _ => Err(step.mismatch()),
+        }
     }
 
     pub(super) fn timestamp(&self) -> String {
@@ -351,7 +375,10 @@ impl<'a> Performer<'a> {
         self.world.member(&action.member)?.host.be_ready();
         match operation {
             Operation::HandOver { how } => self.hand_over(&action.member, *how, observer).await,
-            Operation::Stop { timeout } => member::stop_member(self, action, *timeout, observer).await,
+            Operation::Stop { timeout } => {
+                let room = rollback_point::room_at_stop(self, action);
+                member::stop_member(self, action, *timeout, room, observer).await
+            }
             Operation::CopyDataDir { size, .. } => rollback_point::take(self, step.id, action, *size, observer).await,
             Operation::SwapBinary => member::swap(self, action, observer).await,
             Operation::UpdatePeerUrls(change) => {

@@ -3,17 +3,17 @@
 
 use std::time::Duration;
 
+use crate::clock::{Stopwatch, millis};
 use crate::erased::{join_all, try_join_all};
 use crate::etcd::EtcdError;
 use crate::execute::effects::{Performer, done, skipped};
-use crate::execute::interfaces::clock::{Stopwatch, millis};
 use crate::execute::interfaces::environment::{Environment, Events};
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
 use crate::facts::inventory::V2Entries;
 use crate::journal::{Detail, EffectResult};
 use crate::observe::wal::WalTail;
-use crate::plan::model::{Action, RaftSnapshots, Step, StepId, V2KeysInSnapshot};
+use crate::plan::model::{RaftSnapshots, Step, StepId, V2KeysInSnapshot};
 use crate::plan::preconditions::checks::spec_hints;
 use crate::plan::preconditions::preparation::raft_snapshots::{MAX_NO_OPS, until_next};
 use crate::spec::model::Cluster;
@@ -68,10 +68,7 @@ pub(super) struct Request<'a> {
     pub step: StepId,
 }
 
-pub async fn take(performer: &Performer<'_>, step: &Step) -> Performed {
-    let Action::TakeRaftSnapshots(wanted) = &step.action else {
-        return Err(step.mismatch());
-    };
+pub async fn take(performer: &Performer<'_>, step: &Step, wanted: &RaftSnapshots) -> Performed {
     let through = performer.world.members.keys().cloned().collect();
     let request = Request { wanted, through, max_no_ops: MAX_NO_OPS + 1, events: performer.events, step: step.id };
     take_as_requested(performer.world, &request).await

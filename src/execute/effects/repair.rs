@@ -4,13 +4,10 @@ use crate::execute::effects::{Performer, done, skipped};
 use crate::execute::gates::observer::Observer;
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::journal::Detail;
-use crate::plan::model::{Action, BinaryRepair, Step};
+use crate::plan::model::BinaryRepair;
 use crate::runtime::{Digest, MemberNow, Room, StopOutcome, Swap, SwapState};
 
-pub async fn repair_binary(performer: &Performer<'_>, step: &Step, observer: &mut Observer<'_>) -> Performed {
-    let Action::RepairBinary(repair) = &step.action else {
-        return Err(step.mismatch());
-    };
+pub async fn repair_binary(performer: &Performer<'_>, repair: &BinaryRepair, observer: &mut Observer<'_>) -> Performed {
     if repair.is_down {
         end_crash_loop(performer, repair).await?;
     }

@@ -65,10 +65,10 @@ fn starts_again(action: &MemberAction) -> bool {
 
 async fn arm(performer: &Performer<'_>, action: &MemberAction, binaries: Vec<Sha256>) -> Result<(), ExecuteError> {
     // These runs start their members in an order of their own.
-    if performer.plan.replacement().is_some() || performer.plan.kind.recovers() {
+    if performer.plan.replacement().is_some() || performer.plan.kind().recovers() {
         return Ok(());
     }
-    let new_dir = performer.plan.move_by(action).map(|planned| planned.record.to.as_str());
+    let new_dir = performer.plan.move_of(&action.member).map(|planned| planned.record.to.as_str());
     let request = TimerRequest { member: &action.member, run: performer.run, binaries, new_dir };
     match performer.world.member(&action.member)?.runtime.arm_timer(&request).await {
         // A full disk or a quota must not keep a member from its repair.

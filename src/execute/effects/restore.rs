@@ -15,7 +15,7 @@ use crate::host::TRANSFER_STALL;
 use crate::journal::{Detail, EffectResult, KeysCompared};
 use crate::knowledge::RestoreMeans;
 use crate::plan::base::layout;
-use crate::plan::model::{Action, RestoreAction, RestoreMember, Step};
+use crate::plan::model::{RestoreAction, RestoreMember, RestoreSource, Step};
 use crate::runtime::{Identity, RestoreFrom, RestoreRequest, Site, StagedRestore};
 use crate::units::{Bytes, MemberName, Revision, fix};
 
@@ -24,8 +24,7 @@ use crate::units::{Bytes, MemberName, Revision, fix};
 const MAX_ATTEMPTS: u32 = 5;
 
 /// Assembles a whole cluster from a v2 backup on this machine. A set that an earlier run has packed is reused.
-pub async fn assemble_all(performer: &Performer<'_>, step: &Step) -> Performed {
-    let action = action_of(step)?;
+pub async fn assemble_all(performer: &Performer<'_>, action: &RestoreAction) -> Performed {
     let id = restore_id(performer, action);
     if let Some(set) = performer.world.backups.assembled(id, action)? {
         return Ok(skipped(&format!("{} data directories are already packed on this machine", set.len())));
@@ -38,8 +37,7 @@ pub async fn assemble_all(performer: &Performer<'_>, step: &Step) -> Performed {
 }
 
 /// Stages the restored data on all hosts in parallel. A deferred test restore runs meanwhile, and must pass too.
-pub async fn stage_all(performer: &mut Performer<'_>, step: &Step) -> Performed {
-    let action = action_of(step)?;
+pub async fn stage_all(performer: &mut Performer<'_>, step: &Step, action: &RestoreAction) -> Performed {
     let restore = performer.world.backups.opened(&action.backup)?;
     let set = match action.means {
         RestoreMeans::ForceNewCluster => performer.world.backups.assembled(restore_id(performer, action), action)?,
@@ -169,10 +167,7 @@ impl Stager<'_> {
 }
 
 /// Compares every member with the verified contents of the backup, key by key or by `HashKV`.
-pub async fn compare(performer: &Performer<'_>, step: &Step) -> Performed {
-    let Action::CompareRestored { backup } = &step.action else {
-        return Err(step.mismatch());
-    };
+pub async fn compare(performer: &Performer<'_>, backup: &RestoreSource) -> Performed {
     let restore = performer.world.backups.opened(&backup.id)?;
     let mut examined = restore.examined.clone();
     let bumped = match performer.bumped_to {
@@ -384,11 +379,4 @@ async fn same_v2(clients: &BTreeMap<MemberName, &dyn EtcdAdmin>) -> Result<KeysC
 /// Returns the ID of the run that started the restore, which is this run unless the plan names another.
 fn restore_id<'a>(performer: &Performer<'a>, action: &'a RestoreAction) -> &'a str {
     action.id.as_deref().unwrap_or(performer.run)
-}
-
-fn action_of(step: &Step) -> Result<&RestoreAction, ExecuteError> {
-    match &step.action {
-        Action::LayRestored(action) => Ok(action),
-        _ => Err(step.mismatch()),
-    }
 }

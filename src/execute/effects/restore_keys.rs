@@ -5,12 +5,11 @@ use crate::execute::effects::{Performer, done};
 use crate::execute::interfaces::environment::KeyWrites;
 use crate::execute::interfaces::error::Performed;
 use crate::journal::{Detail, EffectResult};
-use crate::plan::model::{Action, KeyCount, Step};
+use crate::plan::model::{KeyCount, Step};
 use crate::units::fix;
 
 pub(super) async fn write(performer: &Performer<'_>, step: &Step) -> Performed {
-    let (Action::RestoreKeys(_), Some(KeyWrites { client, puts, .. })) = (&step.action, performer.world.key_writes)
-    else {
+    let Some(KeyWrites { client, puts, .. }) = performer.world.key_writes else {
         return Err(step.mismatch());
     };
     let [mut created, mut changed, mut lease_gone] = [(); 3].map(|()| KeyCount::default());

@@ -149,12 +149,10 @@ async fn await_rollback_blocker(
     action: &MemberAction,
     observer: &mut Observer<'_>,
 ) -> Option<ExecuteError> {
-    let started_at = performer.world.clock.stopwatch();
+    let wait = performer.world.clock.wait_up_to(LEADER_TIMEOUT).every(LEADER_POLL_INTERVAL);
     loop {
         match rollback_blocker(action, &observer.observation(&[], false).await) {
-            Some(ExecuteError::WayBackNotKnown { .. }) if started_at.elapsed() < LEADER_TIMEOUT => {
-                performer.world.clock.sleep(LEADER_POLL_INTERVAL).await;
-            }
+            Some(ExecuteError::WayBackNotKnown { .. }) if wait.pause().await => {}
             refused => return refused,
         }
     }

@@ -6,8 +6,8 @@ use crate::execute::gates::observer::Observer;
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
 use crate::journal::Detail;
-use crate::plan::model::{Action, MemberAction, Operation, Plan, Step, StepId};
-use crate::runtime::{CopyRequest, FLUSH_DEADLINE};
+use crate::plan::model::{MemberAction, Operation, Plan, Step, StepId, Work};
+use crate::runtime::{CopyRequest, FLUSH_DEADLINE, Room};
 use crate::units::{Bytes, Hinted, MemberName};
 
 /// A smaller database is copied in about the time that comparing it takes.
@@ -29,8 +29,8 @@ pub(in crate::execute) async fn copy_ahead(
     if !is_large(plan) {
         return Ok(());
     }
-    for planned in plan.steps() {
-        let Action::Member(action) = &planned.action else { continue };
+    for work in plan.all_work() {
+        let Work::ChangeMember(action) = work else { continue };
         let size_of = |operation: &Operation| {
             if let Operation::CopyDataDir { size, .. } = operation { Some(*size) } else { None }
         };
@@ -58,10 +58,15 @@ pub(in crate::execute) async fn copy_ahead(
     Ok(())
 }
 
+/// Returns the disk space that a member needs when it is stopped.
+pub(super) fn room_at_stop(performer: &Performer<'_>, action: &MemberAction) -> Room {
+    let copies = action.operations.iter().any(|operation| matches!(operation, Operation::CopyDataDir { .. }));
+    if copies && performer.copied_ahead.get(&action.member) != Some(&true) { Room::ForCopy } else { Room::ForStart }
+}
+
 /// Brings the copy of the step's member back into memory, because minutes may have passed since it was made. Call it before the
 /// step's gates, so that their observation is still fresh at the stop.
 pub(in crate::execute) async fn preload(performer: &Performer<'_>, step: &Step) {
-    super::data_move::catch_up(performer, step).await;
     let name = step.action.disrupts().filter(|name| performer.copied_ahead.get(*name) == Some(&true));
     let Some(Ok(member)) = name.map(|name| performer.world.member(name)) else { return };
     (performer.events)(Event::slow_operation(step.id, "reading the copy of its data", Some(FLUSH_DEADLINE)));

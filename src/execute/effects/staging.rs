@@ -38,10 +38,14 @@ fn is_nearly_sent(done: Bytes, total: Bytes, elapsed: Duration) -> bool {
 }
 
 impl Performer<'_> {
-    pub(super) async fn stage(&mut self, step: &Step) -> Performed {
-        let Action::Stage { version, members, folder: dir, programs } = &step.action else {
-            return Err(step.mismatch());
-        };
+    pub(super) async fn stage(
+        &mut self,
+        step: &Step,
+        version: &Version,
+        members: &[MemberName],
+        dir: &str,
+        programs: &[String],
+    ) -> Performed {
         // Several members may share a host, which is staged only once.
         let mut hosts: BTreeMap<String, Vec<&MemberName>> = BTreeMap::new();
         for name in members {
@@ -140,10 +144,7 @@ impl Performer<'_> {
         Ok(member.runtime.installer().stage(remote_dir, version, &programs, &progress).await?)
     }
 
-    pub(super) async fn preflight(&mut self, step: &Step) -> Performed {
-        let Action::Preflight { version, members } = &step.action else {
-            return Err(step.mismatch());
-        };
+    pub(super) async fn preflight(&mut self, step: &Step, version: &Version, members: &[MemberName]) -> Performed {
         let preflighted = std::mem::take(&mut self.preflighted);
         let pending_members = members.iter().filter(|name| !preflighted.contains_key(*name));
         let what = "the new binary to check the members' options";

@@ -5,8 +5,8 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use crate::backup::Progress;
+use crate::clock::{Stopwatch, millis};
 use crate::execute::effects::{Performer, done};
-use crate::execute::interfaces::clock::{Stopwatch, millis};
 use crate::execute::interfaces::environment::{Environment, Events, VerifiedBackup};
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
@@ -68,10 +68,7 @@ fn due_after<'p>(plan: &'p Plan, staging: &Step) -> Option<&'p BackupAction> {
 }
 
 /// Takes the backup, and stores it under the ID of this run.
-pub async fn take(performer: &mut Performer<'_>, step: &Step) -> Performed {
-    let Action::Backup(action) = &step.action else {
-        return Err(step.mismatch());
-    };
+pub async fn take(performer: &mut Performer<'_>, step: &Step, action: &BackupAction) -> Performed {
     let world = performer.world;
     let events = performer.events;
     if let Some(refused) = database_missing(world, action).await? {

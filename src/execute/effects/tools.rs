@@ -1,18 +1,12 @@
-//! Replaces the `etcdctl` and `etcdutl` beside the members' binaries, or the configuration of kubeadm.
+//! Replaces the `etcdctl` and `etcdutl` beside the members' binaries.
 
 use crate::execute::effects::{Performer, done};
 use crate::execute::interfaces::error::Performed;
 use crate::journal::Detail;
-use crate::plan::model::{Action, StageSubject, Step, ToolSource};
+use crate::plan::model::{ToolChange, ToolSource};
 
 /// Takes one file at a time, because members may share a directory.
-pub(super) async fn replace(performer: &Performer<'_>, step: &Step) -> Performed {
-    let Action::ReplaceTools { tools } = &step.action else {
-        return Err(step.mismatch());
-    };
-    if performer.plan.subject() == StageSubject::Kubeadm {
-        return performer.world.host_work.ok_or_else(|| step.mismatch())?.update_kubeadm(performer.plan).await;
-    }
+pub(super) async fn replace(performer: &Performer<'_>, tools: &[ToolChange]) -> Performed {
     for tool in tools {
         let host = performer.world.member(&tool.member)?.host;
         match &tool.source {

@@ -3,16 +3,12 @@
 use crate::execute::effects::{Performer, done};
 use crate::execute::interfaces::error::Performed;
 use crate::journal::{Detail, EffectResult};
-use crate::plan::model::{Action, Step};
-use crate::units::fix;
+use crate::units::{MemberName, fix};
 
 /// How many times to repeat the deletion if clients write new keys in the meantime.
 const MAX_ROUNDS: u32 = 3;
 
-pub async fn delete(performer: &Performer<'_>, step: &Step) -> Performed {
-    let Action::DeleteV2Keys { through, hidden, .. } = &step.action else {
-        return Err(step.mismatch());
-    };
+pub async fn delete(performer: &Performer<'_>, through: &MemberName, hidden: &[String]) -> Performed {
     let client = performer.world.member(through)?.client;
     let mut keys = 0;
     for _ in 0..MAX_ROUNDS {

@@ -3,7 +3,7 @@
 use super::{Engine, Failure, can_roll_back};
 use crate::execute::engine::manual_recovery;
 use crate::journal::Ending;
-use crate::plan::model::{Action, Gate, Kind, ReplacementKind, Step, StepId};
+use crate::plan::model::{Action, Gate, Kind, ReplacementKind, Step, StepId, Work};
 use crate::units::{Fix, Invocation, MemberName, Span, fix, mention, quorate};
 
 impl Engine<'_> {
@@ -24,7 +24,7 @@ impl Engine<'_> {
                 ", which continues with the remaining steps and stops at any longer stall"
             ),
         ];
-        if self.plan.kind.upgrades() {
+        if self.plan.kind().upgrades() {
             let only_options = self.plan.summary.from.as_ref() == Some(&self.plan.summary.to);
             todo.push(if only_options {
                 fix!("to roll back instead, declare the previous options and apply")
@@ -37,7 +37,7 @@ impl Engine<'_> {
 
     /// Describes the state of a downgrade that ends partway. The downgrade stays enabled in etcd.
     pub(super) fn downgrade_hint(&self, id: StepId) -> Option<Fix> {
-        if !self.plan.kind.downgrades() {
+        if !self.plan.kind().downgrades() {
             return None;
         }
         let from = self.plan.summary.from.as_ref()?;
@@ -129,14 +129,15 @@ impl Engine<'_> {
         if self.cluster_is_down() {
             return self.hints_while_down();
         }
-        let Some(Action::Member(action)) = self.plan.step(id).map(|step| &step.action) else {
-            return Vec::new();
+        let action = match self.plan.step(id).map(|step| self.plan.work(&step.action)) {
+            Some(Work::ChangeMember(action)) => action,
+            Some(Work::MoveData(..)) => {
+                let fix =
+                    "fix the cause, or declare the previous directory. Do not copy the data or edit its path by hand";
+                return vec![fix.into(), self.rerun_hint()];
+            }
+            _ => return Vec::new(),
         };
-        if self.plan.move_by(action).is_some() {
-            let fix =
-                fix!("fix the cause, or declare the previous directory. Do not copy the data or edit its path by hand");
-            return vec![fix, self.rerun_hint()];
-        }
         if self.plan.declared.runtime.uses_images() {
             return manual_recovery::steps_for_image(action);
         }

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use crate::clock::Stopwatch;
 use crate::execute::gates::{GateObservation, judge, votes};
-use crate::execute::interfaces::clock::Stopwatch;
 use crate::execute::interfaces::environment::{Environment, MemberHandle};
 use crate::facts::inventory::{Alarm, Observed};
 use crate::observe::QuickOptions;

@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
+pub use crate::clock::millis;
 use crate::execute::gates::{GateObservation, Judgement};
-pub use crate::execute::interfaces::clock::millis;
 use crate::journal::{Entry, GateStage};
 use crate::plan::model::{Action, Gate, Step, StepId};
 use crate::units::{MemberName, RaftTerm};

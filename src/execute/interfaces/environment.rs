@@ -9,15 +9,15 @@ use std::time::Duration;
 use async_trait::async_trait;
 use futures_util::future::LocalBoxFuture;
 
-use crate::backup::ExamineBy;
-use crate::backup::{Assembled, BackupFile, Examined, Progress};
+use crate::backup::{Assembled, BackupFile, ExamineBy, Examined, Progress};
+use crate::clock::Clock;
 use crate::erased::CollectMap as _;
 use crate::etcd::{Client, Comparison, ConditionalPut, EtcdAdmin, KeyDigest, PageMismatch};
 use crate::execute::interfaces::availability::{Answers, Away, Quiet, Stalled};
-use crate::execute::interfaces::clock::Clock;
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
 use crate::facts::inventory::{EtcdFacts, MemberFacts, Observed};
+use crate::facts::kubeadm::KubeadmChange;
 use crate::journal::{Detail, Entry, Line};
 use crate::knowledge::Knowledge;
 use crate::observe::QuickOptions;
@@ -29,8 +29,7 @@ use crate::runtime::data_move::DataMover;
 use crate::runtime::{MemberHost, MemberRuntime, Site};
 use crate::spec::model::Cluster;
 use crate::state::StateError;
-use crate::units::Sha256;
-use crate::units::{MemberId, MemberName, Version};
+use crate::units::{MemberId, MemberName, Sha256, Version};
 
 /// What the effects act on.
 pub(crate) struct Environment<'a> {
@@ -183,7 +182,7 @@ pub(crate) trait HostWork: Send + Sync {
     async fn run_hook(&self, turn: &Turn<'_>, call: &HookCall) -> Performed;
     async fn reboot(&self, turn: &Turn<'_>, reboot: &Reboot) -> Performed;
     async fn await_neighbors(&self, turn: &Turn<'_>, neighbors: &[Neighbor]) -> Performed;
-    async fn update_kubeadm(&self, plan: &Plan) -> Performed;
+    async fn update_kubeadm(&self, changes: &[KubeadmChange]) -> Performed;
     /// Returns why the step must not go on now.
     async fn find_objection(
         &self,

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::execute::interfaces::clock::millis;
+use crate::clock::millis;
 use crate::journal::Line;
 use crate::plan::model::StepId;
 use crate::units::{Bytes, MemberName};

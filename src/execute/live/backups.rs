@@ -148,7 +148,7 @@ async fn take_and_verify(
         dir: &world.cluster.backup.dir,
         keep: world.cluster.backup.keep,
         needed: &world.needed_backups,
-        before: (!plan.kind.only_reads() && !plan.kind.is_maintenance()).then_some(&plan.summary.to),
+        before: (!plan.kind().only_reads() && !plan.kind().is_maintenance()).then_some(&plan.summary.to),
         verify: action.verify,
         source: Source {
             name: &action.member,
@@ -176,7 +176,7 @@ async fn take_and_verify(
         super::setup::record_for_backup(world, plan)
     );
     let repository = Repository::of(&world.cluster.backup);
-    let precedes_change = !plan.kind.only_reads();
+    let precedes_change = !plan.kind().only_reads();
     let pending = repository
         .take(request, follower, precedes_change, recorded.setup, &world.backup_scope, &world.scratch_dir)
         .await?;

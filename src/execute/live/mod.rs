@@ -24,12 +24,12 @@ use std::time::Duration;
 use async_trait::async_trait;
 use futures_util::future::LocalBoxFuture;
 
+use crate::clock::{Clock, SystemClock, millis};
 use crate::erased::CollectMap as _;
 use crate::etcd::{Comparison, KeyDigest, PageMismatch, compare_members};
 use crate::execute::driver::{RunRecords, StopSignal, drive};
 use crate::execute::effects::member::copy_timeout;
 use crate::execute::interfaces::availability::{Answers, Stalled};
-use crate::execute::interfaces::clock::{Clock, SystemClock, millis};
 use crate::execute::interfaces::environment::{
     AvailabilityProbe, Environment, Events, HostWork, JournalWriter, LinkState, MemberHandle, MovingMember, Observer,
     Turn, TurnMoment,
@@ -39,9 +39,10 @@ use crate::execute::interfaces::event::Event;
 use crate::execute::live::probe::Watcher;
 use crate::execute::live::world::{MemberWorld, World};
 use crate::facts::inventory::{EtcdFacts, HostFacts, Observed};
+use crate::facts::kubeadm::KubeadmChange;
 use crate::journal::{Ending, Entry, Line};
 use crate::observe::{FileCache, ObserveOptions, Purpose, QuickOptions, observe_member_for, quick};
-use crate::plan::model::{HookCall, Neighbor, Plan, Reboot, Step, StepId};
+use crate::plan::model::{HookCall, Neighbor, Plan, PlanKind, Reboot, Step, StepId};
 use crate::runtime::data_move::MoveSite;
 use crate::runtime::{Site, member_runtime};
 use crate::spec::model::Toggle;
@@ -106,12 +107,12 @@ fn environment(world: &World) -> Environment<'_> {
 /// Returns where each member is once the plan has moved its data.
 fn new_sites(plan: &Plan, world: &World) -> BTreeMap<MemberName, Site> {
     let mut sites = BTreeMap::new();
-    if !plan.moves_data() {
+    if plan.kind() != PlanKind::MoveData {
         return sites;
     }
     for (name, member) in &world.members {
         let mut site = member.site.clone();
-        if let Some(planned) = plan.moves_in(0).find(|planned| planned.member == *name) {
+        if let Some(planned) = plan.move_of(name) {
             site.data_dir.clone_from(&planned.target.data_dir);
             site.wal_dir.clone_from(&planned.target.wal_dir);
         }
@@ -212,8 +213,8 @@ impl HostWork for World {
         reboot::await_neighbors(self, turn, neighbors).await
     }
 
-    async fn update_kubeadm(&self, plan: &Plan) -> Performed {
-        kubeadm::update(self, &plan.kubeadm_changes).await
+    async fn update_kubeadm(&self, changes: &[KubeadmChange]) -> Performed {
+        kubeadm::update(self, changes).await
     }
 
     async fn find_objection(

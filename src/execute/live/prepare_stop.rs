@@ -1,8 +1,9 @@
 //! Prepares a member for a stop that is no step of a run of its own cluster.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::environment;
+use crate::clock::TimedWait;
 use crate::execute::effects::member::transfer_leadership;
 use crate::execute::effects::stale_voters::{self, Cleared, NotCleared};
 use crate::execute::gates::judge;
@@ -52,7 +53,7 @@ pub(super) async fn await_gates(
     timeout: Duration,
 ) -> Result<Option<MemberName>, String> {
     let environment = environment(world);
-    let started = Instant::now();
+    let wait = TimedWait::up_to(timeout).every(POLL_INTERVAL);
     let mut observer = Observer::new(&environment);
     loop {
         let observation = observer.observation(gates, true).await;
@@ -60,9 +61,8 @@ pub(super) async fn await_gates(
         if unmet.is_empty() {
             return Ok(observation.leader().cloned());
         }
-        if started.elapsed() >= timeout {
+        if !wait.pause().await {
             return Err(unmet.join("; "));
         }
-        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }

@@ -100,7 +100,7 @@ fn is_rolling(plan: &Plan) -> bool {
     // A cluster without quorum, or with a CORRUPT alarm, is already down when the run starts.
     let starts_down = plan.survivor().is_some() || plan.disarms_corrupt();
     !starts_down
-        && !plan.kind.ends_cluster()
+        && !plan.kind().ends_cluster()
         && plan.steps().any(|step| affects_clients(&step.action))
         && !plan.steps().any(|step| stops_all(&step.action))
 }

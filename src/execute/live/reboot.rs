@@ -1,8 +1,9 @@
 //! Reboots the host of a stopped member, and looks after the other clusters on it.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::prepare_stop::{await_gates, prepare_stop};
+use crate::clock::TimedWait;
 use crate::execute::effects::done;
 use crate::execute::interfaces::environment::Turn;
 use crate::execute::interfaces::error::{ExecuteError, Performed};
@@ -59,10 +60,10 @@ pub(super) async fn reboot(world: &World, turn: &Turn<'_>, reboot: &Reboot) -> P
 /// Returns what keeps the host busy for too long. It fails only if the host refuses, because a reboot ends the connection in
 /// all kinds of ways.
 async fn request(host: &Host, boot_id: &str) -> Result<Option<BootObstacle>, RuntimeError> {
-    let started = Instant::now();
+    let wait = TimedWait::up_to(MAX_BUSY_WAIT).every(POLL_INTERVAL);
     loop {
         match boot::request_reboot(host, boot_id).await {
-            Ok(Some(_)) if started.elapsed() < MAX_BUSY_WAIT => tokio::time::sleep(POLL_INTERVAL).await,
+            Ok(Some(_)) if wait.pause().await => {}
             Ok(obstacle) => return Ok(obstacle),
             Err(refusal @ RuntimeError::Refused { .. }) => return Err(refusal),
             Err(_) => return Ok(None),
@@ -86,10 +87,8 @@ fn not_rebooted(name: &MemberName, obstacle: &BootObstacle) -> EffectResult {
 }
 
 async fn await_end_of_boot(host: &Host) {
-    let started = Instant::now();
-    while started.elapsed() < MAX_BOOT_WAIT && !boot::status(host).await.is_ok_and(|status| !status.is_booting) {
-        tokio::time::sleep(POLL_INTERVAL).await;
-    }
+    let mut wait = TimedWait::up_to(MAX_BOOT_WAIT).every(POLL_INTERVAL);
+    while wait.next_attempt().await && !boot::status(host).await.is_ok_and(|status| !status.is_booting) {}
 }
 
 async fn timed_out(host: &Host, name: &MemberName, reboot: &Reboot) -> EffectResult {

@@ -83,6 +83,21 @@ pub struct NextStart {
 }
 
 impl MemberFacts {
+    /// Whether its etcd is a file on the host, and not part of an image.
+    pub(crate) fn has_binary_on_host(&self) -> bool {
+        self.container.is_none()
+    }
+
+    /// Whether the paths in its options are those of the host, and not of mounts.
+    pub(crate) fn sees_host_paths(&self) -> bool {
+        self.container.is_none()
+    }
+
+    /// Whether an engine gives it its command and variables, so that those of a unit do not reach it.
+    pub(crate) fn is_launched_by_engine(&self) -> bool {
+        self.container.is_some()
+    }
+
     /// Returns the options that the next start adds and those that it drops, as text. Returns `None` if the effective
     /// options are the same, however they are written.
     pub fn changes_at_next_start(&self) -> Option<(String, String)> {

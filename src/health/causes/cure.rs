@@ -38,6 +38,17 @@ pub(crate) struct CureStep {
     /// `text` with its commands set apart, if it has any.
     #[serde(skip)]
     pub typed: Option<Fix>,
+    #[serde(skip)]
+    pub repair: Option<RepairCommand>,
+}
+
+/// A command that is planned before it is suggested. The others only read, or depend on a backup or a journal.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum RepairCommand {
+    Apply { replace: Vec<MemberName> },
+    Recover { from: Option<MemberName>, lost: Vec<MemberName> },
+    Compact,
+    CorrectVoters,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -98,14 +109,19 @@ impl Cure {
 impl CureStep {
     pub fn command(command: Invocation) -> Self {
         let text = format!("run {command}");
-        Self {
-            action: CureAction::Command { args: command.args },
-            text,
-            command: Some(command.line),
-            note: command.note,
-            purpose: None,
-            typed: None,
-        }
+        let step = Self::new(CureAction::Command { args: command.args }, text);
+        Self { command: Some(command.line), note: command.note, ..step }
+    }
+
+    pub fn repair(repair: RepairCommand) -> Self {
+        let command = match &repair {
+            RepairCommand::Apply { replace } => quorate!("apply").replacing(replace),
+            RepairCommand::Recover { from: Some(from), lost } => quorate!("recover", "-from={from}").with_lost(lost),
+            RepairCommand::Recover { from: None, lost } => quorate!("recover").with_lost(lost),
+            RepairCommand::Compact => quorate!("defrag", "-compact"),
+            RepairCommand::CorrectVoters => quorate!("restart", "-correct-voters"),
+        };
+        Self { repair: Some(repair), ..Self::command(command) }
     }
 
     fn fix(&self) -> Fix {
@@ -135,15 +151,15 @@ impl CureStep {
 
     /// `apply`, which also replaces these members.
     pub fn apply<'a>(replace: impl IntoIterator<Item = &'a MemberName>) -> Self {
-        Self::command(quorate!("apply").replacing(replace))
+        Self::repair(RepairCommand::Apply { replace: replace.into_iter().cloned().collect() })
     }
 
     pub fn recover<'a>(lost: impl IntoIterator<Item = &'a MemberName>) -> Self {
-        Self::command(quorate!("recover").with_lost(lost))
+        Self::repair(RepairCommand::Recover { from: None, lost: lost.into_iter().cloned().collect() })
     }
 
     fn new(action: CureAction, text: String) -> Self {
-        Self { action, text, command: None, note: None, purpose: None, typed: None }
+        Self { action, text, command: None, note: None, purpose: None, typed: None, repair: None }
     }
 
     pub fn on_hosts<'a>(

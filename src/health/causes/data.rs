@@ -8,6 +8,7 @@ use crate::facts::inventory::Alarm;
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::facts::urls::host_of;
 use crate::health::capacity;
+use crate::health::causes::RepairCommand;
 use crate::health::cluster::{alarms, describe_hashes, is_stale};
 use crate::health::traces::{conflicts, is_emptied, other_data_dir};
 use crate::units::{MemberName, quorate};
@@ -232,10 +233,7 @@ pub(super) fn quota(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<C
     let raise = [CureStep::settings(input.cluster, &[("quota-backend-bytes", raised.as_str())]), CureStep::apply([])];
     let cause = Cause::new(CauseKind::QuotaReached, full.into_keys().collect())
         .evidence([format!("{size} of {quota} are used{alarm}")])
-        .cure(
-            Cure::of([CureStep::command(quorate!("defrag", "-compact"))])
-                .risk("That discards the history of all keys."),
-        )
+        .cure(Cure::of([CureStep::repair(RepairCommand::Compact)]).risk("That discards the history of all keys."))
         .cure(Cure::of(raise).when("if the live keys need the space"));
     Some(cause)
 }

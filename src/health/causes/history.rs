@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Cause, CauseKind, Cure, CureAction, CureStep, DiagnosisInput, HostAction};
 use crate::facts::profile::Profile;
+use crate::health::causes::RepairCommand;
 use crate::units::{Invocation, MemberName, Sha256, quorate};
 
 #[derive(Debug, Clone, Default)]
@@ -23,7 +24,7 @@ pub(crate) struct RunHistory {
 pub(crate) enum LeftByRun {
     PartlyDestroyed { finish: Invocation },
     Destroyed { backup: Option<String> },
-    PartlyRecovered { finish: Invocation, survivor: MemberName },
+    PartlyRecovered { finish: RepairCommand, survivor: MemberName },
 }
 
 /// The last run that failed.

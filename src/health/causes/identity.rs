@@ -5,6 +5,7 @@ use crate::facts::identity::{Conflict, ForeignMember, ForeignOwner, Identificati
 use crate::facts::inventory::{ListedMember, MemberView};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::urls::host_of;
+use crate::health::causes::RepairCommand;
 use crate::health::identity::checks::{self, describe_branch_history, describe_conflict, describe_loss};
 use crate::health::member_list::newest;
 use crate::units::{ClusterId, MemberName, quorate, whole_second};
@@ -178,7 +179,7 @@ fn recover_from_stopped(survey: &Survey<'_>) -> Option<Cure> {
     let survivor = &survey.stopped().find(has_served)?.view.name;
     let serving = survey.serving().map(|(view, _)| &view.name);
     let stop = CureStep::on_hosts(HostAction::Stop, serving, "stop etcd");
-    let recover = CureStep::command(quorate!("recover", "-from={survivor}"));
+    let recover = CureStep::repair(RepairCommand::Recover { from: Some(survivor.clone()), lost: Vec::new() });
     let cure = Cure::of([stop, recover]).when(format!("if {survivor}, which is stopped, still has the data"));
     Some(cure.risk("Writes since the loss are lost."))
 }

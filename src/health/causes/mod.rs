@@ -31,7 +31,7 @@ mod unfinished;
 
 pub(crate) use cause::{Cause, CauseKind, Symptom};
 pub(crate) use comparison::healthy_profile;
-pub(crate) use cure::{Cure, CureAction, CureStep};
+pub(crate) use cure::{Cure, CureAction, CureStep, RepairCommand};
 pub(crate) use history::{FailedCommand, LeftByRun, RunHistory, situation};
 pub(crate) use symptom::cause_of;
 use time::OffsetDateTime;

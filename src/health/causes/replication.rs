@@ -2,10 +2,11 @@
 
 use super::{Cause, CauseKind, Cure, CureStep, DiagnosisInput, HostAction, SpecEdit, data, names, silence};
 use crate::facts::survey::{Survey, SurveyedMember};
+use crate::health::causes::RepairCommand;
 use crate::health::cluster::display_name;
 use crate::health::raft_voters::{self, Precautions};
 use crate::health::replication::{self, Shortfall};
-use crate::units::{MemberName, quorate};
+use crate::units::MemberName;
 
 pub(super) fn stale_voters(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Option<Cause> {
     let stale = raft_voters::stale(survey);
@@ -21,7 +22,7 @@ pub(super) fn stale_voters(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> O
 }
 
 fn cure_of_stale_voters(input: &DiagnosisInput<'_>, survey: &Survey<'_>, stale: Vec<&SurveyedMember<'_>>) -> Cure {
-    let correct = Cure::of([CureStep::command(quorate!("restart", "-correct-voters"))]);
+    let correct = Cure::of([CureStep::repair(RepairCommand::CorrectVoters)]);
     if !input.cluster.runtime.has_hosts() {
         let upgrade = CureStep::edit(SpecEdit::SetVersion, None, &[("version", "3.7")], String::new());
         Cure::of([upgrade]).risk("Writes may stop at each restart until then.")
@@ -52,10 +53,8 @@ fn cure_without_left_out(survey: &Survey<'_>, precautions: &Precautions<'_>) -> 
     };
     if precautions.can_do_without {
         let stop = stop(&precautions.left_out, ", which lack the newest writes and must not vote meanwhile");
-        Cure::of(
-            stop.into_iter().chain([CureStep::command(quorate!("restart", "-correct-voters")), CureStep::apply([])]),
-        )
-        .risk("No write is lost, but writes may stop for some seconds at each restart.")
+        Cure::of(stop.into_iter().chain([CureStep::repair(RepairCommand::CorrectVoters), CureStep::apply([])]))
+            .risk("No write is lost, but writes may stop for some seconds at each restart.")
     } else {
         Cure::of(stop(&survey.members, "").into_iter().chain([CureStep::recover([])]))
             .risk("The cluster is down until it is rebuilt from the newest log.")

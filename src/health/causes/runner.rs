@@ -19,7 +19,7 @@ pub(super) fn may_hide_data(member: &SurveyedMember<'_>) -> bool {
 pub(super) fn fault<'a>(member: &SurveyedMember<'a>, kind: CauseKind) -> Option<MemberFault<'a>> {
     let runner = of(member)?;
     let RunnerFault { unit, state, error } = runner;
-    let has_image = member.facts().is_some_and(|facts| facts.container.is_some());
+    let has_image = member.facts().is_some_and(|facts| !facts.has_binary_on_host());
     let is_explained = match kind {
         CauseKind::Stopped | CauseKind::MemberMissing => true,
         CauseKind::BinaryUnfit => has_image,

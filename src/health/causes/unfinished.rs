@@ -120,6 +120,6 @@ pub(super) fn explain_by_recovery(input: &DiagnosisInput<'_>, survey: &Survey<'_
         return;
     }
     let members = causes.extract_if(.., |cause| is_left(cause)).flat_map(|cause| cause.members).collect();
-    let cure = Cure::of([CureStep::command(finish.clone())]).risk(NO_START_BY_HAND);
+    let cure = Cure::of([CureStep::repair(finish.clone())]).risk(NO_START_BY_HAND);
     causes.insert(0, Cause::new(Kind::UnfinishedRecovery, members).cure(cure).affecting_others(true));
 }

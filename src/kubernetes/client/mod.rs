@@ -15,7 +15,7 @@ use tokio::sync::oneshot;
 
 use super::fields::Metadata;
 use super::objects::{ObjectKind, Request};
-use super::{ContainerRun, FIELD_MANAGER, KubeError, Namespace, Wait, background};
+use super::{ContainerRun, FIELD_MANAGER, KubeError, Namespace, background};
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(15);
 const MAX_LOG_BYTES: i64 = 1 << 20;

@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use super::{KubeError, REQUEST_TIMEOUT, Wait, run};
+use super::{KubeError, REQUEST_TIMEOUT, run};
+use crate::clock::TimedWait;
 
 const RETRY_WINDOW: Duration = Duration::from_secs(5);
 
@@ -14,12 +15,12 @@ where
     T: Send + 'static,
     Response: Future<Output = Result<T, KubeError>> + Send + 'static,
 {
-    let wait = Wait::up_to(RETRY_WINDOW);
+    let wait = TimedWait::up_to(RETRY_WINDOW);
     loop {
         let attempt = request.clone();
         let result = run(REQUEST_TIMEOUT, attempt()).await;
         let is_disconnected = matches!(result, Err(KubeError::Disconnected(_)));
-        if !is_disconnected || wait.pause(String::new).await.is_err() {
+        if !is_disconnected || wait.pause_or(String::new).await.is_err() {
             return result;
         }
     }

@@ -18,7 +18,8 @@ use tokio::task::JoinHandle;
 
 use super::fields::{ContainerStatus, Pod};
 use super::objects::ObjectKind;
-use super::{KubeError, Namespace, PodProcess, PodSet, SetObject, SetPod, Wait, finish_now};
+use super::{KubeError, Namespace, PodProcess, PodSet, SetObject, SetPod, finish_now};
+use crate::clock::TimedWait;
 
 const DEFAULT_IMAGE: &str = "docker.io/library/debian:13-slim";
 /// Allows for pulling an image.
@@ -214,11 +215,11 @@ impl Helper {
     }
 
     async fn start_pod(&self, mut manifest: Value) -> Result<HelperPod, KubeError> {
-        let wait = Wait::up_to(size::QUOTA_DELAY);
+        let wait = TimedWait::up_to(size::QUOTA_DELAY);
         let mut has_requests = true;
         loop {
             match self.try_start_pod(&manifest).await {
-                Err(KubeError::OverQuota(_)) if wait.pause(String::new).await.is_ok() => {}
+                Err(KubeError::OverQuota(_)) if wait.pause_or(String::new).await.is_ok() => {}
                 Err(KubeError::NodeFull(_)) if has_requests => {
                     size::drop_requests(&mut manifest);
                     has_requests = false;
@@ -239,7 +240,7 @@ impl Helper {
 
     async fn await_container(&self, mut pod: Pod, container: &str) -> Result<Pod, KubeError> {
         let namespace = &self.set.namespace;
-        let wait = Wait::up_to(START_TIMEOUT);
+        let wait = TimedWait::up_to(START_TIMEOUT);
         while !pod.status_of(container).is_running() {
             if pod.exceeds_node() {
                 return Err(KubeError::NodeFull(pod.status_message().unwrap_or_default().to_owned()));
@@ -248,7 +249,7 @@ impl Helper {
                 return Err(KubeError::Helper(why));
             }
             let is_unscheduled = pod.node().is_none() && wait.elapsed() > SCHEDULING_TIMEOUT;
-            if is_unscheduled || pod.has_failed() || wait.pause(String::new).await.is_err() {
+            if is_unscheduled || pod.has_failed() || wait.pause_or(String::new).await.is_err() {
                 let newest = namespace.warnings(pod.uid()).await?.pop();
                 let why = newest.and_then(|event| event.message).or(pod.status_message().map(str::to_owned));
                 return Err(KubeError::Helper(why.unwrap_or_else(|| "its node does not start it".to_owned())));

@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use crate::clock::TimedWait;
 use crate::kubernetes::fields::{Container, set_field};
 use crate::kubernetes::objects::ObjectKind;
-use crate::kubernetes::{KubeError, PodSet, SetObject, Wait};
+use crate::kubernetes::{KubeError, PodSet, SetObject};
 
 /// The helpers of the last command count until they are gone.
 pub(super) const QUOTA_DELAY: Duration = Duration::from_secs(10);
@@ -41,14 +42,14 @@ impl HelperSize {
     /// Finds a size at which the namespace admits a helper for each member, and the pods that do not exist yet.
     pub async fn choose(pods: &PodSet, helpers: usize, new_pods: usize) -> Result<Self, KubeError> {
         let set = pods.read().await?;
-        let wait = Wait::up_to(QUOTA_DELAY);
+        let wait = TimedWait::up_to(QUOTA_DELAY);
         let mut size = Self::Usual;
         loop {
             let whole_run = size.pod_for_whole_run(&set, helpers, new_pods);
             match (pods.namespace.check_admission(ObjectKind::Pod, &whole_run).await, size) {
                 (Err(KubeError::OverQuota(_)), Self::Usual) => size = Self::Small,
                 (Err(KubeError::OverQuota(why)), _) => {
-                    if wait.pause(String::new).await.is_err() {
+                    if wait.pause_or(String::new).await.is_err() {
                         return Err(KubeError::QuotaTooSmall { why, needed: size.describe(helpers, new_pods) });
                     }
                 }

@@ -24,7 +24,8 @@ use tokio::sync::{Mutex, OnceCell};
 use super::fields::Metadata;
 use super::helper::Account;
 use super::objects::{ObjectKind, unless_overtaken};
-use super::{KubeError, Namespace, Wait};
+use super::{KubeError, Namespace};
+use crate::clock::TimedWait;
 use crate::erased::try_join_all;
 use crate::spec::model::StatefulSet;
 
@@ -114,21 +115,21 @@ impl PodSet {
 
     /// Writes an edit, and waits until the controller has seen it.
     async fn update(&self, edit: &(dyn Fn(&mut SetObject) + Sync)) -> Result<SetObject, KubeError> {
-        let wait = Wait::up_to(REACTION_TIMEOUT);
+        let wait = TimedWait::up_to(REACTION_TIMEOUT);
         let generation = loop {
             let mut set = self.read().await?;
             edit(&mut set);
             if let Some(written) = unless_overtaken(self.namespace.write(ObjectKind::StatefulSet, &set.json).await)? {
                 break Metadata::of(&written).generation();
             }
-            wait.pause(|| "another tool keeps changing the StatefulSet".to_owned()).await?;
+            wait.pause_or(|| "another tool keeps changing the StatefulSet".to_owned()).await?;
         };
         loop {
             let set = self.read().await?;
             if set.observed_generation() >= generation {
                 return Ok(set);
             }
-            wait.pause(|| "the controller of StatefulSets has not reacted".to_owned()).await?;
+            wait.pause_or(|| "the controller of StatefulSets has not reacted".to_owned()).await?;
         }
     }
 }

@@ -3,8 +3,9 @@
 use std::time::{Duration, Instant};
 
 use super::{PodSet, REACTION_TIMEOUT, SetObject, SetPod, StartedBy};
+use crate::clock::TimedWait;
+use crate::kubernetes::KubeError;
 use crate::kubernetes::objects::{ObjectKind, unless_overtaken};
-use crate::kubernetes::{KubeError, Wait};
 
 /// How long the controller is given to create a pod by itself.
 const CONTROLLER_DELAY: Duration = Duration::from_secs(2);
@@ -42,18 +43,18 @@ impl PodSet {
         if !old.is_terminating() {
             unless_overtaken(self.delete_with_finalizer(old).await)?;
         }
-        let wait = Wait::up_to(old.grace_period() + REACTION_TIMEOUT);
+        let wait = TimedWait::up_to(old.grace_period() + REACTION_TIMEOUT);
         loop {
             let pod = self.pod(set, old.name()).await?;
             if !pod.has_finalizer() || pod.awaits_finalizers() {
                 return Ok(());
             }
-            wait.pause(|| format!("the kubelet has not removed pod {}", old.name())).await?;
+            wait.pause_or(|| format!("the kubelet has not removed pod {}", old.name())).await?;
         }
     }
 
     async fn await_successor(&self, set: &SetObject, old: &SetPod) -> Result<(), KubeError> {
-        let wait = Wait::up_to(old.grace_period() + REACTION_TIMEOUT);
+        let wait = TimedWait::up_to(old.grace_period() + REACTION_TIMEOUT);
         let mut missing_since = None;
         let mut obstacle = format!("pod {} has not been replaced", old.name());
         loop {
@@ -70,7 +71,7 @@ impl PodSet {
                     Err(error) => return Err(error),
                 }
             }
-            wait.pause(|| obstacle.clone()).await?;
+            wait.pause_or(|| obstacle.clone()).await?;
         }
     }
 }

@@ -4,7 +4,8 @@ use serde_json::json;
 
 use super::object::REVISION_LABEL;
 use super::{PodSet, REACTION_TIMEOUT, SetObject, SetPod, StartedBy};
-use crate::kubernetes::{KubeError, Wait};
+use crate::clock::TimedWait;
+use crate::kubernetes::KubeError;
 
 /// The update strategy of a StatefulSet after a run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -78,9 +79,9 @@ impl PodSet {
         self.namespace.patch_pod(pod.name(), json!({"metadata": {"uid": pod.uid(), "labels": labels}})).await?;
         // The controller learns of pods and of the StatefulSet separately, and must know the label before the strategy.
         let current = self.pods(set).await?.iter().filter(|pod| pod.exists() && set.is_current(pod)).count();
-        let wait = Wait::up_to(REACTION_TIMEOUT);
+        let wait = TimedWait::up_to(REACTION_TIMEOUT);
         while self.read().await?.updated_replicas() < current as u64 {
-            wait.pause(|| format!("the controller does not count {} as updated", pod.name())).await?;
+            wait.pause_or(|| format!("the controller does not count {} as updated", pod.name())).await?;
         }
         Ok(())
     }
@@ -89,11 +90,12 @@ impl PodSet {
     pub async fn await_readiness(&self) -> Result<(), KubeError> {
         let set = self.read().await?;
         let pods = self.pods(&set).await?;
-        let wait =
-            Wait::up_to(pods.iter().map(|pod| pod.etcd().probe_delay()).max().unwrap_or_default() + REACTION_TIMEOUT);
+        let wait = TimedWait::up_to(
+            pods.iter().map(|pod| pod.etcd().probe_delay()).max().unwrap_or_default() + REACTION_TIMEOUT,
+        );
         for mut pod in pods {
             while pod.is_running() && !pod.is_ready() {
-                wait.pause(|| format!("pod {} is not ready", pod.name())).await?;
+                wait.pause_or(|| format!("pod {} is not ready", pod.name())).await?;
                 pod = self.pod(&set, pod.name()).await?;
             }
         }

@@ -11,8 +11,9 @@ use serde_json::json;
 
 use super::pod::{FINALIZER, HELD_FINALIZER};
 use super::{Launch, PodSet, REACTION_TIMEOUT, SetPod};
+use crate::clock::TimedWait;
+use crate::kubernetes::KubeError;
 use crate::kubernetes::objects::{ObjectKind, unless_overtaken};
-use crate::kubernetes::{KubeError, Wait};
 use crate::units::image::STOPPED_SUFFIX;
 
 /// A container that has not started after this is not about to.
@@ -23,7 +24,7 @@ impl PodSet {
     pub async fn stop(&self, pod: &SetPod) -> Result<(), KubeError> {
         let set = self.update(&|set| set.set_launch(pod, set.launch_of(pod))).await?;
         self.ward_off_autoscalers(&self.pods(&set).await?).await?;
-        let wait = Wait::up_to(pod.grace_period() + REACTION_TIMEOUT);
+        let wait = TimedWait::up_to(pod.grace_period() + REACTION_TIMEOUT);
         loop {
             let pod = self.pod(&set, pod.name()).await?;
             if !pod.exists() {
@@ -39,7 +40,7 @@ impl PodSet {
             } else if !pod.is_terminating() {
                 unless_overtaken(self.request_stop(&pod).await)?;
             }
-            wait.pause(|| format!("the kubelet has not stopped {}", pod.name())).await?;
+            wait.pause_or(|| format!("the kubelet has not stopped {}", pod.name())).await?;
         }
     }
 
@@ -48,7 +49,7 @@ impl PodSet {
         let set = self.update(&|set| set.set_launch(pod, set.launch_of(pod))).await?;
         self.ward_off_autoscalers(&self.pods(&set).await?).await?;
         self.namespace.delete_pod_after_dependents(pod).await?;
-        let wait = Wait::up_to(pod.grace_period() + REACTION_TIMEOUT);
+        let wait = TimedWait::up_to(pod.grace_period() + REACTION_TIMEOUT);
         loop {
             let current = self.pod(&set, pod.name()).await?;
             if current.uid() != pod.uid() {
@@ -57,7 +58,7 @@ impl PodSet {
             if current.has_ended() {
                 return Ok(());
             }
-            wait.pause(|| format!("the kubelet has not stopped {}", pod.name())).await?;
+            wait.pause_or(|| format!("the kubelet has not stopped {}", pod.name())).await?;
         }
     }
 

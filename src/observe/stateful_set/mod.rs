@@ -16,11 +16,12 @@ use std::time::Duration;
 use container::ContainerView;
 use started::StartReport;
 
+use crate::clock::TimedWait;
 use crate::etcd::{Client, Dialer, Endpoint};
 use crate::facts::inventory::{EtcdFacts, Failure, FailureKind, MemberView, Observed, Unobserved};
 use crate::facts::pod::{MemberPod, PodTrouble, PodTroubleKind};
 use crate::host::{ByteStream, Host};
-use crate::kubernetes::{KubeError, Launch, Namespace, PodSet, SetObject, SetPod, Wait};
+use crate::kubernetes::{KubeError, Launch, Namespace, PodSet, SetObject, SetPod};
 use crate::observe::endpoint::not_asked;
 use crate::observe::{ObserveOptions, access, external};
 use crate::spec::capabilities::MemberAccess;
@@ -135,7 +136,7 @@ impl Observer<'_> {
 
     /// An interrupted run may have just stopped or replaced the pod. What counts for a change is the state that follows.
     async fn find(&self, is_for_change: bool) -> Result<Found, KubeError> {
-        let wait = Wait::up_to(TRANSITION_TIMEOUT);
+        let wait = TimedWait::up_to(TRANSITION_TIMEOUT);
         loop {
             let set = self.pods.read().await?;
             let pod = self.pods.pod(&set, StatefulSet::pod_of(self.member)).await?;
@@ -144,7 +145,7 @@ impl Observer<'_> {
                 false if pod.is_terminating() => true,
                 false => set.is_taken_over() && pod.exists() && !pod.is_ready() && pod.age() < TRANSITION_TIMEOUT,
             };
-            if !is_for_change || !is_in_transition || wait.pause(String::new).await.is_err() {
+            if !is_for_change || !is_in_transition || wait.pause_or(String::new).await.is_err() {
                 return Ok(Found { launch: set.launch_of(&pod), set, pod });
             }
         }

@@ -12,7 +12,7 @@ use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::base::{basis, estimate};
 use crate::plan::model::{
-    Action, CheckOutcome, Foreseen, Kind, Note, PLAN_FORMAT, Plan, ReleasePin, Rung, Step, StepId, Summary,
+    Action, CheckOutcome, Foreseen, Note, PLAN_FORMAT, Plan, PlanKind, ReleasePin, Rung, Step, StepId, Summary,
 };
 use crate::plan::rules::PlanRule;
 use crate::units::{Bytes, MemberName, Problem, Version};
@@ -20,7 +20,7 @@ use crate::units::{Bytes, MemberName, Problem, Version};
 /// The parts of a plan that depend on its kind.
 #[must_use]
 pub(in crate::plan) struct Draft {
-    kind: Kind,
+    kind: PlanKind,
     from: Option<Version>,
     to: Version,
     rungs: Vec<Rung>,
@@ -30,12 +30,12 @@ pub(in crate::plan) struct Draft {
 
 impl Draft {
     /// `from` is `None` if the cluster does not exist yet.
-    pub fn new(kind: Kind, from: Option<&Version>, to: &Version) -> Self {
+    pub fn new(kind: PlanKind, from: Option<&Version>, to: &Version) -> Self {
         Self { kind, from: from.cloned(), to: to.clone(), rungs: Vec::new(), releases: Vec::new(), later: Vec::new() }
     }
 
     /// Starts a plan that leaves the cluster at its version.
-    pub fn at(kind: Kind, version: &Version) -> Self {
+    pub fn at(kind: PlanKind, version: &Version) -> Self {
         Self::new(kind, Some(version), version)
     }
 
@@ -61,6 +61,7 @@ impl Draft {
     /// Numbers the steps, and describes the cluster as `survey` shows it.
     pub fn finish(self, input: &Input<'_>, survey: &Survey<'_>, findings: Findings) -> Plan {
         let Self { kind, from, to, mut rungs, releases, later } = self;
+        let (kind, subject) = kind.to_stored();
         number_steps(&mut rungs);
         let Findings { mut checks, mut warnings, .. } = findings;
         let identification = input.inventory.identity.as_deref();
@@ -102,7 +103,7 @@ impl Draft {
             rehearsal: None,
             copy: None,
             later,
-            stages: Vec::new(),
+            stages: Vec::from_iter(subject),
             replaces_later: Vec::new(),
             differences_left: 0,
             precedes_refusal: false,

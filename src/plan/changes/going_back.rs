@@ -46,7 +46,7 @@ pub(in crate::plan) fn review(plan: &mut Plan, input: &Input<'_>) -> Result<(), 
     }
     findings.stop_if_refused()?;
     plan.warnings.extend(findings.warnings);
-    if !plan.kind.recovers() {
+    if !plan.kind().recovers() {
         let new = client_urls_after(plan, input);
         clients::note_change(plan, input, clients::current(input), new);
     }
@@ -98,7 +98,7 @@ fn uses_authentication(cluster: &Cluster, survey: &Survey<'_>) -> bool {
 }
 
 fn warn_of_users(plan: &Plan, replaces_data: bool, cluster: &Cluster, findings: &mut Findings) {
-    let cause = if plan.kind.restores() {
+    let cause = if plan.kind().restores() {
         "the backup also brings back the users and roles of its time"
     } else if replaces_data {
         "the rollback points also bring back the users and roles of their time"

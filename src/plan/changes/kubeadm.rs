@@ -6,7 +6,7 @@ use crate::facts::survey::Survey;
 use crate::plan::base::draft::{Draft, Projected};
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
-use crate::plan::model::{Action, Kind, Plan, Refusal, StageSubject, Step};
+use crate::plan::model::{Action, Plan, PlanKind, Refusal, Step};
 use crate::plan::rules::PlanRule;
 
 pub(in crate::plan) fn plan(input: &Input<'_>) -> Result<Projected, Vec<Refusal>> {
@@ -21,9 +21,9 @@ pub(in crate::plan) fn plan(input: &Input<'_>) -> Result<Projected, Vec<Refusal>
             .rule(PlanRule::KubeadmConfig)
             .warn(format!("the run waits for kubeadm-config, which is unreadable: {why}"));
     }
-    let step = Step::new(Action::ReplaceTools { tools: Vec::new() }, "`kubeadm upgrade` writes the manifests from it");
-    let draft = Draft::at(Kind::Tools, &input.cluster.version).steps(vec![step], Vec::new());
+    let step = Step::new(Action::edit_kubeadm_config(), "`kubeadm upgrade` writes the manifests from it");
+    let draft = Draft::at(PlanKind::EditKubeadmConfig, &input.cluster.version).steps(vec![step], Vec::new());
     let plan = draft.finish(input, &Survey::from_inventory(input.inventory), findings);
-    let plan = Plan { kubeadm_changes, ..plan }.about(StageSubject::Kubeadm);
+    let plan = Plan { kubeadm_changes, ..plan };
     Ok(Projected { plan, after: Inventory { kubeadm: None, ..input.inventory.clone() } })
 }

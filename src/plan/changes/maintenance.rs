@@ -12,18 +12,17 @@ use crate::plan::base::input::Input;
 use crate::plan::base::transition::Transition;
 use crate::plan::base::{releases, transition};
 use crate::plan::changes::create::start;
-use crate::plan::model::{Action, Kind, Plan, Refusal, Step};
+use crate::plan::model::{Action, Plan, PlanKind, Refusal, Step};
 use crate::plan::preconditions::checks::external::{self, HostCommand};
 use crate::plan::preconditions::checks::{disk_space, health, hosts, quorum, quota, safe_start};
 use crate::plan::preconditions::data_swap;
 use crate::plan::preconditions::needs::{FOR_BACKUP, Gathered, PlanResult};
 use crate::plan::preconditions::preparation::settings;
 use crate::plan::rules::PlanRule;
-use crate::plan::steps::hooks;
 use crate::plan::steps::pass::{assemble, check_binaries_on_disk, nonempty_refusals, run_preflight_checks};
 use crate::plan::steps::summary::rung;
 use crate::plan::steps::upgrade::{self, StepInputs};
-use crate::plan::steps::{backup, defrag};
+use crate::plan::steps::{backup, defrag, hooks};
 use crate::spec::capabilities::MemberAccess;
 use crate::spec::model::{Cluster, SettingsPolicy, Toggle, V2Content};
 use crate::units::{MemberName, Problem, Version, fix, quorate};
@@ -33,28 +32,32 @@ pub(crate) enum Job<'a> {
     Restart,
     /// A restart of these members, which the spec declares.
     RestartOnly(&'a BTreeSet<MemberName>),
+    /// The start of the stopped members. The hosts of the others are not checked, because their disks may be as full.
+    StartStopped,
     Defrag {
         compact: bool,
     },
 }
 
 impl Job<'_> {
-    fn kind(self) -> Kind {
+    fn kind(self) -> PlanKind {
         match self {
-            Self::Restart | Self::RestartOnly(_) => Kind::Restart,
-            Self::Defrag { .. } => Kind::Defrag,
+            Self::Restart | Self::RestartOnly(_) | Self::StartStopped => PlanKind::Restart,
+            Self::Defrag { .. } => PlanKind::Defrag,
         }
     }
 
     pub fn restarts(self) -> bool {
-        self.kind() == Kind::Restart
+        self.kind() == PlanKind::Restart
     }
 
-    /// Returns `None` if the job is for all members.
-    fn chosen_members(self) -> Option<BTreeSet<MemberName>> {
+    fn members(self, survey: &Survey<'_>) -> BTreeSet<MemberName> {
         match self {
-            Self::RestartOnly(members) => Some(members.clone()),
-            Self::Restart | Self::Defrag { .. } => None,
+            Self::RestartOnly(members) => members.clone(),
+            Self::StartStopped => survey.stopped().map(|member| member.view.name.clone()).collect(),
+            Self::Restart | Self::Defrag { .. } => {
+                survey.members.iter().map(|member| member.view.name.clone()).collect()
+            }
         }
     }
 }
@@ -109,7 +112,7 @@ pub(crate) fn plan(input: &Input<'_>, job: Job<'_>) -> Result<Plan, Vec<Refusal>
         true => start::plan(Some(job.kind()), &unchanged, &survey, findings)?,
         false => pass(&unchanged, &survey, job, findings)?,
     };
-    let restarts_only = job.chosen_members().unwrap_or_default();
+    let restarts_only = if let Job::RestartOnly(members) = job { members.clone() } else { BTreeSet::new() };
     Ok(Plan { declared: input.cluster.sealed(), restarts_only, ..plan })
 }
 
@@ -146,9 +149,7 @@ pub(in crate::plan) fn common_release<'a>(survey: &Survey<'a>, findings: &mut Fi
 
 fn pass(input: &Input<'_>, survey: &Survey<'_>, job: Job<'_>, mut findings: Findings) -> Result<Plan, Vec<Refusal>> {
     let Input { cluster, knowledge, .. } = *input;
-    let all_members = survey.members.iter().map(|member| member.view.name.clone());
-    let members = job.chosen_members().unwrap_or_else(|| all_members.collect());
-    let path = Transition::restart(&cluster.version, members);
+    let path = Transition::restart(&cluster.version, job.members(survey));
     let pins = releases::pins(input, survey, &mut findings);
     if job.restarts() || survey.stopped().next().is_some() {
         let release_size = pins.values().map(|pin| releases::release_size(pin)).max().unwrap_or_default();
@@ -171,7 +172,7 @@ fn pass(input: &Input<'_>, survey: &Survey<'_>, job: Job<'_>, mut findings: Find
     findings.stop_if_refused()?;
     let from = StepInputs { cluster, survey, knowledge, path: &path, releases: &pins, leaves_points: Toggle::Off };
     let steps = match job {
-        Job::Restart => upgrade::steps(&from),
+        Job::Restart | Job::StartStopped => upgrade::steps(&from),
         Job::RestartOnly(_) => with_backup_tool(upgrade::steps(&from)),
         Job::Defrag { compact } => defrag::steps(&from, compact),
     };

@@ -10,7 +10,7 @@ use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::base::transition::Transition;
 use crate::plan::model::{
-    Action, BinaryChange, Gate, Kind, MemberAction, Operation, Plan, Refusal, Replacement, Role, Step,
+    Action, BinaryChange, Gate, MemberAction, Operation, Plan, PlanKind, Refusal, Replacement, Role, Step,
 };
 use crate::plan::preconditions::checks::health;
 pub use crate::plan::preconditions::checks::readd::{check, check_rollback, rolls_back_by_readd};
@@ -56,7 +56,9 @@ pub fn finish(input: &Input<'_>, note: &Replacement) -> Result<Plan, Vec<Refusal
     finish_at(&from, &note.to, why, health_gates_by_name(&from), &mut steps);
     let mut clients = rung::client_notes(input, &note.from, &steps);
     clients.push(FOR_CLIENTS.to_owned());
-    Ok(Draft::new(Kind::Rollback, Some(&note.from), &note.to).steps(steps, clients).finish(input, &survey, findings))
+    Ok(Draft::new(PlanKind::Rollback, Some(&note.from), &note.to)
+        .steps(steps, clients)
+        .finish(input, &survey, findings))
 }
 
 fn finish_step(

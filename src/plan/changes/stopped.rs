@@ -9,7 +9,7 @@ use crate::plan::base::findings::{Findings, names_with_verb};
 use crate::plan::base::input::Input;
 use crate::plan::base::transition::StoppedMember;
 use crate::plan::base::{estimate, transition};
-use crate::plan::model::{Action, Gate, Kind, Plan, Refusal, StageSubject, Step, Undo};
+use crate::plan::model::{Action, Gate, Plan, PlanKind, Refusal, StageSubject, Step, Undo};
 use crate::plan::preconditions::checks::{hosts, own_data, restart, safe_start};
 use crate::plan::preconditions::data_swap;
 use crate::plan::preconditions::preparation::settings;
@@ -56,7 +56,7 @@ pub(in crate::plan) fn plan(input: &Input<'_>, replace: &[MemberName]) -> Option
     let start =
         Step::new(Action::StartTogether { members }, why).after(gates).undo(Undo::StopAgain).takes(estimate::START);
     let draft =
-        Draft::at(Kind::Upgrade, version).steps(vec![start], vec!["no impact: no member is stopped".to_owned()]);
+        Draft::at(PlanKind::Upgrade, version).steps(vec![start], vec!["no impact: no member is stopped".to_owned()]);
     Some(draft.finish(input, &survey, findings).about(StageSubject::Start))
 }
 

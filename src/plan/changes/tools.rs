@@ -11,7 +11,7 @@ use crate::plan::base::draft::{Draft, Projected, number_steps};
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::base::{estimate, layout, releases};
-use crate::plan::model::{Action, Kind, Plan, Refusal, ReleasePin, Step, ToolChange, ToolSource};
+use crate::plan::model::{Action, Plan, PlanKind, Refusal, ReleasePin, Step, ToolChange, ToolSource};
 use crate::plan::preconditions::needs::{Gathered, PlanResult};
 use crate::plan::rules::PlanRule;
 use crate::units::{MemberName, Problem, Sha256};
@@ -63,7 +63,7 @@ fn plan_update(input: &Input<'_>) -> Result<Plan, Vec<Refusal>> {
         Step::new(stage, "the tools are verified on all hosts before one is replaced").takes(estimate::transfer(size)),
         Step::new(Action::ReplaceTools { tools }, "the spec sets tools = \"update\""),
     ];
-    Ok(Draft::at(Kind::Tools, version)
+    Ok(Draft::at(PlanKind::Tools, version)
         .steps(steps, Vec::new())
         .releases(input.releases)
         .finish(input, &survey, findings))

@@ -6,7 +6,7 @@ use crate::facts::survey::Survey;
 use crate::plan::base::draft::Draft;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
-use crate::plan::model::{BackupAction, Kind, Plan, Refusal, Rung};
+use crate::plan::model::{BackupAction, Plan, PlanKind, Refusal, Rung};
 use crate::plan::preconditions::checks::backup::{check_test_restore_auth, check_v2_has_host};
 use crate::plan::preconditions::checks::{disk_space, health, restart};
 use crate::plan::preconditions::data_swap;
@@ -136,6 +136,6 @@ fn assemble(input: &Input<'_>, survey: &Survey<'_>, action: BackupAction, live: 
     };
     let mut steps = Vec::new();
     push_steps(input.cluster, survey, action, why, &mut steps);
-    let draft = Draft::at(Kind::Backup, live).rungs([Rung::new(None, live.minor(), steps)]);
+    let draft = Draft::at(PlanKind::Backup, live).rungs([Rung::new(None, live.minor(), steps)]);
     draft.releases(input.releases).finish(input, survey, Findings::default())
 }

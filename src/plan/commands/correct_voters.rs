@@ -15,15 +15,16 @@ use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::changes::stopped;
 use crate::plan::commands::backup;
-use crate::plan::model::{Action, BinaryChange, Gate, HandOver, Kind, MemberAction, Operation, Plan, Refusal, Step};
+use crate::plan::model::{
+    Action, BinaryChange, Gate, HandOver, MemberAction, Operation, Plan, PlanKind, Refusal, Step,
+};
 use crate::plan::preconditions::checks::external::{self, HostCommand};
 use crate::plan::preconditions::checks::{health, restart, safe_start};
 use crate::plan::preconditions::data_swap;
 use crate::plan::preconditions::needs::{Gathered, PlanResult};
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::pass::check_binaries_on_disk;
-use crate::plan::steps::projection;
-use crate::plan::steps::rolling;
+use crate::plan::steps::{projection, rolling};
 use crate::spec::capabilities::MemberAccess;
 use crate::spec::listed;
 use crate::units::{MemberName, Problem, Span, fix, quorate};
@@ -56,7 +57,7 @@ pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> PlanResult {
     if stale.is_empty()
         && let Some(start) = start.as_ref()
     {
-        let draft = Draft::at(Kind::Restart, &start.summary.to).steps(start.steps().cloned().collect(), Vec::new());
+        let draft = Draft::at(PlanKind::Restart, &start.summary.to).steps(start.steps().cloned().collect(), Vec::new());
         return Ok(finish(draft, input, findings));
     }
     check(&survey, &stale, &mut findings);
@@ -95,7 +96,7 @@ pub(crate) fn decide(input: &Input<'_>, gathered: &Gathered) -> PlanResult {
                 so expect downtime of some seconds at each restart";
     findings.rule(PlanRule::QuorumWithoutMember).warn(text);
     let clients = vec!["writes may wait while a member restarts; none is lost".to_owned()];
-    let draft = Draft::at(Kind::Restart, version).steps(steps, clients).releases(&backup.releases);
+    let draft = Draft::at(PlanKind::Restart, version).steps(steps, clients).releases(&backup.releases);
     Ok(finish(draft, input, findings))
 }
 

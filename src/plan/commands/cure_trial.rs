@@ -2,7 +2,7 @@
 //!
 //! The planners run until they ask for a download or a slow lookup. They report whatever else stands in the way before that.
 
-use crate::health::causes::{Cause, CauseKind, Cure, CureAction, CureStep, SpecEdit, cause_of};
+use crate::health::causes::{Cause, CauseKind, Cure, CureAction, CureStep, RepairCommand, SpecEdit, cause_of};
 use crate::plan::base::input::Input;
 use crate::plan::changes::certificates;
 use crate::plan::changes::maintenance::{self, Job};
@@ -25,31 +25,6 @@ pub(crate) struct AdvicePlanner<'a> {
     pub apply: ApplyRequest<'a>,
     /// See [`RecoveryRequest::forced`].
     pub forced: Option<MemberName>,
-}
-
-enum Command {
-    Apply { replace: Vec<MemberName> },
-    Recover { from: Option<MemberName>, lost: Vec<MemberName> },
-    Compact,
-    CorrectVoters,
-}
-
-impl Command {
-    /// Returns `None` for a command that only reads, or whose plan depends on a backup or a journal.
-    fn parse(args: &[String]) -> Option<Self> {
-        let names = |option: &str| -> Vec<MemberName> {
-            args.iter().filter_map(|arg| arg.strip_prefix(option)?.parse().ok()).collect()
-        };
-        let words: Vec<&str> = args.iter().map(String::as_str).collect();
-        match words[..] {
-            ["apply", "-new-cluster" | "-replace=NAME"] => None,
-            ["apply", ..] => Some(Self::Apply { replace: names("-replace=") }),
-            ["recover", ..] => Some(Self::Recover { from: names("-from=").pop(), lost: names("-lost=") }),
-            ["defrag", "-compact"] => Some(Self::Compact),
-            ["restart", "-correct-voters"] => Some(Self::CorrectVoters),
-            _ => None,
-        }
-    }
 }
 
 impl AdvicePlanner<'_> {
@@ -86,8 +61,8 @@ impl AdvicePlanner<'_> {
     fn refusals_of(&self, cure: &Cure) -> Vec<Refusal> {
         let Some(mut cluster) = self.cluster() else { return Vec::new() };
         for step in &cure.steps {
-            if let CureAction::Command { args } = &step.action {
-                return Command::parse(args).map(|command| self.refusals(&cluster, &command)).unwrap_or_default();
+            if let Some(command) = &step.repair {
+                return self.refusals(&cluster, command);
             }
             if apply_edit(&mut cluster, &step.action).is_none() {
                 break;
@@ -112,7 +87,7 @@ impl AdvicePlanner<'_> {
         Some(Cluster { absent: Vec::new(), auth: None, updates_kubeadm: false, ..cluster.clone() })
     }
 
-    fn refusals(&self, cluster: &Cluster, command: &Command) -> Vec<Refusal> {
+    fn refusals(&self, cluster: &Cluster, command: &RepairCommand) -> Vec<Refusal> {
         let mut gathered = Gathered { met: SKIPPED_LOOKUPS.map(Need::Lookup).into(), ..Gathered::default() };
         gathered.verdicts.extend(cluster.members.iter().map(|member| (member.name.clone(), ProofVerdict::Served)));
         let input = Input { cluster, ..self.input };
@@ -129,12 +104,12 @@ impl AdvicePlanner<'_> {
     }
 
     /// The commands make this check on their finished plan, which needs a download.
-    fn check_ca(&self, input: &Input<'_>, command: &Command) -> Result<(), Vec<Refusal>> {
+    fn check_ca(&self, input: &Input<'_>, command: &RepairCommand) -> Result<(), Vec<Refusal>> {
         let Some(observed) = self.apply.certificates else { return Ok(()) };
         let (replaced, has_rejoining_member) = match command {
-            Command::Apply { replace } => (replace, !replace.is_empty()),
-            Command::Recover { lost, .. } => (lost, input.cluster.members.len() > 1),
-            Command::Compact | Command::CorrectVoters => return Ok(()),
+            RepairCommand::Apply { replace } => (replace, !replace.is_empty()),
+            RepairCommand::Recover { lost, .. } => (lost, input.cluster.members.len() > 1),
+            RepairCommand::Compact | RepairCommand::CorrectVoters => return Ok(()),
         };
         let present = input.inventory.without_absent(input.cluster);
         let has_empty_host =
@@ -150,16 +125,16 @@ impl AdvicePlanner<'_> {
         certificates::check_new_member(&Input { inventory: &kept, ..*input }, observed)
     }
 
-    fn plan(&self, input: &Input<'_>, command: &Command, gathered: &Gathered) -> PlanResult {
+    fn plan(&self, input: &Input<'_>, command: &RepairCommand, gathered: &Gathered) -> PlanResult {
         match command {
-            Command::Apply { replace } => apply::plan(input, &ApplyRequest { replace, ..self.apply }, gathered),
-            Command::Recover { from, lost } => {
+            RepairCommand::Apply { replace } => apply::plan(input, &ApplyRequest { replace, ..self.apply }, gathered),
+            RepairCommand::Recover { from, lost } => {
                 let forced = self.forced.clone();
                 let request = RecoveryRequest { from: from.clone(), lost: lost.clone(), forced, ..Default::default() };
                 recover::decide(input, &request, gathered)
             }
-            Command::Compact => maintenance::decide(input, Job::Defrag { compact: true }, gathered),
-            Command::CorrectVoters => correct_voters::decide(input, gathered),
+            RepairCommand::Compact => maintenance::decide(input, Job::Defrag { compact: true }, gathered),
+            RepairCommand::CorrectVoters => correct_voters::decide(input, gathered),
         }
     }
 }

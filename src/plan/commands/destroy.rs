@@ -15,7 +15,7 @@ use crate::plan::base::input::Input;
 use crate::plan::base::releases;
 use crate::plan::changes::create;
 use crate::plan::model::{
-    Action, BackupAction, InstallAction, Kind, MembershipAction, MembershipChange, Note, Plan, Refusal, Retirement,
+    Action, BackupAction, InstallAction, MembershipAction, MembershipChange, Note, Plan, PlanKind, Refusal, Retirement,
     Rung, Step, Undo,
 };
 use crate::plan::preconditions::checks::{disk_space, health, restart};
@@ -97,7 +97,7 @@ fn plan(input: &Input<'_>, request: &DestroyRequest) -> Result<Plan, Vec<Refusal
         advisories,
         ..Rung::new(Some(version.minor()), version.minor(), steps)
     };
-    Ok(Draft::at(Kind::Destroy, version).rungs([rung]).releases(input.releases).finish(input, &survey, findings))
+    Ok(Draft::at(PlanKind::Destroy, version).rungs([rung]).releases(input.releases).finish(input, &survey, findings))
 }
 
 /// Whether the cluster is a copy that was never backed up. It gets no final backup, because it may only read the store.

@@ -10,7 +10,7 @@ use crate::plan::base::estimate;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::changes::maintenance::{self, Job};
-use crate::plan::model::{Action, Kind, MemberAction, Neighbor, Operation, Plan, Reboot, StopConditions, Undo};
+use crate::plan::model::{Action, MemberAction, Neighbor, Operation, Plan, PlanKind, Reboot, StopConditions, Undo};
 use crate::plan::preconditions::checks::{health, quorum};
 use crate::plan::preconditions::needs::{Gathered, PlanResult};
 use crate::plan::rules::PlanRule;
@@ -110,7 +110,7 @@ pub(crate) fn decide(input: &Input<'_>, request: &RebootRequest<'_>, gathered: &
     findings.stop_if_refused()?;
 
     let mut plan = maintenance::without_hooks(input, Job::Restart, gathered)?;
-    plan.kind = Kind::Reboot;
+    plan.set_kind(PlanKind::Reboot);
     plan.reboots_if_required = request.if_required;
     edit_steps(&mut plan, |step| match &mut step.action {
         Action::Member(action) if !action.only_starts() => {

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use crate::plan::commands::fleet::FleetPlan;
-use crate::plan::model::{Action, Operation, Plan};
+use crate::plan::model::Plan;
 use crate::spec::hooks::{Hook, HookPlace};
 use crate::spec::model::{Cluster, Connection, Pem, ReleaseSource};
 
@@ -23,17 +23,7 @@ pub(crate) fn relocate(plan: &mut Plan, to: Checkout<'_>) {
     plan.given.iter_mut().for_each(|word| shift.text(word));
     shift.cluster(&mut plan.declared);
     for step in plan.rungs.iter_mut().flat_map(|rung| &mut rung.steps) {
-        match &mut step.action {
-            Action::EndTurn { hooks, .. } => hooks.iter_mut().for_each(|call| shift.hook(&mut call.hook)),
-            Action::Member(action) => {
-                for operation in &mut action.operations {
-                    if let Operation::Hook(call) = operation {
-                        shift.hook(&mut call.hook);
-                    }
-                }
-            }
-            _ => {}
-        }
+        step.action.hooks_mut().into_iter().for_each(|call| shift.hook(&mut call.hook));
     }
 }
 

@@ -183,16 +183,26 @@ impl Action {
         }
     }
 
-    pub(crate) fn client_url_change(&self) -> Option<&super::ClientUrlChange> {
-        self.hooks().first()?.client_urls.as_deref()
-    }
-
     pub(crate) fn hooks(&self) -> Vec<&super::HookCall> {
         match self {
             Self::Defragment(action) => action.hooks.iter().collect(),
             Self::EndTurn { hooks, .. } => hooks.iter().collect(),
             Self::Member(action) => {
                 let calls = action.operations.iter().filter_map(|operation| match operation {
+                    super::Operation::Hook(call) => Some(call),
+                    _ => None,
+                });
+                calls.collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    pub(in crate::plan) fn hooks_mut(&mut self) -> Vec<&mut super::HookCall> {
+        match self {
+            Self::Defragment(DefragAction { hooks, .. }) | Self::EndTurn { hooks, .. } => hooks.iter_mut().collect(),
+            Self::Member(action) => {
+                let calls = action.operations.iter_mut().filter_map(|operation| match operation {
                     super::Operation::Hook(call) => Some(call),
                     _ => None,
                 });

@@ -1,8 +1,8 @@
-//! What a stage that moves data does besides its restarts. Its `Prepare` step copies the bulk, and `CopyDataDir` the rest.
+//! What a stage that moves data does besides its restarts.
 
 use serde::{Deserialize, Serialize};
 
-use super::{MemberAction, Operation, Plan, StageSubject};
+use super::Plan;
 use crate::facts::data_move::{FileSystem, MoveRecord, MoveSide};
 use crate::facts::settings::FileEdit;
 use crate::site::moves::DropIn;
@@ -53,20 +53,12 @@ impl DataMove {
 }
 
 impl Plan {
-    pub(crate) fn moves_data(&self) -> bool {
-        self.stages.first() == Some(&StageSubject::Data)
+    /// Returns the member's move in the first stage.
+    pub(crate) fn move_of(&self, member: &MemberName) -> Option<&DataMove> {
+        self.moves_in(0).find(|planned| planned.member == *member)
     }
 
     pub(crate) fn moves_in(&self, stage: usize) -> impl Iterator<Item = &DataMove> {
         self.moves.iter().filter(move |planned| planned.stage == stage)
-    }
-
-    /// Returns the move that an action of any stage makes.
-    pub(crate) fn move_by(&self, action: &MemberAction) -> Option<&DataMove> {
-        let source = action.operations.iter().find_map(|operation| match operation {
-            Operation::CopyDataDir { from, .. } if action.from == action.to => Some(from),
-            _ => None,
-        })?;
-        self.moves.iter().find(|planned| planned.member == action.member && planned.record.from == *source)
     }
 }

@@ -2,6 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::PlanKind;
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 #[serde(rename_all = "kebab-case")]
@@ -44,6 +46,11 @@ pub enum Kind {
 }
 
 impl Kind {
+    /// The plan may stop all members at once.
+    pub fn may_stop_all(self) -> bool {
+        PlanKind::from(self).may_stop_all()
+    }
+
     /// Returns the command that makes this kind of plan, and that finishes an interrupted run of it.
     pub(crate) fn command(self) -> &'static str {
         match self {
@@ -63,9 +70,9 @@ impl Kind {
 
 /// Defines each question as an exhaustive match, so that a new kind does not compile until it answers all of them.
 macro_rules! questions {
-    ($($(#[$doc:meta])* $visibility:vis $name:ident: $($yes:ident)|+, not $($no:ident)|+;)+) => {
-        impl Kind {
-            $($(#[$doc])* $visibility fn $name(self) -> bool {
+    ($($(#[$doc:meta])* $name:ident: $($yes:ident)|+, not $($no:ident)|+;)+) => {
+        impl PlanKind {
+            $($(#[$doc])* pub fn $name(self) -> bool {
                 match self {
                     $(Self::$yes)|+ => true,
                     $(Self::$no)|+ => false,
@@ -77,79 +84,82 @@ macro_rules! questions {
 
 questions! {
     /// The plan may stop all members at once, which the user must have requested explicitly.
-    pub may_stop_all: Certificates | Destroy | Rollback | Restore | Urls | Install,
-        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Membership | Recover | RestoreKeys | Auth | Tools;
+    may_stop_all: Certificates | Destroy | Rollback | Restore | Urls | Install,
+        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | MoveData | Downgrade | Backup | Membership | Recover
+        | RestoreKeys | Auth | Tools | NotifyClients | EditKubeadmConfig;
     /// The run changes nothing, so it does not count as the latest run.
-    pub(crate) only_reads: Backup,
-        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | Downgrade | Rollback | Restore | Destroy | Certificates
-        | Membership | Recover | RestoreKeys | Urls | Auth | Tools | Install;
+    only_reads: Backup,
+        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | MoveData | Downgrade | Rollback | Restore | Destroy
+        | Certificates | Membership | Recover | RestoreKeys | Urls | Auth | Tools | NotifyClients | EditKubeadmConfig | Install;
     /// The run leaves the members' versions, number and data directories as they are.
-    pub(crate) is_maintenance: Restart | Reboot | Defrag | Certificates | RestoreKeys | Urls | Auth | Tools,
-        not NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy | Membership | Recover | Install;
+    is_maintenance: Restart | Reboot | Defrag | Certificates | RestoreKeys | Urls | Auth | Tools | NotifyClients | EditKubeadmConfig,
+        not NothingToDo | Create | Upgrade | MoveData | Downgrade | Backup | Rollback | Restore | Destroy | Membership | Recover
+        | Install;
     /// The command works on every member each time that it is run, because it removes no difference from the spec.
-    pub(crate) repeats_members: Restart | Reboot | Defrag,
-        not NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy | Certificates | Membership
-        | Recover | RestoreKeys | Urls | Auth | Tools | Install;
+    repeats_members: Restart | Reboot | Defrag,
+        not NothingToDo | Create | Upgrade | MoveData | Downgrade | Backup | Rollback | Restore | Destroy | Certificates | Membership
+        | Recover | RestoreKeys | Urls | Auth | Tools | NotifyClients | EditKubeadmConfig | Install;
     /// The run is a client of one member. Others may be down, and nothing about them is accepted as the drift baseline.
-    pub(crate) is_only_a_client: Backup | RestoreKeys,
-        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | Downgrade | Rollback | Restore | Destroy | Certificates
-        | Membership | Recover | Urls | Auth | Tools | Install;
+    is_only_a_client: Backup | RestoreKeys,
+        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | MoveData | Downgrade | Rollback | Restore | Destroy
+        | Certificates | Membership | Recover | Urls | Auth | Tools | NotifyClients | EditKubeadmConfig | Install;
     /// `apply` changes an existing cluster with it, and may follow it with another plan.
-    pub(crate) is_phase_of_apply: Upgrade | Downgrade | Certificates | Membership | Urls | Auth | Tools,
+    is_phase_of_apply: Upgrade | MoveData | Downgrade | Certificates | Membership | Urls | Auth | Tools | NotifyClients | EditKubeadmConfig,
         not Restart | Reboot | Defrag | NothingToDo | Create | Backup | Rollback | Restore | Destroy | Recover | RestoreKeys | Install;
     /// The members move toward the declared version, or are restarted at it.
-    pub(crate) moves_to_declared_version: Upgrade | Downgrade,
+    moves_to_declared_version: Upgrade | MoveData | Downgrade,
         not Restart | Reboot | Defrag | NothingToDo | Create | Backup | Rollback | Restore | Destroy | Certificates | Membership
-        | Recover | RestoreKeys | Urls | Auth | Tools | Install;
+        | Recover | RestoreKeys | Urls | Auth | Tools | NotifyClients | EditKubeadmConfig | Install;
     /// The members get a newer release, or keep theirs.
-    pub(crate) upgrades: Upgrade,
+    upgrades: Upgrade | MoveData,
         not Restart | Reboot | Defrag | NothingToDo | Create | Downgrade | Backup | Rollback | Restore | Destroy | Certificates
-        | Membership | Recover | RestoreKeys | Urls | Auth | Tools | Install;
+        | Membership | Recover | RestoreKeys | Urls | Auth | Tools | NotifyClients | EditKubeadmConfig | Install;
     /// The members get an older minor version through etcd's downgrade API.
-    pub(crate) downgrades: Downgrade,
-        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | Backup | Rollback | Restore | Destroy | Certificates
-        | Membership | Recover | RestoreKeys | Urls | Auth | Tools | Install;
+    downgrades: Downgrade,
+        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | MoveData | Backup | Rollback | Restore | Destroy
+        | Certificates | Membership | Recover | RestoreKeys | Urls | Auth | Tools | NotifyClients | EditKubeadmConfig | Install;
     /// The members return to the binaries, and maybe the data, that they had before.
-    pub(crate) rolls_back: Rollback,
-        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Restore | Destroy | Certificates
-        | Membership | Recover | RestoreKeys | Urls | Auth | Tools | Install;
+    rolls_back: Rollback,
+        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | MoveData | Downgrade | Backup | Restore | Destroy
+        | Certificates | Membership | Recover | RestoreKeys | Urls | Auth | Tools | NotifyClients | EditKubeadmConfig | Install;
     /// The data comes from a backup.
-    pub(crate) restores: Restore,
-        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Destroy | Certificates
-        | Membership | Recover | RestoreKeys | Urls | Auth | Tools | Install;
+    restores: Restore,
+        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | MoveData | Downgrade | Backup | Rollback | Destroy
+        | Certificates | Membership | Recover | RestoreKeys | Urls | Auth | Tools | NotifyClients | EditKubeadmConfig | Install;
     /// The cluster has no quorum at first, and some hosts may be gone.
-    pub(crate) recovers: Recover,
-        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy
-        | Certificates | Membership | RestoreKeys | Urls | Auth | Tools | Install;
+    recovers: Recover,
+        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | MoveData | Downgrade | Backup | Rollback | Restore | Destroy
+        | Certificates | Membership | RestoreKeys | Urls | Auth | Tools | NotifyClients | EditKubeadmConfig | Install;
     /// Members leave or join, so the observation includes absent and new members.
-    pub(crate) changes_members: Membership | Recover,
-        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy
-        | Certificates | RestoreKeys | Urls | Auth | Tools | Install;
+    changes_members: Membership | Recover,
+        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | MoveData | Downgrade | Backup | Rollback | Restore | Destroy
+        | Certificates | RestoreKeys | Urls | Auth | Tools | NotifyClients | EditKubeadmConfig | Install;
     /// The members that neither leave nor join keep running as they are.
-    pub(crate) only_changes_members: Membership,
-        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy
-        | Certificates | Recover | RestoreKeys | Urls | Auth | Tools | Install;
+    only_changes_members: Membership,
+        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | MoveData | Downgrade | Backup | Rollback | Restore | Destroy
+        | Certificates | Recover | RestoreKeys | Urls | Auth | Tools | NotifyClients | EditKubeadmConfig | Install;
     /// The members' certificates or CAs change.
-    pub(crate) changes_certificates: Certificates,
-        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy
-        | Membership | Recover | RestoreKeys | Urls | Auth | Tools | Install;
+    changes_certificates: Certificates,
+        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | MoveData | Downgrade | Backup | Rollback | Restore | Destroy
+        | Membership | Recover | RestoreKeys | Urls | Auth | Tools | NotifyClients | EditKubeadmConfig | Install;
     /// The cluster does not exist before the run.
-    pub(crate) creates_cluster: Create,
-        not Restart | Reboot | Defrag | NothingToDo | Upgrade | Downgrade | Backup | Rollback | Restore | Destroy | Certificates
-        | Membership | Recover | RestoreKeys | Urls | Auth | Tools | Install;
+    creates_cluster: Create,
+        not Restart | Reboot | Defrag | NothingToDo | Upgrade | MoveData | Downgrade | Backup | Rollback | Restore | Destroy
+        | Certificates | Membership | Recover | RestoreKeys | Urls | Auth | Tools | NotifyClients | EditKubeadmConfig | Install;
     /// The run also works on empty hosts.
-    pub(crate) may_create_cluster: Create | Restore,
-        not Restart | Reboot | Defrag | NothingToDo | Upgrade | Downgrade | Backup | Rollback | Destroy | Certificates
-        | Membership | Recover | RestoreKeys | Urls | Auth | Tools | Install;
+    may_create_cluster: Create | Restore,
+        not Restart | Reboot | Defrag | NothingToDo | Upgrade | MoveData | Downgrade | Backup | Rollback | Destroy | Certificates
+        | Membership | Recover | RestoreKeys | Urls | Auth | Tools | NotifyClients | EditKubeadmConfig | Install;
     /// The members, their URLs or their history may differ afterwards, so the record of the cluster's identity is renewed.
-    pub(crate) changes_identity_record: Create | Rollback | Restore | Membership | Recover | Urls,
-        not Restart | Reboot | Defrag | NothingToDo | Upgrade | Downgrade | Backup | Destroy | Certificates | RestoreKeys | Auth
-        | Tools | Install;
+    changes_identity_record: Create | Rollback | Restore | Membership | Recover | Urls,
+        not Restart | Reboot | Defrag | NothingToDo | Upgrade | MoveData | Downgrade | Backup | Destroy | Certificates | RestoreKeys
+        | Auth | Tools | NotifyClients | EditKubeadmConfig | Install;
     /// The members' files may differ afterwards from what the backups record.
-    pub(crate) changes_setup: Upgrade | Downgrade | Rollback | Restore | Certificates | Membership | Recover | Urls,
-        not Restart | Reboot | Defrag | NothingToDo | Create | Backup | Destroy | RestoreKeys | Auth | Tools | Install;
+    changes_setup: Upgrade | MoveData | Downgrade | Rollback | Restore | Certificates | Membership | Recover | Urls,
+        not Restart | Reboot | Defrag | NothingToDo | Create | Backup | Destroy | RestoreKeys | Auth | Tools | NotifyClients
+        | EditKubeadmConfig | Install;
     /// No member is left after the run.
-    pub(crate) ends_cluster: Destroy,
-        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | Downgrade | Backup | Rollback | Restore | Certificates
-        | Membership | Recover | RestoreKeys | Urls | Auth | Tools | Install;
+    ends_cluster: Destroy,
+        not Restart | Reboot | Defrag | NothingToDo | Create | Upgrade | MoveData | Downgrade | Backup | Rollback | Restore
+        | Certificates | Membership | Recover | RestoreKeys | Urls | Auth | Tools | NotifyClients | EditKubeadmConfig | Install;
 }

@@ -212,7 +212,7 @@ impl super::Plan {
     /// Returns a `-replace` option for each member that the plan removes and adds again.
     pub(super) fn replace_options(&self) -> impl Iterator<Item = String> {
         let names = self.declared.members.iter().map(|member| &member.name);
-        let replaced = names.filter(|name| self.kind.only_changes_members() && self.removes_existing(name));
+        let replaced = names.filter(|name| self.kind().only_changes_members() && self.removes_existing(name));
         replaced.chain(&self.replaces_later).map(|name| format!("-replace={name}"))
     }
 
@@ -257,14 +257,15 @@ impl super::Plan {
         self.declared.members.iter().any(|member| self.has_membership_change(&member.name, disarms))
     }
 
-    /// Returns the options that make `recover` choose the same survivor again.
-    pub(super) fn recover_options(&self) -> impl Iterator<Item = String> {
-        let from = self.survivor().or_else(|| self.moves_back());
-        let lost = self.membership_changes().flat_map(|(_, change)| match change {
+    pub(crate) fn recovers_from(&self) -> Option<&MemberName> {
+        self.survivor().or_else(|| self.moves_back())
+    }
+
+    pub(crate) fn lost_members(&self) -> impl Iterator<Item = &MemberName> {
+        self.membership_changes().flat_map(|(_, change)| match change {
             MembershipChange::ForceNewCluster { lost, .. } => lost.as_slice(),
             _ => &[],
-        });
-        from.map(|name| format!("-from={name}")).into_iter().chain(lost.map(|name| format!("-lost={name}")))
+        })
     }
 
     pub(crate) fn has_membership_change(

@@ -15,6 +15,7 @@ mod rehearsal;
 mod restore;
 mod stage;
 mod tools;
+mod work;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -39,6 +40,7 @@ pub use restore::{Proof, RestoreAction, RestoreMember, RestoreSource, SavedV2, S
 use serde::{Deserialize, Serialize};
 pub(crate) use stage::StageSubject;
 pub(crate) use tools::{ToolChange, ToolSource};
+pub(crate) use work::{MoveOperation, PlanKind, Work};
 
 pub use crate::diff::auth::AuthChange;
 pub use crate::diff::certificates::CertificateFile;
@@ -214,7 +216,7 @@ impl Plan {
             return true;
         }
         let reached = self.summary.from.clone().filter(|from| {
-            from.minor() == minor && (!self.kind.is_phase_of_apply() || self.kind.moves_to_declared_version())
+            from.minor() == minor && (!self.kind().is_phase_of_apply() || self.kind().moves_to_declared_version())
         });
         // A restart that prepares the next rung counts as part of that rung.
         let only_restarts = self.summary.from.as_ref() == Some(&self.summary.to) && !self.later.is_empty();
@@ -274,7 +276,7 @@ impl Plan {
 
     /// Returns the window outside which no member's turn may begin. A repair has none.
     pub(crate) fn window(&self) -> Option<&crate::spec::maintenance::Window> {
-        let is_routine = self.is_unattended && !self.kind.changes_members() && !self.ignores_window;
+        let is_routine = self.is_unattended && !self.kind().changes_members() && !self.ignores_window;
         if !is_routine {
             return None;
         }
@@ -287,7 +289,7 @@ impl Plan {
 
     /// Whether the plan only finishes turns that earlier runs have left.
     pub(crate) fn only_ends_turns(&self) -> bool {
-        self.client_urls.is_none() && self.steps().any(|step| matches!(step.action, Action::EndTurn { .. }))
+        self.all_work().any(|work| matches!(work, Work::EndTurn(..)))
     }
 
     /// Returns whether any step stages a release on a host.
@@ -385,7 +387,7 @@ impl Plan {
     /// Returns the `quorate` arguments that finish an interrupted run of this plan.
     pub fn finished_by(&self) -> Vec<String> {
         // `maintain` does not try a failed replacement again.
-        if self.is_unattended && !self.kind.changes_members() {
+        if self.is_unattended && !self.kind().changes_members() {
             return vec!["maintain".to_owned()];
         }
         let copy_options = self.copy.as_ref().map(|copy| copy.options(&self.cluster)).unwrap_or_default();
@@ -419,7 +421,8 @@ impl Plan {
             .chain(backup)
             .chain(self.restored_keys().into_iter().flat_map(KeyRestore::arguments))
             .chain(self.replace_options())
-            .chain(self.recover_options())
+            .chain(self.recovers_from().map(|name| format!("-from={name}")))
+            .chain(self.lost_members().map(|name| format!("-lost={name}")))
             .collect()
     }
 
@@ -437,7 +440,7 @@ impl Plan {
         let loses_writes = self.warnings.iter().any(|note| note.is(PlanRule::WritesLost));
         if self.steps().any(cancels) {
             args.push("-cancel".to_owned());
-        } else if self.kind.rolls_back() && loses_writes {
+        } else if self.kind().rolls_back() && loses_writes {
             args.push("-points".to_owned());
         }
         args

@@ -13,7 +13,7 @@ use crate::plan::base::draft::{Draft, edit_steps};
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::base::transition;
-use crate::plan::model::{Action, ClientUrlChange, Gate, HookCall, Kind, MembershipChange, Plan, StageSubject, Step};
+use crate::plan::model::{Action, ClientUrlChange, Gate, HookCall, MembershipChange, Plan, PlanKind, Step};
 use crate::spec::hooks::{Hook, HookPoint, RollingOperation};
 use crate::units::MemberName;
 
@@ -154,7 +154,7 @@ fn call(input: &Input<'_>, member: &MemberName, change: &ClientUrlChange) -> Act
         operation: RollingOperation::Urls,
         client_urls: Some(Box::new(change.clone())),
     };
-    Action::EndTurn { member: member.clone(), hooks: hooks(input).into_iter().map(call).collect() }
+    Action::notify_clients(member, hooks(input).into_iter().map(call).collect())
 }
 
 /// Returns what the hooks have yet to hear once the plan has run.
@@ -173,8 +173,8 @@ pub(in crate::plan) fn continue_from(plan: &mut Plan, known: &ClientUrls) {
         change.old.clone_from(known);
     }
     let mut actions = plan.rungs.iter_mut().flat_map(|rung| &mut rung.steps).map(|step| &mut step.action);
-    if let Some(Action::EndTurn { hooks, .. }) = actions.find(|action| action.client_url_change().is_some()) {
-        hooks.iter_mut().flat_map(|call| &mut call.client_urls).for_each(|change| change.old.clone_from(known));
+    if let Some(action) = actions.find(|action| action.client_url_change().is_some()) {
+        action.hooks_mut().into_iter().flat_map(|call| &mut call.client_urls).for_each(|it| it.old.clone_from(known));
     }
 }
 
@@ -189,7 +189,10 @@ pub(crate) fn plan(input: &Input<'_>, change: ClientUrlChange) -> Option<Plan> {
     let hooks = call(input, members.first()?, &change);
     let serving = Gate::Serving { members, within: input.cluster.rollout.gate_timeout };
     let step = Step::new(hooks, "the clients may have an outdated list").before(vec![serving]);
-    let plan =
-        Draft::at(Kind::Tools, version).steps(vec![step], Vec::new()).finish(input, &survey, Findings::default());
-    Some(Plan { client_urls: Some(change), ..plan }.about(StageSubject::Clients))
+    let plan = Draft::at(PlanKind::NotifyClients, version).steps(vec![step], Vec::new()).finish(
+        input,
+        &survey,
+        Findings::default(),
+    );
+    Some(Plan { client_urls: Some(change), ..plan })
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::plan::base::findings::Findings;
-use crate::plan::model::{Action, HookCall, Kind, MemberAction, Operation, Plan, Refusal, Step};
+use crate::plan::model::{Action, HookCall, MemberAction, Operation, Plan, PlanKind, Refusal, Step};
 use crate::plan::rules::PlanRule;
 use crate::spec::hooks::{Hook, HookPoint, RollingOperation};
 use crate::units::{MemberName, Problem};
@@ -14,11 +14,12 @@ pub(in crate::plan) fn attach(plan: &mut Plan) {
     if plan.tolerates_no_space() {
         return;
     }
+    let kind = plan.kind();
     let hooks = &plan.declared.hooks;
     let later_rungs = plan.later.iter_mut().map(|later| &mut later.rung);
     for step in plan.rungs.iter_mut().chain(later_rungs).flat_map(|rung| &mut rung.steps) {
         match &mut step.action {
-            Action::Member(action) => surround(action, hooks, plan.kind),
+            Action::Member(action) => surround(action, hooks, kind),
             Action::Defragment(action) => {
                 let points = [HookPoint::BeforeStop, HookPoint::AfterStart].into_iter();
                 action.hooks = points.flat_map(|point| calls(hooks, point, RollingOperation::Defrag)).collect();
@@ -37,9 +38,9 @@ pub(in crate::plan) fn calls(
     chosen.map(move |hook| HookCall { hook: hook.clone(), operation, client_urls: None })
 }
 
-fn surround(action: &mut MemberAction, hooks: &[Hook], kind: Kind) {
+fn surround(action: &mut MemberAction, hooks: &[Hook], kind: PlanKind) {
     let stop = action.operations.iter().position(|operation| matches!(operation, Operation::Stop { .. }));
-    if stop.is_none() && kind == Kind::Restart {
+    if stop.is_none() && kind == PlanKind::Restart {
         // An interrupted pass may have taken it out of a load balancer. These hooks come too late to prevent its start.
         action.operations.extend(calls(hooks, HookPoint::AfterStart, RollingOperation::Restart).map(Operation::Hook));
     }
@@ -49,11 +50,11 @@ fn surround(action: &mut MemberAction, hooks: &[Hook], kind: Kind) {
         return;
     }
     let operation = match kind {
-        Kind::Restart => RollingOperation::Restart,
-        Kind::Reboot => RollingOperation::Reboot,
-        Kind::Rollback => RollingOperation::Rollback,
-        Kind::Certificates => RollingOperation::Certificates,
-        Kind::Urls => RollingOperation::Urls,
+        PlanKind::Restart => RollingOperation::Restart,
+        PlanKind::Reboot => RollingOperation::Reboot,
+        PlanKind::Rollback => RollingOperation::Rollback,
+        PlanKind::Certificates => RollingOperation::Certificates,
+        PlanKind::Urls => RollingOperation::Urls,
         _ if action.from < action.to => RollingOperation::Upgrade,
         _ if action.from > action.to => RollingOperation::Downgrade,
         _ => RollingOperation::Settings,
@@ -68,14 +69,14 @@ fn surround(action: &mut MemberAction, hooks: &[Hook], kind: Kind) {
 /// Returns the `before_job` hooks to ask, for each member that the job works on.
 pub(crate) fn before_job(plan: &Plan) -> Vec<(&MemberName, HookCall)> {
     let is_repair = plan.tolerates_no_space() || plan.corrects_voters;
-    let operation = match plan.kind {
-        Kind::Membership if plan.is_unattended => RollingOperation::Replace,
-        Kind::Certificates if plan.is_unattended => RollingOperation::Certificates,
+    let operation = match plan.kind() {
+        PlanKind::Membership if plan.is_unattended => RollingOperation::Replace,
+        PlanKind::Certificates if plan.is_unattended => RollingOperation::Certificates,
         // A person's repair must not depend on a hook.
         _ if plan.only_ends_turns() || (is_repair && !plan.is_unattended) => return Vec::new(),
-        Kind::Restart => RollingOperation::Restart,
-        Kind::Reboot => RollingOperation::Reboot,
-        Kind::Defrag => RollingOperation::Defrag,
+        PlanKind::Restart => RollingOperation::Restart,
+        PlanKind::Reboot => RollingOperation::Reboot,
+        PlanKind::Defrag => RollingOperation::Defrag,
         _ => return Vec::new(),
     };
     let only_starts = |step: &&Step| match &step.action {
@@ -83,7 +84,7 @@ pub(crate) fn before_job(plan: &Plan) -> Vec<(&MemberName, HookCall)> {
         action => matches!(action, Action::StartTogether { .. }),
     };
     // A member that is down is started first, which is a repair too.
-    if plan.steps().any(|step| only_starts(&step)) && !plan.is_unattended && plan.kind == Kind::Restart {
+    if plan.steps().any(|step| only_starts(&step)) && !plan.is_unattended && plan.kind() == PlanKind::Restart {
         return Vec::new();
     }
     let members: BTreeSet<_> =

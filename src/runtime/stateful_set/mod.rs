@@ -15,9 +15,10 @@ use super::{
     RetiredService, Room, RuntimeError, Site, StartOutcome, Started, StopOutcome, Templates, Trial, TrialOutcome,
     scripts,
 };
+use crate::clock::TimedWait;
 use crate::facts::pod::POD_PID;
 use crate::knowledge::{fatal_message, peer_error};
-use crate::kubernetes::{ContainerRun, Helper, KubeError, SetPod, Wait};
+use crate::kubernetes::{ContainerRun, Helper, KubeError, SetPod};
 use crate::runtime::HostCall;
 use crate::units::host_text::sanitize_line;
 
@@ -81,7 +82,7 @@ impl SetMember<'_> {
     }
 
     async fn watch_pod(&self, options: &[String], watch: Duration) -> Result<StartOutcome, KubeError> {
-        let wait = Wait::up_to(START_TIMEOUT + watch);
+        let wait = TimedWait::up_to(START_TIMEOUT + watch);
         let is_joining = !options.is_empty();
         let mut running_since = None;
         loop {
@@ -108,7 +109,7 @@ impl SetMember<'_> {
                 }
             }
             let never_started = running_since.is_none() && wait.elapsed() > START_TIMEOUT;
-            if never_started || wait.pause(String::new).await.is_err() {
+            if never_started || wait.pause_or(String::new).await.is_err() {
                 return Ok(StartOutcome::Died(self.death(&pod).await));
             }
         }

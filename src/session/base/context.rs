@@ -4,12 +4,11 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, OnceLock};
 
-use super::backups_by_name;
 use super::choose::{alternatives, choose_cluster};
 use super::error::SessionError;
 use super::lock_wait::LockWait;
 use super::registry::Registry;
-use super::secrets;
+use super::{backups_by_name, secrets};
 use crate::facts::identity::IdentityRecord;
 use crate::knowledge::{Knowledge, KnowledgeError};
 use crate::plan::model::Plan;

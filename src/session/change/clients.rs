@@ -22,7 +22,7 @@ impl Session {
     ) -> Result<Ending, F::Error> {
         let stop = frontend.stop_signal()?;
         let ending = self.run_plan(&plan, live, Completed::default(), stop.clone(), frontend).await?;
-        let may_owe = plan.client_urls.is_some() || plan.kind.restores() || plan.kind.recovers();
+        let may_owe = plan.client_urls.is_some() || plan.kind().restores() || plan.kind().recovers();
         if ending != Ending::Succeeded || !may_owe {
             return Ok(ending);
         }
@@ -36,7 +36,7 @@ impl Session {
     pub(in crate::session) fn note_former_client_urls(&self, plan: &mut Plan, opened: &Opened, inventory: &Inventory) {
         let input = self.plain_input(inventory);
         let is_rebuilt = |view: &MemberView| !view.has_data() || view.unfinished_rebuild().is_some();
-        if !plan.kind.restores() || !clients::has_hooks(&input) || !inventory.members.iter().any(is_rebuilt) {
+        if !plan.kind().restores() || !clients::has_hooks(&input) || !inventory.members.iter().any(is_rebuilt) {
             return;
         }
         let own_backup = opened.stored().filter(|backup| self.backup_scope().may_own(&backup.manifest));

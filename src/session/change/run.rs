@@ -63,10 +63,10 @@ impl Session {
         Box::pin(self.mark_before_run(plan, live, &id, events)).await?;
         // The run may have begun a branch.
         world.backup_scope = self.backup_scope();
-        if plan.kind.changes_setup() {
+        if plan.kind().changes_setup() {
             self.note_setup_change(Some(&id));
         }
-        if !plan.kind.only_reads() {
+        if !plan.kind().only_reads() {
             self.update_ledger();
         }
         let run = self.state.begin_run_as(&id, plan)?;
@@ -96,7 +96,7 @@ impl Session {
             Box::pin(self.mark_after_run(plan, live, &run.id, events)).await;
             self.report_lost_passwords(plan, live, events).await;
         }
-        if plan.kind.changes_setup() && matches!(ending, Ending::Succeeded | Ending::Held { .. }) {
+        if plan.kind().changes_setup() && matches!(ending, Ending::Succeeded | Ending::Held { .. }) {
             Box::pin(self.renew_setup(live, observed.as_ref(), events)).await;
         }
         Box::pin(self.connector().finish_run(live, ending == Ending::Succeeded, events)).await?;
@@ -127,7 +127,7 @@ impl Session {
         run: impl Future<Output = Result<Ending, ExecuteError>>,
     ) -> Result<(Ending, Option<Inventory>), ExecuteError> {
         // Only a person can accept what was changed by hand.
-        if plan.kind.is_only_a_client() || (plan.is_unattended && !plan.kind.changes_members()) {
+        if plan.kind().is_only_a_client() || (plan.is_unattended && !plan.kind().changes_members()) {
             return Ok((run.await?, None));
         }
         let mut run = std::pin::pin!(run);
@@ -158,8 +158,9 @@ impl Session {
     /// Returns the members as the run has left them. A membership change leaves most of them as the plan found them.
     async fn observe_after(&self, plan: &Plan, live: &Live) -> Inventory {
         let mut hosts = live.hosts.clone();
-        hosts
-            .retain(|name, _| !plan.kind.only_changes_members() || plan.adds(name) || plan.edits_initial_cluster(name));
+        hosts.retain(|name, _| {
+            !plan.kind().only_changes_members() || plan.adds(name) || plan.edits_initial_cluster(name)
+        });
         let mut inventory = self.observe_again(Purpose::Check, &self.cluster, &hosts).await.inventory;
         let is_unchanged = |name: &MemberName| {
             !hosts.contains_key(name) && !plan.removes(name) && !self.is_absent(name) && !plan.is_unattended
@@ -175,15 +176,15 @@ impl Session {
         for declared in &cluster.members {
             let host = live.observation.inventory.member(&declared.name).and_then(|view| view.host.known());
             let etcd = live.observation.inventory.member(&declared.name).and_then(|view| view.etcd.known());
-            if ((plan.kind.recovers() || matches!(plan.subject(), StageSubject::Start | StageSubject::Clients))
+            if ((plan.kind().recovers() || matches!(plan.subject(), StageSubject::Start | StageSubject::Clients))
                 && host.is_none())
-                || ((plan.kind.is_only_a_client() || live.observation.inventory.access() == MemberAccess::EtcdApi)
+                || ((plan.kind().is_only_a_client() || live.observation.inventory.access() == MemberAccess::EtcdApi)
                     && etcd.is_none())
             {
                 continue;
             }
             let mut member = match self.member_world(live, &declared.name) {
-                Err(_) if plan.kind.is_only_a_client() && plan.backup_member().as_ref() != Some(&declared.name) => {
+                Err(_) if plan.kind().is_only_a_client() && plan.backup_member().as_ref() != Some(&declared.name) => {
                     continue;
                 }
                 member => member?,
@@ -202,7 +203,7 @@ impl Session {
                 member.client = client;
             }
             if let Some(facts) = &member.facts
-                && let Some(planned) = plan.moves_in(0).find(|planned| planned.member == declared.name)
+                && let Some(planned) = plan.move_of(&declared.name)
                 && let Some(client) = following_data(
                     &member.client,
                     &member.host,
@@ -230,7 +231,7 @@ impl Session {
             // A run that takes no backup must work while their store is down.
             needed_backups: match plan.backup_member() {
                 Some(_) => {
-                    let scheduled_at = plan.kind.only_reads().then(Timestamp::now);
+                    let scheduled_at = plan.kind().only_reads().then(Timestamp::now);
                     records::needed_backups(&self.state, &self.cluster, &self.backup_scope(), scheduled_at)?
                         .into_iter()
                         .chain(source)
@@ -349,7 +350,7 @@ pub(in crate::session) fn client(live: &Live, name: &MemberName) -> Result<Clien
 /// comparisons follow it, or the comparison that ends a membership change.
 fn last_to_change_hosts(plan: &Plan) -> Option<StepId> {
     let steps: Vec<_> = plan.steps().collect();
-    if plan.kind.only_changes_members() {
+    if plan.kind().only_changes_members() {
         return steps.last().filter(|step| matches!(step.action, Action::CompareData { .. })).map(|step| step.id);
     }
     let last = steps.iter().rfind(|step| !matches!(step.action, Action::CompareData { .. }))?;

@@ -335,7 +335,7 @@ pub(in crate::session) fn newest_backup(inventory: &Inventory) -> Result<Option<
 }
 
 fn is_routine(plan: &Plan) -> bool {
-    plan.is_unattended && !plan.kind.changes_members()
+    plan.is_unattended && !plan.kind().changes_members()
 }
 
 fn outcome(run: &StoredRun, is_under_way: bool) -> RunOutcome {

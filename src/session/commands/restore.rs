@@ -22,8 +22,7 @@ use crate::plan::model::{
 };
 use crate::plan::preconditions::checks::external::HostCommand;
 use crate::plan::preconditions::identity::{Intent, branches, check_source};
-use crate::plan::preconditions::origin;
-use crate::plan::preconditions::provenance;
+use crate::plan::preconditions::{origin, provenance};
 use crate::plan::rules::PlanRule;
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;

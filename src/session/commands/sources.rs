@@ -6,12 +6,11 @@ use crate::backup::log::{ChangeLog, LogError, Restorable, Route, Target, parse_r
 use crate::backup::{self, BackupError, BackupScope, Identities, Opened, Repository, StoredBackup};
 use crate::execute::event::Event;
 use crate::plan::commands::rebuild::copy;
-use crate::plan::model::StepId;
+use crate::plan::model::{PlanKind, StepId};
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
 use crate::spec::model::StoreLocation;
-use crate::units::Bytes;
-use crate::units::{Hinted, Timestamp};
+use crate::units::{Bytes, Hinted, Timestamp};
 
 /// What to restore from.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -147,7 +146,9 @@ impl Session {
             return self.replay(&log, |log| log.route_from(id.base, Target::Revision(id.revision)), events).await;
         }
         let recorded = self.state.run_ids()?.iter().rev().find_map(|run| {
-            self.state.run_head(run).filter(|head| head.cluster == self.cluster.name && !head.kind.only_reads())?;
+            self.state
+                .run_head(run)
+                .filter(|head| head.cluster == self.cluster.name && !PlanKind::from(head.kind).only_reads())?;
             let plan = self.state.run(run).ok()?.plan.ok()?;
             let backup = plan.restored_from().filter(|backup| backup.id == backup_ref)?;
             let is_elsewhere = backup.path != policy.dir.join(backup_ref);

@@ -1,7 +1,8 @@
 //! Completes a generated spec under `unlisted_members = "remove"`: waits for its new hosts, and finds the members that it has dropped.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
+use crate::clock::TimedWait;
 use crate::execute::event::Event;
 use crate::facts::inventory::{Inventory, ListedMember};
 use crate::facts::survey::Survey;
@@ -71,12 +72,10 @@ impl Session {
     /// A new machine may deny the login until cloud-init has installed its keys, and lack its data disk until that has finished.
     async fn await_hosts(&self, members: Vec<Member>, events: Events<'_>) {
         let mut waiting = Cluster { members, absent: Vec::new(), ..self.cluster.clone() };
-        let started = Instant::now();
         let timeout = self.cluster.rollout.ready_timeout;
+        let mut wait = TimedWait::up_to(timeout.duration()).every(RETRY_DELAY);
         let mut next_report = Duration::ZERO;
-        while started.elapsed() < timeout.duration()
-            && !waiting.members.iter().filter_map(Member::ssh).any(is_password_rejected)
-        {
+        while wait.next_attempt().await && !waiting.members.iter().filter_map(Member::ssh).any(is_password_rejected) {
             let mut reasons = Vec::new();
             for (name, host) in self.connect_without_locks(&waiting).await {
                 match host {
@@ -90,13 +89,12 @@ impl Session {
             if reasons.is_empty() {
                 return;
             }
-            if started.elapsed() >= next_report {
+            if wait.elapsed() >= next_report {
                 events(Event::Notice {
                     text: format!("waiting up to {timeout} for new hosts: {}", reasons.join("; ")),
                 });
                 next_report += REPORT_INTERVAL;
             }
-            tokio::time::sleep(RETRY_DELAY).await;
         }
     }
 }

@@ -72,7 +72,7 @@ impl Session {
     /// Observes the cluster that a failed run has left, and puts the cures of its causes before the run's own hints.
     pub(in crate::session) async fn diagnose_failure(&self, plan: &Plan, live: &Live, ending: &mut Ending) {
         let Ending::Failed { reason, .. } = ending else { return };
-        if !plan.kind.is_phase_of_apply() && !plan.kind.is_maintenance() {
+        if !plan.kind().is_phase_of_apply() && !plan.kind().is_maintenance() {
             return;
         }
         // Without a link, every host would look dead.

@@ -1,9 +1,10 @@
 //! Settles the restart timers of earlier runs before anything is observed, so that none starts a member behind this run's back.
 
 use std::sync::PoisonError;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use super::connect::{HostLocks, Hosts};
+use crate::clock::TimedWait;
 use crate::erased::join_all;
 use crate::execute::event::Event;
 use crate::host::Host;
@@ -73,12 +74,11 @@ impl Session {
 
 async fn await_health(cluster: &Cluster, member: &Member, host: &Host, options: &ObserveOptions<'_>) {
     let host = Ok(host.clone());
-    let since = Instant::now();
-    while since.elapsed() < MAX_START_WAIT {
+    let mut wait = TimedWait::up_to(MAX_START_WAIT).every(POLL_INTERVAL);
+    while wait.next_attempt().await {
         let observed = observe_member_for(Purpose::Check, cluster, member, &host, &[], options).await;
         if observed.view.etcd.known().is_some_and(|etcd| etcd.unhealthy.is_none()) {
             return;
         }
-        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }

@@ -156,12 +156,12 @@ impl Session {
         };
         let accesses = || world.members.values().filter_map(|member| member.client.tls());
         let lacks_identity = accesses().any(|access| access.cert_pem.is_none());
-        if !plan.kind.changes_certificates() && !plan.creates_members() && !plan.certifies() && !lacks_identity {
+        if !plan.kind().changes_certificates() && !plan.creates_members() && !plan.certifies() && !lacks_identity {
             return Ok(());
         }
         let authorities = self.authorities(policy, &live.hosts).await?;
         // These are planned without the block, but the members that they create get its CAs.
-        if (plan.kind.recovers() || plan.kind.restores())
+        if (plan.kind().recovers() || plan.kind().restores())
             && plan.creates_members()
             && let Some(observed) = self.observe_certificates(live, &[]).await?
         {
@@ -193,7 +193,7 @@ impl Session {
                 .map(|new| new.certificate.clone())
                 .or_else(|| authority.renew(own, &[], now).ok())
         };
-        let may_renew = plan.kind.changes_certificates() && self.cluster.client.cert.is_none();
+        let may_renew = plan.kind().changes_certificates() && self.cluster.client.cert.is_none();
         let adapt = |access: &mut TlsAccess| {
             access.also_trust(&to_pem(&authority.declared));
             if let Some(fallback) = fallback.as_ref()

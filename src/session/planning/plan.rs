@@ -91,7 +91,7 @@ impl Session {
         self.warn_if_partly_destroyed(&mut plan, &live);
         self.warn_of_undone_runs(&mut plan, &live.observation.inventory);
         self.warn_of_pending_work(&mut plan);
-        if !plan.kind.changes_members() {
+        if !plan.kind().changes_members() {
             self.drop_absent(&mut live);
         }
         Ok(Planned { plan: self.with_adjusted_estimates(plan), live })
@@ -131,8 +131,8 @@ impl Session {
     pub(in crate::session) fn with_adjusted_estimates(&self, mut plan: Plan) -> Plan {
         // The pace of these runs says nothing about the version changes that they forecast.
         if plan.is_empty()
-            || plan.kind.changes_members()
-            || (plan.kind.is_phase_of_apply() && plan.kind.is_maintenance())
+            || plan.kind().changes_members()
+            || (plan.kind().is_phase_of_apply() && plan.kind().is_maintenance())
         {
             return plan;
         }
@@ -166,11 +166,11 @@ impl Session {
     /// Observes the cluster for a saved plan, and refuses the plan if its basis has changed.
     pub async fn reopen(&self, saved: &Plan, events: Events<'_>) -> Result<Live, SessionError> {
         self.check_declares(saved)?;
-        let scope = if saved.kind.changes_members() { Scope::Membership } else { Scope::Present };
+        let scope = if saved.kind().changes_members() { Scope::Membership } else { Scope::Present };
         let had_hosts = saved.basis.members.values().any(|member| member.binary_path.is_some());
         let needs_files = if had_hosts { NeedsFiles::Yes } else { NeedsFiles::No };
         let mut live = self.observe_with(needs_files, Purpose::Plan, scope, Toggle::Off).await?;
-        if saved.kind.rolls_back() {
+        if saved.kind().rolls_back() {
             live.intent = rollback_intent(saved.steps().any(|step| matches!(step.action, Action::ReplaceData(_))));
         }
         self.require_identity(&live, live.intent)?;
@@ -187,7 +187,7 @@ impl Session {
         let wanted = saved.releases.iter().map(|pin| (pin.version.clone(), pin.arch.clone())).collect();
         let changed = |input: &Input<'_>, gathered: &Gathered| {
             // The cluster may only appear to be absent, because a disk is missing.
-            if saved.kind.creates_cluster() {
+            if saved.kind().creates_cluster() {
                 refused_anyway(refused_creation(input))?;
                 let is_meant = |note: &Note| note.is(PlanRule::ClusterIsNew) || note.is(PlanRule::CreatedAgain);
                 identity::check_creation(input, saved.warnings.iter().any(is_meant))?;

@@ -73,7 +73,8 @@ pub fn changes<P: Borrow<Plan>, L: Borrow<[Line]>>(
     for (id, plan, lines) in newest_first {
         let plan: &Plan = plan.borrow();
         let lines: &[Line] = lines.borrow();
-        if plan.cluster != *cluster || !plan.kind.moves_to_declared_version() || !started_version_change(plan, lines) {
+        if plan.cluster != *cluster || !plan.kind().moves_to_declared_version() || !started_version_change(plan, lines)
+        {
             continue;
         }
         let Some(found) = change_record(&id, plan, lines) else { continue };
@@ -125,7 +126,7 @@ fn change_record(run: &str, plan: &Plan, lines: &[Line]) -> Option<LastRun> {
     let binaries: BTreeMap<MemberName, Sha256> =
         changed.iter().filter_map(|action| Some((action.member.clone(), action.binary.old_sha256?))).collect_map();
     let from = changed.iter().map(|action| &action.from);
-    let from = if plan.kind.downgrades() { from.max() } else { from.min() };
+    let from = if plan.kind().downgrades() { from.max() } else { from.min() };
     Some(LastRun {
         run: run.to_owned(),
         from: from?.clone(),

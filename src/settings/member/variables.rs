@@ -128,7 +128,7 @@ impl Rewriter<'_> {
         let Some(&file) = self.of_kind(SettingsKind::Environment).last() else { return false };
         // An argument would replace the command of the image, in a pod that has none.
         let is_pod_without_arguments =
-            self.facts.container.is_some() && self.of_kind(SettingsKind::Arguments).is_empty();
+            self.facts.is_launched_by_engine() && self.of_kind(SettingsKind::Arguments).is_empty();
         let is_behind_shell =
             command.is_ok_and(|command| command.is_behind_shell() && !from_variables::uses(&command, &name));
         let is_added = (is_pod_without_arguments || is_behind_shell)
@@ -201,7 +201,7 @@ impl Rewriter<'_> {
             let text = match (kind, self.container_file()) {
                 (SettingsKind::Unit, _) => unit_variables::edited(text, &changes),
                 (_, Some((index, own))) if index == file => own.and_then(|own| own.with_variables(&changes)),
-                _ if needs_quotes && self.facts.container.is_some() => {
+                _ if needs_quotes && self.facts.is_launched_by_engine() => {
                     Err("the value needs quotes, which a container's environment file does not have".to_owned())
                 }
                 _ => environment::edited(text, &changes),

@@ -10,6 +10,7 @@ use crate::spec::rule::SpecRule;
 use crate::spec::section::{Placed, Schema, Section};
 use crate::spec::source::FileId;
 use crate::spec::text;
+use crate::units::is_account_name;
 
 pub const SYSTEMD: Schema = Schema { attributes: &["unit", "adopt", "bin_dir", "user", "store_dir"], blocks: &[] };
 const PROCESS: Schema = Schema { attributes: &["dir"], blocks: &[] };
@@ -17,7 +18,6 @@ pub const UNIT: &str = "etcd.service";
 const BIN_DIR: &str = "/usr/local/bin";
 const USER: &str = "etcd";
 const MAX_UNIT_LEN: usize = 255;
-const MAX_USER_LEN: usize = 32;
 
 pub fn default() -> Runtime {
     Runtime::Systemd(Systemd {
@@ -130,16 +130,13 @@ pub fn unit(section: &Section, cx: &mut Cx) -> Option<Placed<String>> {
     }
 }
 
-/// Validates a user name by the rules of `useradd`.
 fn check_user(user: Placed<String>, cx: &mut Cx) -> Option<String> {
     let Placed { value, site } = user;
-    let has_valid_start = value.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_');
-    let plain = value.chars().all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c));
-    if has_valid_start && plain && value.len() <= MAX_USER_LEN {
+    if is_account_name(&value) {
         return Some(value);
     }
     let detail = format!(
-        "{} is not a valid user name. Use at most {MAX_USER_LEN} letters, digits, \"-\" and \"_\", starting with a \
+        "{} is not a valid user name. Use at most 32 letters, digits, \"-\" and \"_\", starting with a \
          letter.",
         text::quoted(&value)
     );

@@ -4,16 +4,14 @@ use std::collections::BTreeSet;
 
 use crate::facts::inventory::ListedMember;
 use crate::facts::settings::{SettingsChange, SettingsKind, top_level_key};
-use crate::plan::model::StageSubject;
-use crate::plan::model::{Action, CheckOutcome, Foreseen, GoesOn, NoReturn, Note, Plan, Rung, Step};
+use crate::plan::model::{Action, CheckOutcome, Foreseen, GoesOn, NoReturn, Note, Plan, PlanKind, Rung, Step};
 use crate::plan::rules::PlanRule;
 use crate::units::escape::escape;
 use crate::units::{MemberName, Span};
 use crate::view::plans::actions::member::installed_paths;
 use crate::view::plans::actions::{
-    Description, Marker, auth, certificates, describe, keys, membership, role_name, space, tools,
+    Description, Marker, auth, certificates, describe, followers, keys, membership, moves, role_name, space, tools,
 };
-use crate::view::plans::actions::{followers, moves};
 use crate::view::plans::first_member::pause_line;
 use crate::view::plans::merge::merged_notes;
 use crate::view::plans::plan::{alone, last_line, mixed_versions, step_after_no_return, unresponsive, version_path};
@@ -100,16 +98,16 @@ pub(crate) fn stage_text(plan: &Plan, completed: usize, shown: &[Note], style: S
 fn cluster_line(plan: &Plan) -> String {
     let summary = &plan.summary;
     let members = count(summary.members, "member", "members");
-    if plan.kind.creates_cluster() {
+    if plan.kind().creates_cluster() {
         return format!("Cluster {}: new, {members}", plan.cluster);
     }
     let down = unresponsive(plan);
-    let listed_members = if plan.kind.changes_members() { summary.members } else { plan.basis.members.len() };
+    let listed_members = if plan.kind().changes_members() { summary.members } else { plan.basis.members.len() };
     let is_up = |entry: &&ListedMember| {
         plan.basis.members.values().any(|member| member.server_version.is_some() && member.member_id == Some(entry.id))
     };
     // The member list may have entries that never started, or whose hosts the spec no longer names.
-    let up = match plan.kind.only_changes_members() {
+    let up = match plan.kind().only_changes_members() {
         true => plan.basis.member_list.iter().filter(is_up).count(),
         false => listed_members.saturating_sub(down.len()),
     };
@@ -173,7 +171,7 @@ fn write_members(page: &mut Page, indent: usize, plan: &Plan) {
 
 fn write_version(page: &mut Page, plan: &Plan) {
     let path = version_path(plan);
-    if plan.kind.creates_cluster() {
+    if plan.kind().creates_cluster() {
         write_attribute(page, 2, "+", "version", &plan.summary.to.to_string());
     } else if path.len() > 1 {
         write_attribute(page, 2, "~", "version", &path.join(" -> "));
@@ -262,7 +260,7 @@ fn write_moves_and_followers(page: &mut Page, stage: &Plan) {
     if let Some(change) = stage.client_urls.as_ref().or(announced) {
         write_attribute(page, 2, "~", "clients", &format!("get {} by hook", followers::url_list(&change.new)));
     }
-    if stage.subject() == StageSubject::Kubeadm {
+    if stage.kind() == PlanKind::EditKubeadmConfig {
         for change in &stage.kubeadm_changes {
             write_attribute(page, 2, "~", "kubeadm", &followers::kubeadm_change(change));
         }

@@ -2,7 +2,7 @@
 
 use crate::execute::member::{LEADER_TRANSFER_TIMEOUT, copy_timeout};
 use crate::journal::Effect;
-use crate::plan::model::{Action, FIRST_KEY, Gate, HandOver, MemberAction, Operation, Plan, Step, Undo};
+use crate::plan::model::{Action, FIRST_KEY, Gate, HandOver, MemberAction, MoveOperation, Operation, Plan, Step, Undo};
 use crate::spec::model::OnFailure;
 use crate::units::{MemberName, Sha256, Span, Version, quorate};
 use crate::view::plans::actions::{certificates, describe, membership};
@@ -127,7 +127,7 @@ pub fn operation(operation: &Operation, action: Option<&MemberAction>) -> String
             "if it is the leader, an election follows, because this version cannot transfer leadership".to_owned()
         }
         Operation::Stop { timeout } => format!("stop it, within {}", span(*timeout)),
-        Operation::CopyDataDir { from, .. } if action.is_some_and(|action| action.from == action.to) => {
+        _ if let Some(MoveOperation::FinishCopy { from }) = action.and_then(|turn| turn.move_operation(operation)) => {
             format!("bring the copy of {from} up to date")
         }
         Operation::CopyDataDir { from, wal_dir, size } => {

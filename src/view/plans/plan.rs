@@ -1,9 +1,8 @@
 //! The detailed view of a plan (`-verbose`), and the texts that all views of a plan share.
 
-use crate::plan::model::DataMove;
-use crate::plan::model::StageSubject;
 use crate::plan::model::{
-    Action, CheckOutcome, Foreseen, GoesOn, Kind, MemberAction, NoReturn, Note, Plan, Rung, StepId, Summary,
+    Action, CheckOutcome, DataMove, Foreseen, GoesOn, MemberAction, NoReturn, Note, Plan, PlanKind, Rung, StepId,
+    Summary, Work,
 };
 use crate::spec::model::HoldPoint;
 use crate::units::Span;
@@ -45,7 +44,7 @@ pub(crate) fn verbose_plan_text(plan: &Plan, style: Style) -> String {
 
 /// The one-line summary of a plan. It ends the plan, and `apply` of a saved plan begins with it.
 pub fn last_line(plan: &Plan) -> String {
-    if plan.kind.ends_cluster() {
+    if plan.kind().ends_cluster() {
         return match plan.members_changed() {
             0 => format!("No changes. No member of cluster {} is on its hosts.", plan.cluster),
             all => {
@@ -55,7 +54,7 @@ pub fn last_line(plan: &Plan) -> String {
             }
         };
     }
-    if plan.is_empty() && plan.kind.is_only_a_client() {
+    if plan.is_empty() && plan.kind().is_only_a_client() {
         return "No changes. There is no key to write.".to_owned();
     }
     if plan.is_empty() && plan.summary.to.minor() != plan.declared.version.minor() {
@@ -103,7 +102,7 @@ pub(in crate::view) fn change_summary(plan: &Plan) -> String {
         }),
         _ => 0,
     };
-    let downgrades = plan.kind.downgrades();
+    let downgrades = plan.kind().downgrades();
     let started_down = changes(|action| action.only_starts() && action.from > action.to);
     let started_down = if downgrades { started_down } else { 0 };
     let parts: Vec<String> = [
@@ -119,7 +118,7 @@ pub(in crate::view) fn change_summary(plan: &Plan) -> String {
             "to uninstall",
         ),
         (tally(|action| usize::from(matches!(action, Action::RepairBinary(_)))), "to repair"),
-        (replaced, if plan.kind.restores() { "to restore, all at once" } else { "to roll back, all at once" }),
+        (replaced, if plan.kind().restores() { "to restore, all at once" } else { "to roll back, all at once" }),
         (
             if replaced > 0 {
                 0
@@ -135,18 +134,13 @@ pub(in crate::view) fn change_summary(plan: &Plan) -> String {
         ),
         (
             changes(|action| !action.only_starts() && action.from == action.to),
-            if plan.kind == Kind::Reboot {
-                "to reboot"
-            } else if plan.moves_data() {
-                "to move"
-            } else {
-                "to restart"
+            match plan.kind() {
+                PlanKind::Reboot => "to reboot",
+                PlanKind::MoveData => "to move",
+                _ => "to restart",
             },
         ),
-        (
-            tally(|action| usize::from(matches!(action, Action::EndTurn { .. }) && action.turn_of().is_some())),
-            "to return to service",
-        ),
+        (plan.all_work().filter(|work| matches!(work, Work::EndTurn(..))).count(), "to return to service"),
         (tally(|action| tools::members(tools::of_action(action)).len()), "to get other tools"),
     ]
     .into_iter()
@@ -160,7 +154,7 @@ pub(in crate::view) fn change_summary(plan: &Plan) -> String {
         0 => parts.join(", "),
         number => format!("{} to users and roles", count(number, "change", "changes")),
     };
-    let what = if plan.kind.changes_members() { membership::totals(plan) } else { what };
+    let what = if plan.kind().changes_members() { membership::totals(plan) } else { what };
     let what = plan.restored_keys().map_or(what, |restore| keys::totals(&restore.diff));
     if plan.later.is_empty() {
         return format!("{what}. About {}.", span(plan.summary.estimate));
@@ -190,34 +184,37 @@ fn write_head(page: &mut Page, plan: &Plan) {
 /// The cluster's name and its change of version.
 pub(in crate::view) fn title(plan: &Plan) -> String {
     let summary = &plan.summary;
-    match (&plan.kind, &summary.from) {
-        (Kind::Restart, _) if plan.only_ends_turns() => format!("Cluster {}: finish interrupted turns", plan.cluster),
-        (Kind::Restart, _) => format!("Cluster {}: restart at {}", plan.cluster, summary.to),
-        (Kind::Reboot, _) => format!("Cluster {}: reboot the hosts", plan.cluster),
-        (Kind::Defrag, _) => format!("Cluster {}: defragment at {}", plan.cluster, summary.to),
-        (Kind::Certificates, _) => format!("Cluster {}: change certificates at {}", plan.cluster, summary.to),
-        (Kind::Urls, _) => format!("Cluster {}: change URLs at {}", plan.cluster, summary.to),
-        (Kind::Auth, _) => format!("Cluster {}: change users and roles", plan.cluster),
-        _ if plan.moves_data() => format!("Cluster {}: move data at {}", plan.cluster, summary.to),
-        (Kind::Tools, _) if plan.subject() != StageSubject::Tools => {
-            format!("Cluster {}: update {}", plan.cluster, super::stages::subject_name(plan.subject()))
+    match (plan.kind(), &summary.from) {
+        (PlanKind::Restart, _) if plan.only_ends_turns() => {
+            format!("Cluster {}: finish interrupted turns", plan.cluster)
         }
-        (Kind::Tools, _) => format!("Cluster {}: update the tools to {}", plan.cluster, summary.to),
-        (Kind::RestoreKeys, _) => format!("Cluster {}: restore keys", plan.cluster),
-        (Kind::Destroy, _) => format!("Cluster {}: destroy", plan.cluster),
-        (Kind::Create, _) => format!("Cluster {}: create with etcd {}", plan.cluster, summary.to),
-        (Kind::Rollback, Some(from)) if *from == summary.to && plan.members_changed() == 0 => {
+        (PlanKind::Restart, _) => format!("Cluster {}: restart at {}", plan.cluster, summary.to),
+        (PlanKind::Reboot, _) => format!("Cluster {}: reboot the hosts", plan.cluster),
+        (PlanKind::Defrag, _) => format!("Cluster {}: defragment at {}", plan.cluster, summary.to),
+        (PlanKind::Certificates, _) => format!("Cluster {}: change certificates at {}", plan.cluster, summary.to),
+        (PlanKind::Urls, _) => format!("Cluster {}: change URLs at {}", plan.cluster, summary.to),
+        (PlanKind::Auth, _) => format!("Cluster {}: change users and roles", plan.cluster),
+        (PlanKind::MoveData, _) => format!("Cluster {}: move data at {}", plan.cluster, summary.to),
+        (PlanKind::NotifyClients, _) => format!("Cluster {}: update clients", plan.cluster),
+        (PlanKind::EditKubeadmConfig, _) => format!("Cluster {}: update kubeadm-config", plan.cluster),
+        (PlanKind::Tools, _) => format!("Cluster {}: update the tools to {}", plan.cluster, summary.to),
+        (PlanKind::RestoreKeys, _) => format!("Cluster {}: restore keys", plan.cluster),
+        (PlanKind::Destroy, _) => format!("Cluster {}: destroy", plan.cluster),
+        (PlanKind::Create, _) => format!("Cluster {}: create with etcd {}", plan.cluster, summary.to),
+        (PlanKind::Rollback, Some(from)) if *from == summary.to && plan.members_changed() == 0 => {
             format!("Cluster {}: cancel the rollback and stay at {from}", plan.cluster)
         }
-        (Kind::Rollback, Some(from)) => format!("Cluster {}: roll back from {from} to {}", plan.cluster, summary.to),
-        (Kind::Restore | Kind::Install, _) if plan.copy.is_some() => {
+        (PlanKind::Rollback, Some(from)) => {
+            format!("Cluster {}: roll back from {from} to {}", plan.cluster, summary.to)
+        }
+        (PlanKind::Restore | PlanKind::Install, _) if plan.copy.is_some() => {
             format!("Cluster {}: build a separate copy from a backup, at {}", plan.cluster, summary.to)
         }
-        (Kind::Restore | Kind::Install, _) => {
+        (PlanKind::Restore | PlanKind::Install, _) => {
             format!("Cluster {}: restore from a backup, at {}", plan.cluster, summary.to)
         }
-        (Kind::Recover, _) => format!("Cluster {}: recover from a lost quorum, at {}", plan.cluster, summary.to),
-        (Kind::Membership, _) => format!("Cluster {}: change members at {}", plan.cluster, summary.to),
+        (PlanKind::Recover, _) => format!("Cluster {}: recover from a lost quorum, at {}", plan.cluster, summary.to),
+        (PlanKind::Membership, _) => format!("Cluster {}: change members at {}", plan.cluster, summary.to),
         (_, Some(_)) if awaits_cluster_version(plan) => {
             let version = plan.basis.cluster_version.map_or_else(String::new, |minor| format!(" {minor}"));
             format!(
@@ -243,9 +240,9 @@ pub(super) fn unresponsive(plan: &Plan) -> Vec<&str> {
     let members = plan.basis.members.iter().filter(|(_, member)| member.server_version.is_none());
     // A membership change also observes the hosts of members that are not in the cluster.
     let is_listed = |name: &&str| plan.basis.member_list.iter().any(|listed| listed.name == *name);
-    let counts = |name: &&str| match plan.kind {
-        Kind::Membership => is_listed(name),
-        Kind::Recover => plan.declared.members.iter().any(|member| member.name.as_str() == *name),
+    let counts = |name: &&str| match plan.kind() {
+        PlanKind::Membership => is_listed(name),
+        PlanKind::Recover => plan.declared.members.iter().any(|member| member.name.as_str() == *name),
         _ => true,
     };
     members.map(|(name, _)| name.as_str()).filter(counts).collect()
@@ -275,8 +272,8 @@ fn creation_progress(plan: &Plan) -> String {
 pub(in crate::view) fn head_facts(plan: &Plan) -> Vec<String> {
     let summary = &plan.summary;
     let mut facts = vec![count(summary.members, "member", "members")];
-    match (plan.kind, unresponsive(plan).as_slice()) {
-        (Kind::Create, _) => facts.push(creation_progress(plan)),
+    match (plan.kind(), unresponsive(plan).as_slice()) {
+        (PlanKind::Create, _) => facts.push(creation_progress(plan)),
         (_, []) => facts.push("all respond".to_owned()),
         (_, down) => facts.push(format!("no response from {}", listed(down))),
     }

@@ -9,8 +9,7 @@ use serde_json::Value;
 use crate::execute::availability::{Answers, Measured};
 use crate::execute::event::{Event, UnexpectedLines};
 use crate::journal::{Detail, Effect, EffectResult, Ending, Entry, Line};
-use crate::plan::model::StageSubject;
-use crate::plan::model::{Action, Kind, MembershipOperation, Operation, Plan, StepId};
+use crate::plan::model::{Action, Kind, MembershipOperation, Operation, Plan, PlanKind, StageSubject, StepId};
 use crate::units::{Bytes, Fix, MemberName, RaftIndex, Revision, Version, fix, mention, quorate};
 use crate::view::again::Again;
 use crate::view::output::Output;
@@ -134,6 +133,10 @@ pub struct Failure {
 }
 
 impl RunSummary {
+    pub(crate) fn kind(&self) -> PlanKind {
+        PlanKind::from_stored(self.kind, self.subject)
+    }
+
     pub fn new(plan: &Plan, again: Again) -> Self {
         let step = |step: &crate::plan::model::Step| StepSummary {
             step: step.id,
@@ -159,7 +162,7 @@ impl RunSummary {
             drill: DrillFigures::of(plan),
             removes_copy: plan.removes_copy(),
             awaited: None,
-            only_starts: plan.kind.upgrades()
+            only_starts: plan.kind().upgrades()
                 && plan.summary.from.as_ref() == Some(&plan.summary.to)
                 && plan.steps().any(|step| matches!(step.action, Action::StartTogether { .. })),
             only_ends_turns: plan.only_ends_turns(),
@@ -172,7 +175,7 @@ impl RunSummary {
             only_moves_back: plan.moves_back().is_some(),
             only_options: plan.changes_options_alone(),
             deletes_keys: plan.steps().any(|step| matches!(step.action, Action::DeleteV2Keys { .. })),
-            still_declared: ((plan.kind.upgrades() || plan.kind.rolls_back())
+            still_declared: ((plan.kind().upgrades() || plan.kind().rolls_back())
                 && plan.later.is_empty()
                 && !plan.precedes_refusal)
                 .then(|| plan.declared.version.clone())
@@ -353,7 +356,7 @@ fn write_overview(page: &mut Page, summary: &RunSummary) {
 }
 
 fn left_on_newer_minor(plan: &Plan) -> Vec<MemberName> {
-    if !plan.kind.rolls_back() || plan.readding().is_none() {
+    if !plan.kind().rolls_back() || plan.readding().is_none() {
         return Vec::new();
     }
     let has_step = |name: &MemberName| {
@@ -379,40 +382,42 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
     };
     match &summary.ending {
         Some(Ending::Succeeded) => {
-            let what = match summary.kind {
-                _ if summary.subject == Some(StageSubject::Data) => "has its data where the spec says".to_owned(),
-                _ if summary.subject == Some(StageSubject::Clients) => "has given its URLs to the clients".to_owned(),
-                _ if summary.subject == Some(StageSubject::Kubeadm) => "is described by kubeadm-config".to_owned(),
-                Kind::Restart if summary.only_ends_turns => "has all its members back in service".to_owned(),
-                Kind::Restart if !summary.restarts_only.is_empty() => {
+            let what = match summary.kind() {
+                PlanKind::MoveData => "has its data where the spec says".to_owned(),
+                PlanKind::NotifyClients => "has given its URLs to the clients".to_owned(),
+                PlanKind::EditKubeadmConfig => "is described by kubeadm-config".to_owned(),
+                PlanKind::Restart if summary.only_ends_turns => "has all its members back in service".to_owned(),
+                PlanKind::Restart if !summary.restarts_only.is_empty() => {
                     format!("is healthy after the restart of {}", names(&summary.restarts_only))
                 }
-                Kind::Restart => "is restarted".to_owned(),
-                Kind::Reboot => "is healthy after the reboots".to_owned(),
-                Kind::Defrag => "is defragmented".to_owned(),
-                Kind::Certificates => "has its new certificate files".to_owned(),
-                Kind::Destroy if summary.removes_copy => "(the copy) is destroyed".to_owned(),
-                Kind::Destroy => "is destroyed".to_owned(),
-                Kind::Create => format!("is created at {to}"),
-                Kind::Upgrade if summary.only_starts => "is started".to_owned(),
-                Kind::Upgrade | Kind::Downgrade | Kind::NothingToDo => format!("is at {to}"),
-                Kind::Backup => "is backed up".to_owned(),
-                Kind::Urls => "has its new URLs".to_owned(),
-                Kind::Auth => "has the declared users and roles".to_owned(),
-                Kind::Tools => format!("has the tools of {to}"),
-                Kind::RestoreKeys => "has the restored keys".to_owned(),
-                Kind::Rollback if !summary.not_back.is_empty() => {
+                PlanKind::Restart => "is restarted".to_owned(),
+                PlanKind::Reboot => "is healthy after the reboots".to_owned(),
+                PlanKind::Defrag => "is defragmented".to_owned(),
+                PlanKind::Certificates => "has its new certificate files".to_owned(),
+                PlanKind::Destroy if summary.removes_copy => "(the copy) is destroyed".to_owned(),
+                PlanKind::Destroy => "is destroyed".to_owned(),
+                PlanKind::Create => format!("is created at {to}"),
+                PlanKind::Upgrade if summary.only_starts => "is started".to_owned(),
+                PlanKind::Upgrade | PlanKind::Downgrade | PlanKind::NothingToDo => format!("is at {to}"),
+                PlanKind::Backup => "is backed up".to_owned(),
+                PlanKind::Urls => "has its new URLs".to_owned(),
+                PlanKind::Auth => "has the declared users and roles".to_owned(),
+                PlanKind::Tools => format!("has the tools of {to}"),
+                PlanKind::RestoreKeys => "has the restored keys".to_owned(),
+                PlanKind::Rollback if !summary.not_back.is_empty() => {
                     format!("has all its members again, but is not back at {to} yet")
                 }
-                Kind::Rollback => format!("is back at {to}"),
-                Kind::Install => "has its members installed. The backup is not restored yet".to_owned(),
-                Kind::Restore => match &summary.drill {
+                PlanKind::Rollback => format!("is back at {to}"),
+                PlanKind::Install => "has its members installed. The backup is not restored yet".to_owned(),
+                PlanKind::Restore => match &summary.drill {
                     Some(drill) => format!("is a separate copy of {}, at {to}", drill.source),
                     None => format!("is restored, at {to}"),
                 },
-                Kind::Recover if summary.only_moves_back => "has the data back in place, but no quorum yet".to_owned(),
-                Kind::Recover => "has quorum again".to_owned(),
-                Kind::Membership => "has the declared members".to_owned(),
+                PlanKind::Recover if summary.only_moves_back => {
+                    "has the data back in place, but no quorum yet".to_owned()
+                }
+                PlanKind::Recover => "has quorum again".to_owned(),
+                PlanKind::Membership => "has the declared members".to_owned(),
             };
             (Tone::Good, format!("Done in {took}: cluster {cluster} {what}."))
         }
@@ -445,27 +450,27 @@ pub(in crate::view) fn ending_sentence(summary: &RunSummary) -> (Tone, String) {
 
 /// How to roll back a run that was paused or interrupted.
 pub(in crate::view) fn rollback_hint(summary: &RunSummary) -> Fix {
-    match (summary.kind, &summary.from) {
-        (Kind::Recover, _) => {
+    match (summary.kind(), &summary.from) {
+        (PlanKind::Recover, _) => {
             fix!("to use another member's data instead, stop all members and run ", quorate!("recover", "-from=NAME"))
         }
-        (Kind::Urls, _) => fix!("declare the previous addresses and apply. TLS between the members stays"),
-        _ if summary.subject == Some(StageSubject::Data) => crate::view::plans::actions::moves::UNDO.into(),
-        (Kind::Tools, _) if matches!(summary.subject, Some(StageSubject::Clients | StageSubject::Kubeadm)) => {
+        (PlanKind::Urls, _) => fix!("declare the previous addresses and apply. TLS between the members stays"),
+        (PlanKind::MoveData, _) => crate::view::plans::actions::moves::UNDO.into(),
+        (PlanKind::NotifyClients | PlanKind::EditKubeadmConfig, _) => {
             fix!("apply the previous spec")
         }
-        (Kind::Tools, _) => fix!("each replaced tool is kept beside the new one, as .NAME.quorate-previous"),
-        (Kind::Auth, _) => fix!("declare the previous users and roles, and apply"),
-        (Kind::Certificates, _) => {
+        (PlanKind::Tools, _) => fix!("each replaced tool is kept beside the new one, as .NAME.quorate-previous"),
+        (PlanKind::Auth, _) => fix!("declare the previous users and roles, and apply"),
+        (PlanKind::Certificates, _) => {
             fix!("declare the previous CA as ca_cert, keep the new one in trust, and apply")
         }
-        (Kind::Membership, _) => {
+        (PlanKind::Membership, _) => {
             fix!("declare the previous members and apply: a removed member joins again as a new one")
         }
-        (Kind::Destroy, _) => {
+        (PlanKind::Destroy, _) => {
             fix!("while no member has been moved aside, apply starts them again; after that, restore the final backup")
         }
-        (Kind::Downgrade, Some(from)) => {
+        (PlanKind::Downgrade, Some(from)) => {
             fix!(
                 "declare version = \"{from}\" and apply: this cancels the downgrade and upgrades the changed members again"
             )
@@ -500,7 +505,7 @@ pub(in crate::view) fn rollback_hint(summary: &RunSummary) -> Fix {
 
 /// Describes a member that was rolled back.
 pub(in crate::view) fn runs_as_before(summary: &RunSummary, member: &MemberName) -> String {
-    if matches!(summary.kind, Kind::Restart | Kind::Reboot | Kind::Certificates) {
+    if matches!(summary.kind(), PlanKind::Restart | PlanKind::Reboot | PlanKind::Certificates) {
         return format!("{member} runs again");
     }
     let what = if summary.only_options { "with its old options" } else { "its old binary" };
@@ -527,7 +532,7 @@ fn write_outcome(page: &mut Page, summary: &RunSummary, verbose: bool) {
         Some(Ending::Held { .. }) => {
             let again = summary.again.invocation();
             row(page, "continue", fix!("run ", again, ", which continues past this point"));
-            if !summary.kind.repeats_members() {
+            if !summary.kind().repeats_members() {
                 row(page, "roll back", rollback_hint(summary));
             }
         }
@@ -538,7 +543,7 @@ fn write_outcome(page: &mut Page, summary: &RunSummary, verbose: bool) {
         Some(Ending::Interrupted { .. }) => {
             let again = summary.again.invocation();
             row(page, "continue", fix!("run ", again, " to finish from the cluster's current state"));
-            if summary.kind.upgrades() {
+            if summary.kind().upgrades() {
                 row(page, "roll back", rollback_hint(summary));
             }
         }
@@ -552,7 +557,7 @@ fn write_outcome(page: &mut Page, summary: &RunSummary, verbose: bool) {
                 row(page, if index == 0 { "fix" } else { "" }, fix!(format!("{}. ", index + 1), what));
             }
         }
-        Some(Ending::Succeeded) if summary.kind.ends_cluster() => {
+        Some(Ending::Succeeded) if summary.kind().ends_cluster() => {
             let run = summary.run.as_deref().unwrap_or("RUN");
             row(page, "kept", format!("each member's data on its host, as PATH.quorate-replaced-{run}"));
             for backup in &summary.backups {
@@ -569,7 +574,7 @@ fn write_outcome(page: &mut Page, summary: &RunSummary, verbose: bool) {
                     let left = listed(&summary.not_back.iter().map(MemberName::as_str).collect::<Vec<_>>());
                     row(page, "continue", fix!("run ", rollback, " to roll back {left} too"));
                 }
-                Some(declared) if summary.kind.rolls_back() => {
+                Some(declared) if summary.kind().rolls_back() => {
                     let to = &summary.to;
                     row(
                         page,
@@ -659,8 +664,8 @@ pub(in crate::view) fn write_kept(page: &mut Page, summary: &RunSummary) {
 
 /// How to use the rollback points.
 pub(in crate::view) fn use_of_points(summary: &RunSummary) -> Fix {
-    summary.again.complete(match summary.kind {
-        Kind::Downgrade => {
+    summary.again.complete(match summary.kind() {
+        PlanKind::Downgrade => {
             fix!(
                 "To undo the downgrade, upgrade again, which loses nothing. These copies are a last resort: \
                  never restore just one"

@@ -9,7 +9,7 @@ use time::format_description::well_known::Rfc3339;
 
 use crate::execute::event::{Event, UnexpectedLines};
 use crate::journal::{Ending, Entry, Line, stop_signal};
-use crate::plan::model::{Kind, Plan};
+use crate::plan::model::{Kind, Plan, PlanKind};
 use crate::units::{Fix, fix, quorate, whole_second};
 use crate::view::again::Again;
 use crate::view::output::Output;
@@ -71,7 +71,7 @@ impl RunRecord {
         let (tone, how) = describe_state(&self.state);
         let mut how = Fix::from(how);
         if matches!(self.state, RunState::Died { .. }) {
-            match self.kind.filter(|kind| !kind.only_reads()).map(Kind::command) {
+            match self.kind.filter(|kind| !PlanKind::from(*kind).only_reads()).map(Kind::command) {
                 None | Some("apply") => how.push(fix!("; run ", quorate!("plan"), " to see the remaining work")),
                 Some(command) => how.push(fix!("; run ", quorate!(command), " to continue")),
             }
@@ -130,12 +130,13 @@ impl RunRecord {
     /// Returns whether this run completed what an earlier run of the same cluster left unfinished.
     fn finished(&self, earlier: &Self) -> bool {
         let same_target = self.cluster.is_some() && self.cluster == earlier.cluster && self.to == earlier.to;
-        if [self.kind, earlier.kind].into_iter().flatten().any(Kind::ends_cluster) {
+        let kind_of = |run: &Self| run.kind.map(PlanKind::from);
+        if [self, earlier].into_iter().filter_map(kind_of).any(PlanKind::ends_cluster) {
             let is_same = self.cluster == earlier.cluster && self.kind == earlier.kind;
             return is_same && self.has_succeeded() && !earlier.has_succeeded();
         }
-        let changes = |run: &Self| run.kind.is_some_and(|kind| !kind.only_reads() && !kind.is_maintenance());
-        let is_repeat = self.kind == earlier.kind && self.kind.is_some_and(Kind::is_maintenance);
+        let changes = |run: &Self| kind_of(run).is_some_and(|kind| !kind.only_reads() && !kind.is_maintenance());
+        let is_repeat = self.kind == earlier.kind && kind_of(self).is_some_and(PlanKind::is_maintenance);
         same_target
             && (is_repeat || changes(self) && changes(earlier))
             && self.has_succeeded()

@@ -56,7 +56,7 @@ impl Task<'_, '_> {
         } else {
             todo.push(fix!("fix that on the host of {name}; no member was changed"));
         }
-        if performer.plan.kind.recovers() {
+        if performer.plan.kind().recovers() {
             todo.push(fix!("or, to recover without {name} for now, set state = \"absent\" in its block"));
         }
         Ok(EffectResult::failure(reason, log, todo, None))
@@ -157,8 +157,8 @@ impl Task<'_, '_> {
     ) -> Performed {
         let member = self.member()?;
         let world = self.performer.world;
-        let started = world.clock.stopwatch();
         let timeout = world.cluster.rollout.ready_timeout.duration();
+        let wait = world.clock.wait_up_to(timeout).every(POLL_INTERVAL);
         (self.performer.events)(Event::slow_operation(self.step.id, format!("starting {}", self.name), Some(timeout)));
         let start = async {
             let (cursor, outcome) = join(member.runtime.log_cursor(), launch).await;
@@ -171,10 +171,9 @@ impl Task<'_, '_> {
             let mut process = None;
             while !is_ready().await {
                 let has_exited = self.has_exited(&mut process).await?;
-                if has_exited || started.elapsed() > timeout {
-                    return self.not_serving(has_exited, started.elapsed(), cursor.ok()).await;
+                if has_exited || !wait.pause().await {
+                    return self.not_serving(has_exited, wait.elapsed(), cursor.ok()).await;
                 }
-                world.clock.sleep(POLL_INTERVAL).await;
             }
             Ok(done(Detail::Started { pid }))
         };

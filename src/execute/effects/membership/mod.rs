@@ -19,7 +19,7 @@ use crate::execute::interfaces::environment::MemberHandle;
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::facts::inventory::ListedMember;
 use crate::journal::{Detail, EffectResult};
-use crate::plan::model::{Action, Gate, MembershipChange, MembershipOperation, Retirement, Step};
+use crate::plan::model::{Gate, MembershipAction, MembershipChange, MembershipOperation, Retirement, Step};
 use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
 use crate::runtime::{DataPaths, RetiredService, Room, StopOutcome};
 use crate::units::{Hinted, MemberId, MemberName};
@@ -40,11 +40,11 @@ struct Task<'t, 'w> {
 pub(super) async fn perform(
     performer: &Performer<'_>,
     step: &Step,
+    action: &MembershipAction,
     operation: MembershipOperation,
     observer: &mut Observer<'_>,
 ) -> Performed {
     use MembershipOperation as Op;
-    let Action::Membership(action) = &step.action else { return Err(step.mismatch()) };
     let voters = step.before.iter().find_map(|gate| match gate {
         Gate::Voters { members, .. } | Gate::Serving { members, .. } => Some(members.clone()),
         _ => None,
@@ -114,11 +114,10 @@ impl<'w> Task<'_, 'w> {
     }
 
     async fn transfer_leadership(&self, to: &MemberName, observer: &mut Observer<'_>) -> Performed {
-        let clock = self.performer.world.clock;
-        let started = clock.stopwatch();
+        let mut wait = self.performer.world.clock.wait_up_to(LEADER_TRANSFER_TIMEOUT).every(POLL_INTERVAL);
         let mut result = skipped("it is not the leader");
         let mut leads = false;
-        while started.elapsed() < LEADER_TRANSFER_TIMEOUT {
+        while wait.next_attempt().await {
             let observation = observer.observation(&[], false).await;
             leads = observation.leader() == Some(self.name);
             match (observation.leader(), observation.members.get(to).and_then(|observed| observed.known())) {
@@ -129,7 +128,6 @@ impl<'w> Task<'_, 'w> {
                 }
                 _ => {}
             }
-            clock.sleep(POLL_INTERVAL).await;
         }
         Err(transfer_failure(self.name, matches!(result, EffectResult::Done { .. }), leads))
     }
@@ -194,15 +192,14 @@ impl<'w> Task<'_, 'w> {
         observer: &mut Observer<'_>,
     ) -> Result<GateObservation, ExecuteError> {
         let world = self.performer.world;
-        let started = world.clock.stopwatch();
         let timeout = world.cluster.rollout.gate_timeout.duration();
+        let wait = world.clock.wait_up_to(timeout).every(POLL_INTERVAL);
         loop {
             let observation = observer.observation(&[], true).await;
             let Some(reasons) = obstacle(&observation) else { return Ok(observation) };
-            if started.elapsed() > timeout {
+            if !wait.pause().await {
                 return Err(ExecuteError::OthersUnwell { member: self.name.clone(), reasons, waited: timeout });
             }
-            world.clock.sleep(POLL_INTERVAL).await;
         }
     }
 

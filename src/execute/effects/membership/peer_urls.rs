@@ -102,8 +102,8 @@ async fn check(
 ) -> Result<(), ExecuteError> {
     let world = performer.world;
     let member = performer.world.member(name)?;
-    let started = world.clock.stopwatch();
     let timeout = world.cluster.rollout.ready_timeout.duration();
+    let wait = world.clock.wait_up_to(timeout).every(POLL_INTERVAL * 5);
     let is_hidden = |url: &str| {
         member.facts.and_then(|facts| facts.container.as_ref()).is_some_and(|container| container.hides(url))
     };
@@ -111,7 +111,7 @@ async fn check(
         for url in urls.iter().filter(|url| !is_hidden(url)) {
             while let Err(problem) = world.observer.connect_as_peer(from, url).await {
                 let has_exited = matches!(member.runtime.is_running(Digest::Skip).await, Ok(MemberNow::Stopped { .. }));
-                if has_exited || started.elapsed() > timeout {
+                if has_exited || !wait.pause().await {
                     return Err(ExecuteError::PeerUnreachable {
                         member: name.clone(),
                         from: from.clone(),
@@ -119,7 +119,6 @@ async fn check(
                         problem,
                     });
                 }
-                world.clock.sleep(POLL_INTERVAL * 5).await;
             }
         }
     }

@@ -35,7 +35,7 @@ impl Task<'_, '_> {
             return Ok(EffectResult::refusal(reason, vec![fix!("check it with ", quorate!("status"))]));
         }
         self.stop(observer).await?;
-        Ok(done(Detail::Stopped { took_ms: crate::execute::interfaces::clock::millis(started.elapsed()) }))
+        Ok(done(Detail::Stopped { took_ms: crate::clock::millis(started.elapsed()) }))
     }
 
     fn is_survivor(&self, name: &MemberName) -> bool {
@@ -108,8 +108,8 @@ impl Task<'_, '_> {
         if let Err(error) = stale_voters::correct_snapshot(self.performer, self.name).await {
             return Ok(Forced::NotStarted(EffectResult::from_error(&error, Vec::new())));
         }
-        let started = world.clock.stopwatch();
         let timeout = world.cluster.rollout.ready_timeout.duration();
+        let wait = world.clock.wait_up_to(timeout).every(POLL_INTERVAL);
         let what = format!("starting {} as a cluster of one", self.name);
         (self.performer.events)(Event::slow_operation(self.step.id, what, Some(timeout)));
         let cursor = member.runtime.log_cursor().await.ok();
@@ -143,11 +143,10 @@ impl Task<'_, '_> {
                 }
             }
             let has_exited = self.has_exited(&mut process).await?;
-            if has_exited || started.elapsed() > timeout {
-                let failure = self.not_serving(has_exited, started.elapsed(), cursor).await?;
+            if has_exited || !wait.pause().await {
+                let failure = self.not_serving(has_exited, wait.elapsed(), cursor).await?;
                 return Ok(if has_exited && !has_served { Forced::Exited(failure) } else { Forced::Kept(failure) });
             }
-            world.clock.sleep(POLL_INTERVAL).await;
         }
     }
 

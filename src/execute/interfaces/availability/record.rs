@@ -4,11 +4,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use crate::clock::millis;
 use crate::erased::{CollectMap as _, Order as _};
 use crate::execute::interfaces::availability::histogram::Histogram;
 use crate::execute::interfaces::availability::strip::{LIVE_CELL, Mark, RecentStrip, RunStrip};
 use crate::execute::interfaces::availability::{Answers, Causes, Measured, Strip};
-use crate::execute::interfaces::clock::millis;
 use crate::execute::interfaces::event::MemberStrip;
 use crate::plan::model::StepId;
 use crate::spec::model::Probe;

@@ -3,7 +3,7 @@
 use super::*;
 use crate::drift::status::with_baseline;
 use crate::facts::profile::{DATA_DIR, Facet, Profile};
-use crate::health::causes::{FailedCommand, LeftByRun, RunHistory, crash_loop, situation};
+use crate::health::causes::{FailedCommand, LeftByRun, RepairCommand, RunHistory, crash_loop, situation};
 use crate::knowledge::OsError;
 use crate::units::quorate;
 
@@ -98,7 +98,10 @@ fn a_failed_command_is_suggested_again_only_after_a_change() {
 
 #[test]
 fn an_interrupted_recovery_is_finished() {
-    let left = LeftByRun::PartlyRecovered { finish: quorate!("recover", "-from=m1"), survivor: "m1".parse().unwrap() };
+    let left = LeftByRun::PartlyRecovered {
+        finish: RepairCommand::Recover { from: "m1".parse().ok(), lost: Vec::new() },
+        survivor: "m1".parse().unwrap(),
+    };
     let history = RunHistory { left: Some(left), ..RunHistory::default() };
     let causes = causes_after(history.clone(), &cluster().down("m1").down("m2").emptied("m3"));
     assert_eq!(causes.iter().map(cures).collect::<Vec<_>>(), ["recover -from=m1"]);

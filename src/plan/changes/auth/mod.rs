@@ -11,7 +11,7 @@ use crate::plan::base::draft::{Draft, Projected};
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::changes::maintenance::wanted_releases;
-use crate::plan::model::{Action, AuthAction, AuthChange, Gate, Kind, Refusal, Step, Undo};
+use crate::plan::model::{Action, AuthAction, AuthChange, Gate, PlanKind, Refusal, Step, Undo};
 use crate::plan::preconditions::checks::{disk_space, gateway, health};
 use crate::plan::preconditions::needs::{FOR_BACKUP, Gathered, PlanResult, needs};
 use crate::plan::rules::PlanRule;
@@ -108,7 +108,7 @@ fn with_backup(input: &Input<'_>, changes: Vec<Step>, findings: Findings, gather
         findings.stop_if_refused()?;
         steps.extend(changes);
         Ok::<_, Vec<Refusal>>(
-            Draft::at(Kind::Auth, version)
+            Draft::at(PlanKind::Auth, version)
                 .steps(steps, Vec::new())
                 .releases(input.releases)
                 .finish(input, &survey, findings),

@@ -20,7 +20,7 @@ use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::changes::maintenance::{self, Job};
 use crate::plan::model::{
-    Action, CertificateAction, CertificateChange, CertificateFile, Gate, Kind, Note, Plan, Refusal, Step,
+    Action, CertificateAction, CertificateChange, CertificateFile, Gate, Note, Plan, PlanKind, Refusal, Step,
 };
 use crate::plan::preconditions::checks::health;
 use crate::plan::rules::PlanRule;
@@ -269,7 +269,7 @@ fn assemble(input: &Input<'_>, survey: &Survey<'_>, findings: Findings, rungs: V
     let installed = || survey.members.iter().filter_map(|member| member.facts()?.binary.version.as_ref()).min();
     let version = running.or_else(installed).unwrap_or(&input.cluster.version);
     let stages = rungs.iter().flatten().any(|step| matches!(step.action, Action::Stage { .. }));
-    let draft = Draft::at(Kind::Certificates, version).releases(if stages { input.releases } else { &[] });
+    let draft = Draft::at(PlanKind::Certificates, version).releases(if stages { input.releases } else { &[] });
     let rungs = rungs.into_iter().filter(|steps| !steps.is_empty());
     rungs.fold(draft, |draft, steps| draft.steps(steps, Vec::new())).finish(input, survey, findings)
 }

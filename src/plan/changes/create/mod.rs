@@ -16,7 +16,7 @@ use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::base::releases::{pins, release_size, warn_unverified};
 use crate::plan::base::{estimate, releases};
-use crate::plan::model::{Action, CreateAction, Kind, Plan, Refusal, Step, Undo};
+use crate::plan::model::{Action, CreateAction, Plan, PlanKind, Refusal, Step, Undo};
 use crate::plan::preconditions::checks::hosts::check_certificate_files;
 use crate::plan::preconditions::checks::{declared, disk_space, health};
 use crate::plan::preconditions::path::target;
@@ -77,7 +77,7 @@ pub fn plan(input: &Input<'_>, survey: &Survey<'_>, mut findings: Findings) -> R
         steps.push(Step::new(Action::CreateMember(Box::new(action)), why).undo(Undo::RemoveCreated));
     }
     steps.extend(start::steps(input, survey, &cluster.version));
-    let draft = Draft::new(Kind::Create, None, &cluster.version).steps(steps, Vec::new());
+    let draft = Draft::new(PlanKind::Create, None, &cluster.version).steps(steps, Vec::new());
     Ok(draft.releases(pins.into_values()).finish(input, survey, findings))
 }
 

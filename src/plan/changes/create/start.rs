@@ -10,7 +10,7 @@ use crate::plan::base::estimate;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::{Creation, Input};
 use crate::plan::changes::create;
-use crate::plan::model::{Action, Gate, Kind, Plan, Refusal, Step, Undo};
+use crate::plan::model::{Action, Gate, Plan, PlanKind, Refusal, Step, Undo};
 use crate::plan::preconditions::checks::{hosts, own_data, quorum, safe_start};
 use crate::plan::preconditions::preparation::settings;
 use crate::plan::rules::PlanRule;
@@ -20,7 +20,7 @@ use crate::units::{MemberName, Problem, Version, fix, quorate};
 /// Plans the start of existing members.
 /// `kind` is `None` for `apply`, which may be finishing a creation.
 pub fn plan(
-    kind: Option<Kind>,
+    kind: Option<PlanKind>,
     input: &Input<'_>,
     survey: &Survey<'_>,
     mut findings: Findings,
@@ -125,7 +125,7 @@ pub fn plan(
                     need each other for quorum"
             .to_owned();
     }
-    let kind = kind.unwrap_or(if has_data { Kind::Upgrade } else { Kind::Create });
+    let kind = kind.unwrap_or(if has_data { PlanKind::Upgrade } else { PlanKind::Create });
     let draft = Draft::new(kind, has_data.then_some(version), version);
     Ok(draft.steps(steps, Vec::new()).finish(input, survey, findings))
 }

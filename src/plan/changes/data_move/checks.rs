@@ -142,7 +142,7 @@ fn of_contents(cluster: &Cluster, mover: &Mover<'_>) -> Option<Obstacle> {
 
 /// A container gets the directory from its engine.
 fn of_access(mover: &Mover<'_>) -> Option<Obstacle> {
-    if mover.facts.container.is_some() {
+    if !mover.facts.sees_host_paths() {
         return None;
     }
     if let Some(property) = Sandbox(&mover.found.sandbox).forbids(&mover.found.real_target) {
@@ -190,7 +190,7 @@ fn warn(mover: &Mover<'_>, findings: &mut Findings) {
     let from = &mover.record.from;
     let stays = |value: &str| is_below(value, from) && !value.starts_with(&mover.record.to);
     let left: Vec<&str> = path_options(after).filter(|it| stays(&it.value)).map(|it| it.name.as_str()).collect();
-    if after.container.is_none() && !left.is_empty() {
+    if after.sees_host_paths() && !left.is_empty() {
         warn(format!("keep {from} after the move, because it is still used for {}", listed(left)));
     }
     if !mover.facts.data_dir.rollback_points.is_empty() {

@@ -214,7 +214,7 @@ impl Editor<'_> {
     /// A relative path may be in the directory too, if that is the unit's working directory.
     fn may_still_need(&self, directory: &str) -> bool {
         let is_inside = |option: &OptionFact| !option.value.starts_with('/') || is_below(&option.value, directory);
-        self.after.container.is_none() && path_options(&self.after).any(is_inside)
+        self.after.sees_host_paths() && path_options(&self.after).any(is_inside)
     }
 
     fn finish(self) -> Result<Switch, String> {

@@ -130,7 +130,7 @@ impl<'a> Mover<'a> {
     ) -> Result<Self, String> {
         let (facts, host) = member.facts().zip(member.host()).ok_or("it was not observed")?;
         let is_relative = !to.value.is_empty() && !to.value.starts_with('/');
-        if is_relative && (facts.container.is_some() || input.cluster.runtime.unit().is_some()) {
+        if is_relative && (!facts.sees_host_paths() || input.cluster.runtime.unit().is_some()) {
             return Err(format!("{} is not an absolute path", to.value));
         }
         let switch = edit::switch(&at_start(facts), part, to, input.knowledge)?;

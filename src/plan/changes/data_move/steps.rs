@@ -9,7 +9,7 @@ use crate::plan::base::transition::{self, StoppedMember};
 use crate::plan::base::{basis, estimate};
 use crate::plan::changes::maintenance::{self, Job};
 use crate::plan::model::{
-    Action, BinaryChange, Kind, MemberAction, Operation, Plan, Refusal, Role, StageSubject, Step, UnfinishedMove,
+    Action, BinaryChange, MemberAction, Operation, Plan, PlanKind, Refusal, Role, StageSubject, Step, UnfinishedMove,
 };
 use crate::spec::model::{OnFailure, Rollout};
 use crate::units::{Bytes, MemberName};
@@ -20,22 +20,24 @@ pub(super) fn plan(input: &Input<'_>, movers: &[Mover<'_>], begun: &[UnfinishedM
         move_and_start(input, movers)?
     } else if movers.is_empty() {
         let version = survey.members.iter().find_map(transition::version_of).unwrap_or(&input.cluster.version);
-        Draft::at(Kind::Upgrade, version).steps(Vec::new(), Vec::new()).finish(input, &survey, Findings::default())
+        Draft::at(PlanKind::MoveData, version).steps(Vec::new(), Vec::new()).finish(input, &survey, Findings::default())
     } else {
         move_in_turn(input, movers)?
     };
-    let mut subject = StageSubject::Start;
     if let Some((prepare, rung)) = prepare(movers, begun).zip(plan.rungs.first_mut()) {
         let preflight = rung.steps.iter().position(|step| matches!(step.action, Action::Preflight { .. }));
         rung.steps.insert(preflight.map_or(0, |at| at + 1), prepare);
-        subject = StageSubject::Data;
+        plan.set_kind(PlanKind::MoveData);
+    } else {
+        // The stopped members stay where they are, so this is a start like any other of `apply`.
+        plan.set_kind(PlanKind::Upgrade);
+        plan = plan.about(StageSubject::Start);
     }
     edit_steps(&mut plan, |_| true);
-    plan.kind = Kind::Upgrade;
     plan.basis = basis::from_inventory(input.inventory);
     plan.moves = movers.iter().map(Mover::planned).collect();
     plan.unfinished_moves = begun.to_vec();
-    Ok(plan.about(subject))
+    Ok(plan)
 }
 
 fn prepare(movers: &[Mover<'_>], begun: &[UnfinishedMove]) -> Option<Step> {
@@ -51,7 +53,7 @@ fn prepare(movers: &[Mover<'_>], begun: &[UnfinishedMove]) -> Option<Step> {
         ),
     };
     let size = Bytes(movers.iter().map(|mover| mover.size().0).sum());
-    Some(Step::new(Action::Prepare { members }, why).takes(estimate::read(size)))
+    Some(Step::new(Action::prepare_moves(members), why).takes(estimate::read(size)))
 }
 
 fn move_in_turn(input: &Input<'_>, movers: &[Mover<'_>]) -> Result<Plan, Vec<Refusal>> {
@@ -72,14 +74,8 @@ fn move_in_turn(input: &Input<'_>, movers: &[Mover<'_>]) -> Result<Plan, Vec<Ref
 
 fn move_and_start(input: &Input<'_>, movers: &[Mover<'_>]) -> Result<Plan, Vec<Refusal>> {
     let mut inventory = input.inventory.clone();
-    // The disks of the others are probably as full, but they are not restarted in this stage.
-    for view in input.inventory.members.iter().filter(|view| view.etcd.known().is_some()) {
-        if let Some(facts) = super::host_in(&mut inventory, &view.name).and_then(|host| host.member.as_mut()) {
-            facts.data_dir.free = Bytes(u64::MAX);
-        }
-    }
     movers.iter().for_each(|mover| mover.project(&mut inventory));
-    let mut plan = maintenance::plan(&Input { inventory: &inventory, ..*input }, Job::Restart)?;
+    let mut plan = maintenance::plan(&Input { inventory: &inventory, ..*input }, Job::StartStopped)?;
     edit_steps(&mut plan, |step| match &step.action {
         Action::Member(action) => action.only_starts(),
         action => matches!(action, Action::StartTogether { .. } | Action::Finish { .. }),
@@ -111,7 +107,7 @@ fn move_stopped(mover: &Mover<'_>, rollout: &Rollout) -> Option<Step> {
 fn switch(mover: &Mover<'_>, rollout: &Rollout) -> [Operation; 3] {
     [
         Operation::Stop { timeout: rollout.stop_timeout },
-        Operation::CopyDataDir { from: mover.record.from.clone(), wal_dir: None, size: mover.size() },
+        Operation::finish_copy(&mover.record.from, mover.size()),
         Operation::RewriteSettings,
     ]
 }

@@ -42,7 +42,7 @@ impl History {
         for (plan, outcome) in runs {
             let plan = plan.borrow();
             let has_succeeded = outcome == RunOutcome::Succeeded;
-            let is_apply = plan.kind.is_phase_of_apply();
+            let is_apply = plan.kind().is_phase_of_apply();
             if !is_apply || plan.declared != declared || (has_succeeded && plan.later.is_empty()) {
                 break;
             }

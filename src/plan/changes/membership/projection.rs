@@ -121,7 +121,7 @@ fn as_created(input: &Input<'_>, facts: &mut MemberFacts, model: &MemberName, cr
     let own = Sources { args: create.args.clone(), environment: Vec::new() }.options(None, input.knowledge);
     // In a container, the model's paths are not those of the host, and they are the same for every member.
     let is_own =
-        |option: &&OptionFact| facts.container.is_none() || option.name == "name" || option.name.ends_with("-urls");
+        |option: &&OptionFact| facts.sees_host_paths() || option.name == "name" || option.name.ends_with("-urls");
     let declared: BTreeMap<String, String> =
         own.iter().filter(is_own).map(|option| (option.name.clone(), option.value.clone())).collect_map();
     let wanted = RequiredOptions { declared, ..RequiredOptions::default() };
@@ -136,7 +136,7 @@ fn as_created(input: &Input<'_>, facts: &mut MemberFacts, model: &MemberName, cr
     if input.cluster.runtime.is_managed() {
         facts.options.retain(|set| set.source != OptionSource::Argument || wanted.declared.contains_key(&set.name));
     }
-    if facts.container.is_none() {
+    if facts.has_binary_on_host() {
         facts.binary.path.clone_from(&create.binary_path);
     }
     facts.data_dir.path.clone_from(&create.data_dir);

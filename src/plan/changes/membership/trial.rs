@@ -52,7 +52,7 @@ impl Existing<'_> {
             arguments = all.map(|argument| with_host_paths(&argument, container)).collect();
         }
         arguments.extend(last(&options));
-        if facts.container.is_none() {
+        if facts.sees_host_paths() {
             arguments.extend(with_log_files(&options));
         }
         let unsupported_arch = self.knowledge.features(self.version).unsupported_arch(self.arch).map(str::to_owned);

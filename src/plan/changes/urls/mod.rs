@@ -20,7 +20,7 @@ use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::changes::maintenance::{self, Job};
 use crate::plan::model::{
-    Action, Gate, Kind, MembershipChange, Operation, PeerUrlChange, Plan, Refusal, StageSubject, Step,
+    Action, Gate, MembershipChange, Operation, PeerUrlChange, Plan, PlanKind, Refusal, StageSubject, Step,
 };
 use crate::plan::preconditions::checks::health;
 use crate::plan::preconditions::needs::{FOR_BACKUP, Gathered, PlanResult};
@@ -221,7 +221,11 @@ impl<'a> Pass<'a> {
             findings.stop_if_refused()?;
             let version =
                 self.survey.serving().map(|(_, etcd)| &etcd.server_version).min().unwrap_or(&input.cluster.version);
-            return Ok(Draft::at(Kind::Urls, version).steps(updates, Vec::new()).finish(input, self.survey, findings));
+            return Ok(Draft::at(PlanKind::Urls, version).steps(updates, Vec::new()).finish(
+                input,
+                self.survey,
+                findings,
+            ));
         }
         let (down, running): (Vec<&Edit<'_>>, Vec<_>) = self.edits.iter().partition(|edit| self.is_down(edit.name()));
         let mut inventory = input.inventory.clone();
@@ -253,7 +257,8 @@ impl<'a> Pass<'a> {
         if let Some(rung) = plan.rungs.first_mut() {
             rung.steps = steps;
         }
-        Ok(Plan { kind: Kind::Urls, ..renumbered(plan, input.inventory) })
+        plan.set_kind(PlanKind::Urls);
+        Ok(renumbered(plan, input.inventory))
     }
 
     /// Returns the check that the other hosts reach a new address, before anything changes.

@@ -17,7 +17,7 @@ use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::base::releases::release_size;
 use crate::plan::base::{estimate, layout, releases};
-use crate::plan::model::{Action, BinaryRepair, Kind, Plan, Refusal, ReleasePin, Rung, Step};
+use crate::plan::model::{Action, BinaryRepair, Plan, PlanKind, Refusal, ReleasePin, Rung, Step};
 use crate::plan::preconditions::checks::packages;
 use crate::plan::preconditions::checks::safe_start::too_old_for;
 use crate::plan::preconditions::data_swap::{self, Notes};
@@ -209,7 +209,7 @@ fn mark_repaired(inventory: &mut Inventory, item: &Reverted<'_>, sha256: Sha256)
 
 fn prepend(input: &Input<'_>, plan: Plan, steps: Vec<Step>, minor: Minor) -> Plan {
     let Plan { kind, summary, mut rungs, later, checks, warnings, .. } = plan;
-    let kind = if rungs.iter().all(|rung| rung.steps.is_empty()) { Kind::Upgrade } else { kind };
+    let kind = if rungs.iter().all(|rung| rung.steps.is_empty()) { PlanKind::Upgrade } else { kind.into() };
     match rungs.first_mut() {
         Some(rung) => drop(rung.steps.splice(..0, steps)),
         None => {

@@ -235,7 +235,7 @@ fn cut_short(
     refusals: Vec<Refusal>,
     are_members_as_declared: bool,
 ) -> PlanResult<Course> {
-    let creates = stages.iter().any(|stage| stage.plan.kind.creates_cluster());
+    let creates = stages.iter().any(|stage| stage.plan.kind().creates_cluster());
     if !are_members_as_declared || creates {
         stages.truncate(stages.iter().take_while(|stage| stage.role != StageRole::Dependent).count());
     }

@@ -17,7 +17,7 @@ pub(super) fn move_data_dir(declared: &Member, setup: &mut MemberSetup) {
     let mut texts = setup.files.iter().filter(|file| file.role.configures()).filter_map(|file| file.text());
     let is_written_out = texts.any(|text| with_path(text, &old, new) != text);
     let has_other_files = setup.files.iter().any(|file| file.role != FileRole::Directory && is_below(&file.path, &old));
-    if setup.container.is_some() || setup.options.get("data-dir") != Some(&old) || !is_written_out || has_other_files {
+    if !setup.sees_host_paths() || setup.options.get("data-dir") != Some(&old) || !is_written_out || has_other_files {
         return;
     }
     for file in &mut setup.files {

@@ -13,7 +13,7 @@ use crate::plan::base::releases;
 use crate::plan::changes::create;
 use crate::plan::commands::destroy;
 use crate::plan::commands::restore::{self, RestoreInput};
-use crate::plan::model::{Action, InstallAction, Kind, Plan, Refusal, Step};
+use crate::plan::model::{Action, InstallAction, Plan, PlanKind, Refusal, Step};
 use crate::plan::preconditions::checks::disk_space;
 use crate::plan::preconditions::needs::{Gathered, PlanResult};
 use crate::plan::rules::PlanRule;
@@ -101,7 +101,7 @@ fn plan(
             "the host is empty. The member starts only once it has its data",
         ));
     }
-    let draft = Draft::new(Kind::Install, None, &cluster.version).steps(steps, Vec::new());
+    let draft = Draft::new(PlanKind::Install, None, &cluster.version).steps(steps, Vec::new());
     Ok(draft.releases(pins.into_values()).finish(input, &survey, findings))
 }
 

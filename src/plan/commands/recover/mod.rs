@@ -24,7 +24,7 @@ use crate::plan::base::{basis, estimate, releases};
 use crate::plan::changes::going_back;
 use crate::plan::changes::membership::changes::Changes;
 use crate::plan::changes::membership::{Purpose, plan_changes};
-use crate::plan::model::{Kind, Plan, Refusal};
+use crate::plan::model::{Plan, PlanKind, Refusal};
 use crate::plan::preconditions::checks::safe_start::is_forced;
 use crate::plan::preconditions::data_swap;
 use crate::plan::preconditions::needs::{Gathered, Need, NoPlan, PlanResult, ProofVerdict};
@@ -144,7 +144,7 @@ fn plan_move_back(input: &Input<'_>, survey: &Survey<'_>, name: &MemberName, run
     let mut findings = Findings::default();
     let text = format!("its data is as run {run} left it. The recovery is planned once it is back in place");
     findings.rule(PlanRule::SurvivorFound).member(name).warn(text);
-    let draft = Draft::new(Kind::Recover, None, &input.cluster.version);
+    let draft = Draft::new(PlanKind::Recover, None, &input.cluster.version);
     draft.steps(steps::move_back(name, run), Vec::new()).finish(input, survey, findings)
 }
 

@@ -25,7 +25,7 @@ use crate::plan::base::releases::{declared_releases, pins, release_size};
 use crate::plan::base::transition::Transition;
 use crate::plan::changes::create::start;
 use crate::plan::changes::going_back;
-use crate::plan::model::{Kind, Plan, Proof, Refusal, RestoreSource, Rung};
+use crate::plan::model::{Plan, PlanKind, Proof, Refusal, RestoreSource, Rung};
 use crate::plan::preconditions::checks::{disk_space, health, hosts, min_members, safe_start};
 use crate::plan::preconditions::data_swap;
 use crate::plan::preconditions::data_swap::Notes;
@@ -172,7 +172,7 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
     let steps = steps::steps(&ingredients);
     let to = &input.cluster.version;
     let rung = Rung { clients: FOR_CLIENTS.map(str::to_owned).into(), ..Rung::new(None, to.minor(), steps) };
-    let draft = Draft::new(Kind::Restore, existing_version(&survey).as_ref(), to).rungs([rung]);
+    let draft = Draft::new(PlanKind::Restore, existing_version(&survey).as_ref(), to).rungs([rung]);
     let mut plan = draft.releases(pins.values().copied()).finish(input, &survey, findings);
     going_back::review(&mut plan, input)?;
     Ok(plan)

@@ -27,7 +27,7 @@ use crate::plan::base::draft::Draft;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::changes::{going_back, readd};
-use crate::plan::model::{Kind, Plan, Refusal, ReplacementKind, Step};
+use crate::plan::model::{Plan, PlanKind, Refusal, ReplacementKind, Step};
 use crate::plan::preconditions::checks::{health, own_data, safe_start};
 use crate::plan::preconditions::data_swap::{self, Notes};
 use crate::plan::preconditions::needs::{Gathered, Need, PlanResult};
@@ -479,7 +479,7 @@ pub(in crate::plan) fn assemble(
     steps: Vec<Step>,
     clients: Vec<String>,
 ) -> Plan {
-    Draft::new(Kind::Rollback, Some(from), to).steps(steps, clients).finish(input, survey, findings)
+    Draft::new(PlanKind::Rollback, Some(from), to).steps(steps, clients).finish(input, survey, findings)
 }
 
 crate::units::renamed!(self: RollbackMethod as By, RollbackRequest as Asked);

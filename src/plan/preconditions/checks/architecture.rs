@@ -50,7 +50,7 @@ fn refuse(member: &SurveyedMember<'_>, version: &Version, arch: &str, alternativ
     let by_wrapper = member.facts().is_some_and(|facts| facts.started_by_other);
     let fix = match host.service() {
         Some(service)
-            if service.unit_name().is_none() || member.facts().is_none_or(|facts| facts.container.is_none()) =>
+            if service.unit_name().is_none() || member.facts().is_none_or(|facts| !facts.is_launched_by_engine()) =>
         {
             service.set_variable_hint(&format!("{ARCH_VARIABLE}={arch}"), by_wrapper)
         }

@@ -5,8 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::diff::data::{destination, is_movable};
-use crate::diff::may_edit;
-use crate::diff::options;
+use crate::diff::{may_edit, options};
 use crate::facts::data_move::DataPart;
 use crate::facts::inventory::{CertificateFacts, MemberFacts, MemberView};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
@@ -106,7 +105,7 @@ fn warn_misleading_binary_path(cluster: &Cluster, member: &SurveyedMember<'_>, f
     let own = member.host().and_then(|host| host.processes.iter().find(|process| process.is_declared_member));
     let file = own.map_or(path, |process| &process.exe);
     let dir = file.rsplit_once('/').map_or("", |(dir, _)| dir);
-    if present == declared || facts.container.is_some() {
+    if present == declared || !facts.has_binary_on_host() {
         return;
     }
     if let Some(target) = &facts.binary.link_target {
@@ -145,7 +144,7 @@ fn warn_etcdctl_not_upgraded(cluster: &Cluster, survey: &Survey<'_>, path: &Tran
 /// Warns if another etcd uses the member's binary, because it would run the new version at its next start.
 fn warn_shared_binary(member: &SurveyedMember<'_>, findings: &mut Findings) {
     let (Some(host), Some(facts)) = (member.host(), member.facts()) else { return };
-    if facts.container.is_some() {
+    if !facts.has_binary_on_host() {
         return;
     }
     let path = &facts.binary.path;

@@ -54,7 +54,7 @@ pub fn with_variable(
 pub fn arch_override(member: &SurveyedMember<'_>, arch: &str) -> Option<(SettingsFile, FileEdit)> {
     let service = member.host()?.service()?;
     // A unit's variables do not reach a container.
-    if member.facts().is_none_or(|facts| facts.container.is_some()) {
+    if member.facts().is_none_or(|facts| facts.is_launched_by_engine()) {
         return None;
     }
     // A wrong value may come from an environment file, which overrides any drop-in.

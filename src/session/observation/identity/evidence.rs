@@ -53,7 +53,7 @@ impl Session {
             Some(Position::new(at, plan.basis.cluster_id?, plan.summary.revision))
         };
         let positions: Vec<Position> =
-            plans.take_while(|plan| !plan.kind.creates_cluster()).filter_map(position_before).collect();
+            plans.take_while(|plan| !plan.kind().creates_cluster()).filter_map(position_before).collect();
         let newest = positions.first().filter(|newest| baseline.cluster_id.is_none_or(|id| id == newest.cluster_id));
         let cluster_id = baseline.cluster_id.or(newest.map(|newest| newest.cluster_id))?;
         let mut record = IdentityRecord::of_cluster_id(cluster_id, name.clone());
@@ -100,7 +100,7 @@ impl Session {
         let plan = run.plan.ok()?;
         Some(Rewind {
             ended: Timestamp::parse(&run.journal.lines.last()?.at)?,
-            is_recovery: plan.kind.recovers(),
+            is_recovery: plan.kind().recovers(),
             addresses: plan.declared.members.into_iter().map(|member| member.address).collect(),
         })
     }
@@ -114,8 +114,8 @@ fn has_rewound(run: &StoredRun) -> bool {
         Entry::Intent { effect: Effect::Membership { operation, .. }, .. } => *operation == MembershipOperation::Force,
         _ => false,
     };
-    let may_rewind = plan.kind.restores() || plan.kind.rolls_back() || plan.kind.recovers();
-    let has_recovered = plan.kind.recovers() && has_succeeded(run);
+    let may_rewind = plan.kind().restores() || plan.kind().rolls_back() || plan.kind().recovers();
+    let has_recovered = plan.kind().recovers() && has_succeeded(run);
     has_recovered || (may_rewind && run.journal.lines.iter().any(|line| touches_data(&line.entry)))
 }
 

@@ -31,14 +31,14 @@ impl Session {
                 // The run never started.
                 (Err(_), None) => {}
                 (Err(_), Some(_)) => known = Creation::NotReadable,
-                (Ok(plan), _) if plan.kind.may_create_cluster() => {
+                (Ok(plan), _) if plan.kind().may_create_cluster() => {
                     if has_started_all(plan, lines) {
                         return Creation::Done;
                     }
                     let is_known = known == Creation::NotReadable || known == Creation::Started;
                     if !is_known && may_have_served(plan, lines) {
                         known = Creation::Started;
-                    } else if known == Creation::NotKnown && plan.kind.creates_cluster() {
+                    } else if known == Creation::NotKnown && plan.kind().creates_cluster() {
                         known = Creation::CutOff;
                     }
                 }

@@ -2,7 +2,7 @@
 
 use crate::backup::Repository;
 use crate::facts::inventory::{Inventory, Observed};
-use crate::health::causes::LeftByRun;
+use crate::health::causes::{LeftByRun, RepairCommand};
 use crate::journal::{Detail, Effect, EffectResult, Ending, Entry};
 use crate::plan::commands::destroy::Begun;
 use crate::session::base::context::Session;
@@ -44,7 +44,7 @@ impl Session {
         let last = self.readable_runs().find(|run| !run.journal.lines.is_empty())?;
         let plan = last.plan.as_ref().ok()?;
         let finish = Invocation::new(plan.finished_by());
-        if plan.kind.recovers() {
+        if plan.kind().recovers() {
             // After a failure, the causes say what stands in the way.
             let has_failed = last
                 .journal
@@ -52,6 +52,10 @@ impl Session {
                 .iter()
                 .any(|line| matches!(line.entry, Entry::RunEnded { ending: Ending::Failed { .. } }));
             let survivor = plan.survivor().cloned().or_else(|| self.forced_member())?;
+            let finish = RepairCommand::Recover {
+                from: plan.recovers_from().cloned(),
+                lost: plan.lost_members().cloned().collect(),
+            };
             return (!has_succeeded(&last) && !has_failed).then_some(LeftByRun::PartlyRecovered { finish, survivor });
         }
         if !is_destruction(&last) {
@@ -111,7 +115,7 @@ impl Session {
 }
 
 fn is_destruction(run: &StoredRun) -> bool {
-    run.plan.as_ref().is_ok_and(|plan| plan.kind.ends_cluster())
+    run.plan.as_ref().is_ok_and(|plan| plan.kind().ends_cluster())
 }
 
 /// Returns whether the run began to retire the last member. A crash may hide the outcome of that, so the cluster counts

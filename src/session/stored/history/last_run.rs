@@ -38,7 +38,7 @@ impl Session {
     /// Like [`Self::was_interrupted`], but only for a rollback.
     pub(in crate::session) fn rollback_was_interrupted(&self) -> bool {
         let newest = || changing_runs(&self.state, &self.cluster.name).ok()?.next()?.1.ok()?.plan.ok();
-        self.was_interrupted() && newest().is_some_and(|plan| plan.kind.rolls_back())
+        self.was_interrupted() && newest().is_some_and(|plan| plan.kind().rolls_back())
     }
 
     /// Returns where the latest run paused. An unreadable run counts as not paused, so the next run pauses again.
@@ -69,7 +69,7 @@ impl Session {
         let runs = changing_runs(&self.state, &self.cluster.name).ok()?.filter_map(|(_, run)| run.ok());
         let unfinished = runs
             .filter(|run| !run.journal.lines.is_empty())
-            .take_while(|run| !has_succeeded(run) && run.plan.as_ref().is_ok_and(|plan| plan.kind.recovers()));
+            .take_while(|run| !has_succeeded(run) && run.plan.as_ref().is_ok_and(|plan| plan.kind().recovers()));
         let forced = |line: &Line| match &line.entry {
             Entry::Intent { effect: Effect::Membership { member, operation: MembershipOperation::Force }, .. } => {
                 Some(member.clone())

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::read_run::ReadRun;
 use crate::plan::changes::membership::RunOutcome;
 use crate::plan::commands::unattended::{Chore, MAX_REPLACEMENTS, Owed, OwedTurn};
-use crate::plan::model::{Action, Kind, Step};
+use crate::plan::model::{Action, PlanKind, Step};
 use crate::plan::steps::clients::{ClientUrls, affects_clients};
 use crate::session::base::context::Session;
 use crate::session::base::error::SessionError;
@@ -129,7 +129,7 @@ impl Ledger {
             self.replacements.drain(..self.replacements.len().saturating_sub(MAX_REPLACEMENTS));
         }
         match (run.outcome, chore) {
-            (RunOutcome::Succeeded, _) if !run.was_postponed() => self.record_success(run.plan.kind),
+            (RunOutcome::Succeeded, _) if !run.was_postponed() => self.record_success(run.plan.kind()),
             // A failed `after_start` hook is on record as a turn, and nothing else is wrong once it has run.
             (RunOutcome::Failed, Some(task)) if !run.has_failed_at_last_hook() => {
                 self.owed.retain(|owed| !owed.is_failure_of(task));
@@ -206,7 +206,7 @@ impl Ledger {
     }
 
     /// A successful run, manual or unattended, has done the job of its kind and has left no member stopped.
-    fn record_success(&mut self, kind: Kind) {
+    fn record_success(&mut self, kind: PlanKind) {
         if kind.ends_cluster() || kind.creates_cluster() {
             *self = Self::default();
         }

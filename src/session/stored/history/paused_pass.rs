@@ -20,7 +20,7 @@ impl Session {
         let started = runs.map_while(|(_, run)| run.ok()).filter(|run| !run.journal.lines.is_empty());
         let run = started.map_while(ReadRun::new).find(|run| !run.plan.is_interlude())?;
         // An `apply` without changes has accepted the members as they are, which abandons the job.
-        if run.plan.kind.repeats_members() && self.baseline().is_some_and(|baseline| baseline.is_after_run(&run.id)) {
+        if run.plan.kind().repeats_members() && self.baseline().is_some_and(|baseline| baseline.is_after_run(&run.id)) {
             return None;
         }
         let turns = run.plan.turns();

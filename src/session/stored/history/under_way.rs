@@ -38,11 +38,11 @@ fn scope_of(run: &ReadRun, since: Timestamp) -> RunScope {
     let is_stopping_all = |step: &Step| {
         matches!(step.action, Action::StopAll { .. } | Action::StartTogether { .. }) && run.has_begun(step.id)
     };
-    let rebuilds = plan.kind.may_create_cluster() || plan.kind.recovers() || plan.kind.ends_cluster();
+    let rebuilds = plan.kind().may_create_cluster() || plan.kind().recovers() || plan.kind().ends_cluster();
     if rebuilds || plan.steps().any(is_stopping_all) {
         return RunScope::Everything;
     }
-    if plan.kind.is_only_a_client() || since.since(run.ended_at) > longest_wait.duration() + MAX_EXTRA_SILENCE {
+    if plan.kind().is_only_a_client() || since.since(run.ended_at) > longest_wait.duration() + MAX_EXTRA_SILENCE {
         return RunScope::Nothing;
     }
     let was_done_before = |step: &Step| {

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::{Description, Marker};
 use crate::facts::kubeadm::KubeadmChange;
-use crate::plan::model::{ClientUrlChange, HookCall, Plan};
+use crate::plan::model::{ClientUrlChange, HookCall};
 use crate::view::plans::hooks;
 use crate::view::terminal::words::count;
 
@@ -27,13 +27,13 @@ pub(super) fn clients(change: &ClientUrlChange, calls: &[HookCall]) -> Descripti
     }
 }
 
-pub(super) fn kubeadm(plan: &Plan) -> Description {
+pub(super) fn kubeadm(changes: &[KubeadmChange]) -> Description {
     Description {
         verb: "update",
         object: "kubeadm-config".to_owned(),
         summary: "update the ConfigMap kubeadm-config".to_owned(),
         headline: "kubeadm-config: make etcd.local describe the members".to_owned(),
-        details: plan.kubeadm_changes.iter().map(|change| ("sets", kubeadm_change(change))).collect(),
+        details: changes.iter().map(|change| ("sets", kubeadm_change(change))).collect(),
         marker: Some(Marker::Changes),
         undo: Some("the ConfigMap follows the members at every apply"),
         ..Description::default()

@@ -45,7 +45,7 @@ fn summary(plan: &Plan, action: &MemberAction) -> String {
         format!("upgrade {member}")
     } else if action.from == action.to {
         format!("restart {member}")
-    } else if plan.kind.downgrades() {
+    } else if plan.kind().downgrades() {
         format!("downgrade {member}")
     } else {
         format!("roll back {member}")

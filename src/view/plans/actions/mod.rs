@@ -16,7 +16,7 @@ mod version;
 use std::collections::BTreeMap;
 
 use crate::erased::{CollectMap as _, Order as _};
-use crate::plan::model::{Action, Plan, Role, StepId};
+use crate::plan::model::{Action, Plan, Role, StepId, Work};
 use crate::units::MemberName;
 use crate::view::terminal::words::names;
 
@@ -67,52 +67,48 @@ impl Marker {
 }
 
 pub(in crate::view) fn describe(plan: &Plan, action: &Action) -> Description {
-    match action {
-        Action::Stage { version, members, folder, programs } => {
-            version::stage(plan, version, members, folder, programs)
-        }
-        Action::Preflight { version, members } => version::preflight(plan, version, members),
-        Action::Prepare { members } if plan.moves_data() => moves::prepare(plan, members),
-        Action::Prepare { members } => version::prepare(plan, members),
-        Action::RepairBinary(repair) => version::repair_binary(repair),
-        Action::EnableDowngrade(order) => version::enable_downgrade(order),
-        Action::CancelDowngrade(order) => version::cancel_downgrade(order),
-        Action::Finish { version, minor } => version::finish(version, *minor),
+    match plan.work(action) {
+        Work::Stage { version, members, dir, programs } => version::stage(plan, version, members, dir, programs),
+        Work::Preflight(version, members) => version::preflight(plan, version, members),
+        Work::PrepareMoves(members) => moves::prepare(plan, members),
+        Work::PrepareSwaps(members) => version::prepare(plan, members),
+        Work::RepairBinary(repair) => version::repair_binary(repair),
+        Work::EnableDowngrade(order) => version::enable_downgrade(order),
+        Work::CancelDowngrade(order) => version::cancel_downgrade(order),
+        Work::Finish(version, minor) => version::finish(version, minor),
 
-        Action::Member(action) if let Some(planned) = plan.move_by(action) => moves::member(action, planned),
-        Action::Member(action) => member::change(plan, action),
-        Action::InstallMember(action) => member::install(action),
-        Action::CreateMember(action) => member::create(action),
-        Action::StartTogether { members } => member::start_together(plan, members),
-        Action::StopAll { members, timeout } => member::stop_all(plan, members, *timeout),
+        Work::MoveData(action, planned) => moves::member(action, planned),
+        Work::ChangeMember(action) => member::change(plan, action),
+        Work::InstallMember(action) => member::install(action),
+        Work::CreateMember(action) => member::create(action),
+        Work::StartTogether(members) => member::start_together(plan, members),
+        Work::StopAll(members, timeout) => member::stop_all(plan, members, timeout),
 
-        Action::Backup(action) => data::back_up(action),
-        Action::CompareData { moment } => data::compare(*moment),
-        Action::FirstWrite(write) => data::first_write(write),
-        Action::DeleteV2Keys { through, keys, others, .. } => data::delete_v2_keys(through, *keys, others),
-        Action::TakeRaftSnapshots(snapshots) => data::take_raft_snapshots(plan, snapshots),
+        Work::Backup(action) => data::back_up(action),
+        Work::CompareData(moment) => data::compare(moment),
+        Work::FirstWrite(write) => data::first_write(write),
+        Work::DeleteV2Keys { through, keys, others, .. } => data::delete_v2_keys(through, keys, others),
+        Work::TakeRaftSnapshots(snapshots) => data::take_raft_snapshots(plan, snapshots),
 
-        Action::Compact { revision, within } => space::compact(*revision, *within),
-        Action::Defragment(action) => space::defragment(action),
-        Action::DisarmNoSpace { quotas } => space::disarm(quotas),
-        Action::EndTurn { hooks, .. } if let Some(change) = action.client_url_change() => {
-            followers::clients(change, hooks)
-        }
-        Action::EndTurn { member, hooks } => member::end_turn(member, hooks),
+        Work::Compact(revision, within) => space::compact(revision, within),
+        Work::Defragment(action) => space::defragment(action),
+        Work::DisarmNoSpace(quotas) => space::disarm(quotas),
+        Work::NotifyClients(change, hooks) => followers::clients(change, hooks),
+        Work::EndTurn(member, hooks) => member::end_turn(member, hooks),
 
-        Action::ReadyData { id, members } => replacement::stage_rollback_points(plan, id.as_deref(), members),
-        Action::LayRestored(action) => replacement::stage_backup(plan, action),
-        Action::MarkReplacement(marked) => replacement::mark(marked),
-        Action::ReplaceData(action) => replacement::replace_data(action),
-        Action::CompareRestored { backup } => replacement::compare(backup),
-        Action::EndReplacement { members, .. } => replacement::unmark(plan, members),
+        Work::ReadyData(id, members) => replacement::stage_rollback_points(plan, id, members),
+        Work::LayRestored(action) => replacement::stage_backup(plan, action),
+        Work::MarkReplacement(marked) => replacement::mark(marked),
+        Work::ReplaceData(action) => replacement::replace_data(action),
+        Work::CompareRestored(backup) => replacement::compare(backup),
+        Work::EndReplacement(members) => replacement::unmark(plan, members),
 
-        Action::Auth(action) => auth::describe(action),
-        Action::Certificates(action) => certificates::describe(plan, action),
-        Action::Membership(action) => membership::describe(action),
-        Action::ReplaceTools { tools } if tools.is_empty() => followers::kubeadm(plan),
-        Action::ReplaceTools { tools } => tools::describe(tools),
-        Action::RestoreKeys(restore) => keys::describe(restore),
+        Work::Auth(action) => auth::describe(action),
+        Work::Certificates(action) => certificates::describe(plan, action),
+        Work::Membership(action) => membership::describe(action),
+        Work::EditKubeadmConfig(changes) => followers::kubeadm(changes),
+        Work::ReplaceTools(tools) => tools::describe(tools),
+        Work::RestoreKeys(restore) => keys::describe(restore),
     }
 }
 

@@ -79,7 +79,7 @@ fn review(
     }
     let Some(set) = inventory.stateful_set() else { return Ok(()) };
     let mut findings = Findings::default();
-    if plan.kind.only_changes_members() {
+    if plan.kind().only_changes_members() {
         check_size(cluster, declared, set, &mut findings);
     }
     pods::check(plan, inventory, manager::leaves_scripts(plan, cluster, inventory, set), &mut findings);

@@ -15,7 +15,7 @@ const WITHOUT_RESTART: &str = "set the StatefulSet's updateStrategy to OnDelete,
 
 pub(super) fn check(plan: &Plan, inventory: &Inventory, leaves_scripts: bool, findings: &mut Findings) {
     // Without a quorum, no hook can change the member list.
-    let has_quorum = !plan.kind.recovers() && Survey::from_inventory(inventory).infer_quorum() != Some(false);
+    let has_quorum = !plan.kind().recovers() && Survey::from_inventory(inventory).infer_quorum() != Some(false);
     let mut disarms_hook = false;
     for view in inventory.members.iter().filter(|view| stops_or_starts(plan, &view.name)) {
         let (Some(pod), Some(host)) = (&view.pod, view.host.known()) else { continue };
@@ -35,14 +35,14 @@ pub(super) fn check(plan: &Plan, inventory: &Inventory, leaves_scripts: bool, fi
             StopHook::RemovesRecordedMember => disarms_hook = true,
             StopHook::Harmless => {}
         }
-        if plan.kind.restores() && service.lacks_claims {
+        if plan.kind().restores() && service.lacks_claims {
             findings.rule(PlanRule::StatefulSetSize).member(view).refuse(
                 Problem::observed(format!("pod {} has no volume claim yet", pod.name))
                     .expected("every member needs a volume for the restored data")
                     .fix("scale the StatefulSet up to that pod, or create its claim"),
             );
         }
-        if plan.kind.restores() || plan.kind.recovers() {
+        if plan.kind().restores() || plan.kind().recovers() {
             check_resolved(view, findings);
         }
     }

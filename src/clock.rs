@@ -5,6 +5,9 @@ use std::time::{Duration, Instant, SystemTime};
 use futures_util::future::BoxFuture;
 use tokio::task::JoinError;
 
+const MIN_POLL_INTERVAL: Duration = Duration::from_millis(30);
+const MAX_POLL_INTERVAL: Duration = Duration::from_millis(200);
+
 /// Background work. Its output describes a problem, if there was one.
 pub(crate) type Task = BoxFuture<'static, Option<String>>;
 
@@ -23,6 +26,10 @@ pub(crate) trait Clock: Send + Sync {
 impl dyn Clock + '_ {
     pub fn stopwatch(&self) -> Stopwatch<'_> {
         Stopwatch { clock: self, started: self.now(), started_wall: self.wall() }
+    }
+
+    pub fn wait_up_to(&self, timeout: Duration) -> TimedWait<'_> {
+        TimedWait { started: self.stopwatch(), timeout, interval: None, has_begun: false }
     }
 
     /// Awaits `work`, and calls `report` every `interval` until it is done.
@@ -62,7 +69,46 @@ impl Stopwatch<'_> {
     }
 }
 
-pub(in crate::execute) struct SystemClock;
+/// The limit and the pace of a loop that polls.
+pub(crate) struct TimedWait<'a> {
+    started: Stopwatch<'a>,
+    pub timeout: Duration,
+    interval: Option<Duration>,
+    has_begun: bool,
+}
+
+impl TimedWait<'_> {
+    /// Waits in real time.
+    pub fn up_to(timeout: Duration) -> Self {
+        (&SystemClock as &dyn Clock).wait_up_to(timeout)
+    }
+
+    /// Without an interval, the pauses grow with the time that has passed.
+    pub fn every(self, interval: Duration) -> Self {
+        Self { interval: Some(interval), ..self }
+    }
+
+    pub fn elapsed(&self) -> Duration {
+        self.started.elapsed()
+    }
+
+    /// Sleeps until the next attempt, or returns false if the time is up.
+    pub async fn pause(&self) -> bool {
+        if self.elapsed() >= self.timeout {
+            return false;
+        }
+        let growing = (self.elapsed() / 8).clamp(MIN_POLL_INTERVAL, MAX_POLL_INTERVAL);
+        self.started.clock.sleep(self.interval.unwrap_or(growing)).await;
+        true
+    }
+
+    /// Like [`Self::pause`], for the head of a loop. The first attempt is made at once.
+    pub async fn next_attempt(&mut self) -> bool {
+        !std::mem::replace(&mut self.has_begun, true) || self.pause().await
+    }
+}
+
+pub(crate) struct SystemClock;
 
 impl Clock for SystemClock {
     fn now(&self) -> Instant {
@@ -104,6 +150,14 @@ mod tests {
             }
         };
         CLOCK.report_while(Duration::from_millis(5), reported_twice, report).await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_wait_makes_one_attempt_even_without_time() {
+        let mut wait = TimedWait::up_to(Duration::ZERO);
+        assert!(wait.next_attempt().await);
+        assert!(!wait.next_attempt().await);
+        assert!(TimedWait::up_to(Duration::MAX).every(Duration::ZERO).pause().await);
     }
 
     #[tokio::test]
