@@ -5,6 +5,8 @@ use std::time::{Duration, Instant, SystemTime};
 use futures_util::future::BoxFuture;
 use tokio::task::JoinError;
 
+pub use crate::units::timestamp::millis;
+
 const MIN_POLL_INTERVAL: Duration = Duration::from_millis(30);
 const MAX_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
@@ -126,10 +128,6 @@ impl Clock for SystemClock {
     fn spawn(&self, task: Task) -> TaskHandle {
         Box::pin(tokio::spawn(task))
     }
-}
-
-pub fn millis(duration: Duration) -> u64 {
-    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
 #[cfg(test)]

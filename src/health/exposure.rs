@@ -174,7 +174,7 @@ pub(crate) fn fixed_by(release: &Version, survey: &Survey<'_>, knowledge: &Knowl
 }
 
 /// A member that is down counts with the release that it would start on.
-fn version_of<'a>(member: &SurveyedMember<'a>) -> Option<&'a Version> {
+pub fn version_of<'a>(member: &SurveyedMember<'a>) -> Option<&'a Version> {
     member.etcd().map(|etcd| &etcd.server_version).or_else(|| member.facts()?.binary.version.as_ref())
 }
 

@@ -110,11 +110,12 @@ pub(super) enum FrameProgress {
 pub(super) struct MarkerFinder {
     marker: Vec<u8>,
     buffer: Vec<u8>,
+    pub is_found: bool,
 }
 
 impl MarkerFinder {
     pub(super) fn new(marker: &Marker) -> Self {
-        Self { marker: marker.0.as_bytes().to_vec(), buffer: Vec::new() }
+        Self { marker: marker.0.as_bytes().to_vec(), buffer: Vec::new(), is_found: false }
     }
 
     pub(super) fn feed(&mut self, chunk: &[u8]) -> FrameProgress {
@@ -131,6 +132,7 @@ impl MarkerFinder {
         let process = std::str::from_utf8(&line[..end]).ok().and_then(|stat| RemoteProcess::parse(stat.trim()));
         let first = line[end + 1..].to_vec();
         self.buffer.truncate(from + at);
+        self.is_found = true;
         FrameProgress::Started { process, first }
     }
 

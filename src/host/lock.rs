@@ -459,7 +459,7 @@ struct LockProcess {
     stdin: Box<dyn AsyncWrite + Send + Unpin>,
     stdout: Box<dyn AsyncRead + Send + Unpin>,
     ended: std::pin::Pin<Box<dyn std::future::Future<Output = Result<Exit, LinkError>> + Send>>,
-    finder: Option<MarkerFinder>,
+    finder: MarkerFinder,
     /// Bytes that have been read but not yet returned as a line.
     read: Vec<u8>,
     errors: JoinHandle<Vec<u8>>,
@@ -476,7 +476,7 @@ impl LockProcess {
             stdin,
             stdout,
             ended,
-            finder: Some(MarkerFinder::new(marker)),
+            finder: MarkerFinder::new(marker),
             read: Vec::new(),
             errors,
             found_timer: false,
@@ -517,9 +517,7 @@ impl LockProcess {
     async fn line(&mut self) -> Option<String> {
         let mut chunk = [0; 1024];
         loop {
-            if self.finder.is_none()
-                && let Some(end) = self.read.iter().position(|&b| b == b'\n')
-            {
+            if let Some(end) = self.read.iter().position(|&b| b == b'\n') {
                 let line: Vec<u8> = self.read.drain(..=end).collect();
                 return Some(String::from_utf8_lossy(&line[..end]).into_owned());
             }
@@ -530,17 +528,8 @@ impl LockProcess {
                 Ok(0) | Err(_) => return None,
                 Ok(length) => length,
             };
-            match &mut self.finder {
-                None => self.read.extend_from_slice(&chunk[..length]),
-                Some(finder) => match finder.feed(&chunk[..length]) {
-                    FrameProgress::Waiting => {}
-                    FrameProgress::Flooded => return None,
-                    FrameProgress::Started { first, .. } => {
-                        self.read = first;
-                        self.finder = None;
-                    }
-                },
-            }
+            let output = super::perform::after_marker(&mut self.finder, &chunk[..length], None).ok()?;
+            self.read.extend_from_slice(&output);
         }
     }
 

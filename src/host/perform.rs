@@ -1,5 +1,6 @@
 //! Runs one command over a link: feeds its input, reads its output, enforces its limits, and reports how it exited.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
@@ -89,6 +90,27 @@ pub(super) struct CommandState {
 impl CommandState {
     pub(super) fn count(&self, bytes: usize) {
         self.moved.fetch_add(bytes as u64, Ordering::Relaxed);
+    }
+}
+
+/// Returns the part of a chunk that is the command's own output. The marker shows `state` that the command has started.
+pub(super) fn after_marker<'c>(
+    finder: &mut MarkerFinder,
+    chunk: &'c [u8],
+    state: Option<&CommandState>,
+) -> Result<Cow<'c, [u8]>, StreamError> {
+    if finder.is_found {
+        return Ok(chunk.into());
+    }
+    match finder.feed(chunk) {
+        FrameProgress::Waiting => Ok(Cow::default()),
+        FrameProgress::Flooded => Err(StreamError::TooMuch),
+        FrameProgress::Started { process, first } => {
+            if let Some(state) = state {
+                let _ = state.started.set(process);
+            }
+            Ok(first.into())
+        }
     }
 }
 
@@ -455,20 +477,7 @@ async fn pump_out(
     // Treat a broken stream as ended. The command's exit status explains the rest.
     while let Ok(length @ 1..) = stream.read(&mut chunk).await {
         state.count(length);
-        let first;
-        let bytes = if state.started.initialized() {
-            &chunk[..length]
-        } else {
-            match finder.feed(&chunk[..length]) {
-                FrameProgress::Waiting => continue,
-                FrameProgress::Flooded => return Err(StreamError::TooMuch),
-                FrameProgress::Started { process, first: bytes } => {
-                    let _ = state.started.set(process);
-                    first = bytes;
-                    &first[..]
-                }
-            }
-        };
+        let bytes = &after_marker(finder, &chunk[..length], Some(state))?;
         total += bytes.len() as u64;
         if total > max_output.0 {
             return Err(StreamError::TooMuch);
@@ -485,21 +494,9 @@ async fn pump_err(
     state: &CommandState,
 ) -> Result<(), StreamError> {
     let mut chunk = vec![0; 16 * 1024];
-    let mut started = false;
     while let Ok(length @ 1..) = stream.read(&mut chunk).await {
         state.count(length);
-        if started {
-            errors.push(&chunk[..length]);
-        } else {
-            match finder.feed(&chunk[..length]) {
-                FrameProgress::Waiting => {}
-                FrameProgress::Flooded => return Err(StreamError::TooMuch),
-                FrameProgress::Started { first, .. } => {
-                    started = true;
-                    errors.push(&first);
-                }
-            }
-        }
+        errors.push(&after_marker(finder, &chunk[..length], None)?);
     }
     Ok(())
 }

@@ -4,7 +4,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 use super::framing::{FrameProgress, Marker, MarkerFinder};
 use super::link::Running;
-use super::perform::{CHUNK_SIZE, CommandState, StreamError, Tail};
+use super::perform::{CHUNK_SIZE, CommandState, StreamError, Tail, after_marker};
 use crate::units::Bytes;
 
 /// The result of a script.
@@ -68,20 +68,7 @@ async fn read_out(
     let mut status = None;
     while let Ok(length @ 1..) = stream.read(&mut chunk).await {
         state.count(length);
-        let first;
-        let bytes = if state.started.initialized() {
-            &chunk[..length]
-        } else {
-            match finder.feed(&chunk[..length]) {
-                FrameProgress::Waiting => continue,
-                FrameProgress::Flooded => return Err(StreamError::TooMuch),
-                FrameProgress::Started { process, first: bytes } => {
-                    let _ = state.started.set(process);
-                    first = bytes;
-                    &first[..]
-                }
-            }
-        };
+        let bytes = &after_marker(finder, &chunk[..length], Some(state))?;
         let (before, line) = end.feed(bytes);
         total += before.len() as u64;
         if total > max_output.0 {
@@ -106,24 +93,10 @@ async fn read_err(
     state: &CommandState,
 ) -> Result<bool, StreamError> {
     let mut chunk = vec![0; 16 * 1024];
-    let mut started = false;
     let mut has_end_marker = false;
     while let Ok(length @ 1..) = stream.read(&mut chunk).await {
         state.count(length);
-        let first;
-        let bytes = if started {
-            &chunk[..length]
-        } else {
-            match finder.feed(&chunk[..length]) {
-                FrameProgress::Waiting => continue,
-                FrameProgress::Flooded => return Err(StreamError::TooMuch),
-                FrameProgress::Started { first: bytes, .. } => {
-                    started = true;
-                    first = bytes;
-                    &first[..]
-                }
-            }
-        };
+        let bytes = &after_marker(finder, &chunk[..length], None)?;
         let (before, line) = end.feed(bytes);
         errors.push(&before);
         if line.is_some() {

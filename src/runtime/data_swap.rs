@@ -67,8 +67,7 @@ pub async fn stage_rollback_point(
 pub async fn mark_replacement(host: &Host, at: DataPaths<'_>, marker: &str) -> Result<String, RuntimeError> {
     let (data, wal) = checked(at)?;
     if marker.len() > MAX_MARKER_BYTES || marker.contains('\n') {
-        let value = marker.chars().take(80).collect();
-        return Err(RuntimeError::Value { what: "marker file", value, rule: "is too long or contains a line break" });
+        return Err(RuntimeError::invalid("marker file", &marker, "is too long or contains a line break"));
     }
     let response = run_script(host, scripts::MARK_REPLACEMENT, &[&data, &wal, marker], RENAME_DEADLINE).await?;
     Ok(response.require("path")?.to_owned())
@@ -99,6 +98,5 @@ pub(super) fn check_id(id: &str) -> Result<&str, RuntimeError> {
     if !id.is_empty() && id.len() <= 64 && id.chars().all(plain) {
         return Ok(id);
     }
-    let value = id.chars().take(80).collect();
-    Err(RuntimeError::Value { what: "run ID", value, rule: "must consist of letters, digits, - and _" })
+    Err(RuntimeError::invalid("run ID", &id, "must consist of letters, digits, - and _"))
 }

@@ -32,6 +32,12 @@ impl From<SiteError> for RuntimeError {
     }
 }
 
+impl RuntimeError {
+    pub(super) fn invalid(what: &'static str, value: &str, rule: &'static str) -> Self {
+        Self::Value { what, value: crate::units::host_text::sanitize_line(value), rule }
+    }
+}
+
 impl Hinted for RuntimeError {
     fn fixes(&self) -> Vec<Fix> {
         let hint: &str = match self {

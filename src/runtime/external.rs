@@ -14,11 +14,7 @@ pub(super) struct ExternalMember<'a> {
 }
 
 fn refuse<T>() -> Result<T, RuntimeError> {
-    Err(RuntimeError::Value {
-        what: "runtime",
-        value: "external".to_owned(),
-        rule: "has no access to a member's process",
-    })
+    Err(RuntimeError::invalid("runtime", "external", "has no access to a member's process"))
 }
 
 impl MemberRuntime for ExternalMember<'_> {

@@ -32,7 +32,7 @@ const PULL_DEADLINE: Duration = Duration::from_secs(1800);
 const MAX_PROGRAM_SIZE: Bytes = Bytes::mebi(256);
 
 fn check_image(name: &str) -> Result<&str, RuntimeError> {
-    let invalid = || RuntimeError::Value { what: "image", value: sanitize_line(name), rule: "is not a valid name" };
+    let invalid = || RuntimeError::invalid("image", name, "is not a valid name");
     image::is_valid(name).then_some(name).ok_or_else(invalid)
 }
 

@@ -37,9 +37,13 @@ pub(crate) trait MemberRuntime: Send + Sync {
     fn stop(&self, timeout: Duration, room: Room) -> HostCall<'_, StopOutcome>;
     fn start(&self, watch: Duration) -> HostCall<'_, StartOutcome>;
     fn start_joining<'a>(&'a self, more: &'a [String], watch: Duration) -> HostCall<'a, StartOutcome>;
-    fn end_joining(&self) -> HostCall<'_, ()>;
+    fn end_joining(&self) -> HostCall<'_, ()> {
+        Box::pin(async move { Ok(()) })
+    }
     /// Starts the services that were stopped together with a member that is already running again.
-    fn start_dependents(&self) -> HostCall<'_, ()>;
+    fn start_dependents(&self) -> HostCall<'_, ()> {
+        Box::pin(async move { Ok(()) })
+    }
     /// Returns the newest `limit` lines after `cursor`. An empty cursor only finds the end of the log.
     fn read_log<'a>(&'a self, cursor: &'a str, limit: u32) -> HostCall<'a, LogLines>;
     fn create<'a>(&'a self, spec: &'a CreateSpec, templates: &'a Templates) -> HostCall<'a, ()>;
@@ -49,7 +53,9 @@ pub(crate) trait MemberRuntime: Send + Sync {
     fn retire<'a>(&'a self, at: DataPaths<'a>, service: RetiredService, id: &'a str) -> HostCall<'a, Vec<String>>;
     /// Makes the member start at boot again, after [`Self::retire`] has kept its service. Call it before
     /// [`Self::end_joining`].
-    fn enable(&self) -> HostCall<'_, ()>;
+    fn enable(&self) -> HostCall<'_, ()> {
+        Box::pin(async move { Ok(()) })
+    }
     /// Makes a trial start with the member's own binary, account and environment.
     fn try_start<'a>(&'a self, trial: &'a Trial, timeout: Duration) -> HostCall<'a, TrialOutcome>;
 

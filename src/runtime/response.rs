@@ -31,11 +31,7 @@ pub(super) fn run_script<'a>(
     Box::pin(async move {
         for arg in args {
             if arg.contains('\0') {
-                return Err(RuntimeError::Value {
-                    what: "argument",
-                    value: sanitize_line(arg),
-                    rule: "contains a NUL byte",
-                });
+                return Err(RuntimeError::invalid("argument", arg, "contains a NUL byte"));
             }
         }
         let nonce = nonce(host, script)?;

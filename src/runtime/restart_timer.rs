@@ -159,11 +159,7 @@ pub(super) async fn arm(
     for (name, saved) in [("run", Some(timer)), ("start", Some(comeback.start)), ("check", comeback.check)] {
         let Some(saved) = saved else { continue };
         if let Some(arg) = saved.args.iter().find(|arg| arg.contains('\n')) {
-            return Err(RuntimeError::Value {
-                what: "argument",
-                value: sanitize_line(arg),
-                rule: "contains a line break",
-            });
+            return Err(RuntimeError::invalid("argument", arg, "contains a line break"));
         }
         text.push_str(&printing_function(name, saved.text));
         args.extend([name.to_owned(), saved.args.len().to_string()]);

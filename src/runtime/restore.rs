@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use crate::host::Host;
+use crate::runtime::data_swap::check_id;
 use crate::runtime::response::run_script;
 use crate::runtime::{RuntimeError, Site, scripts};
 use crate::site::{check_path, room_for_restore};
@@ -123,8 +124,7 @@ impl Identity<'_> {
             for url in urls {
                 let plain = url.contains("://") && !url.contains([',', '=']) && !url.chars().any(char::is_control);
                 if !plain {
-                    let value = url.chars().take(200).collect();
-                    return Err(RuntimeError::Value { what: "peer URL", value, rule: "is not a plain URL" });
+                    return Err(RuntimeError::invalid("peer URL", &url, "is not a plain URL"));
                 }
                 initial.push(format!("{name}={url}"));
             }
@@ -138,15 +138,6 @@ impl Identity<'_> {
         }
         Ok((initial.join(","), own.join(",")))
     }
-}
-
-fn check_id(id: &str) -> Result<&str, RuntimeError> {
-    let plain = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
-    if !id.is_empty() && id.len() <= 64 && id.chars().all(plain) {
-        return Ok(id);
-    }
-    let value = id.chars().take(80).collect();
-    Err(RuntimeError::Value { what: "run ID", value, rule: "must consist of letters, digits, - and _" })
 }
 
 #[cfg(test)]

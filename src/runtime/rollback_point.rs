@@ -51,16 +51,7 @@ pub struct RollbackPoint {
 impl CopyRequest {
     /// Returns the suffix that follows `.quorate-` in the name of the copy.
     fn suffix(&self) -> Result<String, RuntimeError> {
-        let plain = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
-        if self.run.is_empty() || self.run.len() > 64 || !self.run.chars().all(plain) {
-            let value = self.run.chars().take(80).collect();
-            return Err(RuntimeError::Value {
-                what: "run ID",
-                value,
-                rule: "must consist of letters, digits, - and _",
-            });
-        }
-        Ok(format!("{}-v{}", self.run, self.version))
+        Ok(format!("{}-v{}", super::data_swap::check_id(&self.run)?, self.version))
     }
 
     /// Returns the contents of the marker file. The script adds the number of WAL and snapshot files in the copy.

@@ -93,8 +93,7 @@ fn check_program(name: &str) -> Result<&str, RuntimeError> {
     if !name.is_empty() && name.len() <= 32 && name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit()) {
         return Ok(name);
     }
-    let value = name.chars().take(80).collect();
-    Err(RuntimeError::Value { what: "program", value, rule: "is not a plain name" })
+    Err(RuntimeError::invalid("program", &name, "is not a plain name"))
 }
 
 /// Returns the digests of files on a host, in order, with `None` for a file that is missing or unreadable.
@@ -142,11 +141,7 @@ pub async fn preflight(host: &Host, request: &Preflight) -> Result<PreflightOutc
     for arg in &request.args {
         // `--version=false` would make etcd start.
         if arg.trim_start_matches('-').split('=').next() == Some("version") && arg.starts_with('-') {
-            return Err(RuntimeError::Value {
-                what: "argument",
-                value: sanitize_line(arg),
-                rule: "cannot be used in a preflight check",
-            });
+            return Err(RuntimeError::invalid("argument", arg, "cannot be used in a preflight check"));
         }
     }
     let user = request.user.as_deref().unwrap_or_default();

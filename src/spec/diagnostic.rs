@@ -45,6 +45,13 @@ pub struct Diagnostic {
     pub place: Option<Box<Place>>,
 }
 
+impl Diagnostic {
+    pub(super) fn internal(summary: &str, detail: impl Into<String>) -> Self {
+        let summary = summary.to_owned();
+        Self { severity: Severity::Error, rule: SpecRule::Internal, summary, detail: detail.into(), place: None }
+    }
+}
+
 /// A location in a file. Lines and columns start at 1, and columns count characters.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Place {

@@ -32,15 +32,11 @@ fn format_on_current_stack(text: &str) -> Result<String, Vec<Diagnostic>> {
     let formatted = format_tokens(&plain);
     let after = parse_body(&formatted)?;
     if before != after || significant_tokens(&plain) != significant_tokens(&formatted) {
-        return Err(vec![Diagnostic {
-            severity: Severity::Error,
-            rule: SpecRule::Internal,
-            summary: "Failed to format file".to_owned(),
-            detail: "Formatting would change the meaning of the file. This is a bug in quorate. Please report it and \
-                 include the file."
-                .to_owned(),
-            place: None,
-        }]);
+        return Err(vec![Diagnostic::internal(
+            "Failed to format file",
+            "Formatting would change the meaning of the file. This is a bug in quorate. Please report it and \
+                 include the file.",
+        )]);
     }
     Ok(if unmarked.contains("\r\n") { formatted.replace('\n', "\r\n") } else { formatted })
 }

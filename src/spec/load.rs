@@ -212,14 +212,10 @@ fn read<T>(
 /// Adds an internal error if loading failed without reporting one, which should never happen.
 fn ensure_error(mut diagnostics: Vec<Diagnostic>) -> Vec<Diagnostic> {
     if !diagnostics.iter().any(|diagnostic| diagnostic.severity == Severity::Error) {
-        diagnostics.push(Diagnostic {
-            severity: Severity::Error,
-            rule: SpecRule::Internal,
-            summary: "Failed to load the spec".to_owned(),
-            detail: "No cause was recorded. This is a bug in quorate. Please report it and include the spec."
-                .to_owned(),
-            place: None,
-        });
+        diagnostics.push(Diagnostic::internal(
+            "Failed to load the spec",
+            "No cause was recorded. This is a bug in quorate. Please report it and include the spec.",
+        ));
     }
     diagnostics
 }

@@ -20,13 +20,7 @@ pub fn with_stack<T: Send>(work: impl FnOnce() -> T + Send) -> Result<T, Diagnos
     let worker = std::thread::Builder::new().name("spec".to_owned()).stack_size(STACK_BYTES);
     std::thread::scope(|scope| match worker.spawn_scoped(scope, work) {
         Ok(handle) => Ok(handle.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))),
-        Err(error) => Err(Diagnostic {
-            severity: Severity::Error,
-            rule: SpecRule::Internal,
-            summary: "Cannot start a thread to read the spec".to_owned(),
-            detail: format!("{error}."),
-            place: None,
-        }),
+        Err(error) => Err(Diagnostic::internal("Cannot start a thread to read the spec", format!("{error}."))),
     })
 }
 

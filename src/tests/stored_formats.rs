@@ -16,7 +16,7 @@ use crate::facts::holds::{Pause, Reservation};
 use crate::facts::identity::HostMarker;
 use crate::facts::setup::ClusterSetup;
 use crate::observe::FileCache;
-use crate::plan::model::Replacement;
+use crate::plan::model::{PlanKind, Replacement, Work};
 use crate::session::rehearse::Rehearsal;
 use crate::state::plan_file::{self, is_subset};
 use crate::state::{Holder, State};
@@ -115,6 +115,31 @@ fn runs_load_with_their_plans_and_journals() {
         assert_eq!(Vec::from_iter(endings), ["failed", "held", "interrupted", "killed", "succeeded"]);
         assert!(state.has_served(&"test".parse().unwrap()));
     }
+}
+
+/// These were stored as other kinds of step.
+#[test]
+fn moves_and_hooks_for_clients_keep_their_meaning() {
+    let saved = fixture("8452b4d8/moves", "move.plan");
+    assert_lossless(&json(&saved)["plan"], &plan_file::load(&saved).unwrap());
+    let (_dir, state) = unpack_state("8452b4d8/moves");
+    let mut plans = Vec::new();
+    for id in state.run_ids().unwrap() {
+        let run = state.run(&id).unwrap();
+        assert_lossless(&Value::from(json_lines(&run.dir.join("journal.jsonl"))), &run.journal.lines);
+        let plan = run.plan.unwrap();
+        assert_lossless(&json(&run.dir.join("plan.json")), &plan);
+        plans.push(plan);
+    }
+    let work_of = |kind| Vec::from_iter(plans.iter().find(|plan| plan.kind() == kind).unwrap().all_work());
+    let moving = work_of(PlanKind::MoveData);
+    assert!(moving.iter().any(|work| matches!(work, Work::PrepareMoves([_]))));
+    assert!(
+        moving.iter().any(|work| matches!(work, Work::MoveData(_, planned) if planned.record.to.ends_with("/disk/m1")))
+    );
+    assert!(
+        matches!(work_of(PlanKind::NotifyClients)[..], [Work::NotifyClients(change, [_])] if change.new.len() == 4)
+    );
 }
 
 #[tokio::test]

@@ -1,8 +1,7 @@
 //! Sanitizes text from hosts and from child processes for use in messages.
 
 use crate::units::escape::escape;
-use crate::units::sensitive;
-use crate::units::without_secrets;
+use crate::units::{sensitive, without_secrets};
 
 /// The maximum number of characters that a message shows.
 const MAX_CHARS: usize = 300;

@@ -28,7 +28,7 @@ mod secrets;
 pub(crate) mod sensitive;
 mod shell;
 mod sizes;
-mod timestamp;
+pub(crate) mod timestamp;
 mod version;
 
 pub(crate) use as_text::stored_as_text;

@@ -14,7 +14,7 @@ pub struct Timestamp(
     pub(crate) u64,
 );
 
-fn millis(duration: Duration) -> u64 {
+pub fn millis(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 

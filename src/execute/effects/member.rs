@@ -10,7 +10,7 @@ use crate::execute::effects::{Performer, done, restart_timer, settings, skipped,
 use crate::execute::gates::observer::Observer;
 use crate::execute::gates::{GateObservation, QUORUM_LAG, is_healthy, runs_older};
 use crate::execute::interfaces::environment::{Environment, MemberHandle};
-use crate::execute::interfaces::error::ExecuteError;
+use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::facts::settings::SettingsChange;
 use crate::journal::{Detail, EffectResult};
 use crate::knowledge::fatal_message;
@@ -37,7 +37,7 @@ pub(in crate::execute) async fn prepare(
     performer: &mut Performer<'_>,
     step: &Step,
     members: &[MemberName],
-) -> Result<EffectResult, ExecuteError> {
+) -> Performed {
     let changes: Vec<BinarySwap<'_>> = performer
         .plan
         .steps()
@@ -147,7 +147,7 @@ pub(in crate::execute) async fn transfer_leadership(
     how: HandOver,
     tolerates_no_space: bool,
     observer: &mut Observer<'_>,
-) -> Result<EffectResult, ExecuteError> {
+) -> Performed {
     if how != HandOver::MoveLeader {
         let leads = observer.fresh(false).await.leader() == Some(member);
         return Ok(skipped(match how {
@@ -233,7 +233,7 @@ pub(in crate::execute) async fn stop_member(
     timeout: Span,
     room: Room,
     observer: &mut Observer<'_>,
-) -> Result<EffectResult, ExecuteError> {
+) -> Performed {
     let member = performer.world.member(&action.member)?;
     observer.fresh(false).await;
     if let Some(runs) = observer.version(&action.member) {
@@ -326,7 +326,7 @@ pub(in crate::execute) async fn swap(
     performer: &mut Performer<'_>,
     action: &MemberAction,
     observer: &mut Observer<'_>,
-) -> Result<EffectResult, ExecuteError> {
+) -> Performed {
     let member = performer.world.member(&action.member)?;
     let state = match performer.prepared.remove(&action.member) {
         Some(prepared) => member.runtime.installer().commit_swap(&prepared).await?,
@@ -352,7 +352,7 @@ pub(in crate::execute) async fn start_member(
     action: &MemberAction,
     timeout: Span,
     observer: &mut Observer<'_>,
-) -> Result<EffectResult, ExecuteError> {
+) -> Performed {
     let member = performer.world.member(&action.member)?;
     observer.forget(&action.member);
     if performer.plan.corrects_voters || performer.plan.corrected_at_start.contains(&action.member) {

@@ -78,7 +78,7 @@ fn obstacles(input: &Input<'_>, survey: &Survey<'_>) -> Vec<Refusal> {
     }
     for member in survey.stopped() {
         restart::check(&member, &mut findings);
-        hosts::check_service(input.cluster, &member, input.knowledge, &mut findings);
+        hosts::check_service(input, &member, &mut findings);
     }
     findings.refusals
 }

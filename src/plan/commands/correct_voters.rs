@@ -181,15 +181,10 @@ fn restart_step(
     let duration = estimate::member(&operations, &after);
     let path = binary.path.clone();
     let action = MemberAction {
-        member: name,
         role: rolling::role(member, survey.leader()),
-        from: version.clone(),
-        to: version,
-        binary: BinaryChange { staged: path.clone(), kept: path.clone(), path, old_sha256: None, new_sha256: sha256 },
         operations,
         on_failure: rollout.on_failure,
-        readd: None,
-        settings: None,
+        ..MemberAction::in_place(&name, &version, &path, sha256)
     };
     let why = "while it is stopped, its newest raft snapshot gets the voters of the member list";
     Some(Step::new(Action::Member(action), why).after(after).takes(duration))

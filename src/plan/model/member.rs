@@ -6,7 +6,7 @@ use crate::facts::data_swap::BinaryChange;
 use crate::facts::settings::SettingsChange;
 use crate::plan::model::Replacement;
 use crate::spec::model::OnFailure;
-use crate::units::{Bytes, MemberName, Span, Version};
+use crate::units::{Bytes, MemberName, Sha256, Span, Version};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
@@ -31,6 +31,22 @@ pub struct MemberAction {
 }
 
 impl MemberAction {
+    /// Returns the action for a stopped member that keeps the binary at `path`, and so has nothing to roll back to.
+    pub(in crate::plan) fn in_place(member: &MemberName, version: &Version, path: &str, new_sha256: Sha256) -> Self {
+        let path = path.to_owned();
+        Self {
+            member: member.clone(),
+            role: Role::Down,
+            from: version.clone(),
+            to: version.clone(),
+            binary: BinaryChange { staged: path.clone(), kept: path.clone(), path, old_sha256: None, new_sha256 },
+            operations: Vec::new(),
+            on_failure: OnFailure::Halt,
+            readd: None,
+            settings: None,
+        }
+    }
+
     /// Returns the re-add that this step performs or finishes.
     pub fn readds(&self) -> Option<&Replacement> {
         let starts_joining = |operation: &Operation| matches!(operation, Operation::StartJoining { .. });

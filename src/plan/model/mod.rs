@@ -336,12 +336,8 @@ impl Plan {
     pub fn binary_for(&self, name: &MemberName, version: &Version) -> Option<&BinaryChange> {
         let replacement = self.replacement().filter(|replacement| replacement.to == *version);
         let with_data = replacement.and_then(|replacement| replacement.members.get(name)?.binary.as_ref());
-        with_data.or_else(|| {
-            self.steps().find_map(|step| match &step.action {
-                Action::Member(action) if action.member == *name && action.to == *version => Some(&action.binary),
-                _ => None,
-            })
-        })
+        let in_turn = self.member_actions().find(|action| action.member == *name && action.to == *version);
+        with_data.or(in_turn.map(|action| &action.binary))
     }
 
     /// Returns the backup that the plan restores, if any.
@@ -354,14 +350,8 @@ impl Plan {
 
     /// Returns whether the plan changes options but no member's version.
     pub fn changes_options_alone(&self) -> bool {
-        let actions = || {
-            self.steps().filter_map(|step| match &step.action {
-                Action::Member(action) => Some(action),
-                _ => None,
-            })
-        };
-        actions().any(|action| action.keeps_its_binary() && action.settings.is_some())
-            && actions().all(|action| action.from == action.to)
+        self.member_actions().any(|action| action.keeps_its_binary() && action.settings.is_some())
+            && self.member_actions().all(|action| action.from == action.to)
     }
 
     /// Returns the number of members that are created, started or changed.
@@ -465,10 +455,11 @@ impl Plan {
 
     /// Returns the member re-add that this plan finishes, or the first that it starts.
     pub fn readding(&self) -> Option<&Replacement> {
-        self.steps().find_map(|step| match &step.action {
-            Action::Member(action) => action.readds(),
-            _ => None,
-        })
+        self.member_actions().find_map(MemberAction::readds)
+    }
+
+    pub(crate) fn member_actions(&self) -> impl Iterator<Item = &MemberAction> {
+        self.steps().filter_map(|step| if let Action::Member(action) = &step.action { Some(action) } else { None })
     }
 }
 

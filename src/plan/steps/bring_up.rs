@@ -89,21 +89,10 @@ fn rewrite_settings_first(from: &StepInputs<'_>, member: &SurveyedMember<'_>, st
     let old = if *version == from.path.to { kept_binary(from, member) } else { None };
     let path = &facts.binary.path;
     let action = MemberAction {
-        member: member.view.name.clone(),
-        role: Role::Down,
         from: old.map_or_else(|| version.clone(), |old| old.version),
-        to: version.clone(),
-        binary: BinaryChange {
-            path: path.clone(),
-            old_sha256: None,
-            new_sha256: sha256,
-            staged: path.clone(),
-            kept: path.clone(),
-        },
         operations: vec![Operation::RewriteSettings],
-        on_failure: OnFailure::Halt,
-        readd: None,
         settings: Some(settings),
+        ..MemberAction::in_place(&member.view.name, &version, &path, sha256)
     };
     let why = format!("{} is down, and its options do not match the installed {version}", action.member);
     steps.push(Step::new(Action::Member(action), why));

@@ -43,7 +43,7 @@ pub(in crate::plan) fn run_preflight_checks(
     release_size: Bytes,
     findings: &mut Findings,
 ) {
-    hosts::check(input.cluster, survey, path, input.knowledge, findings);
+    hosts::check(input, survey, path, findings);
     disk_space::check(input, survey, path, release_size, findings);
     options::check(input.cluster, path, &survey.members, input.knowledge, findings);
     quorum::check(input, survey, path, findings);

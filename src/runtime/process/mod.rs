@@ -72,24 +72,13 @@ impl MemberRuntime for ProcessMember<'_> {
     fn start_joining<'a>(&'a self, more: &'a [String], watch: Duration) -> HostCall<'a, StartOutcome> {
         Box::pin(async move {
             if let Some(word) = more.iter().find(|word| word.contains('\n')) {
-                let value = word.chars().take(80).collect();
-                return Err(RuntimeError::Value { what: "argument", value, rule: "contains a line break" });
+                return Err(RuntimeError::invalid("argument", &word, "contains a line break"));
             }
             let watched = hundredths(watch);
             let mut args = vec![self.dir, &watched, LAST_LINES, &self.site.data_dir, self.wal_dir()];
             args.extend(more.iter().map(String::as_str));
             started(&run_script(self.host, scripts::START_PROCESS, &args, start_deadline(watch)).await?)
         })
-    }
-
-    /// The extra arguments were never written down.
-    fn end_joining(&self) -> HostCall<'_, ()> {
-        Box::pin(async move { Ok(()) })
-    }
-
-    /// Nothing is stopped together with a plain process.
-    fn start_dependents(&self) -> HostCall<'_, ()> {
-        Box::pin(async move { Ok(()) })
     }
 
     fn read_log<'a>(&'a self, cursor: &'a str, limit: u32) -> HostCall<'a, LogLines> {
@@ -131,11 +120,6 @@ impl MemberRuntime for ProcessMember<'_> {
 
     fn own_files(&self) -> Vec<String> {
         vec![self.dir.to_owned()]
-    }
-
-    /// Nothing starts a plain process at boot.
-    fn enable(&self) -> HostCall<'_, ()> {
-        Box::pin(async move { Ok(()) })
     }
 }
 

@@ -160,8 +160,7 @@ impl SetMember<'_> {
     }
 
     fn not_created_here(&self) -> RuntimeError {
-        let value = self.helper.member.clone();
-        RuntimeError::Value { what: "member", value, rule: "comes from the template of its StatefulSet" }
+        RuntimeError::invalid("member", &self.helper.member, "comes from the template of its StatefulSet")
     }
 }
 
@@ -297,14 +296,6 @@ impl MemberRuntime for SetMember<'_> {
         })
     }
 
-    fn end_joining(&self) -> HostCall<'_, ()> {
-        Box::pin(async move { Ok(()) })
-    }
-
-    fn start_dependents(&self) -> HostCall<'_, ()> {
-        Box::pin(async move { Ok(()) })
-    }
-
     /// The cursor is the kubelet's time of a line.
     fn read_log<'a>(&'a self, cursor: &'a str, limit: u32) -> HostCall<'a, LogLines> {
         Box::pin(async move {
@@ -339,10 +330,6 @@ impl MemberRuntime for SetMember<'_> {
             let args = [data.as_str(), &wal, check_id(id)?, ""];
             Ok(run_script(self.installer.host, scripts::RETIRE_DATA, &args, RENAME_DEADLINE).await?.texts("aside"))
         })
-    }
-
-    fn enable(&self) -> HostCall<'_, ()> {
-        Box::pin(async move { Ok(()) })
     }
 
     fn try_start<'a>(&'a self, trial: &'a Trial, timeout: Duration) -> HostCall<'a, TrialOutcome> {

@@ -103,10 +103,6 @@ impl MemberRuntime for PodMember<'_> {
         Box::pin(async move { self.run(scripts::END_ONCE_POD, &[], MARGIN).await.map(drop) })
     }
 
-    fn start_dependents(&self) -> HostCall<'_, ()> {
-        Box::pin(async move { Ok(()) })
-    }
-
     fn read_log<'a>(&'a self, cursor: &'a str, limit: u32) -> HostCall<'a, LogLines> {
         Box::pin(async move {
             log::read_with(
@@ -134,12 +130,11 @@ impl MemberRuntime for PodMember<'_> {
 
     fn remove(&self) -> HostCall<'_, ()> {
         Box::pin(async move {
-            let value = self.site.binary.clone();
-            Err(RuntimeError::Value {
-                what: "member",
-                value,
-                rule: "is run by the kubelet, so quorate does not remove it",
-            })
+            Err(RuntimeError::invalid(
+                "member",
+                &self.site.binary,
+                "is run by the kubelet, so quorate does not remove it",
+            ))
         })
     }
 
@@ -155,10 +150,5 @@ impl MemberRuntime for PodMember<'_> {
     /// A pod would need a network plugin to be cut off from the host's network, so the image's etcd runs on the host.
     fn try_start<'a>(&'a self, trial: &'a Trial, timeout: Duration) -> HostCall<'a, TrialOutcome> {
         Box::pin(self.installer.try_start(self.site, trial, timeout))
-    }
-
-    /// The start has put the manifest back, which is all that a reboot needs.
-    fn enable(&self) -> HostCall<'_, ()> {
-        Box::pin(async move { Ok(()) })
     }
 }

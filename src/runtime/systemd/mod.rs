@@ -115,11 +115,7 @@ impl MemberRuntime for SystemdMember<'_> {
     fn create<'a>(&'a self, spec: &'a CreateSpec, templates: &'a Templates) -> HostCall<'a, ()> {
         Box::pin(async move {
             let Runtime::Systemd(systemd) = &spec.runtime else {
-                return Err(RuntimeError::Value {
-                    what: "unit",
-                    value: self.unit.to_owned(),
-                    rule: "does not belong to a plain process",
-                });
+                return Err(RuntimeError::invalid("unit", self.unit, "does not belong to a plain process"));
             };
             let store = store_dir(&spec.runtime)?;
             let staged = PROGRAMS.map(|program| staged_path(&store, &spec.version, program));
@@ -143,8 +139,7 @@ impl MemberRuntime for SystemdMember<'_> {
 
     fn remove(&self) -> HostCall<'_, ()> {
         Box::pin(async move {
-            let value = self.site.binary.clone();
-            Err(RuntimeError::Value { what: "member", value, rule: "is run by systemd, so quorate does not remove it" })
+            Err(RuntimeError::invalid("member", &self.site.binary, "is run by systemd, so quorate does not remove it"))
         })
     }
 

@@ -116,13 +116,7 @@ fn started_version_change(plan: &Plan, lines: &[Line]) -> bool {
 }
 
 fn change_record(run: &str, plan: &Plan, lines: &[Line]) -> Option<LastRun> {
-    let changed: Vec<&MemberAction> = plan
-        .steps()
-        .filter_map(|step| match &step.action {
-            Action::Member(action) if action.from != action.to => Some(action),
-            _ => None,
-        })
-        .collect();
+    let changed: Vec<&MemberAction> = plan.member_actions().filter(|action| action.from != action.to).collect();
     let binaries: BTreeMap<MemberName, Sha256> =
         changed.iter().filter_map(|action| Some((action.member.clone(), action.binary.old_sha256?))).collect_map();
     let from = changed.iter().map(|action| &action.from);

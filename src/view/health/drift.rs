@@ -432,7 +432,7 @@ fn xml(text: &str) -> String {
 }
 
 /// Escapes XML in text whose control characters are already escaped.
-fn xml_lines(text: &str) -> String {
+pub(super) fn xml_lines(text: &str) -> String {
     let mut out = String::new();
     for c in text.chars() {
         match c {

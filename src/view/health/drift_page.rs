@@ -148,16 +148,5 @@ fn write_drift(body: &mut String, drift: &Drift) {
 
 /// Escapes text for an element or an attribute.
 fn html(text: &str) -> String {
-    let mut out = String::new();
-    for c in escape(text).chars() {
-        match c {
-            '&' => out.push_str("&amp;"),
-            '<' => out.push_str("&lt;"),
-            '>' => out.push_str("&gt;"),
-            '"' => out.push_str("&quot;"),
-            '\'' => out.push_str("&#39;"),
-            c => out.push(c),
-        }
-    }
-    out
+    super::drift::xml_lines(&escape(text)).replace("&apos;", "&#39;")
 }

@@ -85,13 +85,7 @@ pub fn last_line(plan: &Plan) -> String {
 /// `3 members to upgrade. About 1 min.`
 pub(in crate::view) fn change_summary(plan: &Plan) -> String {
     let tally = |number: fn(&Action) -> usize| plan.steps().map(|step| number(&step.action)).sum::<usize>();
-    let changes = |wanted: fn(&MemberAction) -> bool| {
-        let actions = plan.steps().filter_map(|step| match &step.action {
-            Action::Member(action) => Some(action),
-            _ => None,
-        });
-        actions.filter(|action| wanted(action)).count()
-    };
+    let changes = |wanted: fn(&MemberAction) -> bool| plan.member_actions().filter(|action| wanted(action)).count();
     let created = tally(|action| usize::from(matches!(action, Action::CreateMember(_))));
     // Members that are created or restored are also started, and are not counted twice.
     let replaced = tally(|action| usize::from(matches!(action, Action::ReplaceData(_))));

@@ -9,11 +9,9 @@ use time::OffsetDateTime;
 
 use crate::execute::event::Event;
 use crate::journal::{Ending, Entry, Line};
-use crate::plan::model::Plan;
-use crate::plan::model::StepId;
-use crate::units::Bytes;
-use crate::units::ClusterName;
+use crate::plan::model::{Plan, StepId};
 use crate::units::escape::escape;
+use crate::units::{Bytes, ClusterName};
 use crate::view::again::Again;
 use crate::view::json::json_line;
 use crate::view::output;

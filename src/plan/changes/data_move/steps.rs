@@ -89,17 +89,10 @@ fn move_and_start(input: &Input<'_>, movers: &[Mover<'_>]) -> Result<Plan, Vec<R
 /// The stop ends a crash loop.
 fn move_stopped(mover: &Mover<'_>, rollout: &Rollout) -> Option<Step> {
     let StoppedMember { facts, version, sha256 } = transition::stopped(&mover.member)?;
-    let path = || facts.binary.path.clone();
     let action = MemberAction {
-        member: mover.name().clone(),
-        role: Role::Down,
-        from: version.clone(),
-        to: version.clone(),
-        binary: BinaryChange { path: path(), old_sha256: None, new_sha256: sha256, staged: path(), kept: path() },
         operations: switch(mover, rollout).into(),
-        on_failure: OnFailure::Halt,
-        readd: None,
         settings: Some(mover.switch.change.clone()),
+        ..MemberAction::in_place(&mover.name(), &version, &facts.binary.path, sha256)
     };
     Some(Step::new(Action::Member(action), "it is down, and may not be able to start where it is"))
 }

@@ -189,7 +189,7 @@ fn hosts_ready(input: &Input<'_>, survey: &Survey<'_>, findings: &mut Findings) 
     let to = &input.cluster.version;
     let left = up.map(|member| member.view.name.clone()).collect();
     let path = Transition::restart(to, left);
-    hosts::check(input.cluster, survey, &path, input.knowledge, findings);
+    hosts::check(input, survey, &path, findings);
 }
 
 /// Returns the key space that selects the restore rule. A v2 restore covers both, because it includes the v3 database.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
+pub use crate::health::exposure::version_of as version;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::layout;
 use crate::plan::base::releases::why_missing;
@@ -66,11 +67,6 @@ impl MemberVersions {
     pub fn all_run(&self, version: &Version) -> bool {
         self.different == 1 && self.newest == *version
     }
-}
-
-/// Returns the member's running version, or its installed version if it does not respond.
-pub fn version<'a>(member: &SurveyedMember<'a>) -> Option<&'a Version> {
-    member.etcd().map(|etcd| &etcd.server_version).or_else(|| member.facts()?.binary.version.as_ref())
 }
 
 fn refuse_unobserved(member: &SurveyedMember<'_>, findings: &mut Findings) {

@@ -252,15 +252,8 @@ fn refuse_points(to: &Version, why: &[String], findings: &mut Findings) {
 fn hosts_ready(from: &RollbackInput<'_>, survey: &Survey<'_>, findings: &mut Findings) {
     let cluster = from.input.cluster;
     let left = survey.members.iter().map(|member| member.view.name.clone()).collect();
-    let path = Transition {
-        from: cluster.version.clone(),
-        to: cluster.version.clone(),
-        left,
-        cluster_version_behind: false,
-        direction: Direction::Up,
-        downgrade_target: None,
-    };
-    hosts::check(cluster, survey, &path, from.input.knowledge, findings);
+    let path = Transition::restart(&cluster.version, left);
+    hosts::check(from.input, survey, &path, findings);
 }
 
 fn replacements(

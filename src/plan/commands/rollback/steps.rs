@@ -128,21 +128,8 @@ fn start(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, step
         after.push(Gate::Serving { members: serving.clone(), within: rollout.ready_timeout });
         let path = binary(replacement, name).map_or_else(String::new, |binary| binary.path.clone());
         let action = MemberAction {
-            member: name.clone(),
-            role: Role::Down,
-            from: replacement.to.clone(),
-            to: replacement.to.clone(),
-            binary: BinaryChange {
-                old_sha256: None,
-                new_sha256: sha256,
-                staged: path.clone(),
-                kept: path.clone(),
-                path,
-            },
             operations: vec![Operation::Start { timeout: rollout.ready_timeout }],
-            on_failure: OnFailure::Halt,
-            readd: None,
-            settings: None,
+            ..MemberAction::in_place(&name, &replacement.to, &path, sha256)
         };
         let duration = estimate::member(&action.operations, &after);
         let why = "its log is shorter, so it starts too late to be elected and catches up from the others".to_owned();

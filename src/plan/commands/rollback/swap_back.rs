@@ -47,19 +47,8 @@ pub fn plan(
     mut findings: Findings,
 ) -> Result<Rollback, Vec<Refusal>> {
     let cluster = from.input.cluster;
-    let path = Transition {
-        from: to.clone(),
-        to: versions.newest.clone(),
-        left: survey
-            .members
-            .iter()
-            .filter(|member| !is_on(member, to))
-            .map(|member| member.view.name.clone())
-            .collect(),
-        cluster_version_behind: false,
-        direction: Direction::Up,
-        downgrade_target: None,
-    };
+    let left = survey.members.iter().filter(|member| !is_on(member, to)).map(|member| member.view.name.clone());
+    let path = Transition { from: to.clone(), ..Transition::restart(&versions.newest, left.collect()) };
     let changes: Vec<MemberRollback<'_>> = survey
         .members
         .iter()
@@ -148,7 +137,7 @@ fn check(
             refuse_leaderless(survey, findings);
         }
     }
-    hosts::check(from.input.cluster, survey, path, from.input.knowledge, findings);
+    hosts::check(from.input, survey, path, findings);
     quorum::check(&from.input, survey, path, findings);
 }
 
@@ -225,21 +214,9 @@ fn start_members_on_old_binary(from: &StepInputs<'_>, to: &Version, steps: &mut 
         let name = member.view.name.clone();
         let settings = settings::rollback_change(member, to);
         let action = MemberAction {
-            member: name.clone(),
-            role: Role::Down,
-            from: to.clone(),
-            to: to.clone(),
-            binary: BinaryChange {
-                path: facts.binary.path.clone(),
-                old_sha256: None,
-                new_sha256: sha256,
-                staged: facts.binary.path.clone(),
-                kept: facts.binary.path.clone(),
-            },
             operations: bring_up::start_operations(settings.as_ref(), from),
-            on_failure: OnFailure::Halt,
-            readd: None,
             settings,
+            ..MemberAction::in_place(&name, &to, &facts.binary.path, sha256)
         };
         let after = member_gates(from, &name, to, sha256);
         let duration = estimate::member(&action.operations, &after);

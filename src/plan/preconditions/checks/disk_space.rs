@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::erased::Order as _;
-use crate::facts::inventory::{Device, FreeSpace, Holds, PlaceHere};
+use crate::facts::inventory::{DataDirFacts, Device, FreeSpace, Holds, PlaceHere};
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::capacity::DISK_HEADROOM;
 use crate::plan::base::findings::Findings;
@@ -30,6 +30,13 @@ struct Claim<'a> {
     size: Bytes,
     free: Bytes,
     device: Option<Device>,
+}
+
+impl<'a> Claim<'a> {
+    fn in_data_dir(member: &'a SurveyedMember<'a>, data: &DataDirFacts, purpose: String, size: Bytes) -> Self {
+        let path = data.path.clone();
+        Self { member, rule: PlanRule::DiskData, path, purpose, size, free: data.free, device: data.device }
+    }
 }
 
 /// A file system on a host. If the device is unknown, each path counts as a separate file system.
@@ -118,19 +125,12 @@ pub fn check_store(input: &Input<'_>, survey: &Survey<'_>, release_size: Bytes, 
 
 /// Checks that each member that joins has space for the cluster's data. Its old data is moved aside, which frees nothing.
 pub fn check_joins<'a>(members: impl Iterator<Item = &'a SurveyedMember<'a>>, db_size: Bytes, findings: &mut Findings) {
+    // The headroom covers the second WAL file.
+    let size = Bytes(db_size.0.saturating_add(FIRST_LOG.0 - DISK_HEADROOM.0));
     let claims = members.filter_map(|member| {
         let data = member.facts().map(|facts| &facts.data_dir).or(member.host()?.data_without_member.as_ref());
         let data = data.filter(|data| data.device.is_some())?;
-        Some(Claim {
-            member,
-            rule: PlanRule::DiskData,
-            path: data.path.clone(),
-            purpose: format!("the cluster's data and a WAL file in {}", data.path),
-            // The headroom covers the second WAL file.
-            size: Bytes(db_size.0.saturating_add(FIRST_LOG.0 - DISK_HEADROOM.0)),
-            free: data.free,
-            device: data.device,
-        })
+        Some(Claim::in_data_dir(member, data, format!("the cluster's data and a WAL file in {}", data.path), size))
     });
     check_claims(claims.collect(), findings);
 }
@@ -153,13 +153,13 @@ pub fn check_restore(
         }
         let Some(data) = member.facts().map(|facts| &facts.data_dir) else { continue };
         claims.push(Claim {
-            member,
             rule: PlanRule::RoomForRestore,
-            path: data.path.clone(),
-            purpose: "the backup, the restored data and etcd's first WAL file".to_owned(),
-            size: extra_space,
-            free: data.free,
-            device: data.device,
+            ..Claim::in_data_dir(
+                member,
+                data,
+                "the backup, the restored data and etcd's first WAL file".to_owned(),
+                extra_space,
+            )
         });
     }
     check_claims(claims, findings);
@@ -274,29 +274,13 @@ fn claim_rollback_point<'a>(member: &'a SurveyedMember<'a>, claims: &mut Vec<Cla
 fn claim_first_start<'a>(member: &'a SurveyedMember<'a>, claims: &mut Vec<Claim<'a>>) {
     let data = member.host().and_then(|host| host.data_without_member.as_ref());
     let Some(data) = data.filter(|data| data.device.is_some()) else { return };
-    claims.push(Claim {
-        member,
-        rule: PlanRule::DiskData,
-        path: data.path.clone(),
-        purpose: format!("etcd's first WAL file in {}", data.path),
-        size: FIRST_LOG,
-        free: data.free,
-        device: data.device,
-    });
+    claims.push(Claim::in_data_dir(member, data, format!("etcd's first WAL file in {}", data.path), FIRST_LOG));
 }
 
 /// Claims only the headroom, which covers the 64 MB WAL file that etcd allocates at startup.
 fn claim_next_start<'a>(member: &'a SurveyedMember<'a>, claims: &mut Vec<Claim<'a>>) {
     let Some(data) = member.facts().map(|facts| &facts.data_dir) else { return };
-    claims.push(Claim {
-        member,
-        rule: PlanRule::DiskData,
-        path: data.path.clone(),
-        purpose: format!("the next start in {}", data.path),
-        size: Bytes(0),
-        free: data.free,
-        device: data.device,
-    });
+    claims.push(Claim::in_data_dir(member, data, format!("the next start in {}", data.path), Bytes(0)));
 }
 
 /// Claims scratch space for `etcdctl backup`, which gets one copy of the raft snapshot and the WAL, and writes another.

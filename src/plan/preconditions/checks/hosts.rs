@@ -13,6 +13,7 @@ use crate::health;
 use crate::health::traces::{self, missed_data_dir, other_data_dir};
 use crate::knowledge::{FlagState, Knowledge};
 use crate::plan::base::findings::{Findings, names_with_verb};
+use crate::plan::base::input::Input;
 use crate::plan::base::layout;
 use crate::plan::base::transition::Transition;
 use crate::plan::preconditions::checks::runtimes::planner;
@@ -24,13 +25,8 @@ use crate::spec::model::{Cluster, SettingsPolicy, Toggle, ToolPolicy};
 use crate::units::{Bytes, MemberName, Problem};
 
 /// Checks all hosts.
-pub fn check(
-    cluster: &Cluster,
-    survey: &Survey<'_>,
-    path: &Transition,
-    knowledge: &Knowledge,
-    findings: &mut Findings,
-) {
+pub fn check(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, findings: &mut Findings) {
+    let Input { cluster, knowledge, .. } = *input;
     let before = findings.refusals.len();
     let has_own_units = cluster.members.iter().any(|member| member.unit.is_some() || member.container.is_some());
     for member in &survey.members {
@@ -47,7 +43,7 @@ pub fn check(
             true => Cow::Owned(cluster.runtime_of(&member.view.name)),
             false => Cow::Borrowed(&cluster.runtime),
         };
-        planner(&runtime).check_member(cluster, member, knowledge, findings);
+        planner(&runtime).check_member(input, member, findings);
         certificates(member, findings);
     }
     if cluster.tools == ToolPolicy::Keep {
@@ -63,8 +59,9 @@ pub fn check(
 }
 
 /// Checks that the runtime can start the member, and that its certificates are usable.
-pub fn check_service(cluster: &Cluster, member: &SurveyedMember<'_>, knowledge: &Knowledge, findings: &mut Findings) {
-    planner(&cluster.runtime_of(&member.view.name)).check_member(cluster, member, knowledge, findings);
+pub fn check_service(input: &Input<'_>, member: &SurveyedMember<'_>, findings: &mut Findings) {
+    let Input { cluster, .. } = *input;
+    planner(&cluster.runtime_of(&member.view.name)).check_member(input, member, findings);
     certificates(member, findings);
 }
 

@@ -33,13 +33,11 @@ pub(super) fn describe(action: &AuthAction) -> Description {
         all => format!("make {} to users and roles", count(all.len(), "change", "changes")),
     };
     Description {
-        verb: "change",
-        object: "users".to_owned(),
         summary: summary.clone(),
         headline: summary,
         details: action.changes.iter().map(|change| ("does", change.to_string())).collect(),
         marker: Some(Marker::Changes),
         undo: Some("declare the previous users and roles, and apply"),
-        ..Description::default()
+        ..Description::titled("change", "users")
     }
 }

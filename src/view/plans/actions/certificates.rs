@@ -21,14 +21,12 @@ pub(super) fn describe(plan: &Plan, action: &CertificateAction) -> Description {
     };
     let undo = "declare the previous CAs and apply; each old file is also kept as FILE.quorate-RUN";
     Description {
-        verb,
-        object: names_or_count(&action.members()),
         summary: summary.clone(),
         headline: summary,
         details: details(action),
         marker: writes(action).then_some(Marker::Changes),
         undo: writes(action).then_some(undo),
-        ..Description::default()
+        ..Description::titled(verb, names_or_count(&action.members()))
     }
 }
 

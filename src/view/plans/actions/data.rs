@@ -13,12 +13,10 @@ pub(super) fn back_up(action: &BackupAction) -> Description {
         Verify::Hash => "its checksum",
     };
     Description {
-        verb: "backup",
-        object: format!("from {member}"),
         summary: format!("back up from {member} and verify {check}"),
         headline: format!("from {member}: {}", backup_contents(action)),
         details: vec![("verify", backup_check(action)), ("tools", format!("from etcd {}", action.tools))],
-        ..Description::default()
+        ..Description::titled("backup", format!("from {member}"))
     }
 }
 
@@ -66,15 +64,13 @@ pub(super) fn compare(moment: Moment) -> Description {
 
 pub(super) fn first_write(write: &FirstWrite) -> Description {
     Description {
-        verb: "write",
-        object: "one key".to_owned(),
         summary: "write and delete one key to bring the v3 database up to date".to_owned(),
         headline: format!(
             "all members: write and delete the key {FIRST_KEY} through the v3 API; no other key changes, no \
              member restarts"
         ),
         details: vec![("clears", write.hazard.clone()), ("timeout", span(write.within))],
-        ..Description::default()
+        ..Description::titled("write", "one key")
     }
 }
 
@@ -83,13 +79,11 @@ pub(super) fn delete_v2_keys(through: &MemberName, keys: u64, others: &[String])
     deleted.extend_from_slice(others);
     let others: String = others.iter().map(|other| format!(", {other}")).collect();
     Description {
-        verb: "delete",
-        object: "v2 keys".to_owned(),
         summary: format!("delete {}", listed(&deleted)),
         headline: format!("all {} v2 keys{others}, which the next minor version does not support", grouped(keys)),
         details: vec![("through", through.to_string())],
         marker: Some(Marker::Removes),
-        ..Description::default()
+        ..Description::titled("delete", "v2 keys")
     }
 }
 
@@ -108,11 +102,9 @@ pub(super) fn take_raft_snapshots(plan: &Plan, snapshots: &RaftSnapshots) -> Des
         None => format!("force a raft snapshot with about {no_ops} no-ops"),
     };
     Description {
-        verb: "clear WAL",
-        object: names_or_count(snapshots.members.keys()),
         summary,
         headline: format!("{members}: {work}; no key changes, no member restarts"),
         details: vec![("clears", snapshots.hazard.clone()), ("timeout", span(snapshots.within))],
-        ..Description::default()
+        ..Description::titled("clear WAL", names_or_count(snapshots.members.keys()))
     }
 }

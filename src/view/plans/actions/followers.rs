@@ -16,27 +16,23 @@ pub(super) fn clients(change: &ClientUrlChange, calls: &[HookCall]) -> Descripti
     let mut details = vec![("old", url_list(&change.old)), ("new", url_list(&change.new))];
     details.extend(calls.iter().map(|call| ("hook", hooks::describe(call))));
     Description {
-        verb: "update",
-        object: "the clients".to_owned(),
         summary: format!("give the clients {}", count(change.new.len(), "URL", "URLs")),
         headline: "the clients: run the client_urls hooks".to_owned(),
         details,
         marker: Some(Marker::Changes),
         undo: Some("the hooks run again when the previous members or addresses are applied"),
-        ..Description::default()
+        ..Description::titled("update", "the clients")
     }
 }
 
 pub(super) fn kubeadm(changes: &[KubeadmChange]) -> Description {
     Description {
-        verb: "update",
-        object: "kubeadm-config".to_owned(),
         summary: "update the ConfigMap kubeadm-config".to_owned(),
         headline: "kubeadm-config: make etcd.local describe the members".to_owned(),
         details: changes.iter().map(|change| ("sets", kubeadm_change(change))).collect(),
         marker: Some(Marker::Changes),
         undo: Some("the ConfigMap follows the members at every apply"),
-        ..Description::default()
+        ..Description::titled("update", "kubeadm-config")
     }
 }
 

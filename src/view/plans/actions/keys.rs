@@ -12,13 +12,11 @@ pub(super) fn describe(restore: &KeyRestore) -> Description {
     let KeyRestore { diff, through, .. } = restore;
     let summary = format!("write {} through {through}", keys(diff.create.count + diff.overwrite.count));
     Description {
-        verb: "restore",
-        object: "keys".to_owned(),
         summary: summary.clone(),
         headline: summary,
         details: changes(restore).into_iter().map(|(_, name, text)| (name, text)).collect(),
         marker: Some(Marker::Adds),
-        ..Description::default()
+        ..Description::titled("restore", "keys")
     }
 }
 

@@ -20,14 +20,12 @@ pub(super) fn change(plan: &Plan, action: &MemberAction) -> Description {
         "downgrade"
     };
     Description {
-        verb,
-        object: action.member.to_string(),
         summary: summary(plan, action),
         headline: headline(plan, action),
         details: vec![("does", operations(plan, action))],
         marker: Some(Marker::Changes),
         role: Some(action.role),
-        ..Description::default()
+        ..Description::titled(verb, action.member.to_string())
     }
 }
 
@@ -88,8 +86,6 @@ pub(super) fn create(action: &CreateAction) -> Description {
     let CreateAction { member, data_dir, binary_path, staged_dir, .. } = action;
     let user = action.user.as_ref().map(|user| format!(", as user {user}")).unwrap_or_default();
     Description {
-        verb: "create",
-        object: member.to_string(),
         summary: format!("create {member} with data in {data_dir}"),
         headline: format!("{member}: a new member, etcd {}", action.spec.version),
         details: vec![
@@ -97,7 +93,7 @@ pub(super) fn create(action: &CreateAction) -> Description {
             ("data", format!("{data_dir}: must be empty or absent")),
         ],
         marker: Some(Marker::Adds),
-        ..Description::default()
+        ..Description::titled("create", member.to_string())
     }
 }
 
@@ -105,12 +101,10 @@ pub(super) fn start_together(plan: &Plan, members: &[MemberName]) -> Description
     let list = member_list(plan, members);
     let together = if members.len() == 1 { "" } else { " together" };
     Description {
-        verb: "start",
-        object: names_or_count(members),
         summary: format!("start {list}{together}"),
         headline: format!("{list}: all at once, because none has quorum alone"),
         marker: Some(Marker::Changes),
-        ..Description::default()
+        ..Description::titled("start", names_or_count(members))
     }
 }
 
@@ -118,24 +112,20 @@ pub(super) fn stop_all(plan: &Plan, members: &[MemberName], timeout: Span) -> De
     let list = member_list(plan, members);
     let downtime = if plan.kind == Kind::Urls { "" } else { " (downtime begins)" };
     Description {
-        verb: "stop all",
-        object: names_or_count(members),
         summary: format!("stop {list}{downtime}"),
         headline: format!("{list}: all at once, within {}; downtime begins", span(timeout)),
         marker: Some(Marker::Changes),
-        ..Description::default()
+        ..Description::titled("stop all", names_or_count(members))
     }
 }
 
 pub(super) fn end_turn(member: &MemberName, hooks: &[crate::plan::model::HookCall]) -> Description {
     Description {
-        verb: "finish",
-        object: member.to_string(),
         summary: format!("finish the turn of {member}"),
         headline: format!("{member}: wait until it serves, and run the hooks that its turn has left"),
         details: hooks.iter().map(|call| ("hook", crate::view::plans::hooks::describe(call))).collect(),
         marker: Some(Marker::Changes),
-        ..Description::default()
+        ..Description::titled("finish", member.to_string())
     }
 }
 
@@ -151,8 +141,6 @@ pub(super) fn install(action: &InstallAction) -> Description {
     let InstallAction { member, files, reissued, removes, .. } = action;
     if *removes {
         return Description {
-            verb: "remove",
-            object: member.to_string(),
             summary: format!("delete the files that were installed for {member}, and the data of the previous copy"),
             headline: format!("{member}: the files that were installed for the copy"),
             details: vec![(
@@ -160,7 +148,7 @@ pub(super) fn install(action: &InstallAction) -> Description {
                 "those files, and the data that the previous copy has left on the host".to_owned(),
             )],
             marker: Some(Marker::Removes),
-            ..Description::default()
+            ..Description::titled("remove", member.to_string())
         };
     }
     let mut details = vec![("files", installed_paths(action).join(", "))];
@@ -170,12 +158,10 @@ pub(super) fn install(action: &InstallAction) -> Description {
         details.push(("signed", reissued.join(", ")));
     }
     Description {
-        verb: "install",
-        object: member.to_string(),
         summary,
         headline: format!("{member}: the files that the backup records"),
         details,
         marker: Some(Marker::Adds),
-        ..Description::default()
+        ..Description::titled("install", member.to_string())
     }
 }

@@ -42,6 +42,10 @@ pub(in crate::view) struct Description {
 }
 
 impl Description {
+    fn titled(verb: &'static str, object: impl Into<String>) -> Self {
+        Self { verb, object: object.into(), ..Self::default() }
+    }
+
     /// The action in a few words, for messages: `upgrade m1`.
     pub fn title(&self) -> String {
         format!("{} {}", self.verb, self.object)

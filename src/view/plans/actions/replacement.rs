@@ -18,12 +18,10 @@ pub(super) fn stage_rollback_points(
 ) -> Description {
     let list = member_list(plan, members.keys());
     Description {
-        verb: "stage data",
-        object: names_or_count(members.keys()),
         summary: "stage a copy of each rollback point".to_owned(),
         headline: format!("{list}: a copy of each rollback point, next to the data directory"),
         details: vec![("does", joined(staged_copies(id, members)))],
-        ..Description::default()
+        ..Description::titled("stage data", names_or_count(members.keys()))
     }
 }
 
@@ -39,12 +37,10 @@ fn staged_copies(id: Option<&str>, members: &BTreeMap<MemberName, MemberReplacem
 pub(super) fn stage_backup(plan: &Plan, action: &RestoreAction) -> Description {
     let members = member_list(plan, action.members.keys());
     Description {
-        verb: "restore",
-        object: action.backup.clone(),
         summary: "stage the restored data on each host".to_owned(),
         headline: format!("{members}: backup {}, next to each data directory", action.backup),
         details: staging_rows(action),
-        ..Description::default()
+        ..Description::titled("restore", action.backup.clone())
     }
 }
 
@@ -63,24 +59,20 @@ pub(super) fn mark(replacement: &Replacement) -> Description {
         }
     };
     Description {
-        verb: "mark",
-        object: names_or_count(&members),
         summary: summary.to_owned(),
         headline: format!("{}: {work}", names(&members)),
-        ..Description::default()
+        ..Description::titled("mark", names_or_count(&members))
     }
 }
 
 pub(super) fn replace_data(action: &ReplaceAction) -> Description {
     let ReplaceAction { member, from, to, .. } = action;
     Description {
-        verb: "replace",
-        object: member.to_string(),
         summary: format!("replace the data of {member}, keeping the old data"),
         headline: if from == to { format!("{member}, at {to}") } else { format!("{member}: {from} -> {to}") },
         details: vec![("does", joined(replaced(action)))],
         marker: Some(Marker::Changes),
-        ..Description::default()
+        ..Description::titled("replace", member.to_string())
     }
 }
 
@@ -104,20 +96,16 @@ fn replaced(replace: &ReplaceAction) -> Vec<String> {
 
 pub(super) fn compare(backup: &RestoreSource) -> Description {
     Description {
-        verb: "compare",
-        object: format!("with {}", backup.id),
         summary: "compare each member with the backup".to_owned(),
         headline: format!("all members: {}", expected(backup)),
-        ..Description::default()
+        ..Description::titled("compare", format!("with {}", backup.id))
     }
 }
 
 pub(super) fn unmark(plan: &Plan, members: &BTreeMap<MemberName, MemberReplacement>) -> Description {
     Description {
-        verb: "unmark",
-        object: names_or_count(members.keys()),
         summary: "remove the marker files".to_owned(),
         headline: format!("{}: remove the marker files", member_list(plan, members.keys())),
-        ..Description::default()
+        ..Description::titled("unmark", names_or_count(members.keys()))
     }
 }

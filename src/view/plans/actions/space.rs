@@ -14,13 +14,11 @@ const NO_KEY_CHANGES: &str = "nothing to undo: no key changes";
 pub(super) fn compact(revision: Revision, timeout: Span) -> Description {
     let revision = grouped(revision.0);
     Description {
-        verb: "compact",
-        object: format!("at revision {revision}"),
         summary: format!("discard the history before revision {revision}"),
         headline: format!("all members: discard the history before revision {revision}"),
         details: vec![("timeout", format!("{} for each member", span(timeout)))],
         marker: Some(Marker::Removes),
-        ..Description::default()
+        ..Description::titled("compact", format!("at revision {revision}"))
     }
 }
 
@@ -49,13 +47,11 @@ pub fn database_size(action: &DefragAction) -> String {
 
 pub(super) fn disarm(quotas: &BTreeMap<MemberName, Bytes>) -> Description {
     Description {
-        verb: "disarm",
-        object: "NOSPACE".to_owned(),
         summary: "disarm NOSPACE once every member has room".to_owned(),
         headline: "all members: disarm NOSPACE, if each is below its quota".to_owned(),
         details: vec![("quotas", joined(quotas.iter().map(|(member, quota)| format!("{member} {quota}"))))],
         marker: Some(Marker::Changes),
         undo: Some(NO_KEY_CHANGES),
-        ..Description::default()
+        ..Description::titled("disarm", "NOSPACE")
     }
 }

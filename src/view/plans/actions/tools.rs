@@ -25,13 +25,11 @@ pub(super) fn describe(tools: &[ToolChange]) -> Description {
     let restores = tools.iter().all(|tool| tool.source == ToolSource::Previous);
     let work = if restores { "restore the previous" } else { "update the" };
     Description {
-        verb: "replace",
-        object: "tools".to_owned(),
         summary: format!("{work} tools of {}", listed(&members(tools))),
         headline: changes(tools).join("; "),
         marker: Some(Marker::Changes),
         undo: Some(UNDO),
-        ..Description::default()
+        ..Description::titled("replace", "tools")
     }
 }
 

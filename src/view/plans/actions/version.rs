@@ -15,12 +15,10 @@ pub(super) fn stage(
     let members = member_list(plan, members);
     let pins = plan.releases.iter().filter(|pin| pin.version == *version);
     Description {
-        verb: "stage",
-        object: version.to_string(),
         summary: format!("stage etcd {version} on {members}"),
         headline: format!("{members}: {} {version} into {folder}", listed(programs)),
         details: pins.map(|pin| ("from", release(pin))).collect(),
-        ..Description::default()
+        ..Description::titled("stage", version.to_string())
     }
 }
 
@@ -50,11 +48,9 @@ pub(super) fn preflight(plan: &Plan, version: &Version, members: &[MemberName]) 
         format!("the flag parser of etcd {version}")
     };
     Description {
-        verb: "preflight",
-        object: version.to_string(),
         summary: format!("check that etcd {version} accepts each member's options"),
         headline: format!("{}: check each member's options with {parser}", member_list(plan, members)),
-        ..Description::default()
+        ..Description::titled("preflight", version.to_string())
     }
 }
 
@@ -69,11 +65,9 @@ pub(super) fn prepare(plan: &Plan, members: &[MemberName]) -> Description {
         "save the old binary and stage the new one next to it".to_owned()
     };
     Description {
-        verb: "prepare",
-        object: names_or_count(members),
         summary: "save the current binaries and prepare the swap".to_owned(),
         headline: format!("{}: {work}", member_list(plan, members)),
-        ..Description::default()
+        ..Description::titled("prepare", names_or_count(members))
     }
 }
 
@@ -81,40 +75,34 @@ pub(super) fn repair_binary(repair: &BinaryRepair) -> Description {
     let BinaryRepair { member, path, from, to, .. } = repair;
     let restart = if repair.is_down { "" } else { ", without a restart" };
     Description {
-        verb: "repair",
-        object: member.to_string(),
         summary: format!("repair the binary of {member}: {from} -> {to}"),
         headline: format!("{member}: {path} {from} -> {to}{restart}"),
         marker: Some(Marker::Changes),
-        ..Description::default()
+        ..Description::titled("repair", member.to_string())
     }
 }
 
 pub(super) fn enable_downgrade(order: &DowngradeOrder) -> Description {
     let to = &order.to;
     Description {
-        verb: "downgrade",
-        object: format!("to {to}"),
         summary: format!("enable the downgrade to {to}"),
         headline: format!(
             "all members: enable the downgrade to {to} (`downgrade validate`, `enable`); no member is stopped"
         ),
         details: downgrade_details(order),
         marker: Some(Marker::Changes),
-        ..Description::default()
+        ..Description::titled("downgrade", format!("to {to}"))
     }
 }
 
 pub(super) fn cancel_downgrade(order: &DowngradeOrder) -> Description {
     let to = &order.to;
     Description {
-        verb: "cancel",
-        object: format!("downgrade to {to}"),
         summary: format!("cancel the downgrade to {to}"),
         headline: format!("all members: cancel the downgrade to {to} (`downgrade cancel`); no member is stopped"),
         details: downgrade_details(order),
         marker: Some(Marker::Changes),
-        ..Description::default()
+        ..Description::titled("cancel", format!("downgrade to {to}"))
     }
 }
 
@@ -129,10 +117,8 @@ fn downgrade_details(order: &DowngradeOrder) -> Vec<(&'static str, String)> {
 
 pub(super) fn finish(version: &Version, minor: Minor) -> Description {
     Description {
-        verb: "finish",
-        object: minor.to_string(),
         summary: format!("check that the cluster version is {minor}"),
         headline: format!("all members at {version}: wait until every member reports cluster version {minor}"),
-        ..Description::default()
+        ..Description::titled("finish", minor.to_string())
     }
 }

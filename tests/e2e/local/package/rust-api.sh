@@ -8,8 +8,8 @@
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
 
-releases=(28efd354 ed257fed fe23b9b6 fb0c7155 bb56b655)
-latest_version=0.2.0
+releases=(28efd354 ed257fed fe23b9b6 fb0c7155 bb56b655 8452b4d8)
+latest_version=0.3.0
 public_api=$TESTS/tools/public-api recorded=$TESTS/compat/rust-api
 "$public_api" list >"$WORK/current"
 

@@ -6,6 +6,7 @@ use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::traces;
 use crate::knowledge::Knowledge;
 use crate::plan::base::findings::Findings;
+use crate::plan::base::input::Input;
 use crate::plan::model::{Action, Plan, Refusal};
 use crate::plan::rules::PlanRule;
 use crate::site::{CreateSpec, SiteError, render_container_unit};
@@ -34,13 +35,8 @@ impl RuntimePlanner for Container {
         }
     }
 
-    fn check_member(
-        &self,
-        cluster: &Cluster,
-        member: &SurveyedMember<'_>,
-        knowledge: &Knowledge,
-        findings: &mut Findings,
-    ) {
+    fn check_member(&self, input: &Input<'_>, member: &SurveyedMember<'_>, findings: &mut Findings) {
+        let Input { cluster, .. } = *input;
         check_shared_image(cluster, member, findings);
         if member.host().and_then(|host| host.launch.start_script).is_some_and(|script| script.recovers) {
             refuse_script(
@@ -53,15 +49,8 @@ impl RuntimePlanner for Container {
         if !refuse_launch_problem(member, findings)
             && let Some(systemd) = self.as_systemd()
         {
-            systemd.check_member(cluster, member, knowledge, findings);
+            systemd.check_member(input, member, findings);
         }
-    }
-
-    fn read_only_store_hint(&self, _store: &str, host: &HostFacts) -> String {
-        if host.unprivileged {
-            return traces::BECOME_ROOT.to_owned();
-        }
-        "set `store_dir` in the runtime block to a writable directory that allows running programs".to_owned()
     }
 }
 

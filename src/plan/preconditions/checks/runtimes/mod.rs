@@ -11,21 +11,17 @@ pub(in crate::plan) use stateful_set::check_resolved;
 
 use crate::facts::inventory::{HostFacts, Inventory, MemberFacts};
 use crate::facts::survey::SurveyedMember;
+use crate::health::traces;
 use crate::knowledge::Knowledge;
 use crate::plan::base::findings::Findings;
+use crate::plan::base::input::Input;
 use crate::plan::model::{Plan, Refusal};
 use crate::site::{CreateSpec, SiteError};
 use crate::spec::model::{Cluster, External, Runtime};
 
 pub(in crate::plan) trait RuntimePlanner {
     /// Checks that this runtime runs the member, and can stop and start it safely.
-    fn check_member(
-        &self,
-        cluster: &Cluster,
-        member: &SurveyedMember<'_>,
-        knowledge: &Knowledge,
-        findings: &mut Findings,
-    );
+    fn check_member(&self, input: &Input<'_>, member: &SurveyedMember<'_>, findings: &mut Findings);
 
     /// Checks the move of a member's data or WAL, which leaves it with the facts `_after`.
     fn check_move(
@@ -43,7 +39,12 @@ pub(in crate::plan) trait RuntimePlanner {
     }
 
     /// What to do when releases cannot be staged in `store` on this host.
-    fn read_only_store_hint(&self, store: &str, host: &HostFacts) -> String;
+    fn read_only_store_hint(&self, _store: &str, host: &HostFacts) -> String {
+        if host.unprivileged {
+            return traces::BECOME_ROOT.to_owned();
+        }
+        "set `store_dir` in the runtime block to a writable directory that allows running programs".to_owned()
+    }
 
     /// The text of the file that defines a new member's service, if the runtime needs one.
     fn service_definition(&self, _spec: &CreateSpec) -> Result<Option<String>, SiteError> {
@@ -63,7 +64,7 @@ pub(in crate::plan) fn planner(runtime: &Runtime) -> &dyn RuntimePlanner {
 }
 
 impl RuntimePlanner for External {
-    fn check_member(&self, _: &Cluster, member: &SurveyedMember<'_>, _: &Knowledge, findings: &mut Findings) {
+    fn check_member(&self, _: &Input<'_>, member: &SurveyedMember<'_>, findings: &mut Findings) {
         findings.refusals.push(super::external::refusal(format!("{} would be restarted", member.view.name)));
     }
 

@@ -5,19 +5,14 @@ use crate::facts::inventory::HostFacts;
 use crate::facts::survey::{MemberState, SurveyedMember};
 use crate::knowledge::Knowledge;
 use crate::plan::base::findings::Findings;
+use crate::plan::base::input::Input;
 use crate::plan::rules::PlanRule;
 use crate::spec::model::{Cluster, Process};
 use crate::units::Problem;
 
 impl RuntimePlanner for Process {
     /// Checks that a responding member is the process run from its directory.
-    fn check_member(
-        &self,
-        _cluster: &Cluster,
-        member: &SurveyedMember<'_>,
-        _knowledge: &Knowledge,
-        findings: &mut Findings,
-    ) {
+    fn check_member(&self, _input: &Input<'_>, member: &SurveyedMember<'_>, findings: &mut Findings) {
         if let MemberState::Serving { facts: Some(facts), running: None, .. } = member.status {
             findings.rule(PlanRule::MemberInFolder).member(member.view).refuse(
                 Problem::observed(format!(

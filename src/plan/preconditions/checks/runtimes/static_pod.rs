@@ -10,6 +10,7 @@ use crate::facts::survey::{MemberState, SurveyedMember};
 use crate::health::traces;
 use crate::knowledge::Knowledge;
 use crate::plan::base::findings::Findings;
+use crate::plan::base::input::Input;
 use crate::plan::preconditions::preparation::settings;
 use crate::plan::rules::PlanRule;
 use crate::settings::{RequiredOptions, adapted_probes, rewrite};
@@ -18,13 +19,8 @@ use crate::spec::model::{Cluster, Member, SettingsPolicy, StaticPod};
 use crate::units::{Problem, Version, image};
 
 impl RuntimePlanner for StaticPod {
-    fn check_member(
-        &self,
-        cluster: &Cluster,
-        member: &SurveyedMember<'_>,
-        knowledge: &Knowledge,
-        findings: &mut Findings,
-    ) {
+    fn check_member(&self, input: &Input<'_>, member: &SurveyedMember<'_>, findings: &mut Findings) {
+        let Input { cluster, knowledge, .. } = *input;
         let Some(pod) = member.host().and_then(|host| host.pod.as_ref()) else { return };
         check_pod(pod, member, findings);
         let Some(facts) = member.facts() else { return };
@@ -59,13 +55,6 @@ Problem::observed(format!("kubeadm would not mount {wal}, which is outside the d
 "`kubeadm upgrade` would start it in the old directory, without data. Set update_kubeadm = true in the \
  runtime block, or set etcd.local.dataDir in kubeadm-config to {}, and any wal-dir in etcd.local.extraArgs", data.path)),
 }
-    }
-
-    fn read_only_store_hint(&self, _store: &str, host: &HostFacts) -> String {
-        if host.unprivileged {
-            return traces::BECOME_ROOT.to_owned();
-        }
-        "set `store_dir` in the runtime block to a writable directory that allows running programs".to_owned()
     }
 
     fn service_definition(&self, spec: &CreateSpec) -> Result<Option<String>, SiteError> {

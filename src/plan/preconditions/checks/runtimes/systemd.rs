@@ -7,6 +7,7 @@ use crate::facts::survey::{MemberState, SurveyedMember};
 use crate::health::traces;
 use crate::knowledge::Knowledge;
 use crate::plan::base::findings::Findings;
+use crate::plan::base::input::Input;
 use crate::plan::preconditions::checks::hosts::election_timeout;
 use crate::plan::preconditions::checks::spec_hints::IN_A_CONTAINER;
 use crate::plan::rules::PlanRule;
@@ -15,13 +16,8 @@ use crate::spec::model::{Cluster, Member, Systemd};
 use crate::units::{Problem, Span};
 
 impl RuntimePlanner for Systemd {
-    fn check_member(
-        &self,
-        cluster: &Cluster,
-        member: &SurveyedMember<'_>,
-        knowledge: &Knowledge,
-        findings: &mut Findings,
-    ) {
+    fn check_member(&self, input: &Input<'_>, member: &SurveyedMember<'_>, findings: &mut Findings) {
+        let Input { cluster, knowledge, .. } = *input;
         unit(cluster, self, member, knowledge, findings);
     }
 

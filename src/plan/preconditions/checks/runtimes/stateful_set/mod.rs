@@ -14,6 +14,7 @@ use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::pods::template_kept;
 use crate::knowledge::Knowledge;
 use crate::plan::base::findings::Findings;
+use crate::plan::base::input::Input;
 use crate::plan::model::{Plan, Refusal};
 use crate::plan::rules::PlanRule;
 use crate::spec::capabilities::MemberAccess;
@@ -21,15 +22,9 @@ use crate::spec::model::{Cluster, External, StatefulSet};
 use crate::units::{Problem, fix, quorate};
 
 impl RuntimePlanner for StatefulSet {
-    fn check_member(
-        &self,
-        cluster: &Cluster,
-        member: &SurveyedMember<'_>,
-        knowledge: &Knowledge,
-        findings: &mut Findings,
-    ) {
+    fn check_member(&self, input: &Input<'_>, member: &SurveyedMember<'_>, findings: &mut Findings) {
         if member.view.access() == MemberAccess::EtcdApi {
-            External::DIRECT.check_member(cluster, member, knowledge, findings);
+            External::DIRECT.check_member(input, member, findings);
         }
     }
 
