@@ -68,17 +68,8 @@ sample_every() {
 
 need_root() { [[ $(id -u) == 0 ]] || skip "needs root"; }
 
-assert_eq() { [[ $1 == "$2" ]] || fail "${3:-values differ}: expected '$2', got '$1'"; }
-# Collapses whitespace, because output may wrap between any two words.
-collapse_whitespace() { tr -s ' \n' ' ' <<<"$1"; }
-# has_text TEXT PART: ignores line wrapping, which depends on path lengths that vary between runs.
-has_text() { [[ $1 == *"$2"* || $(collapse_whitespace "$1") == *"$2"* ]]; }
-assert_contains() { has_text "$1" "$2" || fail "'$2' not found in: $1"; }
-assert_not_contains() { ! has_text "$1" "$2" || fail "unexpected '$2' in: $1"; }
-assert_file() { [[ -e $1 ]] || fail "$1 does not exist"; }
-assert_no_file() { [[ ! -e $1 ]] || fail "$1 should not exist"; }
-# assert_at_most NUMBER LIMIT WHAT: accepts decimals.
-assert_at_most() { awk -v a="$1" -v b="$2" 'BEGIN { exit !(a <= b) }' || fail "$3: $1 exceeds the limit of $2"; }
+# shellcheck source=tests/assertions.sh
+. "$TESTS/assertions.sh"
 
 # run_expect STATUS CMD...: runs CMD and checks its exit status. Stores stdout in $OUT and stderr in $ERR, and in files
 # with those names under $WORK. Validates quorate's JSON output against the schemas.

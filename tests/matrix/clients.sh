@@ -54,7 +54,7 @@ write_with_login() {
 
 # Stops the load, and checks that no acknowledged write is lost.
 finish_load() {
-  local host
+  local host lost
   if [[ $AUTH != auth ]]; then
     wait_for 20 "a write is acknowledged" test -e "$WORK/load/ready"
     stop_writer load
@@ -65,6 +65,7 @@ finish_load() {
   wait "$LOAD_PID"
   for host in "${HOST_OF[@]}"; do
     ctl "$host" get --prefix --keys-only load/ | sort >"$WORK/stored"
-    assert_eq "$(sort "$WORK/acknowledged" | comm -23 - "$WORK/stored" | xargs)" "" "acknowledged writes that $host lacks"
+    lost=$(sort "$WORK/acknowledged" | comm -23 - "$WORK/stored" | xargs)
+    assert_empty "$lost" "acknowledged writes that $host lacks"
   done
 }

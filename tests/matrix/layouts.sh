@@ -127,7 +127,7 @@ pods_reset() {
 pod_is_gone() {
   local pid
   for pid in $(pods_pid "$1"); do at "$1" kill -9 "$pid"; done
-  at "$1" '! pidof etcd pause'
+  exits_with 1 at "$1" pidof etcd pause
 }
 
 pods_pid() { at "$1" pidof etcd; }
@@ -160,7 +160,7 @@ for_containers() {
   at "$1" "for engine in docker $([[ $1 != h1 ]] || echo podman); do \$engine ps -aq | xargs -rn 1 \$engine ${*:2}; done 2>&1"
 }
 
-removes_containers() { [[ -z $(for_containers "$1" rm -f) ]]; }
+removes_containers() { prints_nothing for_containers "$1" rm -f; }
 
 containers_reset() {
   at "$1" 'systemctl --no-block stop etcd 2>/dev/null; pkill -KILL -x etcd; true'

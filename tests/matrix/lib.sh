@@ -47,7 +47,7 @@ assert_repaired() {
     assert_eq "$(member_list "$host" | cut -d' ' -f2- | xargs)" "$(xargs <<<"$expected")" "the member list of $host"
     "${RUNTIME}_is_enabled" "$host" || fail "a reboot would not start the member on $host"
     assert_eq "$(at "$host" pidof etcd)" "$("${RUNTIME}_pid" "$host")" "the etcd processes on $host"
-    [[ $("${RUNTIME}_definition" "$host") != *force-new-cluster* ]] || fail "$host is left with force-new-cluster"
+    assert_not_contains "$("${RUNTIME}_definition" "$host")" force-new-cluster
   done
   run_quorate 0 plan -detailed-exitcode
 }

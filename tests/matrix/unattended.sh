@@ -24,7 +24,7 @@ leave_to_service() {
   wait "$service" || fail "the service exited with $? after SIGTERM"
   if [[ -e $WORK/before ]]; then
     cluster_state | diff "$WORK/before" - || fail "the service changed the cluster"
-    assert_eq "$(journal)" "" "the service's run"
+    assert_no_output "the service's run" journal
   else
     assert_repaired
     finish_load

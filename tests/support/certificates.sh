@@ -51,16 +51,16 @@ assert_served_by() {
 }
 
 # accepts URL CLIENT: succeeds if the member accepts CLIENT.pem. Servers are verified with $SPEC/both.pem.
-accepts() {
-  "${IN_NET[@]}" curl -fsS -m 20 --cacert "$SPEC/both.pem" --cert "$SPEC/$2.pem" --key "$SPEC/$2-key.pem" "$1/health" 2>/dev/null |
-    grep -q true
+accepts() { health_as "$@" 2>/dev/null | grep -q true; }
+health_as() {
+  "${IN_NET[@]}" curl -fsS -m 20 --cacert "$SPEC/both.pem" --cert "$SPEC/$2.pem" --key "$SPEC/$2-key.pem" "$1/health"
 }
 # assert_clients ACCEPTED [REJECTED]: checks every member in $ENDPOINTS.
 assert_clients() {
   local url
   for url in ${ENDPOINTS//,/ }; do
     accepts "$url" "$1" || fail "$url rejects $1"
-    [[ -z ${2-} ]] || ! accepts "$url" "$2" || fail "$url accepts $2"
+    [[ -z ${2-} ]] || assert_fails "$CURL_REJECTED" "$url accepts $2" health_as "$url" "$2"
   done
 }
 
@@ -69,8 +69,10 @@ write_as() { start_writer "$1" "$ENDPOINTS" --ca "$SPEC/both.pem" --cert "$SPEC/
 
 # assert_no_key_in PATH...: no line of any key in $SPEC, and no other private key.
 assert_no_key_in() {
-  ! grep -rlF -f <(grep -hE '^[A-Za-z0-9+/]{64}$' "$SPEC"/*-key.pem) "$@" || fail "a key was stored"
-  ! grep -rlI 'BEGIN .*PRIVATE KEY' "$@" || fail "a key was stored"
+  local lines
+  lines=$(grep -hE '^[A-Za-z0-9+/]{64}$' "$SPEC"/*-key.pem) || fail "$SPEC has no keys"
+  assert_no_match "a key was stored" -rlF -f - "$@" <<<"$lines"
+  assert_no_match "a key was stored" -rlI 'BEGIN .*PRIVATE KEY' "$@"
 }
 
 # rotate_on_lab_hosts: renews the certificates of the cluster in $SPEC with the CA `old` ($OLD_CA names
@@ -108,7 +110,7 @@ rotate_on_lab_hosts() {
   assert_one_at_a_time second
   assert_clients new-app old-app
   assert_no_key_in "$SPEC/.quorate/runs"
-  [[ -n ${UPDATE_KUBEADM-} ]] || ! on_host h1 "cat $PKI/*" | grep -F "$(sed -n 2p "$SPEC/new-key.pem")" || fail "the CA key is on a host"
+  [[ -n ${UPDATE_KUBEADM-} ]] || assert_fails 1 "the CA key is on a host" on_host h1 "grep -RlF -e '$(sed -n 2p "$SPEC/new-key.pem")' $PKI"
 }
 
 # identity HOST: prints what a renewal must not change.

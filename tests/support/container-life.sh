@@ -72,13 +72,14 @@ maintains() {
   sed -i '/^  settings = {/,/^  }/d' "$SPEC/cluster.hcl"
   add_to_cluster 'settings = { quota-backend-bytes = "3000000000" }'
   apply_spec
-  local url pids
+  local url pids kept
   for url in ${ENDPOINTS//,/ }; do
     assert_contains "$("${IN_NET[@]}" curl -fsS "${CURL_TLS[@]}" "$url/metrics")" "etcd_server_quota_backend_bytes 3e+09"
   done
   pids=$(etcd_pids)
   run_expect 0 quorate restart -auto-approve
-  assert_eq "$(etcd_pids | paste - <(echo "$pids") | awk '$1 == $2')" "" "processes that were not restarted"
+  kept=$(etcd_pids | paste - <(echo "$pids") | awk '$1 == $2')
+  assert_empty "$kept" "processes that were not restarted"
   assert_not_contains "$OUT" 'E | {"level":"info"'
   run_expect 0 quorate defrag -auto-approve
   run_expect 0 quorate drift
@@ -108,7 +109,7 @@ changes_members() {
     log "$host is replaced"
     id=$(member_id "$host")
     run_expect 0 quorate apply -auto-approve "-replace=$host"
-    [[ $(member_id "$host") != "$id" ]] || fail "$host has kept its ID"
+    assert_ne "$(member_id "$host")" "$id" "$host has kept its ID"
   done
   run_expect 0 quorate drift
 
@@ -128,9 +129,9 @@ removes_a_member() {
   "$TESTS/lab/power" h3 off
   "$TESTS/lab/power" h3 on
   wait_for 60 "h3 has booted" on_host h3 'systemctl is-system-running | grep -xE "running|degraded"'
-  assert_eq "$(on_host h3 'systemctl is-enabled etcd 2>/dev/null | grep -x enabled; ! systemctl -q is-active docker ||
-    docker ps --no-trunc --format {{.Image}} | grep etcd; true')" "" "what starts etcd on h3"
-  assert_eq "$(member_id h3)" "" "the ID of h3"
+  assert_not_printed '^etcd[.]service ' on_host h3 systemctl list-unit-files --state=enabled
+  assert_not_printed etcd on_host h3 '! systemctl -q is-active docker || docker ps --no-trunc --format {{.Image}}'
+  assert_no_output "the ID of h3" member_id h3
 }
 
 repairs() {

@@ -56,8 +56,8 @@ definitions() {
 }
 save_definitions() { definitions "$1" >"$WORK/$1.definitions"; }
 # changed_lines HOST: prints the lines that differ from the saved ones, without indentation.
-changed_lines() { definitions "$1" | { diff "$WORK/$1.definitions" - || true; } | sed -n 's/^\([<>]\)[[:space:]]*/\1 /p'; }
-assert_same_definitions() { assert_eq "$(changed_lines "$1")" "" "changes on $1"; }
+changed_lines() { definitions "$1" | exits_with '0|1' diff "$WORK/$1.definitions" - | sed -n 's/^\([<>]\)[[:space:]]*/\1 /p'; }
+assert_same_definitions() { assert_no_output "changes on $1" changed_lines "$1"; }
 
 lab_etcdctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$ENDPOINTS" "${CURL_TLS[@]}" "$@"; }
 etcd_pids() { each_lab_host on_host_first 'pgrep -f ^/usr/local/bin/etcd'; }

@@ -90,7 +90,7 @@ assert_no_changes() {
 # Succeeds once no host script is running, since they outlive a killed controller. Then removes the restart timer, as a reboot
 # does, so that the next run finds the member as the killed one has left it.
 scripts_exited() {
-  ! pgrep -f "sh -s -- (.*[.]timer [^ ]+ )?[0-9a-f]{24} $SPEC/members" >/dev/null || return
+  exits_with 1 pgrep -f "sh -s -- (.*[.]timer [^ ]+ )?[0-9a-f]{24} $SPEC/members" >/dev/null || return
   rm -rf "$SPEC"/members/.quorate/*.timer
 }
 
@@ -106,7 +106,7 @@ refused() {
   assert_contains "$OUT$ERR" "Nothing was changed."
   run_expect 1 quorate apply -auto-approve -var "release=$version"
   assert_contains "$OUT$ERR" "$rule"
-  assert_eq "$(running)" "$before" "processes after a refusal"
+  assert_output "$before" "processes after a refusal" running
 }
 
 # at_version VERSION: checks that every member runs VERSION and that the cluster version matches.
@@ -259,11 +259,12 @@ lab_at_version() {
 # assert_pages_show FILE PAGE...: checks that FILE has each line of the `text` blocks in these how-to pages or sections, apart from
 # numbers, times, IDs, member names and paths.
 assert_pages_show() {
-  local page
+  local page missing
   for page in "${@:2}"; do
     page_blocks "how-to/$page" text | awk NF | without_particulars >"$WORK/shown"
     [[ $(wc -l <"$WORK/shown") -gt 5 ]] || fail "too little output was found in $page"
-    assert_eq "$(without_particulars <"$1" | comm -13 - "$WORK/shown")" "" "lines of $page that were not printed"
+    missing=$(without_particulars <"$1" | comm -13 - "$WORK/shown")
+    assert_empty "$missing" "lines of $page that were not printed"
   done
 }
 without_particulars() {

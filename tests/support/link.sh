@@ -61,9 +61,9 @@ LINK_NOTICE="for: the link to the hosts"
 
 # assert_no_timer HOST
 assert_no_timer() {
-  wait_for 10 "the timer on $1 has exited" on_host "$1" '! pgrep -f "[.]timer/run"'
-  assert_eq "$(on_host "$1" "find /run/quorate /etc /usr/local /opt /var/lib/etcd* -name '*.timer' -path '/run/*' -o -name '*.quorate-old' 2>/dev/null || true")" \
-    "" "files of a timer on $1"
+  wait_for 10 "the timer on $1 has exited" exits_with 1 on_host "$1" 'pgrep -f "[.]timer/run"'
+  assert_no_output "files of a timer on $1" on_host "$1" "for dir in /run/quorate /etc /usr/local /opt /var/lib/etcd*; do
+    [ ! -e \$dir ] || find \$dir -ignore_readdir_race -name '*.timer' -path '/run/*' -o -name '*.quorate-old' || exit; done"
 }
 
 # survives_on_lab_hosts: upgrades the lab's members to 3.6.18, through a vanished controller and a lost link.

@@ -20,7 +20,7 @@ fill_quota() {
 }
 
 assert_writable() {
-  assert_eq "$(m1_etcdctl alarm list)" "" alarms
+  assert_no_output alarms m1_etcdctl alarm list
   m1_etcdctl put probe value >/dev/null
 }
 
@@ -57,7 +57,13 @@ declare_blocks() {
 briefly() { "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" "$@"; }
 
 size_of() { stat -c %s "$SPEC/members/$1/data/member/snap/db"; }
-large_members() { for member in m1 m2 m3; do (($(size_of "$member") < 4000000)) || echo "$member"; done | xargs; }
+large_members() {
+  local member size
+  for member in m1 m2 m3; do
+    size=$(size_of "$member") || return
+    ((size < 4000000)) || echo "$member"
+  done | xargs
+}
 # Freed pages count as free only after later transactions.
 is_mostly_free() {
   m1_etcdctl put small value >/dev/null

@@ -36,7 +36,7 @@ assert_pod() {
 }
 
 pod_pid() { on_host "$1" pgrep -x etcd; }
-is_stopped() { ! pod_pid "$1"; }
+is_stopped() { exits_with 1 pod_pid "$1"; }
 
 # pod_etcdctl HOST ARG...
 pod_etcdctl() {

@@ -19,6 +19,6 @@ is_recovered() {
   has_voters m1 m2 m3
   for member in m1 m2 m3; do
     assert_eq "$(ctl "$member" get "$1" --print-value-only)" "$2" "$1 on $member"
-    assert_not_contains "$(cat "$SPEC/members/$member/args"; tr '\0' ' ' <"/proc/$(pid_of "$member")/cmdline")" force-new-cluster
+    assert_no_match "$member is still forced" -l force-new-cluster "$SPEC/members/$member/args" "/proc/$(pid_of "$member")/cmdline"
   done
 }

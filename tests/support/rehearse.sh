@@ -5,8 +5,8 @@ isolate=(unshare --net --pid --fork --mount-proc true)
 "${isolate[@]}" 2>/dev/null || unshare --map-root-user "${isolate[@]}" 2>/dev/null || skip "needs network and PID namespaces"
 
 # The processes and files of all clones of $SPEC.
-clone_processes() { pgrep -f "$SPEC/[.]quorate/clone-" || true; }
-clone_is_gone() { ! compgen -G "$SPEC/.quorate/clone-*" >/dev/null && [[ -z $(clone_processes) ]]; }
+clone_processes() { exits_with '0|1' pgrep -f "$SPEC/[.]quorate/clone-"; }
+clone_is_gone() { ! compgen -G "$SPEC/.quorate/clone-*" >/dev/null && prints_nothing clone_processes; }
 assert_no_clone() { clone_is_gone || fail "a clone is left: $(ls "$SPEC/.quorate") $(clone_processes)"; }
 remove_kept_clones() {
   local script

@@ -23,9 +23,9 @@ restore() {
 no_markers() {
   local found
   found=$(find "$SPEC/members" -maxdepth 2 \( -name '*.quorate-replacing*' -o -name '*.quorate-in-*' -o -name '*.quorate-restoring-*' \))
-  assert_eq "$found" "" "files left next to the data"
-  assert_eq "$(find "$SPEC/.quorate/scratch" -mindepth 1 | wc -l)" 0 "files left in scratch"
-  assert_eq "$(find "$SPEC/.quorate/restores" -mindepth 1 | wc -l)" 0 "archives left in restores"
+  assert_empty "$found" "files left next to the data"
+  assert_no_output "files left in scratch" find "$SPEC/.quorate/scratch" -mindepth 1
+  assert_no_output "archives left in restores" find "$SPEC/.quorate" -path "$SPEC/.quorate/restores/*"
 }
 
 # Prints every v3 key of one member, from its local data.

@@ -83,4 +83,4 @@ nothing_lost_before() {
   done
 }
 
-no_markers() { assert_eq "$(find "$SPEC/members" -name '*.quorate-replacing' -o -name '*.quorate-in-*')" "" "leftover marker files and staged copies"; }
+no_markers() { assert_no_output "leftover marker files and staged copies" find "$SPEC/members" -name '*.quorate-replacing' -o -name '*.quorate-in-*'; }

@@ -79,7 +79,7 @@ faults() {
 # requests FILTER: applies a jq filter to the list of requests in the relay's log.
 requests() { jq -rs "$1" "$WORK/s3/requests"; }
 # assert_faults FAULT...: checks which faults the relay has injected.
-assert_faults() { assert_eq "$(requests '[.[].fault | values] | sort | join(" ")')" "$*" "injected faults"; }
+assert_faults() { assert_output "$*" "injected faults" requests '[.[].fault | values] | sort | join(" ")'; }
 
 # use_s3_state [LINE...]: keeps the state of $SPEC under s3://quorate/team, with LINEs as further attributes.
 # shellcheck disable=SC2120 # the lines are optional

@@ -69,7 +69,7 @@ on_host h1 "sed -i 's/^    - etcd$/&\n    - --log-level=info/' $MANIFEST"
 wait_for 120 "etcd has restarted" on_host h1 "pgrep -f '^etcd.*--log-level'"
 wait_for 180 "the API server reaches etcd" api_reaches_etcd
 run_expect 0 on_host h1 "kubeadm upgrade apply \$(kubeadm version -o short) --yes --force --skip-phases=preflight,addon"
-assert_eq "$(comm -12 <(sort <<<"$before") <(serials | sort))" "" "certificates that kubeadm did not renew"
+assert_all_changed "$before" "certificates that kubeadm did not renew" serials
 assert_served_by new
 wait_for 180 "the API server reaches etcd" api_reaches_etcd
 run_expect 0 quorate plan -detailed-exitcode

@@ -46,6 +46,6 @@ assert_not_contains "$APPLIED" "rejected connection"
 assert_eq "$(each_lab_host ca_files_and_process)" "$before" "CA files and processes"
 PORTS=$(echo 10.77.0.1{1,2,3}:2379) assert_served_by ca
 PORTS=$(echo 10.77.0.1{1,2,3}:2380) assert_served_by peer-ca
-"${IN_NET[@]}" curl -fsk --http1.1 -m 20 --cert "$SPEC/app.pem" --key "$SPEC/app-key.pem" https://10.77.0.11:2380/version &&
-  fail "the peer port takes a client's certificate"
+assert_fails "$CURL_REJECTED" "the peer port takes a client's certificate" \
+  "${IN_NET[@]}" curl -fsk --http1.1 -m 20 --cert "$SPEC/app.pem" --key "$SPEC/app-key.pem" https://10.77.0.11:2380/version
 run_expect 0 quorate drift

@@ -32,7 +32,7 @@ sed 's/10\.77\.0\.11/10.77.0.12/g' "$SPEC/cluster.hcl" >"$WORK/drill/cluster.hcl
 SPEC=$WORK/drill run_expect 0 quorate restore -as-copy -auto-approve "$BACKUP"
 SPEC=$WORK/drill ENDPOINTS=${ENDPOINTS//0.11/0.12} assert_rebuilt
 SPEC=$WORK/drill run_expect 0 quorate destroy -copy -auto-approve
-on_host h2 '! pgrep -x etcd'
+assert_fails 1 "etcd runs on h2" on_host h2 pgrep -x etcd
 
 log "the host is lost"
 lose_host 1 2

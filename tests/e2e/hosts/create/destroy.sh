@@ -11,8 +11,11 @@ start_lab 3
 on_host h3 'mkdir /var/lib/etcd /srv/disk && mount --bind /srv/disk /var/lib/etcd'
 use_lab_spec created create 'release = "3.5.37"'
 
-assert_gone() { run_expect 0 on_host "$1" '! systemctl cat etcd && ! test -e /usr/local/bin/etcd && ! test -e /var/lib/etcd/member'; }
-assert_key() { assert_eq "$(on_host h1 etcdctl get kept --print-value-only)" "$1" "the key"; }
+assert_gone() {
+  assert_fails 1 "$1 has the unit" on_host "$1" systemctl cat etcd
+  run_expect 0 on_host "$1" 'test ! -e /usr/local/bin/etcd && test ! -e /var/lib/etcd/member'
+}
+assert_key() { assert_output "$1" "the key" on_host h1 etcdctl get kept --print-value-only; }
 
 run_expect 0 quorate apply -auto-approve
 on_host h1 etcdctl put kept value

@@ -54,7 +54,9 @@ back_up
 
 run_expect 0 quorate destroy -auto-approve
 for host in h1 h2 h3; do
-  on_host "$host" '! pgrep -x etcd && test ! -e /var/lib/etcd/member && test ! -e /etc/kubernetes/manifests/etcd.yaml && ! systemctl cat etcd'
+  assert_fails 1 "etcd runs on $host" on_host "$host" pgrep -x etcd
+  assert_fails 1 "$host has the unit" on_host "$host" systemctl cat etcd
+  on_host "$host" 'test ! -e /var/lib/etcd/member && test ! -e /etc/kubernetes/manifests/etcd.yaml'
 done
 run_expect 2 quorate status
 assert_contains "$OUT" "was destroyed"

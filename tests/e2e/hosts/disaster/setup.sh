@@ -22,8 +22,8 @@ check_out() {
 restore() { run_expect "$1" quorate restore -auto-approve -age-key=key.txt "${@:2}" "$first"; }
 assert_current_trust() {
   assert_rebuilt
-  ! lab_etcdctl --cert "$LAB_DIR/pki/client.crt" --key "$LAB_DIR/pki/client.key" --command-timeout=2s get kept ||
-    fail "a client of the retired CA is served"
+  assert_fails 1 "a client of the retired CA is served" \
+    lab_etcdctl --cert "$LAB_DIR/pki/client.crt" --key "$LAB_DIR/pki/client.key" --command-timeout=2s get kept
 }
 add_setting() { sed -i "/^  settings = {/a $1" "$SPEC/cluster.hcl"; }
 files_of() { on_host "$1" 'find /etc /usr/bin /usr/local/bin -path "*etcd*" ! -type d | sort'; }
@@ -48,7 +48,7 @@ sed -i '/ trust = /d' "$SPEC/cluster.hcl"
 run_expect 0 quorate apply -auto-approve
 run_expect 0 quorate cert client app
 CURL_TLS=(--cacert "$SPEC/new-ca.pem" --cert "$SPEC/app.pem" --key "$SPEC/app-key.pem")
-! grep -r 'PRIVATE KEY' "$SPEC.store" -l || fail "a key is stored in the clear"
+assert_no_match "a key is stored in the clear" -r 'PRIVATE KEY' "$SPEC.store" -l
 
 log "two drills beside production, which they never contact"
 logins() { on_host h1 'journalctl -q -t sshd -t sshd-session | grep -c Accepted'; }
@@ -59,9 +59,9 @@ for night in 1 2; do
   restore 0 -as-copy
   assert_not_contains "$OUT" "not enabled"
   assert_current_trust
-  on_host h2 '! grep 10.77.0.11 /etc/default/etcd'
+  assert_not_printed 10.77.0.11 on_host h2 cat /etc/default/etcd
   run_expect 0 quorate destroy -copy -auto-approve
-  assert_eq "$(files_of h2)" "$empty" "files on the spare host"
+  assert_output "$empty" "files on the spare host" files_of h2
 done
 assert_eq "$(logins)" $((logins_before + 1)) "logins on production's host, including the one that counts them"
 SPEC=$WORK/prod run_expect 0 quorate drift

@@ -68,8 +68,8 @@ for turn in "${turns[@]}"; do
     run_ended 0
   fi
   assert_contains "$(<"$WORK/run")" "$LINK_NOTICE"
-  assert_eq "$(grep -c "$(entry_of intent put-back)" -E "$(journal)")" 0 "rollbacks"
-  ! grep -E 'cluster-wide stall ([0-9]{2,} s|[0-9]+ min)' "$WORK/run" || fail "the lost link is reported as a stall"
+  assert_no_match rollbacks -E "$(entry_of intent put-back)" "$(journal)"
+  assert_no_match "the lost link is reported as a stall" -E 'cluster-wide stall ([0-9]{2,} s|[0-9]+ min)' "$WORK/run"
 done
 assert_contains "$(<"$WORK/run")" "in which the controller could not measure"
 lab_at_version 3.6.18

@@ -129,7 +129,7 @@ partitioned_from_peers() {
   wait_for 60 "h3 has no leader" no_leader h3
   resume
   ended 1 "h3"
-  assert_eq "$(stopped_members)" "" "members stopped while h3 was partitioned"
+  assert_no_output "members stopped while h3 was partitioned" stopped_members
   nothing_was_started "h3 was partitioned during a run"
   repair
   wait_for 60 "all are healthy" all_healthy
@@ -154,7 +154,7 @@ version_that_does_not_move() {
   cut ip daddr "$address" tcp dport 2380 'tcp flags & (syn | ack) == syn'
   resume
   ended 1 "not yet at 3.2" "$last does not respond to the leader" "on its peer URL (http://$address:2380)"
-  assert_eq "$(rolled_back_members)" "" "rolled-back members"
+  assert_no_output "rolled-back members" rolled_back_members
   repair
   # The cluster version changes once the leader can query the member again. Until then, apply has something to wait for.
   run_expect 0 quorate apply -auto-approve -var release=3.2.32

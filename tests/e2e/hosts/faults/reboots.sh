@@ -26,7 +26,8 @@ loses_power() {
   resume
   wait "$APPLY" || status=$?
   [[ $status == 0 || $status == 1 ]] || fail "apply exited with $status: $(tail -n 30 "$WORK/apply")"
-  [[ $(stopped_members | wc -w) -le 3 ]] || fail "a member was stopped twice: $(stopped_members)"
+  stops=$(stopped_members | wc -w)
+  assert_at_most "$stops" 3 "stops, of $(stopped_members)"
   wait_for 30 "all are healthy" all_healthy
   echo "note: power lost at $1 $2 on $host: apply exited with $status; then $(for h in h1 h2 h3; do version_of $h; done | xargs)"
 }

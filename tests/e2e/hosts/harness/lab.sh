@@ -44,7 +44,10 @@ loses_power_and_reboots() {
   local before
   before=$(on_host h2 cat /proc/1/stat | cut -d' ' -f22)
   on_host h2 systemctl reboot || true
-  rebooted() { [[ $(on_host h2 cat /proc/1/stat | cut -d' ' -f22) != "$before" ]]; }
+  rebooted() {
+    local started
+    started=$(on_host h2 cat /proc/1/stat | cut -d' ' -f22) && [[ $started != "$before" ]]
+  }
   wait_for 30 "h2 is back after its reboot" rebooted
   "$TESTS/lab/power" h1 freeze
   run_expect 124 timeout 1 "$TESTS/lab/exec" h1 true
@@ -57,10 +60,11 @@ leaves_nothing() {
   id=q$(printf '%s' "$(cd "$LAB_DIR" && pwd -P)" | sha256sum | cut -c1-6)
   "$TESTS/lab/down"
   "$TESTS/lab/down"
-  assert_eq "$(ls -A "$LAB_DIR")" "" "files left by the lab"
+  assert_no_output "files left by the lab" ls -A "$LAB_DIR"
   assert_no_file "/run/netns/$id"
-  assert_eq "$(find /sys/fs/cgroup -type d -name "quorate-$id")" "" cgroups
-  assert_eq "$(grep -c "$LAB_DIR" /proc/self/mounts || true)" 0 mounts
+  # The cgroups of other labs come and go during the search.
+  assert_no_output cgroups find /sys/fs/cgroup -ignore_readdir_race -name 'quorate-*' -prune -name "quorate-$id" -print
+  assert_no_match mounts "$LAB_DIR" /proc/self/mounts
 }
 
 log "boot"

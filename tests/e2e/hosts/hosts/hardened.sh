@@ -47,9 +47,9 @@ QUORATE_LOG=debug run_expect 0 quorate apply saved
 lab_at_version 3.6.18
 assert_contains "$(on_host h1 "${BINARY%/*}/etcdctl version")" "etcdctl version: 3.6.18"
 assert_not_contains "$OUT$ERR" horse
-! grep -rlF c0rrect "$SPEC" || fail "the password is stored"
+assert_no_match "the password is stored" -rlF c0rrect "$SPEC"
 # sudo logs every command line.
-for host in h1 h2 h3; do on_host "$host" "! journalctl | grep c0rrect"; done
+for host in h1 h2 h3; do assert_not_printed c0rrect on_host "$host" journalctl; done
 run_expect 0 quorate drift
 
 rest_only_in_full_suite

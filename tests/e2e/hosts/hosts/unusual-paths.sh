@@ -55,7 +55,7 @@ run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32
 assert_contains "$OUT" \
   "h1, h2 and h3: needs-etcd.service, needs-that.service stop with etcd.service, and are restarted after it"
 assert_contains "$OUT" "copy its data and /srv/wal/etcd ("
-if has_text "$OUT" "copy its data and /srv/wal/etcd (0 B"; then fail "the size of the link's target was not measured"; fi
+assert_not_contains "$OUT" "copy its data and /srv/wal/etcd (0 B"
 run_expect 1 quorate apply -auto-approve -var release=3.2.32
 assert_contains "$OUT$ERR" "E | odd: not on this host"
 lab_at_version 3.1.20

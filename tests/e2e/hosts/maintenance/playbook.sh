@@ -31,7 +31,7 @@ before=$(each_lab_host boot_id)
 start_writer playbook "$ENDPOINTS" --api v3
 run_expect 0 play
 stop_writer playbook
-assert_eq "$(comm -12 <(sort <<<"$before") <(each_lab_host boot_id | sort))" "" "hosts that were not rebooted"
+assert_all_changed "$before" "hosts that were not rebooted" each_lab_host boot_id
 
 log "with a member down, no host is rebooted"
 wait_for 60 "the cluster is healthy" quorate status

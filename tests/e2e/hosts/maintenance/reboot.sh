@@ -14,14 +14,14 @@
 start_lab 3
 lab_etcd 3.5.37
 use_lab_spec reboot adopt 'release = "3.5.37"' 'soak = "0s"' 'verify = "hash"'
-boot_ids() { for host in h1 h2 h3; do echo "$host $(on_host "$host" cat /proc/sys/kernel/random/boot_id)"; done; }
+boot_ids() { for host in h1 h2 h3; do on_host "$host" "sed 's/^/$host /' /proc/sys/kernel/random/boot_id" || return; done; }
 # rebooted_since BOOT_IDS
-rebooted_since() { comm -13 <(echo "$1") <(boot_ids) | cut -d' ' -f1 | xargs; }
+rebooted_since() { boot_ids | comm -13 <(echo "$1") - | cut -d' ' -f1 | xargs; }
 # refused_with TEXT ARG...
 refused_with() {
   run_expect 1 quorate reboot -auto-approve "${@:2}"
   assert_contains "$ERR" "$1"
-  assert_eq "$(rebooted_since "$before")" "" "hosts rebooted after a refusal"
+  assert_no_output "hosts rebooted after a refusal" rebooted_since "$before"
 }
 
 log "members that would not come back"

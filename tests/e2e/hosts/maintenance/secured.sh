@@ -44,7 +44,7 @@ before=$(each_lab_host invocation)
 run_expect 0 quorate restart -auto-approve
 note_done "restart: "
 assert_leader_last stop
-assert_eq "$(comm -12 <(sort <<<"$before") <(each_lab_host invocation | sort))" "" "units that were not restarted"
+assert_all_changed "$before" "units that were not restarted" each_lab_host invocation
 
 log "defrag"
 run_expect 0 quorate defrag -auto-approve
@@ -56,7 +56,7 @@ log "NOSPACE"
 for _ in {1..20}; do head -c 1000000 /dev/zero | tr '\0' x | ctl put filler >/dev/null 2>&1 || break; done
 assert_contains "$(ctl alarm list)" NOSPACE
 run_expect 0 quorate defrag -compact -auto-approve
-assert_eq "$(ctl alarm list)" "" alarms
+assert_no_output alarms ctl alarm list
 ctl put probe value
 
 for hosts in "h1" "h1 h2"; do
@@ -81,5 +81,5 @@ for hosts in "h1" "h1 h2"; do
   run_expect 0 quorate rollback -points -auto-approve
   lab_at_version 3.5.37
   assert_key
-  ! grep -rlF --exclude=snapshot.db "$QUORATE_VAR_password" "$SPEC" || fail "the password was stored"
+  assert_no_match "the password was stored" -rlF --exclude=snapshot.db "$QUORATE_VAR_password" "$SPEC"
 done

@@ -43,7 +43,7 @@ request_reboot() {
   on_host "$host" "$1touch /run/reboot-required"
 }
 is_rebooted() { [[ $(boot_id "$host" 2>/dev/null || echo "$booted") != "$booted" ]]; }
-is_in_service() { [[ -z $(taken_out) ]] && etcdctl endpoint health; }
+is_in_service() { prints_nothing taken_out && etcdctl endpoint health; }
 assert_left_alone() {
   await_round
   assert_eq "$(boot_id "$host"):$(taken_out)" "$booted:" "the boot ID of $host, and the members out of the balancer"
@@ -56,12 +56,13 @@ await_reboot() {
 quiet_day() {
   next_day
   await_round
-  if webhook_got 'any(.appeared[]?; .severity == "critical")'; then fail "a quiet day was paged: $(<"$WORK/received")"; fi
+  assert_fails 1 "a quiet day was paged: $(<"$WORK/received")" webhook_got 'any(.appeared[]?; .severity == "critical")'
 }
 plain_reboot() {
   request_reboot ""
   await_reboot
-  if paged member-running || paged host-reachable; then fail "a planned reboot was paged: $(<"$WORK/received")"; fi
+  assert_fails 1 "a planned reboot was paged: $(<"$WORK/received")" paged member-running
+  assert_fails 1 "a planned reboot was paged: $(<"$WORK/received")" paged host-reachable
 }
 is_small() { etcdctl put small x && etcdctl endpoint status -w json | jq -e 'all(.Status.dbSize < 4000000)'; }
 defragmentation() {
@@ -140,7 +141,7 @@ person_at_work() {
   wait_for 90 "the stopped member is paged" paged member-running "$host"
   next_day
   await_round
-  if is_active "$host"; then fail "the unit that a person has disabled was started"; fi
+  assert_fails 3 "the unit that a person has disabled was started" is_active "$host"
   on_host "$host" "systemctl -q enable --now etcd"
 }
 second_fault() {
@@ -151,7 +152,7 @@ second_fault() {
   local looks
   looks=$(metric drift_looks_total)
   wait_for 120 "the lost quorum is paged" paged member-running "$other"
-  assert_at_most "$(($(metric drift_looks_total) - looks))" 3 "checks until the page, with the one that it started in and the next"
+  assert_at_most "$(metric drift_looks_total)" $((looks + 3)) "checks until the page, with the one that it started in and the next"
   on_host "$other" "systemctl start --no-block etcd"
   rm "$SPEC/hold"
   await_reboot

@@ -85,7 +85,8 @@ start_maintain
 wait_for 120 "h3 is stopped" test -e "$SPEC/stopped"
 wait_for 60 "a check has found it" metric_is 'drift_finding_muted{cluster="adopted",check="member-running"' 1
 sleep 5
-if paged member-running || separate_got '.check == "member-running"'; then fail "a planned stop was paged: $(<"$WORK/received")"; fi
+assert_fails 1 "a planned stop was paged: $(<"$WORK/received")" paged member-running
+assert_fails 1 "a separate check paged a planned stop: $(<"$WORK/received")" separate_got '.check == "member-running"'
 on_host h2 "systemctl stop etcd"
 wait_for 90 "the service pages" paged member-running h2
 wait_for 90 "the separate service pages" separate_got '.member == "h2"'
@@ -125,7 +126,8 @@ on_host h2 "mkdir /etc/systemd/system/etcd.service.d && printf '[Service]\nNice=
 touch "$SPEC/go-on"
 run_ended 1
 assert_not_rebooted
-on_host h2 "! systemctl -q is-active etcd && rm /run/reboot-required"
+assert_fails 3 "etcd is active on h2" on_host h2 systemctl is-active etcd
+on_host h2 rm /run/reboot-required
 run_expect 0 quorate apply -auto-approve
 run_expect 0 quorate maintain dismiss
 
@@ -141,7 +143,8 @@ run_expect 2 quorate maintain -auto-approve
 on_host h1 "systemctl stop etcd"
 rm "$SPEC/broken"
 run_expect 2 quorate maintain -auto-approve
-on_host h1 "! systemctl -q is-active etcd && systemctl start etcd"
+assert_fails 3 "etcd is active on h1" on_host h1 systemctl is-active etcd
+on_host h1 systemctl start etcd
 run_expect 0 quorate maintain -auto-approve
 
 log "a damaged member whose unit a person has disabled is left alone"
@@ -163,7 +166,7 @@ hook "before_stop" {
 }
 HCL
 has_children() { for host in h1 h2 h3; do on_host "$host" "pgrep -fx 'sleep 777'" && return; done; }
-has_no_children() { ! has_children; }
+has_no_children() { for host in h1 h2 h3; do exits_with 1 on_host "$host" "pgrep -fx 'sleep 777'" || return; done; }
 run_expect 1 quorate restart -auto-approve
 assert_contains "$OUT" "did not finish within 4"
 has_no_children || fail "the hook's children run on"

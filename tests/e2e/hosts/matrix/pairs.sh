@@ -17,10 +17,14 @@ covered_pairs() {
   table_rows | grep -v ' advised$' | sed 's/ kill:[^ ]*/ kill/' |
     awk '{ for (i = 2; i < NF; i++) for (j = i + 1; j < NF; j++) print $i, $j }' | sort -u
 }
-assert_eq "$(comm -23 <(possible_pairs) <(covered_pairs))" "" "pairs that no case covers"
-assert_eq "$(comm -13 <(possible_pairs) <(covered_pairs))" "" "pairs that are unknown or impossible"
-assert_eq "$(table_rows | awk '$NF != "repaired" && $NF != "refused" && $NF != "advised"')" "" "cases with an unknown outcome"
-assert_eq "$(table_rows | cut -d' ' -f1 | sort | uniq -d)" "" "names that several cases have"
+possible_pairs >"$WORK/possible"
+covered_pairs >"$WORK/covered"
+assert_no_output "pairs that no case covers" comm -23 "$WORK/possible" "$WORK/covered"
+assert_no_output "pairs that are unknown or impossible" comm -13 "$WORK/possible" "$WORK/covered"
+unknown=$(table_rows | awk '$NF != "repaired" && $NF != "refused" && $NF != "advised"')
+assert_empty "$unknown" "cases with an unknown outcome"
+duplicates=$(table_rows | cut -d' ' -f1 | sort | uniq -d)
+assert_empty "$duplicates" "names that several cases have"
 
 log "every layout and fault that is written has cases"
 functions() { compgen -A function "$1_" | sed "s/^$1_//; s/_/-/g" | sort; }

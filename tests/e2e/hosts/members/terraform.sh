@@ -43,7 +43,7 @@ run_expect 0 tofu init
 run_expect 0 tofu_apply 0
 assert_eq "$(voters 11)" "m1@11 m2@12 m3@13"
 git -C "$root" init -q
-assert_eq "$(git -C "$root" status --porcelain -uall etcd/.quorate)" "" "files of the state that git sees"
+assert_no_output "files of the state that git sees" git -C "$root" status --porcelain -uall etcd/.quorate
 
 rest_only_in_full_suite
 
@@ -73,7 +73,10 @@ run_expect 0 tofu_apply 1
 assert_eq "$(grep -E 'applied: Creation complete|machine.*Destroying' <<<"$OUT" | head -n 1 | grep -c applied)" 1 "Quorate ran first"
 assert_eq "$(machines)" "14 15 16"
 assert_eq "$(voters 14)" "m1@14 m2@15 m3@16"
-for host in h1 h2 h3; do on_host "$host" "! pidof etcd && test ! -e /var/lib/etcd/member"; done
+for host in h1 h2 h3; do
+  assert_fails 1 "etcd runs on $host" on_host "$host" pidof etcd
+  on_host "$host" test ! -e /var/lib/etcd/member
+done
 stop_writer moving
 run_expect 0 quorate drift
 

@@ -19,7 +19,7 @@ is_whole() {
   run_expect 0 quorate plan -detailed-exitcode
   for host in h1 h2 h3; do
     assert_eq "$(ctl "$host" get key --print-value-only)" value "the key on $host"
-    assert_eq "$(on_host "$host" 'find /run/systemd/system /var/lib -name "*quorate-trial*" -o -name "*quorate-joining*"')" "" "leftovers"
+    assert_no_output "leftovers" on_host "$host" 'find /run/systemd/system /var/lib -name "*quorate-trial*" -o -name "*quorate-joining*"'
   done
 }
 ctl h1 put key value

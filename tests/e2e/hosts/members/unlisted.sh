@@ -28,7 +28,8 @@ run_ended 137
 assert_contains "$(members)" h1@11
 run_expect 0 quorate apply -auto-approve -lock-timeout=1m
 assert_eq "$(members)" "h1@14 h2@12 h3@13"
-on_host h1 "! pidof etcd && ! systemctl -q is-enabled etcd"
+assert_fails 1 "etcd runs on h1" on_host h1 pidof etcd
+assert_fails '1|4' "etcd is enabled on h1" on_host h1 systemctl is-enabled etcd
 
 log "a member under another name replaces one whose host is gone"
 "$TESTS/lab/power" h3 off

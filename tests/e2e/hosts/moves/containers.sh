@@ -38,4 +38,4 @@ declare_wal_dir
 apply_spec
 assert_runs_in "$old" "$old/member/wal" h1
 assert_eq "$(lab_etcdctl get --prefix be --print-value-only | xargs)" "yes yes"
-[[ $1 != compose ]] || assert_eq "$(on_host h1 docker volume ls -qf dangling=true)" "" "volumes that a prune would delete"
+[[ $1 != compose ]] || assert_no_output "volumes that a prune would delete" on_host h1 docker volume ls -qf dangling=true

@@ -47,7 +47,8 @@ wait "$writer"
 for host in h2 h3 h4; do "$TESTS/lab/power" "$host" off; done
 
 on_host h1 kubectl create configmap afterwards
-assert_eq "$(comm -23 <(sort "$WORK/acknowledged") <(on_host h1 kubectl get configmaps -o name | sort))" "" "lost writes"
+lost=$(sort "$WORK/acknowledged" | comm -23 - <(on_host h1 kubectl get configmaps -o name | sort))
+assert_empty "$lost" "lost writes"
 endpoints=$(on_host h1 kubectl -n kube-system get configmap kubeadm-config -o yaml | grep -o '10[0-9.]*:2379' | xargs)
 assert_eq "$endpoints" "$(echo 10.77.0.1{5,6,7}:2379)" "the endpoints in kubeadm-config"
 assert_at_most 10 "$(wc -l <"$WORK/acknowledged")" "too few writes"

@@ -50,12 +50,12 @@ for moment in Pre Post; do
   assert_contains "$OUT$ERR" "rolled back"
   each_lab_host assert_runs_in /var/lib/etcd /var/lib/etcd/member/wal
   each_lab_host on_host_first 'test ! -e /mnt/fast/etcd/member && cd /etc/systemd/system && rm etcd.service.d/picky.conf &&
-    ! grep -r /mnt/fast etcd.service* && systemctl daemon-reload'
+    { grep -r /mnt/fast etcd.service*; test $? = 1; } && systemctl daemon-reload'
 done
 
 log "members whose turn has not come do not need the new disk"
 kill_at intent backup apply
-each_lab_host on_host_first '! systemctl cat etcd | grep /mnt/fast'
+assert_not_printed /mnt/fast each_lab_host on_host_first 'systemctl cat etcd'
 declare_data_dir /var/lib/etcd
 apply_spec
 declare_data_dir /mnt/fast/etcd
@@ -66,7 +66,7 @@ page_shows how-to/move-data "quorate plan" "$HOW_TO_APPLY"
 apply_spec
 assert_contains "$APPLIED" "at /mnt/fast,"
 each_lab_host assert_runs_in /mnt/fast/etcd /mnt/fast/etcd/member/wal
-assert_eq "$(on_host h1 'find /mnt/fast/etcd ! -user etcd')" "" "files of another owner"
+assert_no_output "files of another owner" on_host h1 'find /mnt/fast/etcd ! -user etcd'
 stop_writer moves
 run_expect 0 quorate drift
 

@@ -28,7 +28,7 @@ assert_unknown() {
   assert_matches_schema "$WORK/OUT"
   assert_eq "$(checks)" "$all_checks" "the checks"
   assert_contains " $(json "$WORK/OUT" '[.drift.checks[] | select(.unknown) | .check] | join(" ")') " " $1 "
-  assert_eq "$(json "$WORK/OUT" '[.drift.causes[]?.kind] | join(" ")')" "${2-}" "the causes"
+  assert_output "${2-}" "the causes" json "$WORK/OUT" '[.drift.causes[]?.kind] | join(" ")'
   for harmful in '"restart"' -replace recover; do assert_not_contains "$OUT" "$harmful"; done
 }
 # sshd_setting [LINE]

@@ -64,7 +64,7 @@ include_keys
 back_up
 run_expect 0 quorate drift
 assert_not_contains "$OUT" restore-possible
-! grep -r K10secret "$SPEC.store" -l || fail "the token is stored in the clear"
+assert_no_match "the token is stored in the clear" -r K10secret "$SPEC.store" -l
 run_expect 0 quorate backup export -age-key=key.txt -out=snapshot.db -files=files "$BACKUP"
 assert_eq "$(<"$SPEC/files/h1-5c1a7f$token")" K10secret "the exported token"
 

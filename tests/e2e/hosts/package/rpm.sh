@@ -53,7 +53,7 @@ assert_contains "$ERR" "ca-certificates is needed by quorate"
 log "install on h4"
 run_expect 0 on_host h4 'rpm -U base/RPMS/*/*.rpm'
 run_expect 0 on_host h4 "cd dist && $install"
-assert_not_contains "$ERR" "scriptlet failed"
+assert_not_contains "$OUT$ERR" "scriptlet failed"
 run_expect 0 on_host h4 rpm --verify quorate
 assert_eq "$(on_host h4 "rpm -q --queryformat '%{VERSION}' quorate")" "$(quorate_version | tr - '~')" "the package's version"
 run_expect 0 on_host h4 ls /usr/share/{man/man1/quorate-plan.1.gz,zsh/site-functions/_quorate}

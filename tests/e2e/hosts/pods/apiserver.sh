@@ -71,7 +71,8 @@ wait "$writer"
 # Read from etcd itself, because kube-apiserver serves lists from the cache that also feeds the watch.
 "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.6.18)/etcdctl" --endpoints "${ENDPOINTS##*,}" "${CURL_TLS[@]}" \
   get --prefix --keys-only --sort-by=CREATE /registry/configmaps/default/w | sed -n 's|.*/||p' >"$WORK/stored"
-assert_eq "$(comm -23 <(sort "$WORK/acknowledged") <(sort "$WORK/stored") | xargs)" "" "acknowledged writes that are lost"
+lost=$(sort "$WORK/acknowledged" | comm -23 - <(sort "$WORK/stored") | xargs)
+assert_empty "$lost" "acknowledged writes that are lost"
 wait_for 20 "the watch delivers the last write" has_watched "$(tail -n 1 "$WORK/stored")"
 diff <(sed 's/^/ADDED /' "$WORK/stored") <(watched) || fail "the watch differs from what is stored"
 assert_eq "$(on_host h1 pgrep -x kube-apiserver)" "$apiserver_pid" "the pid of kube-apiserver"

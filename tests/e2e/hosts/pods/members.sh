@@ -39,6 +39,6 @@ assert_contains "$(pod_etcdctl h3 get kept)" value
 log "a removed member leaves nothing in the folder"
 sed -i 's/^  member "h1" {$/&\n    state = "absent"/' "$SPEC/cluster.hcl"
 change apply
-assert_eq "$(on_host h1 ls -A "${MANIFEST%/*}")" "" "the manifests of h1"
+assert_no_output "the manifests of h1" on_host h1 ls -A "${MANIFEST%/*}"
 is_stopped h1 || fail "h1 still runs"
 assert_eq "$(voters h3)" "h2 h3" voters

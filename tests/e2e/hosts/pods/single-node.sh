@@ -64,11 +64,11 @@ backup=$(find "$SPEC/.quorate/backups" -name manifest.json -printf '%h\n' | sort
 pod_etcdctl h1 put after backup
 change restore "${backup##*/}"
 assert_contains "$CHANGED" "kube-apiserver, kube-controller-manager and kube-scheduler"
-assert_eq "$(pod_etcdctl h1 get after)" "" "a write after the backup"
+assert_no_output "a write after the backup" pod_etcdctl h1 get after
 assert_contains "$(pod_etcdctl h1 get before)" upgrade
 pid=$(pod_pid h1)
 change restart
-[[ $(pod_pid h1) != "$pid" ]] || fail "the member was not restarted"
+assert_ne "$(pod_pid h1)" "$pid" "the member was not restarted"
 change defrag
 run_expect 0 quorate status
 run_expect 0 quorate drift

@@ -10,7 +10,10 @@
 start_lab 4 --tls
 
 lose_data() { on_host "$1" 'systemctl stop etcd && rm -r /var/lib/etcd/member'; }
-is_not_forced() { ! on_host "$1" 'systemctl show -p ExecStart etcd; systemctl cat etcd' | grep force-new-cluster; }
+is_not_forced() {
+  local unit
+  unit=$(on_host "$1" 'systemctl show -p ExecStart etcd && systemctl cat etcd') && [[ $unit != *force-new-cluster* ]]
+}
 ctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" "${CTL[@]}" "$@"; }
 
 log "a created cluster, with the controller killed during the forced start"

@@ -17,7 +17,7 @@ lab_v2() {
 }
 lab_put() { "${IN_NET[@]}" curl -fsS -m 5 -o /dev/null "${CURL_TLS[@]}" -X PUT -d "value=$2" "$(lab_endpoint h1)/v2/keys/$1"; }
 # shellcheck disable=SC2153 # from etcd.env
-unit_of() { on_host "$1" "systemctl cat $UNIT; stat -c '%U:%G %a' $(printf %q "$BINARY")" | sha256sum; }
+unit_of() { on_host "$1" "systemctl cat $UNIT && stat -c '%U:%G %a' $(printf %q "$BINARY")"; }
 owner_of() { on_host "$1" "stat -c '%U:%G %a' $(printf %q "$DATA"); find $(printf %q "$DATA") -printf '%U:%G\n' | sort -u"; }
 
 backup_now() {

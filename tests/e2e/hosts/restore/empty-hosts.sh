@@ -20,7 +20,7 @@ on_host h1 'printf "%s\n" MONITOR_LOGIN=hunter2 ETCDCTL_USER=root:hunter2 >>/etc
 
 log "a plain backup has no secret, and drift says what it lacks"
 back_up
-! grep -rE 'hunter2|PRIVATE KEY' "$SPEC/.quorate" --exclude-dir=cache -l || fail "a secret is stored in the clear"
+assert_no_match "a secret is stored in the clear" -rE 'hunter2|PRIVATE KEY' "$SPEC/.quorate" --exclude-dir=cache -l
 run_expect 0 quorate drift
 assert_contains "$OUT" "set include_keys = true"
 cp -r "$SPEC/.quorate/backups/$BACKUP" "$WORK/plain"
@@ -35,7 +35,7 @@ back_up
 assert_contains "$OUT$ERR" "lacks /etc/kms/large"
 on_host h1 rm /etc/kms/large
 back_up
-! grep -rE 'hunter2|PRIVATE KEY' "$SPEC.store" -l || fail "a secret is stored in the clear"
+assert_no_match "a secret is stored in the clear" -rE 'hunter2|PRIVATE KEY' "$SPEC.store" -l
 run_expect 0 quorate drift
 assert_not_contains "$OUT" restore-possible
 
@@ -60,7 +60,7 @@ run_expect 0 quorate restore -auto-approve -lock-timeout=30s -age-key=key.txt "$
 assert_rebuilt
 assert_eq "$(on_host h3 systemctl cat etcd)" "$unit" "the unit"
 on_host h3 'grep -q hunter2 /etc/default/etcd && pgrep -u etcd -x etcd && ls /var/lib/etcd/wal/*.wal && systemctl is-enabled etcd'
-! grep -rE 'hunter2|PRIVATE KEY' "$SPEC/.quorate/runs" -l || fail "a run has recorded a secret"
+assert_no_match "a run has recorded a secret" -rE 'hunter2|PRIVATE KEY' "$SPEC/.quorate/runs" -l
 assert_eq "$(on_host h3 stat -c %a /etc/kms)" 700 "the mode of a private directory"
 on_host h4 systemctl is-active events
 

@@ -42,7 +42,8 @@ run_expect 0 quorate restore -to-time=latest -auto-approve
 restored=$(revision)
 assert_at_most "$safe" "$restored" "the revision of two seconds before the end"
 ctl get '' --from-key --keys-only | sort -u >"$WORK/restored"
-assert_eq "$(awk -v last="$restored" '$2 <= last { print $1 }' "$WORK/acknowledged" | sort | comm -23 - "$WORK/restored")" "" "lost keys"
+lost=$(awk -v last="$restored" '$2 <= last { print $1 }' "$WORK/acknowledged" | sort | comm -23 - "$WORK/restored")
+assert_empty "$lost" "lost keys"
 echo "note: $(awk -v last="$restored" '$2 > last' "$WORK/acknowledged" | wc -l) writes are missing, of $(awk -v safe="$safe" '$2 > safe' "$WORK/acknowledged" | wc -l) in the last two seconds"
 
 log "with authentication"

@@ -15,7 +15,8 @@ onto_a_disk() { on_host "$1" "systemctl stop $UNIT && mv $DATA /srv/disk && mkdi
 without_its_disk() { on_host "$1" "systemctl stop $UNIT; umount -l $DATA && systemctl reset-failed; systemctl start --no-block $UNIT"; }
 with_its_disk() { on_host "$1" "systemctl stop $UNIT; rm -rf $DATA/member && mount --bind /srv/disk $DATA"; }
 is_healthy() { "${IN_NET[@]}" curl -fsS -m 2 "$url/health" | grep true; }
-no_script_runs() { ! on_host "$1" 'grep -qsxE "[0-9a-f]{24}" -z /proc/[0-9]*/cmdline'; }
+# grep exits with 2 if a process ends during the search.
+no_script_runs() { exits_with '1|2' on_host "$1" 'grep -qsxE "[0-9a-f]{24}" -z /proc/[0-9]*/cmdline'; }
 
 # interrupt_and_resume COUNT EFFECT ARG...: kills the run after COUNT outcomes of EFFECT. The rerun must be refused without the
 # disks, and finish with them.

@@ -14,7 +14,7 @@ runs_version() { "${IN_NET[@]}" curl -fsS -m 5 "${CURL_TLS[@]}" "$(lab_endpoint 
 reports_healthy() { "${IN_NET[@]}" curl -fsS -m 5 "${CURL_TLS[@]}" "$(lab_endpoint "$1")/health" | grep true; }
 owner_and_mode() { on_host "$1" "stat -c '%U:%G %a' '$DATA' '$DATA/member' '$BINARY'"; }
 runs_something() { on_host "$1" "systemctl show -p MainPID '$UNIT' | grep '=[1-9]'"; }
-no_marker() { on_host "$1" "! ls '$DATA'.quorate-replacing '$DATA'.quorate-in-*" >/dev/null 2>&1; }
+no_marker() { assert_not_printed '[.]quorate-(replacing$|in-)' on_host "$1" "ls -d '$DATA'*"; }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
 start_lab 3 --tls

@@ -16,6 +16,6 @@ use_lab_spec variables adopt 'soak = "0s"' 'verify = "hash"'
 run_expect 1 "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" apply -auto-approve -var release=3.3.27
 assert_contains "$OUT$ERR" "h1: etcd 3.3.27 would exit with"
 assert_contains "$OUT$ERR" "max-wals"
-assert_eq "$(jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)")" "" "members stopped"
+assert_no_output "members stopped" jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)"
 on_host h1 "sed -i /MAX_WALS/d $file && systemctl restart etcd.service" </dev/null
 run_expect 0 "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" apply -auto-approve -var release=3.3.27

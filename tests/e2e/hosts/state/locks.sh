@@ -26,7 +26,7 @@ refused_by_lock() {
 }
 locks() { each_lab_host lock_on; }
 lock_on() { on_host "$1" 'find /run/quorate -name "*.lock*"'; }
-no_locks() { [[ -z $(locks) ]]; }
+no_locks() { prints_nothing lock_on h1 && prints_nothing lock_on h2 && prints_nothing lock_on h3; }
 forget() { on_host "$1" "rm -rf /var/lib/etcd.quorate-* /usr/local/lib/quorate"; }
 is_healthy() { "${IN_NET[@]}" curl -fsS -m 2 "http://10.77.0.1${1#h}:2379/health" | grep true; }
 

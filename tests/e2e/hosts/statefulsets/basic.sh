@@ -54,7 +54,7 @@ stop_writer load
 assert_settled 3 3.6.18
 run_expect 0 quorate drift
 kubectl delete rolebinding quorate-changes
-! grep -rlE 'hush|PRIVATE KEY' "$SPEC" --exclude-dir=cache || fail "a secret is stored"
+assert_no_match "a secret is stored" -rlE 'hush|PRIVATE KEY' "$SPEC" --exclude-dir=cache
 rest_only_in_full_suite
 
 log "a backup, and a restore of keys"

@@ -15,7 +15,7 @@
 
 VOLUME_TYPE=local
 set_quota() { kubectl create quota team "--hard=limits.cpu=$1,limits.memory=$2" --dry-run=client -o json | kubectl apply -f -; }
-rejects_image() { ! kubectl set image pod/team-0 "etcd=$1" --dry-run=server; }
+rejects_image() { exits_with 1 kubectl set image pod/team-0 "etcd=$1" --dry-run=server; }
 
 # Requests all the memory that h1 has left.
 fill_node() {
@@ -94,5 +94,5 @@ fill_node
 ids=$(member_ids)
 run_expect 0 quorate apply -replace=team-1 -auto-approve
 assert_settled 3 3.5.37
-[[ $(member_ids) != "$ids" ]] || fail "no member was replaced"
+assert_ne "$(member_ids)" "$ids" "no member was replaced"
 assert_eq "$(pod_etcdctl team-1 get kept --print-value-only)" yes "the key"

@@ -26,7 +26,7 @@ log "the controller vanishes while a pod is stopped"
 hold_at_stop
 in_background apply -auto-approve
 await_stop
-! pod_serves "$STOPPED" || fail "$STOPPED serves although it is stopped"
+assert_fails 1 "$STOPPED serves although it is stopped" pod_serves "$STOPPED"
 vanishes pod_serves "$STOPPED"
 assert_eq "$(version_of_pod "$STOPPED")" 3.5.37 "the version of the pod that came back"
 

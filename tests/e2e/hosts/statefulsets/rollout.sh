@@ -85,7 +85,7 @@ run_expect 0 quorate rollback -points -auto-approve
 declare_version 3.5.37
 declare_setting ''
 assert_settled 3 3.5.37
-assert_eq "$(pod_etcdctl kv-0 get after-the-upgrade)" "" "a key from after the points"
+assert_no_output "a key from after the points" pod_etcdctl kv-0 get after-the-upgrade
 assert_eq "$(set_field .spec.template)" "$template" "the template"
 
 log "another StatefulSet of the same name, and one that an operator controls, are refused"

@@ -43,7 +43,7 @@ no_secret() {
   [[ -f $LAB_DIR/pki/client.key ]] || fail "the lab has no keys"
   for key in "$LAB_DIR"/pki/*.key "$LAB_DIR"/pki/h?/*.key; do
     sed '/-----/d' "$key" >"$WORK/secret"
-    if grep -raFl -f "$WORK/secret" "$SPEC/.quorate" "$WORK/OUT" "$WORK/ERR" "$WORK/printed"; then fail "$key was leaked"; fi
+    assert_no_match "$key was leaked" -raFl -f "$WORK/secret" "$SPEC/.quorate" "$WORK/OUT" "$WORK/ERR" "$WORK/printed"
   done
 }
 

@@ -51,6 +51,6 @@ ENDPOINTS=${secure//0.1/0.2}
 assert_eq "$(listed peerURLs)" "${ENDPOINTS//2379/2380}" "the peer URLs"
 assert_eq "$(listed clientURLs)" "$ENDPOINTS" "the client URLs"
 assert_eq "$(member_ids)" "$ids" "the member IDs"
-assert_eq "$(each_lab_host on_host_first 'grep 10.77.0.1 /etc/default/etcd; true')" "" "old addresses"
+assert_no_output "old addresses" each_lab_host on_host_first 'sed -n /10.77.0.1/p /etc/default/etcd'
 run_expect 0 quorate drift
 stop_writer all

@@ -15,7 +15,7 @@ reports_healthy() { "${IN_NET[@]}" curl -fsS -m 5 "${CURL_TLS[@]}" "$(lab_endpoi
 owner_and_mode() { on_host "$1" "stat -c '%U:%G %a' '$DATA' '$DATA/member' '$BINARY'"; }
 # shellcheck disable=SC2016 # the host expands it
 unit_of() { on_host "$1" "systemctl cat '$UNIT'; systemctl show -p NeedDaemonReload -p DropInPaths '$UNIT'"; }
-set_aside() { on_host "$1" "ls -d '$DATA'.quorate-replaced-* && ! ls -d '$DATA'.quorate-replacing /run/systemd/system/$UNIT.d 2>/dev/null"; }
+set_aside() { on_host "$1" "ls -d '$DATA'.quorate-replaced-* && test ! -e '$DATA'.quorate-replacing && test ! -e /run/systemd/system/$UNIT.d"; }
 all_back() {
   each_lab_host runs_version 2.3.8 >"$WORK/versions"
   each_lab_host reports_healthy >"$WORK/health"

@@ -11,7 +11,7 @@
 # The lock takes every kind of request: reads, conditional writes, a listing and a deletion.
 can_lock() {
   run_expect 0 quorate backup prune
-  assert_eq "$(blob_keys quorate | grep probes/ || true)" "" "temporary objects"
+  assert_not_printed probes/ blob_keys quorate
 }
 is_refused() {
   QUORATE_LOG=debug run_expect 1 quorate backup prune

@@ -28,4 +28,4 @@ refused_for ca-usable "is not the key of ca_cert"
 openssl x509 -in ec8.pem -key ec8-key.pem -days -1 -out sec1.pem
 declare_ca sec1
 refused_for ca-usable "is only valid from"
-assert_eq "$(running)" "" processes
+assert_no_output processes running

@@ -76,6 +76,6 @@ assert_clients new-app app
 log "a replaced member gets a new key"
 before=$(cat "$SPEC/members/m2/pki/peer.key")
 run_expect 0 quorate apply -auto-approve -replace=m2
-[[ $(cat "$SPEC/members/m2/pki/peer.key") != "$before" ]] || fail "m2 has its old key"
+assert_ne "$(cat "$SPEC/members/m2/pki/peer.key")" "$before" "m2 has its old key"
 assert_served_by new-ca
 stop_writer second

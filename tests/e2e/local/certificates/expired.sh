@@ -32,7 +32,7 @@ expire() {
   done
   for member in m1 m2; do stop_manually "$member" KILL; done
   start_manually m1
-  ! accepts "${ENDPOINTS##*,}" app || fail "the cluster still works"
+  assert_fails 60 "the cluster still works" health_as "${ENDPOINTS##*,}" app
 }
 
 log "expired certificates need no restart"

@@ -32,11 +32,11 @@ assert_apart() {
   PORTS=$peer_ports assert_served_by "$1"
   for port in $client_ports; do
     takes "$port" "${app[@]}" || fail "$port rejects a client"
-    ! takes "$port" "${member[@]}" || fail "$port takes a peer as a client"
+    assert_fails "$CURL_REJECTED" "$port takes a peer as a client" takes "$port" "${member[@]}"
   done
   for port in $peer_ports; do
     takes "$port" "${member[@]}" || fail "$port rejects a peer"
-    ! takes "$port" "${app[@]}" || fail "$port takes a client as a peer"
+    assert_fails "$CURL_REJECTED" "$port takes a client as a peer" takes "$port" "${app[@]}"
   done
 }
 make_ca root

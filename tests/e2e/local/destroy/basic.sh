@@ -13,10 +13,10 @@ use_process_spec destroy 'release = "3.5.37"' 'soak = "0s"'
 
 answer() { run_expect "$1" "$TESTS/tools/on-a-terminal" "$2"$'\n' "$QUORATE" -chdir="$SPEC" destroy; }
 assert_gone() {
-  assert_eq "$(running)" "" "running members"
-  assert_eq "$(find "$SPEC/members" -maxdepth 1 -name 'm[0-9]')" "" "member directories"
+  assert_no_output "running members" running
+  assert_no_output "member directories" find "$SPEC/members" -maxdepth 1 -name 'm[0-9]'
 }
-assert_key() { assert_eq "$(m1_etcdctl get kept --print-value-only)" "$1" "the key"; }
+assert_key() { assert_output "$1" "the key" m1_etcdctl get kept --print-value-only; }
 newest_backup() { find "$SPEC/.quorate/backups" -name manifest.json -printf '%h\n' | sort | tail -n 1 | xargs basename; }
 
 run_expect 0 quorate apply -auto-approve

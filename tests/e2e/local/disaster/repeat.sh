@@ -36,7 +36,7 @@ for line in $(sample_every 3 "${lines[@]}"); do
   log "a drill is killed at line $line, and destroyed or finished"
   kill_at_line "$line" restore -as-copy -auto-approve "$backup"
   run_expect 0 quorate destroy -copy -auto-approve -lock-timeout=30s
-  assert_eq "$(running)" "" "processes of the copy"
+  assert_no_output "processes of the copy" running
   kill_at_line "$line" restore -as-copy -auto-approve "$backup"
   finishes -as-copy "$backup"
   run_expect 0 quorate destroy -copy -auto-approve

@@ -18,8 +18,8 @@ assert_contains "$OUT" " 0 lost, "
 assert_contains "$OUT" " 0 stale; "
 assert_contains "$OUT" "all 100 keys are present"
 assert_contains "$OUT" "No changes."
-assert_eq "$(left_behind)" "" "left behind"
-assert_eq "$(running)" "" "still running"
+assert_no_output "left behind" left_behind
+assert_no_output "still running" running
 sed -n 's/^writer (/&/p' "$WORK/OUT"
 seconds=$(sed -n 's/^== Done in \([0-9]*\) s.*/\1/p' "$WORK/OUT")
 echo "note: quickstart took $seconds s, excluding the build"
@@ -36,8 +36,8 @@ pkill -TERM -P "$pid" -x quorate || true
 status=0
 wait "$pid" || status=$?
 assert_eq "$status" 143 "exit status"
-assert_eq "$(left_behind)" "" "left behind"
-assert_eq "$(running)" "" "still running"
+assert_no_output "left behind" left_behind
+assert_no_output "still running" running
 
 log "kept, then removed"
 run_expect 0 "$quickstart" --keep
@@ -46,7 +46,7 @@ assert_file "$dir/cluster.hcl"
 run_expect 0 "$QUORATE" -chdir="$dir" plan -detailed-exitcode -var etcd_version=3.2.32
 run_expect 0 "$quickstart" --remove "$dir"
 assert_no_file "$dir"
-assert_eq "$(running)" "" "still running"
+assert_no_output "still running" running
 
 log "other directories are never removed"
 mkdir "$WORK/mine"

@@ -14,7 +14,7 @@ bin=$("$TESTS/fixtures/conda" mdbook=0.5.2)
 site=$WORK/site
 export QUORATE_SOURCE_URL=https://github.example/owner/quorate/blob/main MDBOOK_OUTPUT__HTML__SITE_URL=/quorate/
 run_expect 0 "$bin/mdbook" build --dest-dir "$site" "$REPO/docs"
-assert_not_contains "$ERR" WARN
+assert_no_match "warnings of mdbook" WARN "$WORK/ERR"
 run_expect 0 "$TESTS/tools/check-site" "$site" "${released[@]}" "${current[@]}"
 grep -qF "$QUORATE_SOURCE_URL/examples/" "$site/how-to/create.html" || fail "no link leads to the examples"
 grep -qF 'how-to/members.html#replace-a-member' "$site"/searchindex*.js || fail "the search lacks a section"

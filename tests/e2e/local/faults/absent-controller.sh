@@ -56,7 +56,7 @@ for member in m1 m2 m3; do wait_for 20 "$member serves again" responds "$member"
 log "halt leaves no timer that could start the member"
 bad_release "$WORK/bad" EVERYWHERE=0 HANGS=0
 run_expect 1 quorate apply -auto-approve -var release=3.2.32 -var "releases=$WORK/bad" -var on_failure=halt
-assert_eq "$(find "$SPEC/members" -name '*.timer' -o -name '*.quorate-old')" "" "files of a timer"
+assert_no_output "files of a timer" find "$SPEC/members" -name '*.timer' -o -name '*.quorate-old'
 sleep 50
 assert_eq "$(pids | wc -l)" 2 "running members"
 stop_writer absent

@@ -14,7 +14,7 @@ stale() {
   before=$(running)
   run_expect 1 "$@"
   assert_contains "$OUT$ERR" "$words"
-  assert_eq "$(running)" "$before" "processes"
+  assert_output "$before" "processes" running
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32

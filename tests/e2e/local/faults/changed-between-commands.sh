@@ -71,4 +71,4 @@ sed -i 's/m3_client/other_client/; s/m3_peer/other_peer/' "$SPEC/test.auto.hclva
 before=$(running)
 run_expect 1 quorate restore -auto-approve -var release=3.2.32 "$backup"
 assert_contains "$OUT$ERR" "ports-free"
-assert_eq "$(running)" "$before" "processes after a refusal"
+assert_output "$before" "processes after a refusal" running

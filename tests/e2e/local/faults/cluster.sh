@@ -13,7 +13,7 @@
 
 version_of() { curl -fsS -m 2 "$(endpoint "$1")/version" | text_field etcdserver; }
 runs_version() { [[ $(version_of "$1") == "$2" ]]; }
-is_down() { [[ -z $(pid_of "$1") ]]; }
+is_down() { prints_nothing pid_of "$1"; }
 all_healthy() {
   local member
   for member in m1 m2 m3; do responds "$member" || return 1; done
@@ -23,7 +23,7 @@ untouched() { assert_eq "$(running)" "$before" "processes after $1"; }
 # halted_untouched WHAT WORD...: checks that the run failed without stopping a member.
 halted_untouched() {
   ended 1 "${@:2}"
-  assert_eq "$(stopped_members)" "" "members stopped after $1"
+  assert_no_output "members stopped after $1" stopped_members
   untouched "$1"
 }
 
@@ -46,7 +46,7 @@ an_alarm() {
   wait_for 20 "all are healthy" all_healthy
 }
 has_alarm() { etcdctl3 alarm list | grep NOSPACE; }
-disarmed() { etcdctl3 alarm disarm && ! has_alarm; }
+disarmed() { etcdctl3 alarm disarm && prints_nothing etcdctl3 alarm list; }
 
 # A member is added, or a peer URL is changed, before the first stop.
 changed_list() {
@@ -102,7 +102,7 @@ another_dies() {
   wait_for 20 "$ours is serving again" responds "$ours"
   ended 1 "$other does not respond"
   assert_eq "$(stopped_members)" "$ours" "members stopped"
-  assert_eq "$(rolled_back_members)" "" "rolled-back members"
+  assert_no_output "rolled-back members" rolled_back_members
   is_down "$other" || fail "$other was started by the run that found it dead"
   DONE=$ours
   a_lost_saved_binary
@@ -162,7 +162,7 @@ started_ahead() {
   resume
   ended 1 "$next was not stopped" "it now runs 3.3.27, but the plan changes it from 3.1.20 to 3.2.32" "quorate plan"
   assert_eq "$(pid_of "$next")" "$pid" "process of $next"
-  assert_eq "$(rolled_back_members)" "" "rolled-back members"
+  assert_no_output "rolled-back members" rolled_back_members
 }
 
 # An observation that is waiting for a hung member is reported while it waits.

@@ -28,7 +28,7 @@ the_terminal_closes() {
   # Drop cursor movements. Only the plan is checked, because redrawn progress lines are padded. A word that is longer
   # than a line is not broken.
   sed 's/\x1b\[[0-9;?]*[ABCDGHJKlh]/\n/g' "$WORK/OUT" >"$WORK/drawn"
-  ! grep -q $'\x1b' "$WORK/drawn" || fail "color despite NO_COLOR: $(grep -m 1 $'\x1b' "$WORK/drawn" | cat -v)"
+  assert_no_match "color despite NO_COLOR" -m 1 $'\x1b' "$WORK/drawn"
   while IFS= read -r line; do
     [[ ${#line} -le 40 || $line =~ [^\ ]{20} ]] || fail "wider than 40 columns: $line"
   done < <(sed '/^Plan: /q' "$WORK/drawn")
@@ -51,7 +51,7 @@ asked_to_stop_twice() {
     [[ $member == "$ours" ]] || grep -qE "^ *$member (was not stopped by this run|is up)" "$WORK/apply" ||
       fail "no status for $member in: $(tail -n 8 "$WORK/apply")"
   done
-  assert_eq "$(jq -r 'select(.entry == "run-ended") | .entry' "$JOURNAL")" "" "the run's last line"
+  assert_no_output "the run's last line" jq -r 'select(.entry == "run-ended") | .entry' "$JOURNAL"
 }
 
 # The clock jumps three hours forward, then five hours back, while a member is being upgraded.
@@ -90,8 +90,8 @@ full_disks() {
   run_expect 1 quorate apply "$WORK/roomy"
   JOURNAL=$(journal)
   assert_contains "$OUT$ERR" "No space left on device"
-  assert_eq "$(stopped_members)" "" "members stopped without a backup"
-  assert_eq "$(find "$WORK/small" -type f ! -name fill | wc -l)" 0 "files left by the failed backup"
+  assert_no_output "members stopped without a backup" stopped_members
+  assert_no_output "files left by the failed backup" find "$WORK/small" -type f ! -name fill
   # A disk that is already full is refused up front, also by `backup`.
   run_expect 1 quorate backup -var release=3.1.20
   assert_contains "$OUT$ERR" disk-here
@@ -106,7 +106,7 @@ full_disks() {
   head -c 130M /dev/zero >"$SPEC/members/.quorate/fill"
   run_expect 1 quorate apply "$WORK/saved"
   assert_contains "$OUT$ERR" "No space left on device"
-  assert_eq "$(find "$SPEC/members/.quorate" -name '*part*' -o -name 'etcd' | wc -l)" 0 "partly transferred files"
+  assert_no_output "partly transferred files" find "$SPEC/members/.quorate" -name '*part*' -o -name 'etcd'
   # A store that is already full is refused by the plan.
   run_expect 1 quorate plan -var release=3.2.32
   assert_contains "$OUT$ERR" disk-store
@@ -125,7 +125,7 @@ a_long_start() {
   wait_for 60 "the wait is reported" grep -qE "waiting 1[0-9] s .* for: .*$member" "$WORK/apply"
   kill -CONT "$pid"
   ended 0 "Paused after"
-  assert_eq "$(rolled_back_members)" "" "rolled-back members"
+  assert_no_output "rolled-back members" rolled_back_members
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32

@@ -54,7 +54,7 @@ run_expect 0 quorate apply -auto-approve -var release=3.2.32
 assert_no_changes 3.2.32
 stop_writer killing
 data_v3 >/dev/null
-assert_eq "$(find "$SPEC/.quorate/scratch" -mindepth 1 | wc -l)" 0 "files left in scratch"
+assert_no_output "files left in scratch" find "$SPEC/.quorate/scratch" -mindepth 1
 "$TESTS/cluster/stop" "$SPEC"
 
 rest_only_in_full_suite

@@ -44,7 +44,7 @@ log "disconnected right after a stop"
 begin stop -var release=3.2.32
 kill_sessions
 journal_reaches "$RUN" 2 "$(entry_of intent copy-data-dir)"
-assert_eq "$(jq -c 'select(.entry == "lock-lost" or .entry == "run-ended")' "$(journal)")" "" "entries of a run that has given up"
+assert_no_output "entries of a run that has given up" jq -c 'select(.entry == "lock-lost" or .entry == "run-ended")' "$(journal)"
 
 log "the host stays unreachable while the next member is down"
 "$TESTS/sshd/stop" "$WORK/sshd"

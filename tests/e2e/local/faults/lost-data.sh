@@ -25,7 +25,7 @@ log "one member's data is missing, with a plan saved earlier"
 set_aside m1
 run_expect 1 quorate apply "$WORK/start.plan"
 assert_contains "$ERR" "m1: data present was yes, is now no"
-assert_eq "$(running)" "" "processes"
+assert_no_output "processes" running
 
 log "all members' data is missing"
 set_aside m2 m3

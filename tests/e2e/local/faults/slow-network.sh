@@ -38,7 +38,7 @@ cut_while_a_file_is_sent() {
   assert_no_partial_files
   wait "$APPLY" || STATUS=$?
   assert_no_partial_files
-  assert_eq "$(find "$WORK/members/hosts/.quorate" -name '*.part-*')" "" "partial files left"
+  assert_no_output "partial files left" find "$WORK/members/hosts/.quorate" -name '*.part-*'
   echo "note: disconnected during a transfer: apply exited with $STATUS after $((SECONDS - start_time)) s"
 }
 

@@ -77,7 +77,7 @@ kill -STOP "$RUN"
 start_all
 wait_for 60 "a write succeeds" put meanwhile
 kill -CONT "$RUN"
-! wait "$RUN" || fail "members that had come up were stopped: $(tail -n 5 "$WORK/run")"
+run_ended 1
 assert_contains "$(cat "$WORK/run")" "are now running, and may have accepted writes since"
 has_all meanwhile
 "$TESTS/cluster/stop" "$SPEC"

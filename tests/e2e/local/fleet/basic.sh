@@ -78,7 +78,8 @@ root = tree.parse(sys.argv[1]).getroot()
 assert len(root) == 4 and root.get("errors") == "1" and int(root.get("failures")) == len(root.findall(".//failure")) >= 3
 CHECK
 assert_eq "$(grep '^quorate_drift_up' "$WORK/all.prom" | cut -d' ' -f2 | xargs)" "1 1 0 1" "quorate_drift_up"
-assert_eq "$(grep -v '^#' "$WORK/all.prom" | cut -d'{' -f1 | uniq | sort | uniq -d)" "" "metrics whose samples are apart"
+scattered=$(grep -v '^#' "$WORK/all.prom" | cut -d'{' -f1 | uniq | sort | uniq -d)
+assert_empty "$scattered" "metrics whose samples are apart"
 run_expect 1 fleet plan -all -var release=3.2.32 -json -out="$WORK/partial.plan"
 assert_eq "$(outcomes)" "gone=refused test=changes eu-1=skipped eu-2=skipped"
 assert_no_file "$WORK/partial.plan"

@@ -88,7 +88,7 @@ log "otherwise it is applied, with the files of the new checkout"
 run_expect 0 job Apply
 assert_eq "$(version_of prod)" 3.2.32
 assert_file "$WORK/hooked"
-assert_eq "$(compgen -G "$WORK/job.*")" "" "checkouts that were created again"
+assert_no_output "checkouts that were created again" find "$WORK" -maxdepth 1 -name 'job.*'
 run_expect 0 job Drift
 run_expect 1 job Apply
 

@@ -9,7 +9,7 @@
 # shellcheck source=tests/support/fleet.sh
 . "$TESTS/support/fleet.sh"
 
-is_down() { [[ -z $(pid_in "$1") ]]; }
+is_down() { prints_nothing pid_in "$1"; }
 stop_member_of() {
   kill "$(pid_in "$1")"
   wait_for 30 "the member of $1 has exited" is_down "$1"

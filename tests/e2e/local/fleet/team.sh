@@ -37,7 +37,8 @@ run_expect 0 fleet restart -all -dry-run
 assert_eq "$(pid_in etcd) $(pid_in staging)" "${pids[*]}" "the processes after a dry run"
 run_expect 0 fleet restart -all -auto-approve -json
 assert_eq "$(outcomes)" "etcd=applied staging=applied"
-[[ $(pid_in etcd) != "${pids[0]}" && $(pid_in staging) != "${pids[1]}" ]] || fail "a member was not restarted"
+assert_ne "$(pid_in etcd)" "${pids[0]}" "the member of etcd was not restarted"
+assert_ne "$(pid_in staging)" "${pids[1]}" "the member of staging was not restarted"
 # A busy machine has slow disks, which is a finding.
 fleet doctor -all -for=1s -json >"$WORK/OUT" || assert_eq $? 2 "the exit code"
 assert_eq "$(outcomes | sed s/unhealthy/healthy/g)" "etcd=healthy staging=healthy"
@@ -112,7 +113,7 @@ run_expect 1 fleet state mv prod staging
 rename etcd prod
 rename staging staging
 run_expect 0 fleet drift -all
-assert_not_contains "$ERR" "the state"
+[[ -z $ERR ]] || assert_not_contains "$ERR" "the state"
 
 log "a name that is used again"
 rename staging legacy

@@ -23,7 +23,7 @@ dir=$(cat "$WORK/first")
 assert_eq "$(cat "$dir/SOURCE")" "upstream release" source
 assert_contains "$("$dir/etcd" --version)" "etcd Version: 3.2.32"
 assert_file "$dir/etcdctl"
-assert_eq "$(find "$WORK/cache" -name '*.part.*')" "" "partial files left"
+assert_no_output "partial files left" find "$WORK/cache" -name '*.part.*'
 
 log "a release with a wrong checksum is rejected"
 sed -i 's/^....../000000/' "$WORK/upstream/v3.2.32/SHA256SUMS"
@@ -34,7 +34,7 @@ printf '#!/bin/sh\nexit 1\n' >"$WORK/nogo/go"
 chmod +x "$WORK/nogo/go"
 run_expect 1 env PATH="$WORK/nogo:$PATH" "$TESTS/fixtures/get" 3.2.32
 assert_contains "$ERR" "SHA256SUMS lists 000000"
-assert_eq "$OUT" "" "output for a rejected release"
+assert_empty "$OUT" "output for a rejected release"
 
 log "a version without a recipe"
 run_expect 1 "$TESTS/fixtures/get" 9.9.9

@@ -29,6 +29,7 @@ run_expect 3 "$WRITER" --endpoints "$(cat "$WORK/secure/endpoints")" --api v3 --
   --duration 1 --read-back-seconds 1
 "$TESTS/cluster/stop" "$WORK/secure"
 for member in m1 m2 m3; do
+  pid=$("$TESTS/cluster/member" "$WORK/secure" "$member" pid)
   # A zombie has no executable either.
-  assert_eq "$(readlink "/proc/$("$TESTS/cluster/member" "$WORK/secure" "$member" pid)/exe" || true)" "" "still running"
+  assert_fails 1 "$member is still running" readlink "/proc/${pid:?}/exe"
 done

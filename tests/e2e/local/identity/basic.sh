@@ -69,7 +69,7 @@ log "new hosts and no state"
 declare_cluster lost staging
 refuses cluster-is-new apply -auto-approve
 assert_contains "$OUT$ERR" "restore $staging_backup"
-assert_eq "$(running)" "" "processes after the refusal"
+assert_no_output "processes after the refusal" running
 run_expect 0 quorate apply -auto-approve -new-cluster
 back_up >/dev/null
 assert_file "$STORE/$staging_backup/manifest.json"

@@ -27,7 +27,7 @@ mv "$SPEC/members/m1/data" "$WORK/old-data"
   --initial-cluster "m1=$peer_url" --initial-advertise-peer-urls "$peer_url" --initial-cluster-token by-hand 2>/dev/null
 start_manually m1
 wait_for 20 "m1 serves again" responds m1
-[[ $(cluster_id) != "$old_id" ]] || fail "the restore has kept the cluster ID"
+assert_ne "$(cluster_id)" "$old_id" "the restore has kept the cluster ID"
 run_expect 0 quorate restart -auto-approve
 assert_eq "$(identity)" "$prod_identity" "the identity after a restore by hand"
 

@@ -86,7 +86,7 @@ saved=$(quorate backup list -json | jq -r '.backups[-1].id')
 run_expect 0 quorate backup
 as_user 0 restore -key=/app/config -overwrite -auto-approve "$saved"
 assert_eq "$(value /app/config)" default "the value that was saved"
-assert_eq "$(grep -rl secret-7 "$WORK/printed" "$SPEC/.quorate/runs" || true)" "" "files with a value"
+assert_no_match "files with a value" -rl secret-7 "$WORK/printed" "$SPEC/.quorate/runs"
 log_reaches "$(revision)"
 assert_contains "$(curl -fsS "http://127.0.0.1:$port/metrics")" "quorate_backup_log_revision{cluster=\"test\"} $(revision)"
 as_user 0 backup verify all

@@ -19,7 +19,7 @@
 write() { ctl m1 put /key "$1" >/dev/null && log_reaches "$(revision)" "${2:-1}"; }
 corrupt() { printf '\xaa\x55' | dd "of=$1" bs=1 "seek=$(($(stat -c %s "$1") - 40))" conv=notrunc status=none; }
 segment_of() { printf '%s\n' "$STORE"/_log/test/*/*.seg | awk -F/ -v r="$1" '{ split($NF, n, "-") } n[1] < r && n[2] >= r'; }
-findings() { { quorate drift -json || true; } | jq -r '[.drift.findings[].check] | unique | join(" ")'; }
+findings() { exits_with '0|2' quorate drift -json | jq -r '[.drift.findings[].check] | unique | join(" ")'; }
 metric_is() { [[ $(served_metric "$port" "quorate_backup_log_$1") == "$2" ]]; }
 # restores VALUE OPTION...
 restores() {
@@ -54,7 +54,7 @@ write three
 good=$(revision)
 write lost
 write later
-assert_eq "$(findings)" "" "findings"
+assert_no_output "findings" findings
 wait_for 30 "the first upkeep" metric_is damaged 0
 corrupt "$(segment_of $((good + 1)))"
 wait_for 60 "the metric" metric_is damaged 1

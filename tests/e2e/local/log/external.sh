@@ -33,7 +33,7 @@ start_member() {
 }
 stop_members() { kill -9 "${pids[@]}" && { wait "${pids[@]}" 2>/dev/null || true; } && pids=(); }
 # handled NUMBER PATTERN: prints the member's counters of gRPC requests that match and are not 0.
-handled() { curl -fsS "${tls[@]}" "$(url "$1")/metrics" | grep "^grpc_server_handled_total.*$2" | grep -v ' 0$' || true; }
+handled() { curl -fsS "${tls[@]}" "$(url "$1")/metrics" | matching "^grpc_server_handled_total.*$2" | matching -v ' 0$'; }
 # The codes of etcdHighNumberOfFailedGRPCRequests.
 alerting='\(Unknown\|FailedPrecondition\|ResourceExhausted\|Internal\|Unavailable\|DataLoss\|DeadlineExceeded\)'
 failed() { for n in 0 1 2; do handled "$n" "grpc_code=\"$alerting\""; done; }
@@ -43,7 +43,7 @@ observes_quietly() {
   run_expect 0 quorate status
   run_expect 0 quorate drift
   run_expect 0 quorate backup log -live
-  assert_eq "$(failed)" "$before" "failed requests"
+  assert_output "$before" "failed requests" failed
 }
 has_checkpoint() { quorate backup verify all -json | jq -e '[.backups[].log.checkpoints] | add > 0'; }
 
@@ -84,8 +84,8 @@ HCL
   log_reaches 2
   ctl - put /key newer >/dev/null
   wait_for 60 "a checkpoint" has_checkpoint
-  assert_eq "$(handled "$leader" HashKV)" "$hashed" "hashes on the leader"
-  assert_eq "$(failed)" "$before" "failed requests"
+  assert_output "$hashed" "hashes on the leader" handled "$leader" HashKV
+  assert_output "$before" "failed requests" failed
   observes_quietly
 
   log "with authentication by certificate"

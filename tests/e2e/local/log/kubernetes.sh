@@ -59,7 +59,7 @@ define() {
 create() { jq -n --arg kind "$1" --arg name "$2" '{apiVersion: "example.com/v1", kind: $kind, metadata: {name: $name}}' | k create -f - "${@:3}"; }
 objects() { k -n shop get secret,configmap,service,deployment,serviceaccount,widget -o json | jq -r '.items[].metadata.uid' | sort; }
 has_pod() { [[ -n $(k -n shop get pods -o name) ]]; }
-is_gone() { [[ -z $(k get "$@" --ignore-not-found -o name) ]]; }
+is_gone() { prints_nothing k get "$@" --ignore-not-found -o name; }
 
 one_member kubernetes 3.5.37 'verify = "hash"'
 start_service recorder -follow

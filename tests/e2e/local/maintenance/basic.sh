@@ -25,14 +25,14 @@ run_expect 0 quorate restart -auto-approve
 stop_writer restart
 note_done "restart: "
 assert_leader_last stop
-assert_eq "$(comm -12 <(sort <<<"$before") <(running | sort))" "" "processes that were not restarted"
+assert_all_changed "$before" "processes that were not restarted" running
 
 log prepare-stop
 leads() { curl -fsS "$(endpoint "$1")/metrics" | grep -x 'etcd_server_is_leader 1' >/dev/null; }
 for member in m1 m2 m3; do if leads "$member"; then leader=$member; else follower=$member; fi; done
 run_expect 0 quorate prepare-stop "$leader"
 page_shows how-to/hooks#stop-a-member-with-another-tool "quorate prepare-stop $leader"
-! leads "$leader" || fail "$leader is still the leader"
+assert_contains "$(curl -fsS "$(endpoint "$leader")/metrics" | grep ^etcd_server_is_leader)" "etcd_server_is_leader 0"
 stop_manually "$leader"
 run_expect 1 quorate prepare-stop "$follower"
 run_expect 0 quorate prepare-stop -json "$leader"

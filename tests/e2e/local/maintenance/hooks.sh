@@ -82,7 +82,7 @@ failing while_stopped 'echo --force-new-cluster=true >>args'
 run_expect 1 quorate restart -auto-approve
 assert_contains "$OUT" "has changed the member's options (force-new-cluster)"
 member=$(members_of stop)
-assert_eq "$(pid_of "$member")" "" "the process of $member"
+assert_no_output "the process of $member" pid_of "$member"
 sed -i '$d' "$SPEC/members/$member/args"
 run_expect 0 quorate apply -auto-approve
 
@@ -90,7 +90,7 @@ log "the gates are checked again after a hook"
 set_variable gate_timeout '"3s"'
 failing before_stop "if [ \$QUORATE_MEMBER = m3 ]; then kill -9 $(pid_of m1); else kill -9 $(pid_of m3); fi"
 run_expect 1 quorate restart -auto-approve
-assert_eq "$(members_of stop)" "" "members stopped"
+assert_no_output "members stopped" members_of stop
 set_variable gate_timeout '"60s"'
 run_expect 0 quorate apply -auto-approve
 

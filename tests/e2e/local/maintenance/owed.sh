@@ -44,7 +44,7 @@ declare_policy "+3 hours" "+4 hours" </dev/null
 rm "$SPEC/broken"
 run_expect 0 briefly maintain -auto-approve
 page_shows how-to/maintain#finish-what-a-run-owes "quorate maintain -auto-approve"
-assert_eq "$(taken_out)" ""
+assert_no_output "members out of the balancer" taken_out
 assert_eq "$(large_members | wc -w)" 2 "members left for the window"
 job_notified finish applied || fail "no notification of the finished turn: $(<"$WORK/received")"
 run_expect 0 quorate drift
@@ -104,7 +104,7 @@ run_expect 0 briefly maintain dismiss
 page_shows how-to/maintain#finish-what-a-run-owes "quorate maintain dismiss"
 run_expect 0 quorate drift
 run_expect 0 quorate maintain -auto-approve
-assert_eq "$(large_members)" ""
+assert_no_output "members with a large database" large_members
 job_notified defrag applied || fail "no notification of the finished job: $(<"$WORK/received")"
 assert_no_overlap
 
@@ -133,7 +133,7 @@ run_expect 1 quorate restart -auto-approve
 rm "$SPEC/broken"
 run_expect 2 quorate maintain -auto-approve
 run_expect 0 "$TESTS/tools/on-a-terminal" $'yes\n' "$QUORATE" -chdir="$SPEC" maintain
-assert_eq "$(taken_out)" "" "members out of the balancer"
+assert_no_output "members out of the balancer" taken_out
 
 log "a damaged journal holds maintenance back only until it is dismissed"
 run_expect 0 quorate defrag -auto-approve

@@ -38,7 +38,7 @@ run_expect 1 quorate maintain
 assert_eq "$(large_members)" "m2 m3" "without approval"
 run_expect 0 briefly maintain -auto-approve
 page_shows how-to/maintain#declare-the-jobs "quorate maintain -auto-approve" '/^ *[0-9] /' '/^Plan:/,/^Done/'
-assert_eq "$(large_members)" ""
+assert_no_output "members with a large database" large_members
 assert_eq "$(m1_etcdctl get kept --rev="$revision" --print-value-only)" old "the history"
 at_version 3.5.37
 
@@ -51,8 +51,8 @@ log "a stopped member is left to a person, and a damaged one is replaced once"
 policy "+2 hours" "+3 hours" | declare_blocks
 stop_manually m2
 run_expect 2 quorate maintain -auto-approve -json
-assert_eq "$(pid_of m2)" "" "the process of m2"
-has_exited() { [[ -z $(pid_of m2) ]]; }
+assert_no_output "the process of m2" pid_of m2
+has_exited() { prints_nothing pid_of m2; }
 damage_m2() {
   truncate -s 16384 "$SPEC/members/m2/data/member/snap/db"
   start_manually m2
@@ -95,7 +95,9 @@ converge
 lasts_a_month() { served "$1" | openssl x509 -checkend $((31 * 86400)) >/dev/null; }
 declare_ca ca 'names = ["etcd.example.com"]'
 run_expect 2 quorate maintain -auto-approve
-for port in $PORTS; do ! lasts_a_month "$port" || fail "$port has a certificate with an unreviewed name"; done
+for port in $PORTS; do
+  assert_eq "$(served "$port" | openssl x509 -noout -checkend $((31 * 86400)))" "Certificate will expire" "$port, with an unreviewed name"
+done
 declare_ca ca
 run_expect 0 quorate maintain -auto-approve
 for port in $PORTS; do lasts_a_month "$port" || fail "$port has its old certificate"; done

@@ -52,5 +52,5 @@ run_expect 0 quorate apply -auto-approve -replace=m3
 note_done "replacement: "
 never_unreachable
 has_voters m2 m3 m5
-[[ $(id_of m3 m2) != "$old_id" ]] || fail "m3 kept its member ID"
+assert_ne "$(id_of m3 m2)" "$old_id" "m3 kept its member ID"
 stop_writer all

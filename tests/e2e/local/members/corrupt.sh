@@ -35,7 +35,7 @@ assert_contains "$OUT$ERR" "-replace=m3"
 run_expect 1 quorate plan -replace=m2
 assert_contains "$OUT$ERR" no-alarm
 run_expect 0 quorate apply -auto-approve -replace=m3
-assert_eq "$(ctl m1 alarm list)" "" "alarms"
+assert_no_output "alarms" ctl m1 alarm list
 is_recovered key value
 
 log "a suspended member"

@@ -23,7 +23,7 @@ has_voters m1 m2 m3
 log "3.5 keeps the members that were added after the last write"
 sed -i 's/3.4.23/3.6.18/' "$SPEC/test.auto.hclvars"
 run_expect 0 quorate apply -auto-approve
-! grep -h "Removing zombie member" "$SPEC"/members/*/log || fail "members were treated as removed"
+assert_no_match "members were treated as removed" -h "Removing zombie member" "$SPEC"/members/*/log
 has_voters m1 m2 m3
 "$TESTS/cluster/stop" "$SPEC"
 

@@ -35,7 +35,7 @@ assert_contains "$OUT" "owes the clients"
 rm "$SPEC/broken"
 run_expect 0 quorate apply -auto-approve
 assert_eq "$(<"$SPEC/calls")" "$(urls m1 m2 m3) $(urls m2 m3 m4) up"
-assert_eq "$(pid_of m1)" ""
+assert_no_output "the process of m1" pid_of m1
 assert_no_changes 3.5.37
 
 rest_only_in_full_suite

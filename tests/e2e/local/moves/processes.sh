@@ -57,7 +57,7 @@ for effect in $(sample_every 2 prepare stop copy-data-dir rewrite-settings start
   declare_dirs ""
   converge
   assert_open m1 "$home/member/snap/db"
-  assert_eq "$(ls -A "$new" 2>/dev/null)" "" "what is left at the target"
+  [[ ! -e $new ]] || assert_no_output "what is left at the target" ls -A "$new"
 done
 
 log "a member that was started on its old data after the copy does not get that copy"
@@ -79,4 +79,4 @@ converge
 assert_open m1 "$home/member/wal/"
 stop_writer kills
 run_expect 0 quorate clean -auto-approve -include-rollback
-assert_eq "$(find "$WORK" -name '*.quorate-moved-*')" "" "old data after clean"
+assert_no_output "old data after clean" find "$WORK" -name '*.quorate-moved-*'

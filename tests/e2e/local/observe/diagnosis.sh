@@ -16,7 +16,7 @@ as_user() {
   run_expect "$1" env -C "$SPEC" "$QUORATE" "${@:2}"
   printf '%s\n' "$OUT" | tee -a "$WORK/printed" >>"${QUORATE_PRINTED:-/dev/null}"
 }
-has_exited() { [[ -z $(pid_of "$1") ]]; }
+has_exited() { prints_nothing pid_of "$1"; }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 use_members_spec broken 3.5.37 'verify = "hash"' 'settings = { auto-compaction-retention = "1" }'
@@ -78,7 +78,7 @@ head -c 500000 /dev/zero | tr '\0' x >"$WORK/value"
 for _ in {1..20}; do ctl m1 put /jobs/queue/state <"$WORK/value" >/dev/null; done
 as_user 2 doctor -for=1s -html=doctor.html
 assert_contains "$OUT" "the history of one key fills the database: /jobs/queue/state"
-assert_not_contains "$OUT$(<"$SPEC/doctor.html")" secret-value
+assert_no_match "a value is shown" -l secret-value "$WORK/OUT" "$SPEC/doctor.html"
 assert_contains "$(<"$SPEC/doctor.html")" "What fills the database"
 backup=$(basename "$(dirname "$(find "$SPEC/.quorate/backups" -name manifest.json | sort | head -n 1)")")
 doctor_json "-backup=$backup"

@@ -50,7 +50,7 @@ PY
 
 get() { curl -sS -m 5 "http://127.0.0.1:$PORT$1"; }
 metric() { get /metrics | sed -n "s/^$1 //p"; }
-hooks() { { grep -F '"/hook' "$WORK/requests" || true; } | wc -l; }
+hooks() { matching -cF '"/hook' "$WORK/requests"; }
 check_count() { metric quorate_drift_looks_total; }
 metric_is() { [[ $(metric "$1") == "$2" ]]; }
 checks_exceed() { (($(check_count) > $1)); }
@@ -85,7 +85,7 @@ serves() {
     on_exit stop_child $!
   done
   assert_eq "$(get /healthz)" ok "health with idle connections open"
-  assert_eq "$(hooks)" 0 "notifications without a change"
+  assert_output 0 "notifications without a change" hooks
 }
 
 notifies() {
@@ -158,12 +158,13 @@ ends() {
   kill -TERM "$WATCH"
   wait "$WATCH" || status=$?
   assert_eq "$status" 0 "exit code after SIGTERM"
-  ! get /healthz 2>/dev/null || fail "the service is still serving"
+  assert_fails 7 "the service is still serving" get /healthz
   assert_contains "$(cat "$WORK/log")" "$FOLLOWER on this machine: member-running"
   [[ ! -s $WORK/receiver ]] || fail "refused: $(cat "$WORK/receiver")"
   jq -c 'select(.path | startswith("/hook")) | .body' "$WORK/requests" >"$WORK/hooks"
   assert_matches_schema "$WORK/hooks"
-  assert_not_contains "$(cat "$WORK/log")$(find "$SPEC/.quorate" -type f -name '*.json*' -exec cat {} +)" s3cret
+  assert_no_match "the log has a secret" s3cret "$WORK/log"
+  assert_no_match "the state has a secret" -rl --include='*.json*' s3cret "$SPEC/.quorate"
   run_expect 1 quorate drift -listen=127.0.0.1:1 -var release=3.2.32
   run_expect 1 quorate drift -every=1ms -var release=3.2.32
 }

@@ -168,7 +168,8 @@ paused_run() {
   run=$!
   wait_for 60 "another controller detects the run" sees_a_run
   wait "$run" || fail "apply: $(cat "$WORK/apply")"
-  ! sees_a_run || fail "a finished run is still reported as in progress"
+  assert_fails 1 "a finished run is still reported as in progress" sees_a_run
+  assert_eq "$(json "$WORK/OUT" '.drift | type')" object "the report"
   drift 2 -json
   assert_eq "$(json "$WORK/OUT" '[.drift.findings[].check] | unique | join(" ")')" "one-version run-finished version-as-declared" "findings of a paused run"
   assert_contains "$(finding_field run-finished found)" "is paused"

@@ -27,9 +27,9 @@ rules() {
   promtool test rules "$dir/tests/specs"/alerts-test*.yaml || fail "unchanged rules in another directory: $(cat "$WORK/promtool")"
   while read -r change; do
     sed "$change" "$REPO/examples/drift/alerts.yaml" >"$dir/examples/drift/alerts.yaml"
-    ! cmp -s "$REPO/examples/drift/alerts.yaml" "$dir/examples/drift/alerts.yaml" || fail "the mutation changes no rule: $change"
+    assert_fails 1 "the mutation changes no rule: $change" cmp "$REPO/examples/drift/alerts.yaml" "$dir/examples/drift/alerts.yaml"
     promtool check rules "$dir/examples/drift/alerts.yaml" || fail "the mutation makes the rules invalid: $change: $(cat "$WORK/promtool")"
-    ! promtool test rules "$dir/tests/specs"/alerts-test*.yaml || fail "the tests do not detect the mutation: $change"
+    assert_fails 1 "the tests do not detect the mutation: $change" promtool test rules "$dir/tests/specs"/alerts-test*.yaml
   done <<'CHANGES'
 s/quorate_drift_up == 0/quorate_drift_up <= 1/
 s/quorate_drift_up == 0/quorate_drift_up < 0/
@@ -76,7 +76,9 @@ CHANGES
 well_formed() {
   grep -q '^quorate_drift_up{' "$1" || fail "no metrics: $(cat "$1")"
   promtool check metrics <"$1" || fail "metrics: $(cat "$WORK/promtool" "$1")"
-  assert_eq "$(sed '/^#/d; s/ [^ ]*$//' "$1" | sort | uniq -d)" "" "duplicate series in $1"
+  local duplicates
+  duplicates=$(sed '/^#/d; s/ [^ ]*$//' "$1" | sort | uniq -d)
+  assert_empty "$duplicates" "duplicate series in $1"
 }
 
 metrics() {
@@ -91,9 +93,9 @@ metrics() {
   well_formed "$WORK/snapshot.prom"
   # Check that promtool does reject invalid metrics.
   sed 's/cluster="test"}/cluster=test}/' "$WORK/drift.prom" >"$WORK/broken.prom"
-  ! promtool check metrics <"$WORK/broken.prom" || fail "promtool accepts unquoted labels"
+  assert_fails 1 "promtool accepts unquoted labels" promtool check metrics <"$WORK/broken.prom"
   sed '/^# HELP quorate_drift_up /d' "$WORK/drift.prom" >"$WORK/broken.prom"
-  ! promtool check metrics <"$WORK/broken.prom" || fail "promtool accepts a metric without HELP"
+  assert_fails 3 "promtool accepts a metric without HELP" promtool check metrics <"$WORK/broken.prom"
 }
 
 drift() { run_expect "$1" quorate drift -var release=3.2.32 "${@:2}"; }
@@ -214,7 +216,7 @@ ends() {
   wait_for 40 "the receiver is notified of the resolution" receiver_got resolved "$DOWN"
   assert_eq "$(jq -rs 'map(.alerts[].labels | [.alertname, .cluster] | join(" ")) | unique | join(", ")' "$WORK/notifications")" \
     "QuorateDrift test, QuorateLookFailed test" "all notified alerts"
-  ! grep -F "cannot notify Alertmanager: it responded with" "$WORK/log" || fail "the Alertmanager rejected a request"
+  assert_no_match "the Alertmanager rejected a request" -F "cannot notify Alertmanager: it responded with" "$WORK/log"
 }
 
 rules

@@ -53,7 +53,7 @@ unhealthy_cluster() {
 }
 all_respond() { responds m1 && responds m2 && responds m3; }
 
-m3_is_gone() { ! pgrep -f "$SPEC/members/m3/etcd"; }
+m3_is_gone() { exits_with 1 pgrep -f "$SPEC/members/m3/etcd"; }
 why_of() { json "$WORK/OUT" ".status.members[] | select(.name == \"$1\") | .unwell"; }
 
 # Status reports why a member is not serving, if the host knows.

@@ -132,11 +132,12 @@ candidates() {
   for line in '' 'nonsense' '-chdir=nowhere runs show' '-chdir=prod.plan restore' 'explain -modules=nowhere' 'runs show -var x'; do
     # shellcheck disable=SC2086 # several words
     seen=$(quorate __candidates $line 2>&1) || fail "__candidates $line: exited with $?"
-    assert_eq "$seen" "" "output for \"$line\""
+    assert_empty "$seen" "output for \"$line\""
   done
-  assert_eq "$(find . -name hurt | wc -l)" 0 "names that were executed"
+  assert_no_output "names that were executed" find . -name hurt
   assert_eq "$(find prod -mindepth 1 | sort | tr '\n' ' ')" "prod/kept prod/kept/runs prod/kept/runs/$THERE prod/prod.hcl " "contents of prod"
-  if { quorate help && quorate man; } | grep candidates; then fail "__candidates appears in the help"; fi
+  assert_not_printed candidates quorate help
+  assert_not_printed candidates quorate man
 }
 
 manual_pages() {

@@ -34,7 +34,7 @@ an_upgrade_has_its_report() {
   assert_contains "$APPLIED" "report.html"
   report_contains "$REPORT" "cluster test is at 3.2.32" "restore -var release=3.2.32 $run" "Point of no return" \
     "rollback -var release=3.2.32<" "</html>"
-  assert_eq "$(grep -cE '<script|<link|<img| src=| href=' "$REPORT" || true)" 0 "lines that load external resources"
+  assert_no_match "lines that load external resources" -E '<script|<link|<img| src=| href=' "$REPORT"
   # Regenerating it from the stored run gives the same file.
   run_expect 0 quorate report -var release=3.2.32 -out "$WORK/again.html"
   cmp "$REPORT" "$WORK/again.html" || fail "the regenerated report differs"
@@ -70,7 +70,7 @@ a_browser_opens() {
   local file=$1 probe=$WORK/probe.html dom
   dom=$(chrome 1280 --dump-dom "file://$file" 2>"$WORK/console") || fail "chromium: $(tail -n 5 "$WORK/console")"
   assert_contains "$dom" "</html>"
-  ! grep -E 'CONSOLE' "$WORK/console" || fail "the browser console has messages"
+  assert_no_match "the browser console has messages" -E 'CONSOLE' "$WORK/console"
   # The page forbids scripts, so measure it from outside in a 390 px frame.
   cat >"$probe" <<HTML
 <!DOCTYPE html><body style="margin:0"><iframe id="f" src="file://$file" style="width:390px;height:900px;border:0"></iframe>

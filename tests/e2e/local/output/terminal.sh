@@ -91,8 +91,10 @@ ended() {
   assert_eq "$(<"$PANE/stty-after")" "$(<"$PANE/stty-before")" "terminal settings"
   # The cursor is in the first column, below all output.
   assert_eq "$(in_tmux display-message -p -t "$NAME" '#{cursor_x}')" 0 "cursor column"
-  assert_eq "$(in_tmux capture-pane -p -t "$NAME" | sed -n "$(($(in_tmux display-message -p -t "$NAME" '#{cursor_y}') + 1)),\$p")" "" \
-    "text below the cursor"
+  local row below
+  row=$(in_tmux display-message -p -t "$NAME" '#{cursor_y}')
+  below=$(in_tmux capture-pane -p -t "$NAME" | sed -n "$((row + 1)),\$p")
+  assert_empty "$below" "text below the cursor"
   nothing_live_is_left
 }
 
@@ -103,9 +105,7 @@ MEMBER='^  m[0-9]+  [a-z]'
 
 # No fragment of a live row remains anywhere.
 nothing_live_is_left() {
-  local left
-  left=$(grep -nE "$SPINNER|$TIME|$MEMBER|responds in|no response (for|yet)|healthy, soaking" "$PANE/all" || true)
-  assert_eq "$left" "" "leftover live lines"
+  assert_no_match "leftover live lines" -nE "$SPINNER|$TIME|$MEMBER|responds in|no response (for|yet)|healthy, soaking" "$PANE/all"
 }
 
 # assert_live_area_intact [SIZE...]: checks that every capture ends with the live area, which has one unbroken line for
@@ -174,7 +174,7 @@ the_summary_comes_last() {
   for label in clients backup kept report; do
     grep -qE "^  $label +" <<<"$summary" || fail "no '$label' in the summary: $summary"
   done
-  if grep -qE '^(\[|run )' <<<"$summary"; then fail "progress lines follow the summary: $summary"; fi
+  assert_no_match "progress lines follow the summary: $summary" -E '^(\[|run )' <<<"$summary"
   [[ $(collapse_whitespace "$summary") == *" Done in "*": cluster test is at 3.2.32. " ]] || fail "the outcome is not last: $summary"
   # These rows hold no paths, so they are wrapped.
   while read -r line; do
@@ -187,7 +187,7 @@ the_summary_comes_last() {
 no_flicker() {
   local codes in_place erased_first
   codes=$(grep -aoE $'\x1b(\\[[0-9;?]*[A-Za-z]|c)' "$PANE/raw" | tr -d '\033' | sort | uniq -c)
-  if grep -E '\[[0-9]*[23]J|\[[12]K|\[[0-9;]*H| c$|\[\?(1049|1047|47)h' <<<"$codes"; then fail "cleared: $codes"; fi
+  assert_no_match "cleared: $codes" -E '\[[0-9]*[23]J|\[[12]K|\[[0-9;]*H| c$|\[\?(1049|1047|47)h' <<<"$codes"
   in_place=$({ grep -aoE $'\r\x1b\\[K' "$PANE/raw" || true; } | wc -l)
   erased_first=$({ grep -aoE $'\r\x1b\\[J\x1b\\[K' "$PANE/raw" || true; } | wc -l)
   [[ $in_place -ge 20 && $in_place -ge $((2 * erased_first)) ]] || fail "redraws in place: $in_place, erased first: $erased_first"
@@ -247,7 +247,10 @@ an_observation_is_interrupted() {
   wait_for 20 "m2 responds" responds m2
 }
 # Check only the visible pane, because erased text goes into tmux's history.
-gone_from() { [[ $(in_tmux capture-pane -p -t "$1") != *"$2"* ]]; }
+gone_from() {
+  local screen
+  screen=$(in_tmux capture-pane -p -t "$1") && [[ $screen != *"$2"* ]]
+}
 pane() { in_tmux capture-pane -p -J -S - -t "$1"; }
 pane_contains() { [[ $(pane "$1") == *"$2"* ]]; }
 

@@ -60,12 +60,12 @@ assert_contains "$OUT" "$tarball: FAILED"
 log "with matching checksums"
 sha256sum "$tarball" >SHA256SUMS
 run_expect 255 sh -c "$verify"
-assert_not_contains "$OUT" ": OK"
+assert_not_contains "$OUT$ERR" ": OK"
 
 log "and a signature by another key"
 run_expect 0 sign "$download" other other
 run_expect 255 sh -c "$verify"
-assert_not_contains "$OUT" ": OK"
+assert_not_contains "$OUT$ERR" ": OK"
 
 log "a file that the checksums do not list"
 download_tarball
@@ -77,7 +77,7 @@ use_syft
 assert_eq "$(json "$sbom" .metadata.component.version)" "$(quorate_version)" "the SBOM's version"
 "$SYFT" convert -q "$sbom" -o purls | sort >"$WORK/listed"
 "$SYFT" scan -q --from file "$REPO/Cargo.lock" -o purls | sort >"$WORK/locked"
-assert_eq "$(comm -23 "$WORK/listed" "$WORK/locked")" "" "crates that are not in Cargo.lock"
+assert_no_output "crates that are not in Cargo.lock" comm -23 "$WORK/listed" "$WORK/locked"
 for linked in tokio rustls aws-lc-sys; do
   assert_contains "$(<"$WORK/listed")" "pkg:cargo/$linked@"
 done

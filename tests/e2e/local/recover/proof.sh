@@ -53,7 +53,7 @@ assert_eq "$(data_of m1 && data_of m2)" "$before" "the data of m1 and m2"
 run_expect 0 quorate recover -auto-approve
 assert_contains "$OUT" "recover from m2"
 is_recovered key first
-assert_eq "$(find "$SPEC/members" -name '*.quorate-trial-*')" "" "what the trial starts left"
+assert_no_output "what the trial starts left" find "$SPEC/members" -name '*.quorate-trial-*'
 
 
 log "without a network namespace, the data is checked in place"

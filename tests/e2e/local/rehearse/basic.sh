@@ -38,7 +38,7 @@ assert_contains "$(cat "$(result .report)")" "Rehearsal of 3.1.20 -&gt; 3.2.32 p
 assert_contains "$(cat "$(result .report)")" "&lt;b&gt;checked"
 assert_no_clone
 assert_eq "$(running)" "$before" "live processes"
-assert_eq "$(etcdctl3 get --prefix written/)" "" "the check's keys in the live cluster"
+assert_no_output "the check's keys in the live cluster" etcdctl3 get --prefix written/
 assert_eq "$(journals)" 1 "recorded runs"
 run_expect 0 quorate plan
 assert_contains "$OUT" "Rehearsal of 3.1.20 -> 3.2.32 passed, with a check."
@@ -76,8 +76,8 @@ clone=$(result .kept)
 assert_eq "$(stat -c %a "$clone")" 700 "mode of the clone's directory"
 assert_eq "$("$clone/run" etcdctl get written/after --print-value-only)" clone
 assert_eq "$(data_v2 "$(endpoint m1)")" "$(IN_NET=("$clone/run") && data_v2 http://127.0.0.1:2379)" "v2 keys"
-assert_eq "$("$clone/run" tail -n +2 /proc/net/route)" "" "routes out of the clone's network"
-[[ $("$clone/run" readlink /proc/self/ns/net) != "$(readlink /proc/self/ns/net)" ]] || fail "the network is shared"
+assert_no_output "routes out of the clone's network" "$clone/run" tail -n +2 /proc/net/route
+assert_ne "$("$clone/run" readlink /proc/self/ns/net)" "$(readlink /proc/self/ns/net)" "the network is shared"
 assert_no_changes 3.1.20
 "$clone/remove"
 wait_for 10 "the clone is gone" clone_is_gone

@@ -40,6 +40,6 @@ assert_phases restore check-before apply check-mixed apply apply check-mixed app
 assert_eq "$(result '[.phases[-1].versions[]] | join(" ")')" "3.6.18 3.6.18 3.6.18"
 assert_eq "$(result '.omitted_options | join(" ")')" log-outputs
 assert_contains "$OUT" "logged in as root:"
-assert_not_contains "$OUT$ERR$(cat "$(result .report)")" hush-hush
+assert_no_match "the password is shown" -l hush-hush "$WORK"/{OUT,ERR} "$(result .report)"
 assert_no_clone
 assert_eq "$(running)" "$before" "live processes"

@@ -32,7 +32,7 @@ both_of_3_1() {
   write_after_v2
   restore 3.1.20
   restored 3.1.20 "$v3" "$v2"
-  [[ $(cluster_id3 m1) != "$id" ]] || fail "the restored cluster has the old cluster id"
+  assert_ne "$(cluster_id3 m1)" "$id" "the restored cluster has the old cluster id"
   assert_contains "$RESTORED" "matches the backup"
   assert_contains "$RESTORED" "restore-loses-writes"
 
@@ -99,7 +99,7 @@ v2_of() {
   write_after_v2
   restore "$version"
   restored "$version" - "$v2"
-  [[ $(cluster_id m1) != "$id" ]] || fail "the restored cluster has the old cluster id"
+  assert_ne "$(cluster_id m1)" "$id" "the restored cluster has the old cluster id"
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 2.3.8 3.1.20 3.2.32 3.4.23 3.5.37 3.6.18

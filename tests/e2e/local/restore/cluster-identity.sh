@@ -17,7 +17,7 @@ refused_unchanged() {
   before=$(running)
   run_expect 1 quorate "${@:2}" -auto-approve -var release=3.4.23
   assert_contains "$OUT$ERR" "$1"
-  assert_eq "$(running)" "$before" "processes after a refusal"
+  assert_output "$before" "processes after a refusal" running
 }
 all_respond() { for member in m1 m2 m3; do wait_for 20 "$member responds" responds "$member"; done; }
 # ended_at_the_start ARG...: kills the run once the members have their new data. Their hosts then start them, and go

@@ -27,8 +27,8 @@ refused_restore() {
   before=$(running)
   run_expect 1 quorate restore -auto-approve "$@"
   assert_contains "$OUT$ERR" "$word"
-  assert_eq "$(running)" "$before" "processes after a refusal"
-  assert_eq "$(find "$SPEC/members" -maxdepth 2 -name '*.quorate-*' | wc -l)" 0 "files left next to the data"
+  assert_output "$before" "processes after a refusal" running
+  assert_no_output "files left next to the data" find "$SPEC/members" -maxdepth 2 -name '*.quorate-*'
 }
 
 use_process_spec fresh

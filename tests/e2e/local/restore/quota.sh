@@ -17,7 +17,7 @@
 
 accepts_writes() {
   ctl m1 put /probe "$RANDOM" >/dev/null || fail "the cluster rejects writes"
-  assert_eq "$(ctl m1 alarm list)" "" "alarms"
+  assert_no_output "alarms" ctl m1 alarm list
 }
 fill() { "$LOAD" fill "$(endpoint m1)" --batch=1 --value-size=200000 "$@" >/dev/null; }
 count() { ctl m1 get --prefix "$1" --keys-only -w json | jq '.count // 0'; }
@@ -53,7 +53,7 @@ run_expect 0 quorate defrag -compact -auto-approve
 run_expect 1 ctl m1 get /big/ "--rev=$before"
 run_expect 0 quorate restore -prefix=/big/ "-to-revision=$before" -auto-approve
 assert_eq "$(count /big/)" 28 "keys"
-assert_eq "$(find "$SPEC/.quorate/scratch" -name 'keys-*')" "" "the saved keys"
+assert_no_output "the saved keys" find "$SPEC/.quorate/scratch" -name 'keys-*'
 accepts_writes
 
 log "the backup of a full cluster needs a larger quota, and loses its alarm"
@@ -64,7 +64,7 @@ while (($(count /) < 47)); do
 done
 ctl m1 defrag >/dev/null
 "$LOAD" fill "$(endpoint m1)" --batch=1 --value-size=500000 --prefix=/larger/ --keys=1 >/dev/null
-! fill --prefix=/last/ --keys=100 2>/dev/null || fail "the cluster is not full"
+assert_fails 1 "the cluster is not full" fill --prefix=/last/ --keys=100
 run_expect 0 quorate backup -json
 full=$(json "$WORK/OUT" 'select(.backup).backup.id') keys=$(count /) pid=$(pid_of m1)
 run_expect 1 quorate restore "$full" -auto-approve

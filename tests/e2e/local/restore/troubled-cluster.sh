@@ -97,7 +97,7 @@ another_pid_namespace() {
   backup_now 3.5.37
   run_expect 1 "${inside[@]}" "$QUORATE" -chdir="$SPEC" restore -auto-approve -var release=3.5.37 "$BACKUP"
   assert_contains "$OUT$ERR" "another PID namespace"
-  assert_eq "$(find "$SPEC/members" -name '*.quorate-replaced-*')" "" "data that was moved aside"
+  assert_no_output "data that was moved aside" find "$SPEC/members" -name '*.quorate-replaced-*'
   all_respond
 }
 

@@ -117,7 +117,8 @@ another_order() {
   for member in "${older[@]}"; do wait_for 20 "$member responds" responds "$member"; done
   acknowledged=$(awk -v before="$stopped" '$2 < before' "$WORK/seq" | wc -l)
   for member in "${older[@]}"; do
-    [[ $(sequence_of "$member" v2 | wc -l) -lt $acknowledged ]] ||
+    stored=$(sequence_of "$member" v2 | wc -l)
+    ((stored < acknowledged)) ||
       fail "$member has all $acknowledged keys although the newest copy was not started; is the start order still needed?"
   done
   echo "note: another order: $acknowledged keys acknowledged before the last copy, $(sequence_of "${older[0]}" v2 | wc -l) remain"

@@ -15,7 +15,7 @@ refused_points() {
   before=$(running)
   run_expect 1 quorate rollback -points -to "${2:-3.1.20}" -auto-approve -var "release=${3:-3.2.32}"
   assert_contains "$OUT$ERR" "$1"
-  assert_eq "$(running)" "$before" "processes after a refusal"
+  assert_output "$before" "processes after a refusal" running
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32 3.3.27

@@ -30,7 +30,7 @@ accepted() {
   AWS_CA_BUNDLE=$WORK/$1 run_expect 0 quorate runs
 }
 rejected() {
-  ! curl_with "$1" 2>/dev/null || fail "curl accepts $1"
+  assert_fails '60|77' "curl accepts $1" curl_with "$1"
   local started=$SECONDS
   AWS_CA_BUNDLE=$WORK/$1 run_expect 1 quorate runs
   assert_contains "$ERR" "$2"

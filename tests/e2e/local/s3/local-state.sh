@@ -36,7 +36,7 @@ take >/dev/null
 dir=$(take)
 assert_eq "$(find "$SPEC/vault" -type f -printf '%f\n' | sort | xargs)" \
   "manifest.json manifest.json.sha256 setup.json setup.json.age snapshot.db.age v2.tar.gz.age" "the files after pruning"
-assert_eq "$(grep -rl 'v3 value' "$SPEC/vault" "$SPEC/.quorate" || true)" "" "plaintext on the controller"
+assert_no_match "plaintext on the controller" -rl 'v3 value' "$SPEC/vault" "$SPEC/.quorate"
 age-keygen -o "$WORK/other-key" 2>/dev/null
 run_expect 1 quorate backup verify all -age-key="$WORK/other-key"
 assert_contains "$OUT" "The key does not fit 1 backup."

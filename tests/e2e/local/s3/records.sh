@@ -113,7 +113,7 @@ refuses_a_store_that_ignores_conditions() {
     S3_BUCKET=open S3_ENDPOINT=http://127.0.0.1:$port use_s3_state
     run_expect 1 quorate apply -auto-approve
     assert_contains "$ERR" "the store does not honor $header,"
-    assert_eq "$(s3_keys open)" "" "objects after the refusal"
+    assert_no_output "objects after the refusal" s3_keys open
   done
   assert_no_file "$SPEC/members"
 }

@@ -81,11 +81,7 @@ keep_writing() {
 keep() { cat "$WORK/OUT" "$WORK/ERR" >"$WORK/output/$1"; }
 
 # nowhere PATH...: checks that the password is not in these paths, except in etcd's own data directories.
-nowhere() {
-  local found
-  found=$(grep -rlaF --exclude-dir='data*' "$PASSWORD" "$@" || true)
-  [[ -z $found ]] || fail "the password is in: $found: $(grep -roaF --exclude-dir='data*' "$PASSWORD" "$@" | head -n 3 | cut -c1-200)"
-}
+nowhere() { assert_no_match "files with the password" -rlaF --exclude-dir='data*' "$PASSWORD" "$@"; }
 
 with_a_user() {
   local before writer watcher
@@ -157,7 +153,8 @@ with_a_user() {
 written() {
   [[ $(wc -l <"$WORK/acknowledged") -gt 10 ]] || fail "only $(wc -l <"$WORK/acknowledged") writes were acknowledged"
   ctl 3.2.32 get --prefix written/ --keys-only | sed '/^$/d' | sort >"$WORK/there"
-  assert_eq "$(sort "$WORK/acknowledged" | comm -23 - "$WORK/there")" "" "lost acknowledged writes"
+  lost=$(sort "$WORK/acknowledged" | comm -23 - "$WORK/there")
+  assert_empty "$lost" "lost acknowledged writes"
   echo "note: $(wc -l <"$WORK/acknowledged") writes acknowledged, none lost"
 }
 

@@ -32,11 +32,7 @@ SPEC
 }
 
 # secret_free PATH...: checks that none of the planted secrets is in these files and directories.
-secret_free() {
-  local found
-  found=$(grep -rlaF -f "$WORK/secrets" "$@" || true)
-  [[ -z $found ]] || fail "a secret is in: $found: $(grep -roaF -f "$WORK/secrets" "$@" | head -n 3 | cut -c1-200)"
-}
+secret_free() { assert_no_match "leaked secrets" -roaF -f "$WORK/secrets" "$@"; }
 
 # record NAME STATUS CMD...: runs CMD and saves all its output.
 record() {
@@ -127,6 +123,6 @@ grep -vF -e "-var $TOKEN" -e "password=$VALUE" -e "-var pw=$PLAIN" -e "|.tar.gz?
 mv "$WORK/processes" "$WORK/output/processes"
 secret_free "$WORK/output" "$SPEC/.quorate" "$SPEC/members" "$first/.quorate" "$first/members"
 for pid in $(running | cut -d' ' -f1); do
-  if grep -aF -f "$WORK/secrets" "/proc/$pid/environ" "/proc/$pid/cmdline"; then fail "a secret is in process $pid"; fi
+  assert_no_match "a secret is in process $pid" -aF -f "$WORK/secrets" "/proc/$pid/environ" "/proc/$pid/cmdline"
 done
-assert_eq "$(find "$SPEC/.quorate" "$WORK/output/saved" -perm /077 | wc -l)" 0 "files that others can read"
+assert_no_output "files that others can read" find "$SPEC/.quorate" "$WORK/output/saved" -perm /077

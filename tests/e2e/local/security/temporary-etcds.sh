@@ -44,7 +44,7 @@ for version in 2.2.5 3.1.20; do
   assert_eq "$(data_v2 "$(endpoint m1)")" "$before" "the v2 keys"
   case $version in
     2.*) [[ -s $WORK/listeners ]] || fail "no port was seen, so none was tried" ;;
-    *) assert_eq "$(<"$WORK/listeners")" "" "the ports of a release that has Unix sockets" ;;
+    *) assert_no_output "the ports of a release that has Unix sockets" cat "$WORK/listeners" ;;
   esac
   "$TESTS/cluster/stop" "$SPEC"
 done

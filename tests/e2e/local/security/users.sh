@@ -72,7 +72,7 @@ as quorate:s3cret-admin user add stranger:anything >/dev/null
 log "quorate does not lock itself out"
 declare_block auth 'user "quorate" { state = "absent" }'
 plan_refused auth-lockout
-! grep -rlI s3cret "$SPEC/.quorate" "$WORK/printed" || fail "a password was stored or shown"
+assert_no_match "a password was stored or shown" -rlI s3cret "$SPEC/.quorate" "$WORK/printed"
 
 log "quorate's own password"
 declare_block auth "$role" "$(user app s3cret-one)" 'user "quorate" {' 'password = "s3cret-new"' 'roles = ["root"]' '}'

@@ -85,7 +85,7 @@ run_expect 0 "$QUORATE" import -inventory=hosts.ini -group=etcd "-process=$SPEC/
 assert_contains "$OUT" "3 members at 3.2.32: m1, m2 and m3."
 assert_contains "$OUT" "reports no changes"
 assert_contains "$ERR" "not imported from the inventory: ansible_password"
-assert_not_contains "$OUT$ERR$(cat cluster.hcl)" hunter2
+assert_no_match "the password is shown" -l hunter2 "$WORK"/{OUT,ERR} cluster.hcl
 assert_eq "$(grep -c '/ansible/key"' cluster.hcl) $(grep -c '/ansible/other-key"' cluster.hcl)" "2 1" "keys in the spec"
 assert_eq "$(grep -cE "^ +user += \"$(id -un)\"" cluster.hcl)" 1 "the user that all hosts share"
 

@@ -66,7 +66,7 @@ after_kill() {
   # An apply from the other state directory works immediately, because the host lock is gone too.
   from_other run_expect 0 quorate apply -auto-approve -var release=3.2.32
   assert_contains "$OUT" "Done in"
-  assert_eq "$(find "$SPEC/members/.quorate" -name '*.lock*' | wc -l)" 0 "locks left on the host"
+  assert_no_output "locks left on the host" find "$SPEC/members/.quorate" -name '*.lock*'
   run_expect 0 quorate runs show "$dead" -var release=3.2.32
   assert_contains "$OUT" "Ended unexpectedly"
   run_expect 0 quorate runs show -json "$dead" -var release=3.2.32

@@ -113,7 +113,7 @@ on_the_disk_first() {
 }
 
 all_is_private() {
-  assert_eq "$(find "$SPEC/.quorate" -perm /077 | wc -l)" 0 "files that others can read: $(find "$SPEC/.quorate" -perm /077)"
+  assert_no_output "files that others can read" find "$SPEC/.quorate" -perm /077
   assert_eq "$(stat -c %a "$SPEC/.quorate")" 700 "mode of the state directory"
 }
 
@@ -144,7 +144,7 @@ leftovers_are_removed() {
     assert_file "$stays"
   done
   q 0 clean -all -auto-approve -json
-  assert_eq "$(find "$SPEC/members" -maxdepth 2 -name 'data.quorate-*-v3.1.20*' ! -type l | wc -l)" 0 "rollback points after -all"
+  assert_no_output "rollback points after -all" find "$SPEC/members" -maxdepth 2 -name 'data.quorate-*-v3.1.20*' ! -type l
   assert_eq "$(json "$WORK/OUT" '[.clean.removed[] | select(test("data.quorate-"))] | length')" 3 "rollback points in -json"
   assert_no_file "$store/3.1.20"
   for stays in "$store/2.3.8/etcd" "$store/notes" "$data.bak/x" "$data.quorate-unrelated" "$WORK/precious/x"; do

@@ -16,7 +16,7 @@ backup_now() {
   MANIFEST=$(cat "$dir/manifest.json")
   BACKUP=$dir
   assert_contains "$(jq -r 'select(.type == "backup") | .backup.checks[]' "$WORK/OUT")" "test restore"
-  assert_eq "$(find "$dir" -perm /077 | wc -l)" 0 "backup files that others can read"
+  assert_no_output "backup files that others can read" find "$dir" -perm /077
 }
 
 backups_of_3_1() {
@@ -91,7 +91,7 @@ by_saved_plan() {
   diff <(the_plan) "$WORK/planned" || fail "show differs from plan"
   run_expect 0 "$QUORATE" show -json "$saved"
   assert_eq "$(jq -r '[.type, .plan.summary.to] | join(" ")' "$WORK/OUT")" "plan $to" "show -json"
-  assert_eq "$(running)" "$before" "processes after plan and show"
+  assert_output "$before" "processes after plan and show" running
   start_writer "$name" "$(endpoints)"
   # Use -json, so that each line is validated against its schema.
   run_expect 0 quorate apply "$saved" -json

@@ -43,10 +43,10 @@ fresh_checkout job
 from job run_expect 0 quorate backup -json
 BACKUP=$(json "$WORK/OUT" 'select(.type == "backup") | .backup.id')
 assert_eq "$(json "$WORK/OUT" 'select(.type == "backup") | .backup.dir')" "$STORE_URL/team/backups/test/$BACKUP" "its place"
-assert_eq "$(grep -rl hush-in-etcd "$WORK/job" || true)" "" "plaintext left on the controller"
+assert_no_match "plaintext left on the controller" -rl hush-in-etcd "$WORK/job"
 rm -r "$WORK/job"
 object "quorate/team/backups/test/$BACKUP/snapshot.db.age" -o "$WORK/snapshot.db.age"
-! grep -q hush-in-etcd "$WORK/snapshot.db.age" || fail "the stored backup is readable"
+assert_no_match "the stored backup is readable" hush-in-etcd "$WORK/snapshot.db.age"
 age -d -i "$SPEC/key.txt" -o "$WORK/snapshot.db" "$WORK/snapshot.db.age"
 grep -q hush-in-etcd "$WORK/snapshot.db" || fail "age did not decrypt it to the snapshot"
 
@@ -71,5 +71,5 @@ run_expect 1 quorate restore -identity=key.txt "$BACKUP"
 assert_contains "$(grep -e -auto-approve <<<"$ERR")" "$BACKUP"
 run_page backups#encrypt-backups
 assert_eq "$(etcdctl3 get --print-value-only data/password)" hush-in-etcd "the restored value"
-assert_eq "$(find "$SPEC/.quorate/scratch" -type f)" "" "plaintext left by the restore"
-assert_eq "$(store_keys quorate | grep -E 'probes/|being-restored|incomplete' || true)" "" "temporary objects"
+assert_no_output "plaintext left by the restore" find "$SPEC/.quorate/scratch" -type f
+assert_not_printed 'probes/|being-restored|incomplete' store_keys quorate

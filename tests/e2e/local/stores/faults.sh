@@ -122,7 +122,7 @@ saved_plan_from_another_job() {
   fresh_checkout planner
   from planner run_expect 0 quorate plan -replace=m2 -out="$WORK/saved.plan"
   assert_matches_schema "$WORK/saved.plan"
-  ! grep -q dummy-secret "$WORK/saved.plan" || fail "the plan has the store's secret"
+  assert_no_match "the plan has the store's secret" dummy-secret "$WORK/saved.plan"
   rm -r "$WORK/planner"
   fresh_checkout applier
   from applier run_expect 0 quorate apply "$WORK/saved.plan"

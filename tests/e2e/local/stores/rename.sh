@@ -34,7 +34,8 @@ from job run_expect 0 quorate plan
 assert_contains "$OUT" "state mv test prod"
 from job run_expect 0 quorate state mv test prod
 assert_contains "$OUT" "Moved 2 runs, 1 backup"
-assert_eq "$(store_keys quorate | grep -E '(index|backups)/test/|-test(\.json)?$' | grep -v follower || true)" "" "objects of the old name"
+store_keys quorate | grep -v follower >"$WORK/objects"
+assert_no_match "objects of the old name" -E '(index|backups)/test/|-test(\.json)?$' "$WORK/objects"
 run_expect 0 quorate restore -auto-approve -age-key="$WORK/key.txt" -to-time=latest
 assert_eq "$(etcdctl3 get --print-value-only key)" logged "the value from the log"
 

@@ -20,10 +20,10 @@ apply_with_answer() {
 # The host has at most the directory that held the lock.
 # The record of the lock's last holder stays, by which a run that has lost its link learns of this one.
 untouched() {
-  assert_eq "$(find "$SPEC/members" -mindepth 1 ! -path "$SPEC/members/.quorate" ! -name members.last 2>/dev/null)" "" "files left on the host"
+  assert_no_output "files left on the host" find "$SPEC" -path "$SPEC/members/*" ! -path "$SPEC/members/.quorate" ! -name members.last
 }
 
-runs() { find "$SPEC/.quorate/runs" -name journal.jsonl 2>/dev/null | wc -l; }
+runs() { find "$SPEC" -name journal.jsonl | wc -l; }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.2.32
 use_process_spec approval
@@ -32,14 +32,14 @@ log "anything but yes"
 for answer in $'no\n' $'y\n' $'YES\n' $'\n' $'yes please\n' EOF; do
   apply_with_answer 1 "$answer"
   assert_contains "$OUT" "apply was not approved: nothing was changed"
-  assert_eq "$(runs)" 0 "runs after the answer '$answer'"
+  assert_output 0 "runs after the answer '$answer'" runs
   untouched
 done
 
 log "Ctrl-C at the prompt"
 apply_with_answer 130 SIGINT
 assert_contains "$OUT" "apply was interrupted before anything was changed"
-assert_eq "$(runs)" 0 "runs after Ctrl-C"
+assert_output 0 "runs after Ctrl-C" runs
 untouched
 
 log "yes"

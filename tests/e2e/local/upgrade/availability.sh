@@ -43,7 +43,7 @@ the_run_has_its_figures() {
   assert_eq "$(of_journal 'map(select(.entry == "availability")) | last | .step')" null "the last entry covers the whole run"
   [[ $(of_journal 'map(select(.entry == "availability" and .step != null)) | length') -ge 3 ]] || fail "too few per-step statistics"
   grep -q '<h2>Client availability</h2>' "$(dirname "$(journal)")/report.html" || fail "no availability statistics in the report"
-  assert_eq "$(etcdctl3 get quorate-availability)" "" "the probe key after reads"
+  assert_no_output "the probe key after reads" etcdctl3 get quorate-availability
 }
 
 # Freezes the other members while the first is being upgraded, so no member responds until the run detects the stall.
@@ -91,7 +91,7 @@ write_probes_leave_no_key() {
   jq -se 'map(select(.type == "summary"))[0].summary.availability | .probe == "write" and .cluster.tries > 20' "$WORK/OUT" >/dev/null ||
     fail "writes: $(tail -c 2000 "$WORK/OUT")"
   [[ $after -gt $((before + 10)) ]] || fail "nothing was written: revision $before, then $after"
-  assert_eq "$(etcdctl3 get quorate-availability)" "" "the probe key after the run"
+  assert_no_output "the probe key after the run" etcdctl3 get quorate-availability
 }
 
 # 2.x holds an election when the leader, the last member, is stopped. That takes longer than the limit set here.

@@ -40,7 +40,7 @@ found_by_the_test_restore() {
   run_expect 1 quorate apply -auto-approve -var release=3.2.32 -var "releases=$WORK/everywhere" -var verify=restore
   assert_contains "$OUT$ERR" "$log_line"
   assert_eq "$(running)" "$before" "processes after a failed backup"
-  assert_eq "$(jq -c 'select(.effect.operation.type == "stop")' "$(journal)")" "" "stops in the journal"
+  assert_no_output "stops in the journal" jq -c 'select(.effect.operation.type == "stop")' "$(journal)"
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32

@@ -57,7 +57,7 @@ upgraded() {
   assert_eq "$(wc -w <<<"$order")" 3 "members stopped"
   assert_eq "${order##* }" "$leader" "the last member in $order"
   assert_eq "$(find "$SPEC/.quorate/backups" -name manifest.json | wc -l)" 1 backups
-  assert_eq "$(find "$SPEC/.quorate/scratch" -mindepth 1 | wc -l)" 0 "files left in scratch"
+  assert_no_output "files left in scratch" find "$SPEC/.quorate/scratch" -mindepth 1
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 3.1.20 3.2.32

@@ -29,9 +29,9 @@ roll() {
   done
   # No ssh master connection or socket is left behind.
   wait_for 5 "quorate's ssh processes have exited" no_masters
-  assert_eq "$(find "$SPEC/.quorate" -type s | wc -l)" 0 "sockets left"
+  assert_no_output "sockets left" find "$SPEC/.quorate" -type s
 }
-no_masters() { ! pgrep -u "$(id -u)" -f "ssh.*$SPEC/.quorate"; }
+no_masters() { exits_with 1 pgrep -u "$(id -u)" -f "ssh.*$SPEC/.quorate"; }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 3.1.20 3.2.32
 start_sshd sshd m1 m2 m3

@@ -20,7 +20,7 @@ http_ports() {
     start_manually "$member"
     wait_for 30 "$member is serving" serves "$member"
   done
-  ! curl -fsS -m 2 -o /dev/null "$(endpoint m1)/version" 2>/dev/null || fail "HTTP is still served on the client port"
+  assert_fails "$CURL_REJECTED" "HTTP is still served on the client port" curl -fsS -m 10 "$(endpoint m1)/version"
   wait_for 30 "status reports all members healthy" reports_healthy
   assert_contains "$(cat "$WORK/status")" "3 of 3 voters up"
   run_expect 0 quorate plan -detailed-exitcode -var release=3.5.37
@@ -56,7 +56,7 @@ remove_member() {
   etcdctl member remove "$1" || true
   members=$(etcdctl member list) && [[ $members != *"$1"* ]]
 }
-m3_has_exited() { [[ -z $(pid_of m3) ]]; }
+m3_has_exited() { prints_nothing pid_of m3; }
 is_learner() {
   quorate status -json -var release=3.5.37 >"$WORK/status" 2>&1 || true
   [[ $(json "$WORK/status" '.status.members[] | select(.name == "m3") | .role') == learner ]]

@@ -78,7 +78,7 @@ stale() {
   run_expect 1 quorate apply "$WORK/saved"
   assert_contains "$OUT$ERR" "has changed since the plan was saved"
   assert_contains "$OUT$ERR" "$1"
-  assert_eq "$(running)" "$before" "processes after a refusal"
+  assert_output "$before" "processes after a refusal" running
 }
 
 saved_plans() {
@@ -126,7 +126,7 @@ not_a_plan() {
   run_expect 1 quorate apply "$WORK/not a plan"
   assert_contains "$ERR" "not a plan"
   run_expect 1 quorate show "$WORK/not a plan"
-  assert_eq "$(running)" "$before" "processes after a plan that is $1"
+  assert_output "$before" "processes after a plan that is $1" running
 }
 
 # 3.1 can listen on a host name, but 3.2 exits.

@@ -26,7 +26,7 @@ runs_with() {
   shift
   assert_eq "$(argv "$member")" "$(args "$member")" "the arguments of $member"
   for option in "$@"; do grep -qxF -- "$option" <<<"$(args "$member")" || fail "$member lacks $option: $(args "$member")"; done
-  for option in "${GONE[@]}"; do ! grep -qE -- "^--$option(=|\$)" <<<"$(args "$member")" || fail "$member has $option"; done
+  for option in "${GONE[@]}"; do assert_not_printed "^--$option(=|\$)" args "$member"; done
 }
 
 # Prints the option names among the arguments.
@@ -242,7 +242,7 @@ corrupt-check-time: 600000000000
   assert_eq "$(stat -c %a "$config")" 640 "mode of the config file"
   assert_eq "$(cat "$SPEC/members/m3/env")" $'# checked\nETCD_FEATURE_GATES=InitialCorruptCheck=true' "the variables of m3"
   at_version 3.7.5
-  [[ -z $(find "$SPEC/members" -name '*.quorate-new') ]] || fail "a staged file was left behind"
+  assert_no_output "staged files" find "$SPEC/members" -name '*.quorate-new'
   assert_no_changes 3.7.5
 }
 

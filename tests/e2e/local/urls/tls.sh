@@ -44,8 +44,8 @@ assert_contains "$OUT" "plain HTTP clients will be cut off"
 kill_at outcome rewrite-settings apply
 converge
 for url in ${plain//,/ }; do
-  ! curl -fsS -m 5 "$url/version" 2>/dev/null || fail "$url serves HTTP"
-  ! curl -fsS -m 5 --cacert "$SPEC/ca.pem" "${url/http/https}/version" 2>/dev/null || fail "$url needs no certificate"
+  assert_fails "$CURL_REJECTED" "$url serves HTTP" curl -fsS -m 20 "$url/version"
+  assert_fails "$CURL_REJECTED" "$url needs no certificate" curl -fsS -m 20 --cacert "$SPEC/ca.pem" "${url/http/https}/version"
 done
 ENDPOINTS=$secure CURL_TLS=("${TLS_CLIENT[@]}")
 assert_eq "$(listed clientURLs)" "$(sorted "$secure")" "the client URLs"

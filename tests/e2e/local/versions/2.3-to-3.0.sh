@@ -25,7 +25,7 @@ set_aside() {
   assert_no_file "$SPEC/members/$1/data/member/snap/db"
   assert_no_file "$SPEC/members/$1/data.quorate-replacing"
 }
-is_stopped() { [[ -z $(pid_of "$1") ]]; }
+is_stopped() { prints_nothing pid_of "$1"; }
 three_members() { assert_eq "$(ids | grep -c .)" 3 "listed members"; }
 
 a_new_binary_does_not_come_up() {

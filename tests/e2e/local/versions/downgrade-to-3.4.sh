@@ -12,7 +12,8 @@
 option=--next-cluster-version-compatible=true
 
 # set_on NUMBER: checks that NUMBER members have the option in their args file.
-set_on() { assert_eq "$(cat "$SPEC"/members/m?/args | grep -cxF -- "$option" || true)" "$1" "members with $option"; }
+count_option() { cat "$SPEC"/members/m?/args | matching -cxF -- "$option"; }
+set_on() { assert_output "$1" "members with $option" count_option; }
 
 # killed_after_one VERSION: kills an apply once the first member runs VERSION.
 killed_after_one() {

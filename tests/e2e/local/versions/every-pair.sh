@@ -66,7 +66,7 @@ rung() {
 wrote_first() {
   assert_eq "$(jq -r '.rungs[].steps[].action | select(.type == "first-write").hazard' "$(dirname "$(journal)")/plan.json")" "$1" "the hazard"
   assert_eq "$(jq -r 'select(.entry == "outcome" and .effect.effect == "first-write").result.detail.revision' "$(journal)")" 3 "revision"
-  assert_eq "$(etcdctl3 get --prefix '' --keys-only)" "" "keys"
+  assert_no_output "keys" etcdctl3 get --prefix '' --keys-only
 }
 
 # 3.5 treats members as removed if it replays the whole log into a database that was never written. 3.1.17 and later
@@ -77,7 +77,7 @@ nothing_written() {
   apply 3.4.23
   apply 3.5.37
   wrote_first members-taken-for-removed
-  ! grep -h "Removing zombie member" "$SPEC"/members/*/log || fail "members were treated as removed"
+  assert_no_match "members were treated as removed" -h "Removing zombie member" "$SPEC"/members/*/log
   "$TESTS/cluster/stop" "$SPEC"
 
   log "only v2 keys before 3.1"
@@ -116,7 +116,7 @@ marked_as_removed() {
   etcdctl3 put written too-late >/dev/null
   run_expect 1 quorate apply -auto-approve -var release=3.6.18
   assert_contains "$OUT" "marks current members as removed"
-  assert_eq "$(jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)")" "" "members stopped"
+  assert_no_output "members stopped" jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)"
   at_version 3.5.37
   "$TESTS/cluster/stop" "$SPEC"
 }

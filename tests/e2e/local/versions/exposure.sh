@@ -58,6 +58,6 @@ assert_contains "$APPLIED" "3.5.33 -> 3.6.14 -> 3.7.5"
 assert_contains "$APPLIED" "3.7.5 fixes defrag-not-synced, snapshot-not-synced, empty-range-end and txn-reads-compacted"
 at_version 3.7.5
 assert_eq "$(data_v3)" "$data" "v3 data"
-assert_eq "$(find "$SPEC"/members/m?/data -name '*.snap' | wc -l)" 0 "raft snapshots, which 3.7.5 does not need"
+assert_no_output "raft snapshots, which 3.7.5 does not need" find "$SPEC"/members/m?/data -name '*.snap'
 run_expect 0 quorate drift
 defrag_syncs 0

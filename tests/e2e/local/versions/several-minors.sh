@@ -29,7 +29,7 @@ from_3_0_to_3_5() {
   local hold=(-auto-approve -var release=3.5.37 -until 3.2 -var hold_before=no-return)
   run_expect 0 quorate apply "${hold[@]}"
   assert_eq "$(running | wc -l)" 3 "running members"
-  assert_eq "$(grep -c '^Done in ' "$WORK/OUT" || true)" 0 "rungs done"
+  assert_no_match "rungs done" '^Done in ' "$WORK/OUT"
   run_expect 0 quorate apply "${hold[@]}"
   assert_eq "$(grep -c '^Done in ' "$WORK/OUT")" 1 "rungs done"
   assert_eq "$(jq -r 'select(.entry == "run-ended") | .ending.ending' "$(journal)")" held "the second rung"

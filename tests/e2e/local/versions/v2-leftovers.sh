@@ -60,7 +60,7 @@ created_on_3_4() {
   assert_contains "$OUT" "clears leftover-v2-entries-3.6"
   assert_contains "$OUT" "clears leftover-v2-entries-3.7"
   apply 3.5.37
-  assert_eq "$(snapshots)" 0 "raft snapshots before clearing"
+  assert_output 0 "raft snapshots before clearing" snapshots
   log "3.6 without clearing"
   fails_without 3.6.18 "detected disallowed v2 WAL"
   at_version 3.5.37
@@ -101,7 +101,7 @@ created_on_3_5() {
   assert_eq "$(quorate plan -json -var release=3.6.18 | jq '.plan.rungs[0].steps[].action.no_ops // empty')" 0 "planned no-ops"
   apply 3.6.18
   assert_eq "$(clearing)" skipped
-  assert_eq "$(snapshots)" 0 "raft snapshots"
+  assert_output 0 "raft snapshots" snapshots
   log "3.7 without clearing"
   fails_without 3.7.1 "unmarshal should never fail"
   at_version 3.6.18

@@ -41,7 +41,7 @@ restart_by_hand m1 m2 m3 m1 m2
 lead m1
 kill_member m3
 start_manually m3
-[[ $(raft_voters_of m1) != "$(listed_voters)" ]] || fail "m1 has the listed voters"
+assert_ne "$(raft_voters_of m1)" "$(listed_voters)" "m1 has the listed voters"
 m1_etcdctl put written before >/dev/null
 run_expect 2 quorate status -json
 assert_eq "$(jq -r '.status.causes[0].cures[0].steps[0].args | join(" ")' <<<"$OUT")" "restart -correct-voters"
