@@ -21,8 +21,7 @@ start_lab 3 "${tls[@]}"
 lab_etcd "$version" --config env "${tls[@]}" >/dev/null
 use_lab_spec bench adopt "release = \"$version\"" 'soak = "0s"'
 
-ctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" "$version")/etcdctl" --endpoints "$ENDPOINTS" "${CURL_TLS[@]}" "$@"; }
-for ((key = 0; key < megabytes; key++)); do head -c 750000 /dev/urandom | base64 -w 0 | ctl put "data/$key" >/dev/null; done
+for ((key = 0; key < megabytes; key++)); do head -c 750000 /dev/urandom | base64 -w 0 | lab_etcdctl put "data/$key" >/dev/null; done
 # Caches the release, as an earlier run would have.
 run_expect 0 quorate plan -replace=h3
 
@@ -31,7 +30,7 @@ by_quorate() { run_expect 0 "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" apply -auto
 
 measure() {
   local status leader follower begin seconds trial=0
-  status=$(ctl endpoint status -w json)
+  status=$(lab_etcdctl endpoint status -w json)
   leader=h$(jq -r '.[] | select(.Status.leader == .Status.header.member_id) | .Endpoint[-6:-5]' <<<"$status")
   follower=h$(jq -r 'map(select(.Status.leader != .Status.header.member_id))[-1].Endpoint[-6:-5]' <<<"$status")
   on_host "$follower" "systemctl stop etcd && rm -rf $DATA.quorate-*"

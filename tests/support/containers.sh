@@ -59,7 +59,6 @@ save_definitions() { definitions "$1" >"$WORK/$1.definitions"; }
 changed_lines() { definitions "$1" | exits_with '0|1' diff "$WORK/$1.definitions" - | sed -n 's/^\([<>]\)[[:space:]]*/\1 /p'; }
 assert_same_definitions() { assert_no_output "changes on $1" changed_lines "$1"; }
 
-lab_etcdctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$ENDPOINTS" "${CURL_TLS[@]}" "$@"; }
 etcd_pids() { each_lab_host on_host_first 'pgrep -f ^/usr/local/bin/etcd'; }
 on_host_first() { on_host "$2" "$1"; }
 

@@ -149,6 +149,13 @@ send_health_requests() {
   done
 }
 
+# etcdctl_at ENDPOINTS ARG...: runs etcdctl 3.5, in the lab's network and with its client certificate if there are any.
+etcdctl_at() { ETCDCTL_API=3 "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$1" "${CURL_TLS[@]}" "${@:2}"; }
+# The same for all members, and for the one on a lab host: lab_etcdctl ARG..., host_etcdctl HOST ARG...
+# shellcheck disable=SC2153 # from etcd.env
+lab_etcdctl() { etcdctl_at "$ENDPOINTS" "$@"; }
+host_etcdctl() { etcdctl_at "http${CURL_TLS[0]:+s}://10.77.0.1${1#h}:2379" "${@:2}"; }
+
 # etcdctl3 ARG...: runs etcdctl with the v3 API against all members of a process spec.
 etcdctl3() { ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.2.32)/etcdctl" --endpoints "$(endpoints)" "$@"; }
 

@@ -7,7 +7,7 @@ set_variable() {
   echo "$1 = $2" >>"$SPEC/test.auto.hclvars"
 }
 
-m1_etcdctl() { ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$(endpoint m1)" "$@"; }
+m1_etcdctl() { etcdctl_at "$(endpoint m1)" "$@"; }
 
 put_megabyte() { head -c 1000000 /dev/zero | tr '\0' x | m1_etcdctl put "$1" >/dev/null; }
 

@@ -17,7 +17,7 @@ declare_members() {
 }
 
 # Prints the member list as MEMBER reports it.
-member_list() { "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$(endpoint "$1")" member list "${@:2}"; }
+member_list() { etcdctl_at "$(endpoint "$1")" member list "${@:2}"; }
 # id_of NAME MEMBER: prints the ID under which MEMBER lists NAME.
 id_of() { member_list "$2" | awk -F', ' -v name="$1" '$3 == name { print $1 }'; }
 

@@ -2,7 +2,7 @@
 # Shared helpers for the tests of `recover` on plain processes. Source it after tests/support/members.sh.
 
 # ctl MEMBER ARG...: runs etcdctl against one member.
-ctl() { "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$(endpoint "$1")" "${@:2}"; }
+ctl() { etcdctl_at "$(endpoint "$1")" "${@:2}"; }
 
 # lose_data MEMBER...: kills the members and deletes their data.
 lose_data() {

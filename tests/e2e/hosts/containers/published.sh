@@ -19,7 +19,7 @@ start_project() {
   [[ -z ${DIR-} ]] || on_host h1 "cd $DIR && docker compose --progress quiet down -t 0" </dev/null
   DIR=/opt/$1
   on_host h1 "mkdir -p $DIR && cd $DIR && cat >docker-compose.yml && docker compose --progress quiet up -d"
-  wait_for 60 "etcd accepts writes" ctl put fruit apple
+  wait_for 60 "etcd accepts writes" compose_etcdctl put fruit apple
   wait_for 60 "the cluster version is set" has_cluster_version
   on_host h1 "cp $DIR/docker-compose.yml /root/published.yml"
   import_lab "$1"
@@ -27,18 +27,18 @@ start_project() {
   allow_downtime
   run_expect 0 quorate status
 }
-ctl() { on_host h1 "cd $DIR && docker compose exec -T etcd etcdctl $*"; }
+compose_etcdctl() { on_host h1 "cd $DIR && docker compose exec -T etcd etcdctl $*"; }
 # If a member starts late, the version is 3.0 at first, and a follower logs the update in other words.
 has_cluster_version() {
   on_host h1 "cd $DIR && docker compose logs etcd" | grep -E '("cluster-version"|updated cluster version.*"to"):"3.5'
 }
 changes() { on_host h1 "diff /root/published.yml $DIR/docker-compose.yml" | sed -n 's/^> *//p' || true; }
-assert_runs() { assert_eq "$(ctl endpoint status "${@:3}" | grep -c ", $2,")" "$1" "members that run $2"; }
+assert_runs() { assert_eq "$(compose_etcdctl endpoint status "${@:3}" | grep -c ", $2,")" "$1" "members that run $2"; }
 restores() {
   run_expect 0 quorate backup
-  ctl put fruit pear >/dev/null
+  compose_etcdctl put fruit pear >/dev/null
   run_expect 0 quorate restore -auto-approve "$(quorate backup list -json | jq -r '.backups[-1].id')"
-  assert_eq "$(ctl get --print-value-only fruit)" apple "the restored value"
+  assert_eq "$(compose_etcdctl get --print-value-only fruit)" apple "the restored value"
 }
 
 log "three members on one host"
@@ -144,4 +144,4 @@ on_host h1 "cd $DIR && sed -i '/image:/a\\    entrypoint: etcd --data-dir=/bitna
 wait_for 60 "the cluster is healthy" quorate status
 apply_spec
 assert_runs 3 3.6.18 --cluster
-assert_eq "$(ctl get --print-value-only fruit)" apple "the value"
+assert_eq "$(compose_etcdctl get --print-value-only fruit)" apple "the value"

@@ -12,7 +12,7 @@ lab_etcd 3.5.37 --config env
 use_lab_spec votes adopt 'release = "3.5.37"' 'soak = "0s"' 'verify = "hash"'
 sed -i '/^  rollout {/a gate_timeout = "10s"' "$SPEC/cluster.hcl"
 
-etcdctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "${ENDPOINTS:-10.77.0.11:2379}" "$@"; }
+etcdctl() { etcdctl_at "${ENDPOINTS:-10.77.0.11:2379}" "$@"; }
 on_all() { ENDPOINTS=10.77.0.11:2379,10.77.0.12:2379,10.77.0.13:2379 etcdctl "$@"; }
 lead() { on_all move-leader "$(etcdctl member list | sed -n "s/, started, $1,.*//p")" >/dev/null; }
 started_at() { on_host "$1" systemctl show -p ActiveEnterTimestampMonotonic --value etcd.service; }

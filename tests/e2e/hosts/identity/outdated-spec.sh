@@ -14,7 +14,7 @@ run_expect 0 quorate backup
 backup=$(basename "$(dirname "$(journal)")")
 cp -a "$SPEC" "$WORK/stale"
 
-etcdctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints 10.77.0.11:2379,10.77.0.12:2379,10.77.0.13:2379 "$@"; }
+etcdctl() { etcdctl_at 10.77.0.11:2379,10.77.0.12:2379,10.77.0.13:2379 "$@"; }
 # The leader then runs at an address that the spec no longer has, and cannot be asked to transfer leadership.
 etcdctl move-leader "$(etcdctl member list | sed -n 's/, started, h2,.*//p')"
 

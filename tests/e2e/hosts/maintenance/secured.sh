@@ -15,28 +15,25 @@ start_lab 3 --tls
 export QUORATE_VAR_password=pw-51c7e09d
 
 # Runs etcdctl as the user that the client certificate names.
-ctl() {
-  "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$ENDPOINTS" --command-timeout 30s \
-    --cacert "$LAB_DIR/pki/ca.crt" --cert "$LAB_DIR/pki/client.crt" --key "$LAB_DIR/pki/client.key" "$@"
-}
+as_client() { lab_etcdctl --command-timeout 30s "$@"; }
 
 # secured_cluster NAME "HOST..." [OPTION...]: installs a cluster with authentication, and a spec that logs in.
 secured_cluster() {
   local user
   lab_etcd 3.5.37 --tls --user etcd --hosts "$2" --set bcrypt-cost=4 "${@:3}"
-  ctl role add root
+  as_client role add root
   for user in root etcd-client; do
-    ctl user add "$user" --interactive=false <<<"$QUORATE_VAR_password"
-    ctl user grant-role "$user" root
+    as_client user add "$user" --interactive=false <<<"$QUORATE_VAR_password"
+    as_client user grant-role "$user" root
   done
-  ctl auth enable
-  ctl put kept value
+  as_client auth enable
+  as_client put kept value
   use_lab_spec "$1" adopt 'release = "3.5.37"' 'soak = "0s"' 'settings_policy = "rewrite"'
   printf 'variable "password" {\n  type      = string\n  sensitive = true\n}\n' >"$SPEC/password.hcl"
   sed -i -e "/member \"h[^${2//[h ]/}]\"/d" -e '$i\  client {\n    user     = "root"\n    password = var.password\n  }' "$SPEC/cluster.hcl"
 }
 invocation() { on_host "$1" systemctl show -p InvocationID --value etcd; }
-assert_key() { assert_eq "$(ctl get kept --print-value-only)" value "the key"; }
+assert_key() { assert_eq "$(as_client get kept --print-value-only)" value "the key"; }
 
 log "restart"
 secured_cluster three "h1 h2 h3" --config file --set quota-backend-bytes=8000000
@@ -53,11 +50,11 @@ assert_leader_last defragment
 assert_key
 
 log "NOSPACE"
-for _ in {1..20}; do head -c 1000000 /dev/zero | tr '\0' x | ctl put filler >/dev/null 2>&1 || break; done
-assert_contains "$(ctl alarm list)" NOSPACE
+for _ in {1..20}; do head -c 1000000 /dev/zero | tr '\0' x | as_client put filler >/dev/null 2>&1 || break; done
+assert_contains "$(as_client alarm list)" NOSPACE
 run_expect 0 quorate defrag -compact -auto-approve
-assert_no_output alarms ctl alarm list
-ctl put probe value
+assert_no_output alarms as_client alarm list
+as_client put probe value
 
 for hosts in "h1" "h1 h2"; do
   log "allow_downtime on $hosts"

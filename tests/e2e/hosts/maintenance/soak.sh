@@ -31,7 +31,6 @@ next_day() {
   day=$((day + 1))
   later $((day * 86400 + ${1:-0} * 3600))
 }
-etcdctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$ENDPOINTS" "$@"; }
 boot_id() { on_host "$1" cat /proc/sys/kernel/random/boot_id; }
 is_active() { on_host "$1" "systemctl -q is-active etcd"; }
 # A host that was rebooted within a day is not rebooted again, so each request waits for the day after the next.
@@ -43,7 +42,7 @@ request_reboot() {
   on_host "$host" "$1touch /run/reboot-required"
 }
 is_rebooted() { [[ $(boot_id "$host" 2>/dev/null || echo "$booted") != "$booted" ]]; }
-is_in_service() { prints_nothing taken_out && etcdctl endpoint health; }
+is_in_service() { prints_nothing taken_out && lab_etcdctl endpoint health; }
 assert_left_alone() {
   await_round
   assert_eq "$(boot_id "$host"):$(taken_out)" "$booted:" "the boot ID of $host, and the members out of the balancer"
@@ -64,11 +63,11 @@ plain_reboot() {
   assert_fails 1 "a planned reboot was paged: $(<"$WORK/received")" paged member-running
   assert_fails 1 "a planned reboot was paged: $(<"$WORK/received")" paged host-reachable
 }
-is_small() { etcdctl put small x && etcdctl endpoint status -w json | jq -e 'all(.Status.dbSize < 4000000)'; }
+is_small() { lab_etcdctl put small x && lab_etcdctl endpoint status -w json | jq -e 'all(.Status.dbSize < 4000000)'; }
 defragmentation() {
   next_day
-  for _ in {1..8}; do head -c 1000000 /dev/zero | tr '\0' x | etcdctl put filler >/dev/null; done
-  etcdctl compact --physical "$(etcdctl put filler small -w json | jq .header.revision)" >/dev/null
+  for _ in {1..8}; do head -c 1000000 /dev/zero | tr '\0' x | lab_etcdctl put filler >/dev/null; done
+  lab_etcdctl compact --physical "$(lab_etcdctl put filler small -w json | jq .header.revision)" >/dev/null
   wait_for 180 "every database is small again" is_small
 }
 broken_hook() {

@@ -16,11 +16,10 @@ SPEC=$WORK/spec
 mkdir "$SPEC"
 run_expect 0 quorate import "-ssh-config=$LAB_DIR/ssh_config" "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz" 10.77.0.11
 
-ctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints https://10.77.0.13:2379 "${CURL_TLS[@]}" "$@"; }
 add_to_spec() { sed -i "\$i\\  $1" "$SPEC/cluster.hcl"; }
 add_to_spec 'rollout { soak = "0s" }'
-ctl put key value
-listed=$(ctl member list)
+host_etcdctl h3 put key value
+listed=$(host_etcdctl h3 member list)
 
 log "a peer certificate that the others reject"
 on_host h2 'cd /etc/etcd/pki && cp -a . /root/pki && openssl req -x509 -newkey rsa:2048 -nodes -keyout /root/key -out /root/crt \
@@ -33,7 +32,7 @@ log "a log file that the account cannot open"
 on_host h2 'mv /var/log/etcd/etcd.log /root/ && mkdir /var/log/etcd/etcd.log'
 run_expect 1 quorate apply -auto-approve -replace=h2
 assert_contains "$OUT$ERR" "h2 exits in a trial start"
-assert_eq "$(ctl member list)" "$listed" "the member list"
+assert_eq "$(host_etcdctl h3 member list)" "$listed" "the member list"
 on_host h2 'rmdir /var/log/etcd/etcd.log'
 
 log "a lost WAL leads to a replacement"
@@ -51,7 +50,7 @@ assert_contains "$OUT$ERR" 'unit = "etcd@h4.service"'
 sed -i 's/^  member "h4" {$/&\n    unit = "etcd@h4.service"/' "$SPEC/cluster.hcl"
 run_expect 0 quorate apply -auto-approve
 assert_contains "$(on_host h4 systemctl cat etcd@h4)" ProtectSystem=strict
-assert_eq "$(ctl get key --print-value-only)" value
+assert_eq "$(host_etcdctl h3 get key --print-value-only)" value
 
 log "a database that was moved aside without its WAL is not offered"
 for host in h1 h2 h3 h4; do on_host "$host" "systemctl stop etcd@$host && rm -r /var/lib/etcd/data/member /srv/wal/etcd"; done

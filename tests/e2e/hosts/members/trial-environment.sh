@@ -10,11 +10,10 @@
 start_lab 3 --tls
 lab_etcd 3.5.37 --user etcd --tls --config flags
 use_lab_spec adopted adopt 'release = "3.5.37"'
-ctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" "${CURL_TLS[@]}" --endpoints "https://10.77.0.1${1#h}:2379" "${@:2}"; }
 # drop_in HOST UNIT
 drop_in() { on_host "$1" "install -D -m 644 /dev/stdin /etc/systemd/system/$2.d/test.conf && systemctl daemon-reload"; }
 lose_data() { on_host "$1" 'systemctl stop etcd && rm -r /var/lib/etcd/member'; }
-ctl h1 put key value
+host_etcdctl h1 put key value
 
 log "a stopped member has neither directory"
 on_host h2 'install -m 600 /dev/stdin /etc/token.key' <<<secret
@@ -37,7 +36,7 @@ run_expect 0 quorate apply -auto-approve
 lose_data h2
 on_host h2 'test ! -e /run/etcd && test ! -e /run/credentials/etcd.service/key'
 run_expect 0 quorate apply -auto-approve -replace=h2
-assert_eq "$(ctl h2 get key --print-value-only)" value
+assert_eq "$(host_etcdctl h2 get key --print-value-only)" value
 
 log "a running member keeps its runtime directory through a trial"
 lose_data h1
@@ -54,4 +53,4 @@ drop_in h2 quorate-trial-.service <<<$'[Service]\nPrivateNetwork=no'
 run_expect 0 quorate recover -auto-approve
 assert_eq "$(trials_that_served)" 1 "copies that were started"
 assert_contains "$(on_host h2 "journalctl -u 'quorate-trial-*'")" status=97
-assert_eq "$(ctl h1 get key --print-value-only)" value
+assert_eq "$(host_etcdctl h1 get key --print-value-only)" value

@@ -11,27 +11,26 @@ start_lab 3
 lab_etcd 3.5.37 --config file --user etcd
 use_lab_spec adopted adopt 'release = "3.5.37"'
 
-ctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "http://10.77.0.1${1#h}:2379" "${@:2}"; }
 drop_in() { on_host "$1" "mkdir -p /etc/systemd/system/etcd.service.d && cat >/etc/systemd/system/etcd.service.d/test.conf && systemctl daemon-reload"; }
 lose_data() { on_host "$1" 'systemctl stop etcd && rm -r /var/lib/etcd'; }
 is_whole() {
   local host
   run_expect 0 quorate plan -detailed-exitcode
   for host in h1 h2 h3; do
-    assert_eq "$(ctl "$host" get key --print-value-only)" value "the key on $host"
+    assert_eq "$(host_etcdctl "$host" get key --print-value-only)" value "the key on $host"
     assert_no_output "leftovers" on_host "$host" 'find /run/systemd/system /var/lib -name "*quorate-trial*" -o -name "*quorate-joining*"'
   done
 }
-ctl h1 put key value
+host_etcdctl h1 put key value
 
 log "a member that would not start stays in the member list"
-listed=$(ctl h1 member list)
+listed=$(host_etcdctl h1 member list)
 lose_data h2
 printf '[Service]\nLimitFSIZE=1M\n' | drop_in h2
 run_expect 1 quorate apply -auto-approve -replace=h2
 assert_contains "$OUT$ERR" "h2 exits in a trial start"
 assert_contains "$OUT$ERR" "file too large"
-assert_eq "$(ctl h1 member list)" "$listed" "the member list"
+assert_eq "$(host_etcdctl h1 member list)" "$listed" "the member list"
 
 log "a start that fails after its trial is reported with etcd's fatal line"
 printf '[Service]\nRestart=always\nRestartSec=0\nStartLimitInterval=0\nExecStartPre=/bin/mkdir -p /var/lib/etcd/member/snap/db\n' | drop_in h2
@@ -66,6 +65,6 @@ assert_eq "$(on_host h1 systemctl is-enabled etcd) $(on_host h3 systemctl is-ena
 on_host h3 pidof etcd
 drop_in h1 </dev/null
 on_host h1 systemctl start etcd
-wait_for 20 "the old members have quorum again" ctl h3 get key
+wait_for 20 "the old members have quorum again" host_etcdctl h3 get key
 run_expect 0 quorate apply -auto-approve -replace=h2
 is_whole

@@ -13,7 +13,7 @@ start_lab 5
 lab_etcd 3.5.37 --hosts "h1 h2 h3" --config env
 use_lab_spec unlisted adopt 'release = "3.5.37"' 'soak = "0s"' 'verify = "hash"'
 members() {
-  "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints 10.77.0.12:2379 member list -w json |
+  etcdctl_at 10.77.0.12:2379 member list -w json |
     jq -r '.members[] | "\(.name)@\(.peerURLs[0][-7:-5])"' | sort | xargs
 }
 

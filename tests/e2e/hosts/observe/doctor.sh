@@ -19,12 +19,11 @@ SPEC=$WORK/spec
 mkdir "$SPEC"
 run_expect 0 quorate import "-ssh-config=$LAB_DIR/ssh_config" "-release=file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz" 10.77.0.11
 
-ctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$ENDPOINTS" "$@"; }
 leader() { quorate status -json | jq -r .status.leader || true; }
 lead() {
   local id
-  id=$(ctl member list | awk -F', ' -v name="$1" '$3 == name { print $1 }')
-  wait_for 60 "$1 leads" ctl move-leader "$id"
+  id=$(lab_etcdctl member list | awk -F', ' -v name="$1" '$3 == name { print $1 }')
+  wait_for 60 "$1 leads" lab_etcdctl move-leader "$id"
 }
 has_cause() { [[ $(quorate status -json | jq -r '.status.causes[] | "\(.kind) \(.members | join(" "))"') == "$1" ]]; }
 # found CHECK: prints the members of each such finding in the last report.
@@ -60,7 +59,7 @@ wait_for 60 "the cluster is healthy" quorate status
 
 log "a slow disk and a busy key"
 head -c 500000 /dev/zero | tr '\0' x >"$WORK/value"
-for _ in {1..30}; do ctl put /jobs/queue/state <"$WORK/value" >/dev/null; done
+for _ in {1..30}; do lab_etcdctl put /jobs/queue/state <"$WORK/value" >/dev/null; done
 slow_disk h3 60ms
 start_writer load "$ENDPOINTS" --api v3 --workers 1 --interval-ms 50
 run_expect 2 quorate doctor -json
@@ -70,7 +69,7 @@ assert_eq "$(json "$WORK/OUT" '[.doctor.findings[] | select(.check == "wal-fsync
 assert_contains "$(json "$WORK/OUT" '.doctor.findings[] | select(.check == "busy-key").summary')" /jobs/queue/state
 
 log "a leader whose disk stalls"
-has_lost_the_lead() { ctl --command-timeout=1s put tick x >/dev/null 2>&1 || true; [[ $(leader) == h[12] ]]; }
+has_lost_the_lead() { lab_etcdctl --command-timeout=1s put tick x >/dev/null 2>&1 || true; [[ $(leader) == h[12] ]]; }
 for _ in 1 2 3; do
   lead h3
   slow_disk h3 4s

@@ -14,13 +14,11 @@ is_not_forced() {
   local unit
   unit=$(on_host "$1" 'systemctl show -p ExecStart etcd && systemctl cat etcd') && [[ $unit != *force-new-cluster* ]]
 }
-ctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" "${CTL[@]}" "$@"; }
 
 log "a created cluster, with the controller killed during the forced start"
 use_lab_spec created create 'release = "3.5.37"'
 run_expect 0 quorate apply -auto-approve
-CTL=(--endpoints http://10.77.0.12:2379)
-ctl put key created
+host_etcdctl h2 put key created
 lose_data h1
 lose_data h3
 in_background recover -auto-approve
@@ -33,7 +31,7 @@ wait_for 20 "the option is gone from the unit" is_not_forced h2
 run_expect 0 quorate recover -auto-approve
 note_done "created: "
 run_expect 0 quorate plan -detailed-exitcode
-assert_eq "$(ctl get key --print-value-only)" created
+assert_eq "$(host_etcdctl h2 get key --print-value-only)" created
 for host in h1 h2 h3; do
   on_host "$host" 'systemctl --quiet disable --now etcd.service
     rm -rf /etc/systemd/system/etcd.service* /var/lib/etcd* /usr/local/bin/etcd*; systemctl daemon-reload'
@@ -42,8 +40,7 @@ done
 log "an adopted cluster with a config file and TLS, whose survivor is stopped"
 lab_etcd 3.5.37 --config file --tls --user etcd --hosts "h1 h2 h3"
 use_lab_spec adopted adopt 'release = "3.5.37"' 'settings_policy = "rewrite"'
-CTL=(--endpoints https://10.77.0.11:2379 "${CURL_TLS[@]}")
-ctl put key adopted
+host_etcdctl h1 put key adopted
 lose_data h2
 on_host h1 systemctl stop etcd
 on_host h3 systemctl stop etcd
@@ -63,8 +60,8 @@ run_expect 1 quorate recover -auto-approve
 assert_contains "$OUT$ERR" "-lost=h2 -lost=h3"
 run_expect 0 quorate recover -lost=h2 -lost=h3 -auto-approve
 assert_contains "$OUT" "it is not added back"
-assert_eq "$(ctl member list | awk -F', ' '{ print $3, $4 }' | sort | xargs)" "h1 https://10.77.0.11:2380 h3 https://10.77.0.14:2380"
-assert_eq "$(ctl get key --print-value-only)" adopted
+assert_eq "$(host_etcdctl h1 member list | awk -F', ' '{ print $3, $4 }' | sort | xargs)" "h1 https://10.77.0.11:2380 h3 https://10.77.0.14:2380"
+assert_eq "$(host_etcdctl h1 get key --print-value-only)" adopted
 assert_contains "$(on_host h1 'cat /etc/etcd/*.y*ml')" "h1=https://10.77.0.11:2380,h3=https://10.77.0.14:2380"
 sed -i 's/member "h2" .*/member "h2" {\n    address = "10.77.0.12"\n    state   = "absent"\n  }/' "$SPEC"/*.hcl
 run_expect 0 quorate plan -detailed-exitcode

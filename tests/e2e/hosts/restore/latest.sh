@@ -15,8 +15,8 @@ start_lab 3 --tls
 lab_etcd 3.5.37 --tls
 export QUORATE_VAR_etcd_password=lab-password
 login=()
-ctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$ENDPOINTS" "${CURL_TLS[@]}" "${login[@]}" "$@"; }
-revision() { ctl get x -w json | jq .header.revision; }
+as_root() { lab_etcdctl "${login[@]}" "$@"; }
+revision() { as_root get x -w json | jq .header.revision; }
 SPEC=$WORK/spec
 mkdir "$SPEC"
 run_expect 0 quorate import "-ssh-config=$LAB_DIR/ssh_config" -etcd-user=root \
@@ -41,26 +41,26 @@ stop_writer load 3
 run_expect 0 quorate restore -to-time=latest -auto-approve
 restored=$(revision)
 assert_at_most "$safe" "$restored" "the revision of two seconds before the end"
-ctl get '' --from-key --keys-only | sort -u >"$WORK/restored"
+as_root get '' --from-key --keys-only | sort -u >"$WORK/restored"
 lost=$(awk -v last="$restored" '$2 <= last { print $1 }' "$WORK/acknowledged" | sort | comm -23 - "$WORK/restored")
 assert_empty "$lost" "lost keys"
 echo "note: $(awk -v last="$restored" '$2 > last' "$WORK/acknowledged" | wc -l) writes are missing, of $(awk -v safe="$safe" '$2 > safe' "$WORK/acknowledged" | wc -l) in the last two seconds"
 
 log "with authentication"
 log_reaches "$restored" 2
-ctl user add "root:$QUORATE_VAR_etcd_password" && ctl user grant-role root root && ctl auth enable
+as_root user add "root:$QUORATE_VAR_etcd_password" && as_root user grant-role root root && as_root auth enable
 login=(--user "root:$QUORATE_VAR_etcd_password")
 wait_for 120 "a base with the user" has_ranges '.[1].bases | length > 1'
-ctl put /app/key value
+as_root put /app/key value
 before=$(revision)
-ctl del /app/key
+as_root del /app/key
 run_expect 0 quorate restart -auto-approve
 log_reaches "$(revision)" 2
-ctl compact "$(revision)"
+as_root compact "$(revision)"
 "$TESTS/lab/power" h1 off
-wait_for 60 "the others have a leader" ctl put /other value
+wait_for 60 "the others have a leader" as_root put /other value
 run_expect 0 quorate restore -prefix=/app/ "-to-revision=$before" -auto-approve
-assert_eq "$(ctl get /app/key --print-value-only)" value "the restored key"
+assert_eq "$(as_root get /app/key --print-value-only)" value "the restored key"
 run_expect 0 quorate backup
 log_reaches "$(revision)" 2
 stop_service

@@ -15,8 +15,7 @@
 # shellcheck source=tests/support/charts.sh
 . "$TESTS/support/charts.sh"
 
-ctl() { pod_etcdctl kv-0 "$@"; }
-head_revision() { ctl get x -w json | jq .header.revision; }
+head_revision() { pod_etcdctl kv-0 get x -w json | jq .header.revision; }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
 start_kubernetes 3.6.18
@@ -32,7 +31,7 @@ kubectl delete statefulset/solo secret/kv-password rolebinding/quorate-changes
 
 create_statefulset kv https "$WITH_PASSWORD"
 enable_login
-ctl put /app/config original
+pod_etcdctl kv-0 put /app/config original
 
 log "import"
 import_statefulset kv -context=kubernetes-admin@kubernetes
@@ -59,25 +58,25 @@ rest_only_in_full_suite
 
 log "a backup, and a restore of keys"
 run_expect 0 quorate backup
-ctl del /app/config
+pod_etcdctl kv-0 del /app/config
 run_expect 0 quorate restore -prefix=/app/ -auto-approve "$(quorate backup list -json | jq -r '.backups[-1].id')"
-assert_eq "$(ctl get --print-value-only /app/config)" original "the restored key"
+assert_eq "$(pod_etcdctl kv-0 get --print-value-only /app/config)" original "the restored key"
 
 log "doctor and defrag"
 assert_contains "$(quorate doctor -for=2s || true)" "if node h1 fails"
-head -c 1000000 /dev/zero | tr '\0' x | ctl put large
-ctl del large
-ctl compact --physical "$(head_revision)"
+head -c 1000000 /dev/zero | tr '\0' x | pod_etcdctl kv-0 put large
+pod_etcdctl kv-0 del large
+pod_etcdctl kv-0 compact --physical "$(head_revision)"
 run_expect 0 quorate defrag -auto-approve
-assert_at_most "$(ctl endpoint status --cluster -w json | jq '[.[].Status.dbSize] | max')" 500000 "the largest database"
+assert_at_most "$(pod_etcdctl kv-0 endpoint status --cluster -w json | jq '[.[].Status.dbSize] | max')" 500000 "the largest database"
 
 log "the change log continues while each pod is replaced"
 start_service follower -follow
 log_reaches "$(head_revision)"
 for pod in kv-0 kv-1 kv-2; do
   kubectl delete pod "$pod"
-  wait_for 120 "$pod is back" ctl endpoint health --cluster
-  ctl put "/after/$pod" yes
+  wait_for 120 "$pod is back" pod_etcdctl kv-0 endpoint health --cluster
+  pod_etcdctl kv-0 put "/after/$pod" yes
 done
 log_reaches "$(head_revision)"
 stop_service

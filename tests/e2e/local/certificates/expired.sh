@@ -16,11 +16,11 @@ declare_ca ca
 run_expect 0 quorate cert client app
 converge
 cp "$SPEC"/{ca,both}.pem
-ctl() {
-  "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$ENDPOINTS" --command-timeout 30s --dial-timeout 30s \
+as_app() {
+  lab_etcdctl --command-timeout 30s --dial-timeout 30s \
     --cacert "$SPEC/both.pem" --cert "$SPEC/app.pem" --key "$SPEC/app-key.pem" "$@"
 }
-ctl put kept value
+as_app put kept value
 
 # Gives all members expired certificates, and restarts two of them so that they cannot reconnect.
 expire() {
@@ -42,7 +42,7 @@ converge
 assert_contains "$APPLIED" certificates-expired
 assert_eq "$(pid_of m3)" "$before" "the process of m3"
 assert_served_by ca
-assert_eq "$(ctl get kept --print-value-only)" value "the key"
+assert_eq "$(as_app get kept --print-value-only)" value "the key"
 
 log "with a new CA, all members are stopped"
 expire
@@ -54,4 +54,4 @@ kill_at outcome certificates apply
 converge
 assert_served_by new-ca
 cp "$SPEC"/{new-ca,both}.pem
-assert_eq "$(ctl get kept --print-value-only)" value "the key"
+assert_eq "$(as_app get kept --print-value-only)" value "the key"

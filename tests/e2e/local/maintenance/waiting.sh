@@ -21,7 +21,7 @@ log "a member that has received a snapshot is no witness"
 use_process_spec witness 'release = "3.5.37"' 'soak = "0s"' 'verify = "hash"' 'settings = { snapshot-count = 100 }'
 run_expect 0 quorate apply -auto-approve
 declare_blocks <<<'maintenance { replace_damaged = true }'
-etcdctl_of() { "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$(endpoint "$1")" "${@:2}"; }
+etcdctl_of() { etcdctl_at "$(endpoint "$1")" "${@:2}"; }
 value_on() { etcdctl_of "$1" get /balance --print-value-only; }
 write_many() { "$BUILD/examples/load" fill "$(endpoint m1)" --prefix=/pad/ "--keys=$1" --value-size=1 --batch=1 --workers=32 >/dev/null; }
 m1_etcdctl put /balance RIGHT-VALUE >/dev/null

@@ -87,7 +87,7 @@ revision=$(etcdctl3 del last -w json | jq .header.revision)
 etcdctl3 compact --physical "$revision" >/dev/null
 v3=$(own_v3 m1) file="$WORK/saved by hand/etcd.db"
 mkdir "${file%/*}"
-"$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$(endpoint m1)" snapshot save "$file" >/dev/null 2>&1
+etcdctl_at "$(endpoint m1)" snapshot save "$file" >/dev/null 2>&1
 run_expect 0 "$QUORATE" -chdir="${file%/*}" backup verify etcd.db
 write_after_v3
 in_background restore -auto-approve -var release=3.5.37 -bump-revision=1000 "$file"

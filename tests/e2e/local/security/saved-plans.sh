@@ -57,7 +57,7 @@ log "what the comparison leaves out has no effect, and a new leader is no differ
 forge reviewed.plan ".state_dir = \"$WORK/elsewhere\""
 leader=$(for member in m1 m2 m3; do curl -fsS "$(endpoint "$member")/metrics" | sed -n "s/^etcd_server_is_leader 1$/$member/p"; done)
 heir=$(m1_etcdctl member list | awk -F', ' -v leader="$leader" '$3 != leader { id = $1 } END { print id }')
-ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$(endpoint "$leader")" move-leader "$heir"
+etcdctl_at "$(endpoint "$leader")" move-leader "$heir"
 run_expect 0 briefly apply -check-spec -json "$WORK/forged.plan"
 assert_eq "$(snapshot_count)" 5000 "the option of m1"
 assert_no_file "$WORK/elsewhere"

@@ -7,8 +7,8 @@
 # shellcheck source=tests/support/lib.sh
 . "$TESTS/support/lib.sh"
 
-etcdctl() { ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$(endpoints)" "$@"; }
-serves() { ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$(endpoint "$1")" get x --consistency=s >/dev/null 2>&1; }
+etcdctl() { etcdctl_at "$(endpoints)" "$@"; }
+serves() { etcdctl_at "$(endpoint "$1")" get x --consistency=s >/dev/null 2>&1; }
 reports_healthy() { quorate status -var release=3.5.37 >"$WORK/status" 2>&1; }
 
 http_ports() {

@@ -12,7 +12,7 @@
 
 # m3 never moves, so all requests go to it.
 misdirect() {
-  "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$(endpoint m3)" \
+  etcdctl_at "$(endpoint m3)" \
     member update "$(id_of "$1" m3)" --peer-urls="http://localhost:$unused_port"
 }
 

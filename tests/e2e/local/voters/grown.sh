@@ -49,7 +49,7 @@ kill_member m5
 run_expect 0 quorate restart -correct-voters -auto-approve
 run_expect 0 quorate apply -auto-approve
 for member in m1 m2 m3 m4 m5; do
-  value=$("$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$(endpoint "$member")" get written --print-value-only)
+  value=$(etcdctl_at "$(endpoint "$member")" get written --print-value-only)
   assert_eq "$value" by-two "the value on $member"
 done
 assert_raft_has_listed_voters
