@@ -1,6 +1,6 @@
 # shellcheck shell=bash
-# Shared helpers for the test scripts: paths, assertions, waiting, cleanup and the writer client. Sourced by
-# tests/e2e/local/*/*.sh, tests/e2e/hosts/*/*.sh and the benchmarks. Each script is one test with its own directory, $WORK.
+# Shared helpers for the test scripts: paths, assertions, waiting, cleanup and the writer client. Most scripts
+# get it through tests/prelude.sh. Each script is one test with its own directory, $WORK.
 
 set -euo pipefail
 
@@ -68,7 +68,6 @@ sample_every() {
 
 need_root() { [[ $(id -u) == 0 ]] || skip "needs root"; }
 
-# shellcheck source=tests/assertions.sh
 . "$TESTS/assertions.sh"
 
 # run_expect STATUS CMD...: runs CMD and checks its exit status. Stores stdout in $OUT and stderr in $ERR, and in files

@@ -6,14 +6,10 @@
 #
 # Prints a table of the median times for KEYS and for ten times as many, and their ratio.
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../prelude.sh"
 
 keys=${1:-20000} rounds=${2:-3} versions=("${@:3}")
 [[ ${#versions[@]} -gt 0 ]] || versions=(3.1.20 3.6.14)
-# shellcheck source=tests/bench/lib.sh
 . "$TESTS/bench/lib.sh"
 etcdctl=(env ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.2.32)/etcdctl" --command-timeout 30s --dial-timeout 30s)
 declare -A took stall

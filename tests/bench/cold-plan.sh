@@ -7,14 +7,10 @@
 # The cluster has been running for a while, and quorate has observed it once, so its file cache is warm.
 set -euo pipefail
 QUORATE_PROFILE=release
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../prelude.sh"
 
 rounds=${1:-21}
 need_root
-# shellcheck source=tests/bench/lib.sh
 . "$TESTS/bench/lib.sh"
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.33 3.6.14 >/dev/null
 start_lab 3

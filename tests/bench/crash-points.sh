@@ -15,14 +15,8 @@
 #
 # `sample` is for tests/run. The simulator tries every point, so this takes every eleventh, from one that QUORATE_TEST_SEED
 # chooses, unless the suite is exhaustive. The number is prime, so that it does not hit the same point of each member.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/restore.sh
-. "$TESTS/support/restore.sh"
-# shellcheck source=tests/support/rollback.sh
-. "$TESTS/support/rollback.sh"
+. "$(dirname "$0")/../prelude.sh"
+use_support restore rollback
 
 what=${1:-upgrade} first=${2:-1} step=${3:-1}
 if [[ $first == sample ]]; then

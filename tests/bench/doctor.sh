@@ -5,15 +5,10 @@
 #
 # The time is that of the whole command, which also verifies the snapshot's checksum and observes the cluster twice.
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
+. "$(dirname "$0")/../prelude.sh"
+use_support members
 
 keys=${1:-1000000} rounds=${2:-3}
-# shellcheck source=tests/bench/lib.sh
 . "$TESTS/bench/lib.sh"
 [[ -x /usr/bin/time ]] || fail "needs GNU time"
 

@@ -9,16 +9,11 @@
 # directory, and shares its state in S3 with an earlier one. Prints each run, then the medians. Needs root.
 set -euo pipefail
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/s3.sh
-. "$TESTS/support/s3.sh"
+. "$(dirname "$0")/../prelude.sh"
+use_support s3
 
 clusters=${1:-100} parallelism=${2:-10} runs=${3:-9} sweeps=${4:-first later fresh} version=3.5.33
 need_root
-# shellcheck source=tests/bench/lib.sh
 . "$TESTS/bench/lib.sh"
 # With the default ciphers, whichever build is measured.
 QUORATE_PROFILE=release start_lab 3

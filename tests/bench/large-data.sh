@@ -7,13 +7,9 @@
 # The size must not cause a failure: waits may be long, and are reported. Prints the duration of each effect. Needs
 # about twelve times the data size in TMPDIR.
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../prelude.sh"
 
 megabytes=${1:-1024}
-# shellcheck source=tests/bench/lib.sh
 . "$TESTS/bench/lib.sh"
 
 fill() {

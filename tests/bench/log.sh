@@ -5,19 +5,10 @@
 #
 # The replay is a whole command that also writes the snapshot, reads it again for one key, and observes the cluster.
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/recover.sh
-. "$TESTS/support/recover.sh"
-# shellcheck source=tests/support/follow.sh
-. "$TESTS/support/follow.sh"
+. "$(dirname "$0")/../prelude.sh"
+use_support members recover follow
 
 changes=${1:-1000000} rounds=${2:-3}
-# shellcheck source=tests/bench/lib.sh
 . "$TESTS/bench/lib.sh"
 [[ -x /usr/bin/time ]] || fail "needs GNU time"
 

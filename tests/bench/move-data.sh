@@ -5,17 +5,9 @@
 #
 # Needs root for the lab, and ten times the data on disk.
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/moves.sh
-. "$TESTS/support/moves.sh"
-# shellcheck source=tests/bench/lib.sh
+. "$(dirname "$0")/../prelude.sh"
+use_support containers moves
 . "$TESTS/bench/lib.sh"
-# shellcheck source=tests/bench/data.sh
 . "$TESTS/bench/data.sh"
 
 rounds=${1:-3}

@@ -9,16 +9,12 @@
 # etcd's wait for the cluster version, raft no-ops, backup and the rest, and the longest write stall. Ends with the
 # medians.
 QUORATE_PROFILE=release
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../prelude.sh"
 
 runs=${1:-5} from=${2:-3.4.23} to=${3:-3.7.1}
 api=v3 more=()
 if [[ $from == 2.* ]]; then api=v2 more=('v2_settle = "0s"' 'settings_policy = "rewrite"' 'via = { "3.4" = "3.4.23" }'); fi
 need_root
-# shellcheck source=tests/bench/lib.sh
 . "$TESTS/bench/lib.sh"
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.2.5 2.3.8 3.0.17 3.1.20 3.2.32 3.3.27 3.4.23 3.5.33 3.6.14 3.7.1
 start_lab 3

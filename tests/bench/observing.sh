@@ -6,19 +6,10 @@
 # Three members have that many keys of 600 bytes, and three tenths as many revisions of history. A client writes 50 times a
 # second through each member. Set TMPDIR to choose the disk, and KINDS to measure only some, such as "status plan".
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/recover.sh
-. "$TESTS/support/recover.sh"
-# shellcheck source=tests/support/follow.sh
-. "$TESTS/support/follow.sh"
+. "$(dirname "$0")/../prelude.sh"
+use_support members recover follow
 
 keys=${1:-1000000} rounds=${2:-3} version=${VERSION:-3.5.33}
-# shellcheck source=tests/bench/lib.sh
 . "$TESTS/bench/lib.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" "$version"

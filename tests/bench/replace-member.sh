@@ -7,14 +7,10 @@
 # default. Prints each run, then the medians. Quorate's time is without its trial start, which has a column. Needs root for the lab.
 set -euo pipefail
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../prelude.sh"
 
 runs=${1:-9} version=${2:-3.5.33} megabytes=${3:-40} tls=("${@:4}")
 need_root
-# shellcheck source=tests/bench/lib.sh
 . "$TESTS/bench/lib.sh"
 "$TESTS/fixtures/release-dir" "$RELEASES" "$version" >/dev/null
 start_lab 3 "${tls[@]}"

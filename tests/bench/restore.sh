@@ -8,19 +8,9 @@
 # memory in MB, and the seconds of the run beside the plan's estimate. Needs root, and twelve times the data on disk.
 # SNAPSHOT=FILE restores that file instead of generated data.
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/store.sh
-. "$TESTS/support/store.sh"
-# shellcheck source=tests/support/follow.sh
-. "$TESTS/support/follow.sh"
-# shellcheck source=tests/bench/lib.sh
+. "$(dirname "$0")/../prelude.sh"
+use_support containers store follow
 . "$TESTS/bench/lib.sh"
-# shellcheck source=tests/bench/data.sh
 . "$TESTS/bench/data.sh"
 
 rounds=${1:-3}

@@ -7,16 +7,11 @@
 #
 # Prints one line per run, and the median. Needs root for the lab.
 QUORATE_PROFILE=release
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/faults.sh
-. "$TESTS/support/faults.sh"
+. "$(dirname "$0")/../prelude.sh"
+use_support faults
 
 runs=${1:-7}
 need_root
-# shellcheck source=tests/bench/lib.sh
 . "$TESTS/bench/lib.sh"
 
 http_get() { "${IN_NET[@]}" curl -fsS -m 1 "http://10.77.0.1${1#h}:2379/$2" 2>/dev/null; }

@@ -6,15 +6,10 @@
 #
 # The figure is the quorate process's own high-water mark. A test restore would run in a separate etcd, and is skipped.
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/store.sh
-. "$TESTS/support/store.sh"
+. "$(dirname "$0")/../prelude.sh"
+use_support store
 
 megabytes=${1:-1024} version=3.6.14
-# shellcheck source=tests/bench/lib.sh
 . "$TESTS/bench/lib.sh"
 
 # measure LABEL ARG...: runs quorate, and prints a row of the table.

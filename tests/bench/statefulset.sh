@@ -11,18 +11,11 @@
 # real-time priority under both tools, which stands in for nodes that have processors to spare.
 set -euo pipefail
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/statefulset.sh
-. "$TESTS/support/statefulset.sh"
+. "$(dirname "$0")/../prelude.sh"
+use_support containers statefulset
 
 rounds=${1:-3} delay=${2:-10} period=${3:-5}
 need_root
-# shellcheck source=tests/bench/lib.sh
 . "$TESTS/bench/lib.sh"
 
 by_kubectl() {

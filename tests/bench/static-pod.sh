@@ -8,16 +8,11 @@
 # which a member did not answer a health check, sent every 50 ms. Prints each figure, then the medians. Needs root for the lab.
 set -euo pipefail
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
+. "$(dirname "$0")/../prelude.sh"
+use_support containers
 
 rounds=${1:-5} soak=${2:-} current=3.5.16 other=3.5.33
 need_root
-# shellcheck source=tests/bench/lib.sh
 . "$TESTS/bench/lib.sh"
 
 ask() { "${IN_NET[@]}" curl -fsS -m 2 "${CURL_TLS[@]}" "https://10.77.0.1${1#h}:2379/$2"; }

@@ -3,7 +3,7 @@
 # runs all the commands of a page or section (see page_text), in order, and passes each to page_shows. QUORATE_WRITE_PAGES=1
 # rewrites the output instead of comparing it. Source it after tests/lib.sh.
 
-declare -A commands_shown=()
+declare -gA commands_shown=()
 
 # Sets $SHORT to a new directory whose path has a fixed length, because the layout of a plan depends on its paths.
 make_short_dir() {

@@ -8,9 +8,7 @@
 #   store_keys BUCKET
 #   use_shared_state [LINE...]
 #   with_wrong_secret CMD...
-# shellcheck source=tests/support/s3.sh
 . "$TESTS/support/s3.sh"
-# shellcheck source=tests/support/azure.sh
 . "$TESTS/support/azure.sh"
 
 case ${STORE_KIND:-s3} in

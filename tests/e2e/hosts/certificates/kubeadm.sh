@@ -2,14 +2,8 @@
 # Rotates the etcd CA of a one-node Kubernetes, and checks that the API server and `kubeadm upgrade` still work.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/pods.sh
-. "$TESTS/support/pods.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support pods certificates
 
 pki=/etc/kubernetes/pki/etcd
 apiserver=/etc/kubernetes/manifests/kube-apiserver.yaml

@@ -2,12 +2,8 @@
 # Adopts systemd members that have one CA for clients and another for peers. A spec with one CA is refused, and the
 # suggested block renews the peer certificates with theirs.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support certificates
 
 pki=/etc/etcd/pki
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37

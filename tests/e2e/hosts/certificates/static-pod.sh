@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # Renews the certificates of kubeadm static pods with the CA on their hosts, and rotates that CA, under the writer.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/pods.sh
-. "$TESTS/support/pods.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support pods certificates
 
 start_lab 3 --containers
 lab_install static-pods 3.6.18

@@ -2,14 +2,8 @@
 # Renews certificates and rotates the CA of adopted systemd members under the writer. Then adds a member, and creates a
 # cluster, with issued certificates.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/lab-members.sh
-. "$TESTS/support/lab-members.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support lab-members certificates
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 PKI_DAYS=365 start_lab 4 --tls

@@ -2,14 +2,8 @@
 # Runs every command on members that only `docker run` or `podman run` has started.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/container-life.sh
-. "$TESTS/support/container-life.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers container-life
 
 start_lab 3 --containers
 lab_install containers 3.5.37 bare-docker,bare-podman,bare-docker --preload 3.6.18 --set enable-v2=false

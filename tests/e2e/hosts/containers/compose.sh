@@ -3,14 +3,8 @@
 # host's network and an environment map on the third. One host has its own project name and another service.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/container-life.sh
-. "$TESTS/support/container-life.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers container-life
 
 start_lab 3 --containers
 lab_install containers 3.5.37 compose,compose,compose-env --set enable-v2=false

@@ -2,14 +2,8 @@
 # Imports a Docker cluster in kubespray's layout, and upgrades it from preloaded images under a writing client. Only the
 # image's tag and an option that 3.6 drops change on the hosts.
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers pages
 
 start_lab 3 --containers
 lab_install containers 3.5.37 kubespray --preload 3.6.18 --set enable-v2=false

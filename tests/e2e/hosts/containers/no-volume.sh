@@ -1,11 +1,7 @@
 #!/usr/bin/env bash
 # A member whose data is on no volume is imported and backed up, but never restarted.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 1 --containers

@@ -3,12 +3,8 @@
 # published port and share their image through an anchor. Other files have a member next to its application, and a start script.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers
 
 start_lab 1 --containers
 install_engines 3.5.37 3.6.18 pause

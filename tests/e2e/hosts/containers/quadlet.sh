@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # Imports, upgrades and restarts a member whose unit Quadlet generates.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers
 
 start_lab 1 --containers
 lab_install containers 3.5.37 quadlet --preload 3.6.18 --set enable-v2=false

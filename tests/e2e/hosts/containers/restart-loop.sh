@@ -2,12 +2,8 @@
 # A container whose etcd crashes at every start stays down after Quorate's stop, whenever in the loop that stop arrives.
 # `status` names the cause at any moment of the loop, however long the log has grown.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers
 
 start_lab 2 --containers
 lab_install containers 3.5.37 bare-podman,bare-docker

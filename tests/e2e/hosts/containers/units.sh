@@ -3,14 +3,8 @@
 # other paths in the container, and with podman.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/container-life.sh
-. "$TESTS/support/container-life.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers container-life
 
 start_lab 3 --tls --containers
 lab_install containers 3.5.37 kubespray,docker,podman --tls --set enable-v2=false

@@ -2,10 +2,7 @@
 # Creates a cluster of systemd units on empty hosts. The full suite upgrades it by one minor version, and checks that
 # creation is refused on hosts with traces of an existing member.
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # Removes everything that quorate or the test put on a host.
 clear_host() {

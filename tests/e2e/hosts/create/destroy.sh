@@ -1,10 +1,7 @@
 #!/usr/bin/env bash
 # Destroys a systemd cluster, one of whose data directories is a mount point. Then creates it again, restores and cleans it.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 3

@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # Creates, upgrades, destroys and restores a cluster with TLS: as static pods, or in containers of Docker or podman.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/rebuild.sh
-. "$TESTS/support/rebuild.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers rebuild
 
 start_lab 3 --containers
 "$TESTS/lab/registry" 3.5.37 3.6.18

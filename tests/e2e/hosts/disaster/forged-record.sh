@@ -2,14 +2,8 @@
 # A setup record that was added to the store is ignored if it is unsigned or dated in the future. Otherwise the plan of a
 # rebuild names its files, and says that nothing proves it.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/rebuild.sh
-. "$TESTS/support/rebuild.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers rebuild
 
 # forge_record TIME: replaces the renewed record by a plain one with one more file.
 forge_record() {

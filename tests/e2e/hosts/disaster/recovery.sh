@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # The members that a recovery has lost return without a route to the survivor, and serve as a second cluster.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers
 
 ask() { ENDPOINTS=http://10.77.0.1$1:2379 lab_etcdctl "${@:2}"; }
 power_lost_hosts() { for host in h2 h3; do "$TESTS/lab/power" "$host" "$1"; done; }

@@ -2,14 +2,8 @@
 # An imported cluster with TLS gets another CA after its last backup. A drill and a rebuild install what holds now, also
 # after a failed attempt.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/rebuild.sh
-. "$TESTS/support/rebuild.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers rebuild
 
 # check_out NAME HOST: sets $SPEC to a copy of production's spec, in which only the member's address is edited.
 check_out() {

@@ -2,12 +2,8 @@
 # Upgrades 3.5 to 3.6 under a writing client. The controller vanishes between a swap and the start, and the next run loses its
 # link. The full suite does both at each member's stop.
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/link.sh
-. "$TESTS/support/link.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support link
 
 version_of() { "${IN_NET[@]}" curl -fsS -m 2 "http://10.77.0.1${1#h}:2379/version" | text_field etcdserver; }
 options_of() { on_host "$1" cat /etc/default/etcd; }

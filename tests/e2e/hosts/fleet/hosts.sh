@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # Clusters on different hosts are changed at the same time. Two that reach one host under different names are not.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/fleet.sh
-. "$TESTS/support/fleet.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support fleet
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20
 start_lab 2

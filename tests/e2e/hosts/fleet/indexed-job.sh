@@ -2,14 +2,8 @@
 # Runs examples/fleet on a one-node Kubernetes: the Indexed Job sweeps two real clusters and one that is down, stores its
 # results in S3, and `drift -collect` merges them. The image is a release's, with this build of quorate.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/fleet.sh
-. "$TESTS/support/fleet.sh"
-# shellcheck source=tests/support/s3.sh
-. "$TESTS/support/s3.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support fleet s3
 
 IMAGE=$(sed -n 's/^ *image: //p' "$REPO/examples/fleet/job.yaml")
 start_lab 3 --containers

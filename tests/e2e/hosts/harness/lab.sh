@@ -4,8 +4,7 @@
 # The other scripts depend on the same things.
 # suite: exhaustive
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 boots_three_hosts() {
   start_lab 3 --tls

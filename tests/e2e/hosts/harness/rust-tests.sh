@@ -3,8 +3,7 @@
 # masked.
 # suite: full
 set -euo pipefail
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 mkdir "$WORK/etcd"
 for version in 3.1.20 3.2.32; do

@@ -2,14 +2,8 @@
 # Under enforcing SELinux, a member keeps its domain and its labels, also after a relabeling.
 # suite: exhaustive
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/moves.sh
-. "$TESTS/support/moves.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers moves
 
 guest() { ssh -F "$WORK/ssh_config" vm "$@"; }
 

@@ -3,10 +3,7 @@
 # has its own small disk. The plan detects what will not fit, and the reason for a failed start is read from the log
 # file.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 ON_START='echo "2026-01-02 03:04:05.678901 E | odd: nobody expects this" >&2'
 # Stops systemd from starting 3.2 while /etc/no-3.2 exists.

@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # Runs the playbook of docs/how-to/hooks.md with Ansible, which reboots the lab's hosts under a writing client.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance
 
 start_lab 3
 command -v ansible-playbook >/dev/null || skip_for_now "needs ansible-core"

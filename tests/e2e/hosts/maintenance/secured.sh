@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # Runs restart, defrag and allow_downtime on adopted systemd members with TLS and authentication.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/lab-members.sh
-. "$TESTS/support/lab-members.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance lab-members
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
 start_lab 3 --tls

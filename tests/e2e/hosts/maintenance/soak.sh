@@ -2,14 +2,8 @@
 # Runs the service of `maintain` through 60 simulated days, with seeded faults, kills, failing hooks and people at work.
 # suite: full
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/unattended.sh
-. "$TESTS/support/unattended.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance unattended
 
 DAYS=${DAYS:-60}
 RANDOM=${QUORATE_TEST_SEED:-1}

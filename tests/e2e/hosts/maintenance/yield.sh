@@ -2,14 +2,8 @@
 # An unattended reboot yields to package managers, inhibitors and people, and a second fault during it is paged.
 # suite: full
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/unattended.sh
-. "$TESTS/support/unattended.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance unattended
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 3

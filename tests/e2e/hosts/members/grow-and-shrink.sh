@@ -2,12 +2,8 @@
 # Takes an adopted cluster from 3 to 5 to 3 members and replaces one, under a writing client. New members get the
 # layout of the existing ones.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/lab-members.sh
-. "$TESTS/support/lab-members.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support lab-members
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 5

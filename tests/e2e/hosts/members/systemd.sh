@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # Adds, replaces and removes systemd members: in a cluster that quorate created, and in adopted ones.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/lab-members.sh
-. "$TESTS/support/lab-members.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support lab-members
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 4 --tls

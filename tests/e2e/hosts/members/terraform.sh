@@ -2,12 +2,8 @@
 # OpenTofu creates a cluster through examples/terraform-module. In the full suite, it then replaces all three machines under a
 # writing client.
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support pages
 
 need_root
 "$TESTS/tools/from-conda" tofu version >/dev/null || skip "needs OpenTofu, or micromamba to install it"

@@ -1,10 +1,7 @@
 #!/usr/bin/env bash
 # A trial start gets the unit's runtime directory and credentials, and never runs a copy of a member on the host's network.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 3 --tls

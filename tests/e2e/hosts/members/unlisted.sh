@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # With unlisted_members = "remove", a name of an adopted cluster moves to another host, through a kill and a saved plan.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 5

@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # Moves the data and the WAL of each kind of container, and back.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/moves.sh
-. "$TESTS/support/moves.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers moves
 
 if [[ $# -eq 0 ]]; then
   for kind in $(sample_every 3 static-pods kubespray docker podman compose compose-env bare-docker bare-podman quadlet); do "$0" "$kind"; done

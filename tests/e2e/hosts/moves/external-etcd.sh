@@ -2,16 +2,8 @@
 # One apply replaces all three machines of a Kubernetes' external etcd, with the hook of examples/kubeadm-external.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/lab-members.sh
-. "$TESTS/support/lab-members.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers lab-members certificates
 
 write() {
   local number=0

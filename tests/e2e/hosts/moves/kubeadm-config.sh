@@ -2,14 +2,8 @@
 # With update_kubeadm, the real `kubeadm upgrade` keeps the version, the options and the data directory of a run.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/moves.sh
-. "$TESTS/support/moves.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers moves
 
 api_has_data() { on_host h1 kubectl get configmap kept; }
 

@@ -1,18 +1,8 @@
 #!/usr/bin/env bash
 # Moves the data of a sandboxed unit to another disk: wrong targets, a failed start, a boot without the disk, and a full disk.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/moves.sh
-. "$TESTS/support/moves.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers moves maintenance pages
 
 refuses() {
   declare_data_dir "$1"

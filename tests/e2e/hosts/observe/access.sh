@@ -2,10 +2,7 @@
 # Cuts off each thing that quorate reads, in turn, from a cluster that stays healthy. No check of `drift` disappears, those
 # that depend on it are unknown, and no advice touches a member.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 start_lab 3
 lab_etcd 3.5.37 --set bcrypt-cost=4

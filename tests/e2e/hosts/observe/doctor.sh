@@ -3,10 +3,7 @@
 # delayed link and a busy key.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 command -v strace >/dev/null || skip_for_now "needs strace to slow down a disk"
 [[ -c /dev/net/tun ]] || skip "needs /dev/net/tun to delay a link"

@@ -3,10 +3,7 @@
 # imported from one host or all, with a shared or per-host unit name, with or without TLS, and as root or through sudo.
 # Nothing on the hosts changes.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # imported NAME VERSION [IMPORT OPTION...] -- [OPTION...]: the OPTIONs go to install-etcd.
 imported() {

@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # A healthy cluster with TLS and passwords has no drift behind a round trip of 300 ms, or if the controller is starved.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers
 
 runs=3
 [[ -z ${QUORATE_TEST_EXHAUSTIVE:-} ]] || runs=30

@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # `status` names the cause of a crash while systemd is already restarting the unit, and has forgotten its exit status.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers
 
 start_lab 3 --containers
 lab_install containers 3.5.37 podman,docker,docker

@@ -1,11 +1,7 @@
 #!/usr/bin/env bash
 # What a restart would inherit from systemd is found before the first stop, and a failing unit below a member is named.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 3

@@ -2,14 +2,8 @@
 # Imports over SSH what quorate cannot control: an etcd inside another program, with the files and ports of k3s, and one that a
 # supervisor starts. Then reaches the first through a port forward.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/rebuild.sh
-. "$TESTS/support/rebuild.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers rebuild
 
 start_lab 3 --tls
 etcd=$("$TESTS/fixtures/get" 3.5.37)/etcd

@@ -2,12 +2,8 @@
 # The release artifacts match their checksums, and the .deb installs on a clean host. In the full suite, it upgrades a cluster
 # from there, and its units run. It packages the debug build, or with --exhaustive the static release build.
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/package.sh
-. "$TESTS/support/package.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support package
 
 dist=$WORK/dist home=/var/lib/quorate
 build=(--binary "$QUORATE")

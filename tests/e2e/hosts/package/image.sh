@@ -3,12 +3,8 @@
 # image does not know, and with a key that only the SSH agent has. The image's SBOM lists the packages that syft finds.
 # runs: first
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/package.sh
-. "$TESTS/support/package.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support package
 
 image=localhost/quorate:$(quorate_version)
 load=$(install_command "docker load")

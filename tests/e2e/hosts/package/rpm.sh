@@ -2,12 +2,8 @@
 # rpm installs the RPM, which then upgrades a cluster. An upgrade of the package keeps its timer, and removal stops the
 # timer and keeps the state. The host is Debian, so a stand-in package tells rpm what dpkg has installed.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/package.sh
-. "$TESTS/support/package.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support package
 
 install_rpmbuild() (
   # The labs of other scripts take this lock to install their tools.

@@ -4,12 +4,8 @@
 # and the watch delivers every stored one exactly once, in order.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers
 
 api=https://10.77.0.11:6443
 maps=$api/api/v1/namespaces/default/configmaps

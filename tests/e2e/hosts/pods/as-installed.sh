@@ -2,12 +2,8 @@
 # Upgrades and restores a kubeadm node whose ctr and crictl are in /usr/local/bin, through a sudo whose path omits that directory. crictl
 # pulls the new image, which has no etcdutl.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/pods.sh
-. "$TESTS/support/pods.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support pods
 
 crictl=$("$TESTS/fixtures/crictl")
 start_lab 1 --containers

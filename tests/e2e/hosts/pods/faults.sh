@@ -2,12 +2,8 @@
 # Upgrades three static pods from a registry, through unusable images, an image that does not start, a killed run and a rollback.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/pods.sh
-. "$TESTS/support/pods.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support pods
 
 start_lab 3 --containers
 lab_install static-pods 3.5.37 --set snapshot-count=100 --cgroup-driver cgroupfs

@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # Upgrades static pods through a vanished controller and a lost link.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/pods.sh
-. "$TESTS/support/pods.sh"
-# shellcheck source=tests/support/link.sh
-. "$TESTS/support/link.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support pods link
 
 start_lab 3 --containers
 lab_install static-pods 3.5.37 --cgroup-driver cgroupfs

@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # Adds, replaces and removes static pods, and recovers them from a lost quorum.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/pods.sh
-. "$TESTS/support/pods.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support pods
 
 start_lab 3 --containers
 lab_install static-pods 3.6.18 --hosts "h1 h2"

@@ -2,17 +2,8 @@
 # Follows docs/how-to/rebuild.md after the loss of a kubeadm host with encryption at rest, and reads a Secret with the old kubeconfig.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/rebuild.sh
-. "$TESTS/support/rebuild.sh"
-
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers rebuild pages
 
 # host_block NUMBER: prints one of the page's shell blocks.
 host_block() { awk -v wanted="$1" '/^```/ { ours = $0 == "```sh" && ++seen == wanted; next } ours' "$REPO/docs/how-to/rebuild.md"; }

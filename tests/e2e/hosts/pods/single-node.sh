@@ -2,14 +2,8 @@
 # Imports and upgrades the static pod that kubeadm wrote on a single node, with preloaded images and no registry. The full suite also
 # runs the other commands on it.
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/pods.sh
-. "$TESTS/support/pods.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support pods pages
 
 start_lab 1 --containers
 lab_install static-pods 3.5.37 --preload 3.6.18 --set snapshot-count=100

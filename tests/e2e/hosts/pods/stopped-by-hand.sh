@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # Restores a static pod whose manifest was moved away by hand, and whose first start fails.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/pods.sh
-. "$TESTS/support/pods.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support pods
 
 start_lab 1 --containers
 lab_install static-pods 3.5.37

@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # Loses the hosts and the state of an imported cluster with TLS and a WAL inside its data directory, and restores it at new addresses.
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/rebuild.sh
-. "$TESTS/support/rebuild.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers rebuild
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 4 --tls

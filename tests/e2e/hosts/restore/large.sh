@@ -1,13 +1,8 @@
 #!/usr/bin/env bash
 # A large snapshot is test-restored while the host receives it, and is compressed on a slow link.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers
 
-# shellcheck source=tests/bench/data.sh
 . "$TESTS/bench/data.sh"
 
 bytes_sent() { "${IN_NET[@]}" tc -s -j qdisc show dev br0 | jq '.[0].bytes'; }

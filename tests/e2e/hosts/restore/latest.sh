@@ -3,12 +3,8 @@
 # Only the writes of the last two seconds may be missing. Then follows and restores keys with authentication.
 # suite: sampled
 # runs: alone
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/follow.sh
-. "$TESTS/support/follow.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support follow
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 3 --tls

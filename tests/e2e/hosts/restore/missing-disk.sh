@@ -2,10 +2,7 @@
 # A rollback and a restore are interrupted, and the hosts boot without their data disks, so the members form an empty
 # cluster in the mount points. Neither operation may finish in that state, and both finish once the disks are back.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 url=http://10.77.0.11:2379
 

@@ -1,10 +1,7 @@
 #!/usr/bin/env bash
 # A value in a unit's environment file that 3.2 ignores but 3.3 exits on must be detected before any member is stopped.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.2.32 3.3.27
 start_lab 3

@@ -4,10 +4,7 @@
 # rollback, with no other change to the files. Options that the spec declares are set in the same places, and the
 # members restart with them.
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 drop_in=/etc/systemd/system/etcd.service.d/zz-quorate.conf
 variables_drop_in=${drop_in%/*}/00-quorate-environment.conf

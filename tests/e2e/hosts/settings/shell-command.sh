@@ -4,10 +4,7 @@
 # the arguments are removed and the option that keeps serving v2 keys is added to the environment file. systemctl and
 # journalctl behave like systemd 219.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 drop_in=/etc/systemd/system/etcd.service.d/zz-quorate.conf
 packaged=/usr/lib/systemd/system/etcd.service

@@ -2,18 +2,8 @@
 # Imports a StatefulSet with TLS and a password, reads it and upgrades it, with only the Roles of the manual. Also moves a
 # chart's one member off Bitnami's image.
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/follow.sh
-. "$TESTS/support/follow.sh"
-# shellcheck source=tests/support/statefulset.sh
-. "$TESTS/support/statefulset.sh"
-# shellcheck source=tests/support/charts.sh
-. "$TESTS/support/charts.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers follow statefulset charts
 
 head_revision() { pod_etcdctl kv-0 get x -w json | jq .header.revision; }
 

@@ -2,16 +2,8 @@
 # Repairs and upgrades a Helm release with the traits of Bitnami's charts, and then moves it to an image without a shell.
 # tests/charts/run does that with the real charts.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/statefulset.sh
-. "$TESTS/support/statefulset.sh"
-# shellcheck source=tests/support/charts.sh
-. "$TESTS/support/charts.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers statefulset charts
 
 script_starts() { on_host h1 "cat /volumes/$SET-*/script-starts" | wc -l; }
 

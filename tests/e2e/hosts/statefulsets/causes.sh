@@ -1,16 +1,8 @@
 #!/usr/bin/env bash
 # Breaks a pod of a StatefulSet in each way that Kubernetes reports, and removes the member that scaling down leaves.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/follow.sh
-. "$TESTS/support/follow.sh"
-# shellcheck source=tests/support/statefulset.sh
-. "$TESTS/support/statefulset.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers follow statefulset
 
 # recreate_pod JQ_FILTER: replaces kv-2 by a pod with that change to the original spec.
 recreate_pod() {

@@ -2,16 +2,8 @@
 # A StatefulSet in a company's cluster: Pod Security "restricted", a quota, a policy on images, a full node, a load balancer that
 # closes idle connections, and a root user that has only a certificate.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/statefulset.sh
-. "$TESTS/support/statefulset.sh"
-# shellcheck source=tests/support/charts.sh
-. "$TESTS/support/charts.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers statefulset charts
 
 VOLUME_TYPE=local
 set_quota() { kubectl create quota team "--hard=limits.cpu=$1,limits.memory=$2" --dry-run=client -o json | kubectl apply -f -; }

@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # Grows a StatefulSet of one, and repairs what its old manifest then does to it.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/statefulset.sh
-. "$TESTS/support/statefulset.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers statefulset
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_kubernetes

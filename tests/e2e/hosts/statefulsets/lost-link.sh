@@ -1,16 +1,8 @@
 #!/usr/bin/env bash
 # Upgrades a StatefulSet through a vanished controller and a lost link.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/statefulset.sh
-. "$TESTS/support/statefulset.sh"
-# shellcheck source=tests/support/link.sh
-. "$TESTS/support/link.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers statefulset link
 
 pod_serves() { pod_etcdctl "$1" --dial-timeout=2s --command-timeout=2s endpoint health; }
 

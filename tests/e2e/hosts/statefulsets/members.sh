@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # Replaces, adds, removes, restores and recovers the members of a StatefulSet with TLS, whose controller creates pods in order.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/statefulset.sh
-. "$TESTS/support/statefulset.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers statefulset
 
 assert_data_aside() { on_host h1 "ls /volumes/$1/etcd.quorate-replaced-*/member/snap/db" || fail "the old data of $1 is gone"; }
 

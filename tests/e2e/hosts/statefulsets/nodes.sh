@@ -2,16 +2,8 @@
 # A StatefulSet like that of etcd.io's guide, on three nodes: its URLs come from an annotation, and its data and WAL are at the
 # root of a volume. Its pods are not root, and are evicted in the middle of a run.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/statefulset.sh
-. "$TESTS/support/statefulset.sh"
-# shellcheck source=tests/support/charts.sh
-. "$TESTS/support/charts.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers statefulset charts
 
 NODES=3 VOLUME_TYPE=local
 pods_with() { kubectl get pods -l app=wide -o json | jq -r ".items[] | select($1).metadata.name"; }

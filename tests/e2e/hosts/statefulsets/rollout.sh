@@ -2,14 +2,8 @@
 # Restarts, reconfigures, upgrades and rolls back a StatefulSet that Helm manages, with kills of the controller. Its pods are not
 # root, and keep their data at the root of their volumes.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/statefulset.sh
-. "$TESTS/support/statefulset.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers statefulset
 
 declare_setting() {
   sed -i '/^  settings = {/d' "$SPEC/cluster.hcl"

@@ -3,10 +3,7 @@
 # config file, with or without TLS, and as root or a sudo user. The writing client loses nothing, the plan is empty
 # afterward, and only the binary changes on each host, keeping its owner and mode.
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # Lists a host's files, except logs, data, quorate's store and systemd's own state: each path with its type, mode and
 # owner, plus size and time for non-directories, and a digest of every file outside the base system.

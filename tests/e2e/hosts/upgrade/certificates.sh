@@ -2,10 +2,7 @@
 # Certificates that would stop a member from restarting, and labels that are not the etcd member names, are refused
 # before anything changes, also when applying a saved plan.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 pki=/etc/etcd/pki
 to=3.2.32

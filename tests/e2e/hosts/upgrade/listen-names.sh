@@ -1,10 +1,7 @@
 #!/usr/bin/env bash
 # Members that listen on a host name, which 3.1 allows and 3.2 does not, are refused before anything changes.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 listen_on_name() {
   on_host "$1" "sed -i 's|listen-client-urls=http://10.77.0.1${1#h}:2379|listen-client-urls=http://$1:2379|' \

@@ -3,10 +3,7 @@
 # lost access to a file. Both are detected while the members run. Also covers a feature that 3.4 would turn off because
 # the config file does not set it.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 config=/etc/etcd/etcd.yml
 

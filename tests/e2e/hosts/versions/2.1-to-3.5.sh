@@ -3,10 +3,7 @@
 # start and v3 keys as soon as 3.0 serves them, and lose nothing.
 # The full suite does this on plain processes.
 # suite: exhaustive
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 serves_v3() { "${IN_NET[@]}" curl -fsS -m 2 "$URL/version" | jq -e '.etcdcluster | startswith("3.")' 2>/dev/null; }
 

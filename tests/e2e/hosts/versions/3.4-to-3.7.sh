@@ -3,10 +3,7 @@
 # That downgrade is cut short by -until. The exhaustive suite goes on to 3.5.37 and upgrades again. Each takes one apply.
 # A client writes throughout and loses nothing.
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # reach_version VERSION RUNGS: reaches VERSION in one apply, with one run per rung.
 reach_version() {

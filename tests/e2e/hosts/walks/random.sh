@@ -2,10 +2,8 @@
 # Takes a random walk of ten steps on adopted systemd members, and one past a link that drops large packets.
 # suite: full
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/walks.sh
-. "$TESTS/support/walks.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support walks
 
 need_root
 walker run --layouts flags,env,file,file-vars,non-root "$(seeds 1 20)"

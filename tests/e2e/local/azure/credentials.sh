@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # Logs in to Azurite over HTTPS in each way. The services that issue tokens, and `az`, are stand-ins.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/store.sh
-. "$TESTS/support/store.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support store
 
 # The lock takes every kind of request: reads, conditional writes, a listing and a deletion.
 can_lock() {

@@ -1,11 +1,7 @@
 #!/usr/bin/env bash
 # Accepts the usual key formats, and refuses a CA that cannot issue certificates.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support certificates
 
 use_tls_spec authorities 3.5.37
 cd "$SPEC"

@@ -1,15 +1,7 @@
 #!/usr/bin/env bash
 # Creates a cluster with issued certificates, renews them, and rotates the CA through a crash and a pause.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support pages maintenance certificates
 
 use_tls_spec basic 3.5.37
 run_expect 0 quorate cert init

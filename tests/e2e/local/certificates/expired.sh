@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # Repairs expired certificates, and an expired CA, after the members have lost contact.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance certificates
 
 use_tls_spec expired 3.5.37
 run_expect 0 quorate cert init

@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # Renews and rotates on an etcd that reads its certificates only at startup, and upgrades after a renewal.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support certificates
 
 use_tls_spec old 3.1.20
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32

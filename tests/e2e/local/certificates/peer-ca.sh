@@ -2,14 +2,8 @@
 # Keeps separate peer and client CAs apart, both intermediates of one root, through creation, renewal, rotation and
 # replacement. Then merges them on purpose.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance certificates
 
 use_tls_spec peer-ca 3.5.37
 client_ports=$(sed -n '1~2p' <<<"$PORTS") peer_ports=$(sed -n '2~2p' <<<"$PORTS")

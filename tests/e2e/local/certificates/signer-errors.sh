@@ -1,11 +1,7 @@
 #!/usr/bin/env bash
 # The error of a `sign_command` is shown, wherever it prints that and however it exits.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance
 
 use_process_spec signer 'release = "3.5.37"'
 sed -i 's|"http://|"https://|' "$SPEC"/*.hcl

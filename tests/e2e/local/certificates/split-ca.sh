@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # Gives the peers of a running cluster their own CA, by the steps in the docs.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance certificates
 
 use_tls_spec split 3.5.37
 run_expect 0 quorate cert init

@@ -1,15 +1,7 @@
 #!/usr/bin/env bash
 # Follows docs/how-to/company-ca.md with a Vault server on loopback: issues certificates, renews them, and adds a member.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support pages certificates maintenance
 
 mkdir "$WORK/bin"
 cat >"$WORK/bin/vault" <<WRAPPER

@@ -2,10 +2,7 @@
 # No member is serving. A creation that failed on a mistake in the spec resumes once that is fixed, and members on two
 # patch versions are started unchanged. Also, an endpoint with no listener is not confused with another one.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.16 3.5.37
 log "a creation with a mistake in the spec"

@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # A template in the user's modules directory generates a new member's unit, both in the plan and in the saved plan.
 # tests/cli.rs covers user-supplied knowledge.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # Creation is refused next to a running etcd, such as one from another test, so hide all other processes.
 ALONE=(unshare -rpf --mount-proc)

@@ -2,10 +2,7 @@
 # A creation fails on a mistake in the spec. Once that is fixed, the next apply recreates the members and contacts them
 # at their new addresses.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 use_process_spec retry 'soak = "0s"' 'ready_timeout = "5s"'

@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # Destroys a cluster of plain processes, restores its final backup, and creates it anew. The full suite adds refusals and
 # crashes.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 use_process_spec destroy 'release = "3.5.37"' 'soak = "0s"'

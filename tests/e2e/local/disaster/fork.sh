@@ -1,15 +1,7 @@
 #!/usr/bin/env bash
 # The old member returns after a rebuild. Both sides report the fork and keep their own data, until one is accepted.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/identity.sh
-. "$TESTS/support/identity.sh"
-# shellcheck source=tests/support/follow.sh
-. "$TESTS/support/follow.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support identity follow pages
 
 reports_fork() {
   run_expect 2 quorate status -json

@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # A rebuild or a drill that is killed at any journal line, or fails, is finished by the same command in a new checkout.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/identity.sh
-. "$TESTS/support/identity.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support identity
 
 kill_at_line() {
   in_background "${@:2}"

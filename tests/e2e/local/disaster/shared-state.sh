@@ -1,16 +1,8 @@
 #!/usr/bin/env bash
 # A drill that may only read the bucket, and a fork whose sides share one state in it.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/identity.sh
-. "$TESTS/support/identity.sh"
-# shellcheck source=tests/support/follow.sh
-. "$TESTS/support/follow.sh"
-# shellcheck source=tests/support/s3.sh
-. "$TESTS/support/s3.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support identity follow s3
 
 declare_in_bucket() {
   declare_cluster "$1" "$2"

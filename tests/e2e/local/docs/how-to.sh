@@ -3,14 +3,8 @@
 # Fails if a page has a command that neither this script nor another runs.
 # suite: full
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support certificates pages
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
 make_short_dir

@@ -1,13 +1,12 @@
 #!/usr/bin/env bash
 # The README's first command works as described, honors --keep, and leaves nothing behind, even when it is interrupted.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 export QUORATE_BUILD=$BUILD TMPDIR=$WORK
 quickstart=$REPO/examples/quickstart/run
 
 left_behind() { find "$WORK" -maxdepth 1 -name 'quorate-quickstart.*'; }
-running() { find /proc -maxdepth 2 -path '/proc/[0-9]*' -name exe -lname "$WORK/*" 2>/dev/null || true; }
+its_processes() { find /proc -maxdepth 2 -path '/proc/[0-9]*' -name exe -lname "$WORK/*" 2>/dev/null || true; }
 
 log "a full run"
 run_expect 0 "$quickstart"
@@ -19,7 +18,7 @@ assert_contains "$OUT" " 0 stale; "
 assert_contains "$OUT" "all 100 keys are present"
 assert_contains "$OUT" "No changes."
 assert_no_output "left behind" left_behind
-assert_no_output "still running" running
+assert_no_output "still running" its_processes
 sed -n 's/^writer (/&/p' "$WORK/OUT"
 seconds=$(sed -n 's/^== Done in \([0-9]*\) s.*/\1/p' "$WORK/OUT")
 echo "note: quickstart took $seconds s, excluding the build"
@@ -37,7 +36,7 @@ status=0
 wait "$pid" || status=$?
 assert_eq "$status" 143 "exit status"
 assert_no_output "left behind" left_behind
-assert_no_output "still running" running
+assert_no_output "still running" its_processes
 
 log "kept, then removed"
 run_expect 0 "$quickstart" --keep
@@ -46,7 +45,7 @@ assert_file "$dir/cluster.hcl"
 run_expect 0 "$QUORATE" -chdir="$dir" plan -detailed-exitcode -var etcd_version=3.2.32
 run_expect 0 "$quickstart" --remove "$dir"
 assert_no_file "$dir"
-assert_no_output "still running" running
+assert_no_output "still running" its_processes
 
 log "other directories are never removed"
 mkdir "$WORK/mine"

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # Builds the manual as .github/workflows/manual.yml does. Checks its links, and those that Quorate prints or has printed.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # Binaries and examples up to 0.3.0 name these. Add to the list at each release, and remove nothing.
 released=(docs/reference/spec.md docs/how-to/{rebuild,statefulsets,terraform,drift,maintain}.md

@@ -2,10 +2,8 @@
 # Follows docs/tutorial/first-cluster.md as a user would, with its spec and its commands in order, and checks the
 # output that it shows. Releases come from a local directory, and the ports are replaced by free ones.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support pages
 
 tutorial=tutorial/first-cluster
 make_short_dir

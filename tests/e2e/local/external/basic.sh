@@ -1,16 +1,8 @@
 #!/usr/bin/env bash
 # Imports a TLS cluster by its URL, and uses every command that needs only etcd's API, as docs/how-to/external.md shows. The
 # commands that stop members are refused.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/rebuild.sh
-. "$TESTS/support/rebuild.sh"
-# shellcheck source=tests/support/follow.sh
-. "$TESTS/support/follow.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers rebuild follow
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
 start_cluster live 3.5.37 --tls

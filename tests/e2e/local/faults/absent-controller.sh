@@ -2,12 +2,8 @@
 # Plain processes over a slow SSH link: a real stall is caught, a suspended controller changes nothing under the member that its host
 # has started meanwhile, and a member that on_failure = "halt" has left stays down.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/link.sh
-. "$TESTS/support/link.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support link
 
 python3 -c '' 2>/dev/null || skip_for_now "needs python3 for the slow link"
 pids() { for member in m1 m2 m3; do pid_of "$member"; done; }

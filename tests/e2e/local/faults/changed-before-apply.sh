@@ -2,10 +2,7 @@
 # Changes between a plan and its apply, during the approval prompt, and between two runs. Quorate never acts on stale
 # facts.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # stale TEXT CMD...: checks that CMD is refused with TEXT and that no member is stopped.
 stale() {

@@ -4,12 +4,8 @@
 # Nothing is lost without approval, and each case can be recovered. Also checks that rollback points of plain processes
 # include a separate WAL directory.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/interrupted.sh
-. "$TESTS/support/interrupted.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support interrupted
 
 by_points=(rollback -points -to=3.1.20 -auto-approve -var release=3.2.32)
 

@@ -4,12 +4,8 @@
 # a member is restarted on a later release. Each time the run stops where it should, a later apply finishes, and the
 # writing client loses nothing. A member that hangs briefly is waited for, and the wait is reported immediately.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/faults.sh
-. "$TESTS/support/faults.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support faults
 
 version_of() { curl -fsS -m 2 "$(endpoint "$1")/version" | text_field etcdserver; }
 runs_version() { [[ $(version_of "$1") == "$2" ]]; }

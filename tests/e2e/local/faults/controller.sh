@@ -2,12 +2,8 @@
 # Failures on the controller: the terminal is closed, a second signal arrives, the wall clock jumps, or disks fill up.
 # Also covers a member that is slow to start. No member is left down, and a later apply finishes.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/faults.sh
-. "$TESTS/support/faults.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support faults
 
 all_respond() {
   local member

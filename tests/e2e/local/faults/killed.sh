@@ -2,10 +2,7 @@
 # Kills quorate with SIGKILL at random points of an upgrade, and once right after it stops a member. Another apply must
 # finish with nothing lost. Set QUORATE_SEED=N to repeat the same points. Then tests a graceful stop: Ctrl-C while a
 # member is down.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 RANDOM=${QUORATE_SEED:=$RANDOM}
 echo "note: seed $QUORATE_SEED"

@@ -3,10 +3,7 @@
 # takes its lock again and continues. A host that stays unreachable is given up after a timeout.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # Kills every sshd session, but not the listener.
 kill_sessions() {

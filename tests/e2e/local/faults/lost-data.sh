@@ -3,10 +3,7 @@
 # whichever record shows that it has served. Also, members on two versions that are all down are started, and the output
 # gives the next step.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 members=$WORK/lost/members
 stop_all() { "$TESTS/cluster/stop" "$SPEC"; }

@@ -3,12 +3,8 @@
 # connection that drops during a transfer leaves no partial file. For a slower link, set QUORATE_LATENCY (milliseconds,
 # one way) and QUORATE_LINE (bytes per second; 125000 is 1 Mbit/s).
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/faults.sh
-. "$TESTS/support/faults.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support faults
 
 python3 -c '' 2>/dev/null || skip_for_now "needs python3 for the slow link"
 line=${QUORATE_LINE:-2500000}

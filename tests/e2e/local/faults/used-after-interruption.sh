@@ -3,12 +3,8 @@
 # that cancels it, or a plan saved earlier. Writes that were acknowledged in the meantime are never discarded without
 # approval, and a new, empty cluster never replaces one that may have served.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/interrupted.sh
-. "$TESTS/support/interrupted.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support interrupted
 
 now=(-auto-approve -var release=3.2.32)
 has_all() { for key in "$@"; do has "$key" || fail "$key is missing"; done; }

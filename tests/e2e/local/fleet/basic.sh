@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # Takes three clusters of one spec through the commands of docs/how-to/fleets.md: create, status,
 # backup, drift, shards, and an upgrade in waves.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
-# shellcheck source=tests/support/fleet.sh
-. "$TESTS/support/fleet.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support pages fleet
 
 for section in select-clusters apply-in-waves sweep-in-shards; do
   page_text "how-to/fleets#$section" | sed -En 's/^(    |\$ )(quorate .*)/\2/p'

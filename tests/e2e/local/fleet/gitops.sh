@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # Runs the steps of examples/github-actions/quorate.yml, each in a fresh checkout at a path of its own, with the state in S3. A
 # script stands in for gh.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/fleet.sh
-. "$TESTS/support/fleet.sh"
-# shellcheck source=tests/support/s3.sh
-. "$TESTS/support/s3.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support fleet s3
 
 mkdir "$WORK/bin"
 ln -s "$QUORATE" "$WORK/bin/quorate"

@@ -2,12 +2,8 @@
 # `drift -all` finds nothing in 30 healthy clusters that it reaches through one sshd with the default MaxStartups.
 # suite: sampled
 # runs: alone
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/fleet.sh
-. "$TESTS/support/fleet.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support fleet
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20
 SSHD_MAX_STARTUPS=10:30:100 start_sshd sshd 127.0.0.1

@@ -2,12 +2,8 @@
 # A one-member cluster that is down after an unfinished run is started unchanged, and holds back later waves until its
 # changes are made.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/fleet.sh
-. "$TESTS/support/fleet.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support fleet
 
 is_down() { prints_nothing pid_in "$1"; }
 stop_member_of() {

@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # `drift -every` on several clusters: metrics and a page for all, a notification for each, and a spec that changes.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/fleet.sh
-. "$TESTS/support/fleet.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support fleet
 
 mapfile -t ports < <("$TESTS/tools/free-ports" 2)
 python3 - "${ports[1]}" "$WORK/hooks" <<'RECEIVER' &

@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # What a team sees of two clusters: a failed rehearsal, a wait for the lock, and a cluster that is renamed, destroyed and
 # removed. Runs the commands for that in docs/how-to/identity.md.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/fleet.sh
-. "$TESTS/support/fleet.sh"
-# shellcheck source=tests/support/rehearse.sh
-. "$TESTS/support/rehearse.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support fleet rehearse
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
 use_fleet_spec

@@ -1,8 +1,7 @@
 #!/usr/bin/env bash
 # Tests how the etcd fixtures are fetched: the upstream release is used if it is available and its checksum matches,
 # concurrent fetches do not interfere, and a release directory has upstream's layout.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 arch=$([[ $(uname -m) == aarch64 ]] && echo arm64 || echo amd64)
 name=etcd-v3.2.32-linux-$arch

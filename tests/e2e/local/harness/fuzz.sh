@@ -3,8 +3,7 @@
 # fuzzing::`.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 seconds=${QUORATE_FUZZ_SECONDS:-3}
 c++ --version >/dev/null 2>&1 || skip_for_now "needs a C++ compiler to build libFuzzer"

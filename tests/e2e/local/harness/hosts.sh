@@ -2,8 +2,7 @@
 # Tests the hosts that need no root: an sshd run by the user, and clusters of plain processes, also with TLS. Both must
 # stop without leaving anything behind.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 log "sshd on loopback"
 start_sshd hosts h1 h2

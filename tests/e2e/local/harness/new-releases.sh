@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # tools/new-releases lists what a module proxy has beyond the facts. The proxy is a directory.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 command -v go >/dev/null || skip "needs Go"
 module=$WORK/proxy/go.etcd.io/etcd/server/v3/@v

@@ -4,8 +4,7 @@
 # calls and rejects the newer data that modules/etcd lists.
 # suite: full
 set -euo pipefail
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 versions=(2.1.1 2.2.5 2.3.8 3.0.17 3.1.20 3.2.32 3.3.27 3.4.23 3.5.33 3.6.14 3.7.1 3.8.0-alpha.0)
 mkdir "$WORK/etcd"

@@ -2,8 +2,7 @@
 # Tests the writer, which the other tests rely on. It must report no loss when a member dies, with either API, and must
 # detect a real loss.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # A member is killed and restarted while the client writes.
 survives_a_killed_member() {

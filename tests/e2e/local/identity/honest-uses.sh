@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # The uses that look like a mix-up and are none: a restore by hand, another name, a seed, and a store for two clusters.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/follow.sh
-. "$TESTS/support/follow.sh"
-# shellcheck source=tests/support/identity.sh
-. "$TESTS/support/identity.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support follow identity
 
 "$TESTS/fixtures/release-dir" "$RELEASES" "$IDENTITY_VERSION"
 etcdutl=$("$TESTS/fixtures/get" "$IDENTITY_VERSION")/etcdutl

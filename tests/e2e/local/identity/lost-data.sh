@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # A loss that only the change log shows, one that a stopped member can cure, and one without a quorum.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/follow.sh
-. "$TESTS/support/follow.sh"
-# shellcheck source=tests/support/identity.sh
-. "$TESTS/support/identity.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support follow identity
 
 "$TESTS/fixtures/release-dir" "$RELEASES" "$IDENTITY_VERSION"
 write_keys() { for number in $(seq "$1"); do m1 put "key$number" value >/dev/null; done; }

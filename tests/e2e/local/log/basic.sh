@@ -2,18 +2,8 @@
 # Records a cluster through a crash, a restart of its members and a second recorder. Then restores deleted keys and the
 # whole cluster, as docs/how-to/backups.md and deleted-keys.md show.
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/recover.sh
-. "$TESTS/support/recover.sh"
-# shellcheck source=tests/support/follow.sh
-. "$TESTS/support/follow.sh"
-# shellcheck source=tests/support/s3.sh
-. "$TESTS/support/s3.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members recover follow s3
 
 # as_user STATUS ARG...: runs quorate in the spec's directory, and keeps what it prints.
 as_user() {

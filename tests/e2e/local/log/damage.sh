@@ -3,18 +3,8 @@
 # must agree on what is left. src/backup/log/tests/damage.rs tries every file.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/recover.sh
-. "$TESTS/support/recover.sh"
-# shellcheck source=tests/support/follow.sh
-. "$TESTS/support/follow.sh"
-# shellcheck source=tests/support/s3.sh
-. "$TESTS/support/s3.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members recover follow s3
 
 write() { ctl m1 put /key "$1" >/dev/null && log_reaches "$(revision)" "${2:-1}"; }
 corrupt() { printf '\xaa\x55' | dd "of=$1" bs=1 "seek=$(($(stat -c %s "$1") - 40))" conv=notrunc status=none; }

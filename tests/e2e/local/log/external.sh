@@ -2,18 +2,8 @@
 # Observes and follows a cluster with client certificates that another tool runs. Nothing that Quorate asks may count toward
 # etcd's alert on failed requests, and the leader is never hashed. Then the cluster is lost, and `backup export` gives its
 # last write to `etcdutl snapshot restore`.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/recover.sh
-. "$TESTS/support/recover.sh"
-# shellcheck source=tests/support/follow.sh
-. "$TESTS/support/follow.sh"
-# shellcheck source=tests/support/s3.sh
-. "$TESTS/support/s3.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members recover follow s3
 
 mapfile -t versions < <(sample 3.6.18 3.7.5 3.5.16 3.5.37)
 "$TESTS/tools/pki" "$WORK/pki" m:127.0.0.1

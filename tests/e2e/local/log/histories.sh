@@ -2,18 +2,8 @@
 # A property test: writes a random history to real etcd under a recorder, restores random revisions of it, and compares
 # their HashKV and leases with those that the source had. QUORATE_TEST_SEED repeats a history.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/recover.sh
-. "$TESTS/support/recover.sh"
-# shellcheck source=tests/support/follow.sh
-. "$TESTS/support/follow.sh"
-# shellcheck source=tests/support/s3.sh
-. "$TESTS/support/s3.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members recover follow s3
 
 mapfile -t versions < <(sample 3.4.23 3.5.37 3.6.18 3.7.5)
 steps=160 seed=${QUORATE_TEST_SEED:-$RANDOM}

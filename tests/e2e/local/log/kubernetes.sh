@@ -2,18 +2,8 @@
 # Brings back a deleted namespace under a real API server and controller manager, as docs/how-to/deleted-keys.md shows.
 # Then restores the whole cluster under them, which the API server must notice.
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/recover.sh
-. "$TESTS/support/recover.sh"
-# shellcheck source=tests/support/follow.sh
-. "$TESTS/support/follow.sh"
-# shellcheck source=tests/support/s3.sh
-. "$TESTS/support/s3.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members recover follow s3
 
 command -v micromamba >/dev/null || skip "needs micromamba, to install Kubernetes from conda-forge"
 SERVER=$("$TESTS/fixtures/conda" kubernetes-server=1.34.3) CLIENT=$("$TESTS/fixtures/conda" kubernetes-client=1.34.3)

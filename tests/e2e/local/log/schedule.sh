@@ -1,15 +1,7 @@
 #!/usr/bin/env bash
 # `backup -every` backs up on its schedule, prunes, serves metrics, and leaves the cluster unlocked in between.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/follow.sh
-. "$TESTS/support/follow.sh"
-# shellcheck source=tests/support/s3.sh
-. "$TESTS/support/s3.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members follow s3
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 use_members_spec scheduled 3.5.37 'verify = "hash"' 'keep = 2'

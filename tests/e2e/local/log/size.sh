@@ -3,18 +3,8 @@
 # cluster's HashKV. It also meets the limit of one revision. The exhaustive suite uses production sizes on every version.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/recover.sh
-. "$TESTS/support/recover.sh"
-# shellcheck source=tests/support/follow.sh
-. "$TESTS/support/follow.sh"
-# shellcheck source=tests/support/s3.sh
-. "$TESTS/support/s3.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members recover follow s3
 
 versions=(3.7.5) deleted=50000 writes=12000
 [[ -z ${QUORATE_TEST_EXHAUSTIVE:-} ]] || versions=(3.4.23 3.5.37 3.6.18 3.7.5) deleted=500000 writes=1000000

@@ -1,11 +1,7 @@
 #!/usr/bin/env bash
 # A restart and an upgrade pause after their first member, and the same command finishes them. One member is restarted alone.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance
 
 # Prints the members that have a new process since $before.
 restarted() { comm -13 <(sort <<<"$before") <(running | sort) | sed 's|.*/members/||; s|/etcd$||' | sort | xargs; }

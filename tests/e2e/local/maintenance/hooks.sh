@@ -1,13 +1,7 @@
 #!/usr/bin/env bash
 # Hooks run around each member, and a run stops when one fails, hangs or changes the member.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance pages
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
 use_process_spec hooks 'release = "3.5.37"' 'soak = "0s"' 'verify = "hash"'

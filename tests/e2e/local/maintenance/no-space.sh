@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # Clears NOSPACE on a sample of the minor versions, by raising the quota and by compacting, with a crash in each run.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance
 
 for release in ${QUORATE_TEST_RELEASES:-$(sample 3.5.37 3.7.5 3.3.27 3.4.23)}; do
   log "$release"

@@ -1,15 +1,7 @@
 #!/usr/bin/env bash
 # `maintain` keeps what a run owes, yields to pauses, vetoes and reservations, and notifies of its jobs.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/unattended.sh
-. "$TESTS/support/unattended.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance unattended pages
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 use_process_spec owed 'release = "3.5.37"' 'soak = "0s"' 'verify = "hash"'

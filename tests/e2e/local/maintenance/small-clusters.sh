@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # Upgrades, reconfigures and rolls back clusters of one and two members.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance
 
 assert_runs() {
   assert_eq "$(curl -fsS -m 2 "$(endpoint m1)/version" | text_field etcdserver)" "$1" "version of m1"

@@ -1,18 +1,8 @@
 #!/usr/bin/env bash
 # Waiting for a window or for an earlier wave does no harm, and a majority of copies replaces no member.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/unattended.sh
-. "$TESTS/support/unattended.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
-# shellcheck source=tests/support/fleet.sh
-. "$TESTS/support/fleet.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance unattended certificates fleet
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 DAY=86400

@@ -1,11 +1,7 @@
 #!/usr/bin/env bash
 # Takes plain processes from 3 to 5 to 3 members and replaces one that lost its data, under a writing client.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 use_members_spec members 3.5.37 'verify = "hash"'

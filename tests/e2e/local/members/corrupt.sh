@@ -2,14 +2,8 @@
 # Replacing a member clears its CORRUPT alarm, and a member that loses its data after the cluster has grown starts no
 # cluster of its own.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/recover.sh
-. "$TESTS/support/recover.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members recover
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 use_members_spec corrupt 3.5.37

@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # A new member that cannot start is removed again, and a replacement finishes wherever its controller is killed.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
 use_members_spec faults 3.5.37 'verify = "hash"'

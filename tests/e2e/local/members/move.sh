@@ -1,11 +1,7 @@
 #!/usr/bin/env bash
 # Swaps a member for a new one, with a pause in which clients can get the new endpoints.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 use_members_spec move 3.5.37 'verify = "hash"'

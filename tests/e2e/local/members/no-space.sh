@@ -1,16 +1,8 @@
 #!/usr/bin/env bash
 # A full cluster can replace members and recover, because making room needs all of them.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/recover.sh
-. "$TESTS/support/recover.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members recover maintenance
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 use_members_spec full 3.5.37 'settings = { quota-backend-bytes = "4Mi" }'

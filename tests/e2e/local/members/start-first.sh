@@ -1,18 +1,8 @@
 #!/usr/bin/env bash
 # A stopped member is started although a voter that never started keeps everything else from being planned.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/urls.sh
-. "$TESTS/support/urls.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance certificates containers urls
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 use_process_spec start-first 'release = "3.5.37"' 'soak = "0s"' 'verify = "hash"'

@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # After a replacement and an upgrade to 3.6, raft still has the listed voters at every later start.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
 use_process_spec voters 'release = "3.5.37"' 'soak = "0s"' 'verify = "hash"'

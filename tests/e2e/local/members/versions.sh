@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # Changes members on other versions, together with an upgrade, and with authentication.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.2.32 3.4.23 3.5.37 3.6.18 3.7.5
 

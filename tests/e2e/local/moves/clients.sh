@@ -1,11 +1,7 @@
 #!/usr/bin/env bash
 # The client_urls hook runs while both the old and the new members serve. If it fails, it is owed and the old member stays.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members
 
 urls() { for member in "$@"; do endpoint "$member"; done | LC_ALL=C sort | paste -sd,; }
 last_call() { tail -n 1 "$SPEC/calls"; }

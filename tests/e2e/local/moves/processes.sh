@@ -1,13 +1,7 @@
 #!/usr/bin/env bash
 # Moves the data and the WAL of plain processes under a writing client. A run that is killed at any effect is finished or reverted.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/interrupted.sh
-. "$TESTS/support/interrupted.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members interrupted
 
 declare_dirs() { printf 'data_dirs = { %s }\nsettings = { %s }\n' "$1" "${2-}" >"$SPEC/dirs.auto.hclvars"; }
 converge() {

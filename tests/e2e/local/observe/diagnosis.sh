@@ -2,14 +2,8 @@
 # Breaks a cluster in the ways of docs/how-to/troubleshoot.md. `status`, `drift`, `import`, a refused plan and a failed
 # run name the same cause, their advice works, and the page shows what they print.
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/recover.sh
-. "$TESTS/support/recover.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members recover
 
 # as_user STATUS ARG...: runs quorate in the spec's directory, and keeps what it prints.
 as_user() {

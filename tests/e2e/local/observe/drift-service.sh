@@ -2,10 +2,7 @@
 # Drift as a service: it checks on schedule, serves metrics, health and a page, notifies a webhook and an Alertmanager
 # only of changes, survives a temporarily broken spec, and exits cleanly. prometheus.sh tests it with the real
 # Prometheus tools.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # Records each request as a JSON line with its path and body. Returns 400 for anything that Alertmanager's API would
 # reject.

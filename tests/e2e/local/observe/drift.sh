@@ -1,10 +1,7 @@
 #!/usr/bin/env bash
 # Drift on real members. An unchanged cluster has no findings, and each manual change is reported with the declared and
 # the actual value. Also covers the reports for CI and Prometheus. A check changes nothing on the hosts.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 RELEASE=3.2.32
 drift() { run_expect "$1" quorate drift -var "release=$RELEASE" "${@:2}"; }

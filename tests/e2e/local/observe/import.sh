@@ -3,10 +3,7 @@
 # locally and over SSH, and tests/e2e/hosts/observe/import.sh covers systemd units. Import never overwrites a file, and
 # explains why when it cannot write a spec.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 import() { (cd "$WORK/new" && "$QUORATE" import "$@"); }
 hosts() { find "$SPEC/members" \( -name data -o -name log \) -prune -o -printf '%p %y %m %s %T@ %l\n' | sort; }

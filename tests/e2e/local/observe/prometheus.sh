@@ -2,10 +2,7 @@
 # Tests the Prometheus and Alertmanager integration with the real tools. promtool checks the metrics and the rules in
 # examples/drift, and an Alertmanager receives the alerts of `drift -every`, forwards them and resolves them.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 TOOLS=$("$TESTS/fixtures/prometheus-tools" 2>"$WORK/why") || {
   status=$?

@@ -2,10 +2,7 @@
 # `status` reports a cluster that is healthy, has a member down, has no quorum, or is in the middle of an upgrade. It
 # prints text and JSON, uses the documented exit codes, and changes nothing.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 status() { run_expect "$1" quorate status -var release=3.2.32 "${@:2}"; }
 

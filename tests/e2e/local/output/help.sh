@@ -1,10 +1,11 @@
 #!/usr/bin/env bash
 # Tests completions in real shells on a terminal, including stored run and backup ids, and manual pages with man and
 # mandoc.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 PATH=$(dirname "$QUORATE"):$PATH
+# The commands below run the binary on PATH, as the shells do.
+unset -f quorate
 mkdir "$WORK/place" "$WORK/zsh"
 cd "$WORK/place"
 mkdir prod

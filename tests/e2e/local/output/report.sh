@@ -1,10 +1,7 @@
 #!/usr/bin/env bash
 # Tests the HTML report of real runs. It is written after an upgrade and after a failed run, as one complete, private
 # file. A browser opens it from disk without errors, and it fits the width of a phone.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 newest_run() { find "$SPEC/.quorate/runs" -mindepth 1 -maxdepth 1 -type d -printf '%f\n' | sort | tail -n 1; }
 

@@ -2,10 +2,7 @@
 # Runs apply in a real terminal (tmux). Each member has one live line that is redrawn in place at any window size. The
 # live lines disappear at the end, and every permanent line remains complete and appears once. Key presses leave the
 # terminal intact.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 command -v tmux >/dev/null || skip_for_now "needs tmux"
 

@@ -2,10 +2,7 @@
 # `cargo install` works from the packaged crate, which leaves out tests/, and with --exhaustive from a git URL.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 upgrade() {
   use_process_spec "$1" 'soak = "0s"'

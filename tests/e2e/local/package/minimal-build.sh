@@ -2,8 +2,7 @@
 # The quickstart's own build, which has no optional feature, runs the quickstart, and names the feature that a spec needs.
 # suite: full
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 TMPDIR=$WORK run_expect 0 "$REPO/examples/quickstart/run"
 assert_contains "$OUT" "all 100 keys are present"

@@ -5,8 +5,7 @@
 #   tests/tools/public-api list CHECKOUT | gzip -9n >tests/compat/rust-api/COMMIT.txt.gz
 #
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 releases=(28efd354 ed257fed fe23b9b6 fb0c7155 bb56b655)
 latest_version=0.2.0

@@ -2,12 +2,8 @@
 # A release is signed with a key made as CONTRIBUTING.md describes. The install page's commands accept it, and reject
 # changed files and another key's signature. syft can read the SBOM, which lists only the binary's crates.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/package.sh
-. "$TESTS/support/package.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support package
 
 dist=$WORK/dist
 download=$WORK/download

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # The project's GitHub Actions workflows and the example pass actionlint, and pin each action by its commit.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 command -v micromamba >/dev/null || skip "needs micromamba, to install actionlint from conda-forge"
 bin=$("$TESTS/fixtures/conda" actionlint=1.7.12)

@@ -1,13 +1,7 @@
 #!/usr/bin/env bash
 # Recovers plain processes from the stopped member with the newest log, and from an older one that -from names.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/recover.sh
-. "$TESTS/support/recover.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members recover
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 use_members_spec recover 3.5.37 'verify = "hash"'

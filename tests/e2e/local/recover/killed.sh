@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # A recovery finishes wherever its controller is killed, and keeps what clients wrote in between.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/recover.sh
-. "$TESTS/support/recover.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members recover
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 use_members_spec killed 3.5.37 'verify = "hash"'

@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # Recovers from a running survivor on a sample of the minor versions, with authentication.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/recover.sh
-. "$TESTS/support/recover.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members recover
 
 for release in ${RECOVER_RELEASES-$(sample 3.7.5 3.4.23 3.5.37 3.6.18)}; do
   log "$release"

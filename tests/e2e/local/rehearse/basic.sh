@@ -1,13 +1,7 @@
 #!/usr/bin/env bash
 # Rehearses 3.1 to 3.2 with a check. The full suite adds the rollback, a stored backup, a kept clone and signals.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
-# shellcheck source=tests/support/rehearse.sh
-. "$TESTS/support/rehearse.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support pages rehearse
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
 use_process_spec rehearse 'release = "3.1.20"' 'soak = "0s"' 'verify = "hash"' 'settings = { snapshot-count = 4321 }'

@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # A rehearsal fails if the check needs the v3alpha gateway, which 3.4 removed, and a later plan reports that.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/rehearse.sh
-. "$TESTS/support/rehearse.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support rehearse
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.3.27 3.4.23
 use_process_spec failure 'release = "3.3.27"' 'soak = "0s"' 'verify = "hash"'

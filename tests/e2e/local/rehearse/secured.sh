@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # Rehearses 3.4 to 3.6 on a cluster with mutual TLS, authentication, and an option that 3.6 renames.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/rehearse.sh
-. "$TESTS/support/rehearse.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support rehearse
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.37 3.6.18
 "$TESTS/tools/pki" "$WORK/pki" all:127.0.0.1

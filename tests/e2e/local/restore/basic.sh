@@ -3,12 +3,8 @@
 # both etcdctl and etcdutl.
 # suite: full
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/restore.sh
-. "$TESTS/support/restore.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support restore
 
 # restored VERSION V3 V2: checks the version, that the data matches the backup, and that the old data was moved aside.
 restored() {

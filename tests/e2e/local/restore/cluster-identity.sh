@@ -2,14 +2,8 @@
 # A rollback or restore never creates the wrong cluster: an empty one, a single-member one, or one whose members cannot
 # find each other.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/interrupted.sh
-. "$TESTS/support/interrupted.sh"
-# shellcheck source=tests/support/restore.sh
-. "$TESTS/support/restore.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support interrupted restore
 
 # refused_unchanged TEXT ARG...: checks that the command is refused with TEXT and that no member is stopped or started.
 refused_unchanged() {

@@ -2,12 +2,8 @@
 # Restores when one member or all members are gone, and from a plain snapshot file with a revision bump. Also covers
 # what is refused before anything is stopped.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/restore.sh
-. "$TESTS/support/restore.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support restore
 
 lose() {
   local pid

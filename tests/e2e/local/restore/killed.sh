@@ -5,12 +5,8 @@
 # tested at only a few lines (QUORATE_SEED=N).
 # suite: full
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/restore.sh
-. "$TESTS/support/restore.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support restore
 
 RANDOM=${QUORATE_SEED:=$RANDOM}
 echo "note: seed $QUORATE_SEED"

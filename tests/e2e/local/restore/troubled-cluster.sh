@@ -2,12 +2,8 @@
 # Restores backups of clusters that were in an abnormal state: one that had run out of space, and one in the middle of a
 # downgrade. The restored cluster has left that state.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/restore.sh
-. "$TESTS/support/restore.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support restore
 
 full() {
   local value keys i

@@ -2,12 +2,8 @@
 # Rolls back from mixed versions, just before the point of no return, under a writing client. The old binaries are
 # restored one at a time, and no acknowledged write is lost. The upgrade then runs to the end.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/rollback.sh
-. "$TESTS/support/rollback.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support rollback
 
 # back_and_up FROM TO API...: pauses an upgrade, rolls it back, and upgrades again.
 back_and_up() {

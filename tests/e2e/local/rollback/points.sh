@@ -4,12 +4,8 @@
 # upgraded and rolled back again. Also shows that starting the members in another order loses acknowledged writes.
 # QUORATE_REPEAT sets the number of cycles (default 1).
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/rollback.sh
-. "$TESTS/support/rollback.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support rollback
 
 # up_and_back FROM TO API
 up_and_back() {

@@ -2,12 +2,8 @@
 # Rollback points that cannot form a cluster together are refused before any member is stopped: a point without its WAL,
 # points from before a restore (which created a different cluster), and points that an earlier rollback abandoned.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/restore.sh
-. "$TESTS/support/restore.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support restore
 
 # refused_points TEXT [TO CURRENT]
 refused_points() {

@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # Tests a store behind HTTPS with several kinds of AWS_CA_BUNDLE, and web identity with a mock of STS.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/s3.sh
-. "$TESTS/support/s3.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support s3
 
 KEY=(-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes)
 # self_signed NAME OPTION...: writes NAME.crt, and NAME.pem with its key too. OpenSSL marks it as a CA.

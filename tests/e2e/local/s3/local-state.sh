@@ -2,12 +2,8 @@
 # Tests backups with a local state: encrypted in a directory, and plain in a bucket. Each has v2 and v3 data, and
 # is restored.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/s3.sh
-. "$TESTS/support/s3.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support s3
 
 all_data() { data_v2 "$(endpoint m1)" && data_v3; }
 # restores ARG...: changes the data, and checks that the restore brings it back.

@@ -2,12 +2,8 @@
 # Tests runs on a store that accepts only unquoted ETags and requires checksums, over connections that break: parts that
 # fail after the time for retries, and renewals of the lock.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/s3.sh
-. "$TESTS/support/s3.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support s3
 
 STORE=(unquoted-etag 'require-checksum ^PUT')
 

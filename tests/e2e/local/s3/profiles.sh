@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # Tests profiles with the real AWS CLI: keys, credential_process and SSO, with a mock of the SSO portal.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/s3.sh
-. "$TESTS/support/s3.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support s3
 
 # Prints the access keys and regions that have signed requests, in order.
 signers() { requests '.[].headers.authorization | capture("=(?<key>\\w+)/\\d+/(?<region>[^/]+)") | "\(.key)@\(.region)"' | uniq | xargs; }

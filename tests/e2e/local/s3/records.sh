@@ -2,12 +2,8 @@
 # Tests what needs no cluster: migrating the state that 28efd354 wrote, managing its backups in a bucket, and stores and
 # credentials that are unusable.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/s3.sh
-. "$TESTS/support/s3.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support s3
 
 # Quorate adds .gitignore to a state directory of a release that wrote none.
 files_in() { (cd "$1" && find . -type f ! -name lock ! -name .gitignore -exec sha256sum {} + | sort); }

@@ -2,12 +2,8 @@
 # Tests, without a cluster, how stores differ: Object Lock, checksums and the form of ETags. Also resets connections
 # while the lock is written. `backup prune` takes, renews and releases the lock.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/s3.sh
-. "$TESTS/support/s3.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support s3
 
 backups() { quorate backup list -json | jq -r '"\(.count) complete, \(.broken | length) broken"'; }
 assert_unlocked() { assert_eq "$(s3 "$S3_BUCKET/team/locks/test")" "{}" "the lock"; }

@@ -5,12 +5,8 @@
 # shellcheck disable=SC2016 # backticks in expected messages
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/restore.sh
-. "$TESTS/support/restore.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support restore
 
 PASSWORD=pw-6f1d0c93ab274e58
 export QUORATE_VAR_password=$PASSWORD QUORATE_LOG=trace

@@ -1,16 +1,8 @@
 #!/usr/bin/env bash
 # Backups that were replaced in the store or added to it are refused, by the state's record or by their signature, and
 # displace no real one.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/identity.sh
-. "$TESTS/support/identity.sh"
-# shellcheck source=tests/support/s3.sh
-. "$TESTS/support/s3.sh"
-# shellcheck source=tests/support/follow.sh
-. "$TESTS/support/follow.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support identity s3 follow
 
 # forge SOURCE ID [FILTER]: stores a copy of a backup's directory under this ID, with a valid checksum.
 forge() {

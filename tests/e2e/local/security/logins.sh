@@ -1,10 +1,7 @@
 #!/usr/bin/env bash
 # A cluster behind a jump host, whose account has tcsh as its login shell. Quorate uses the masters that the user has
 # opened, and tells dead hosts from a dead jump host. The full suite also upgrades under nohup.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 CONFIG=$WORK/ssh_config
 # configure [LINE...]: the members are behind the jump host. LINEs override that.

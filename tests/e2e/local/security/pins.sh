@@ -1,9 +1,6 @@
 #!/usr/bin/env bash
 # The members get the programs of the pinned archive, whatever the cache contains. A cache that cannot be checked is a warning.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 export XDG_STATE_HOME=$WORK/state-home
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.2.32

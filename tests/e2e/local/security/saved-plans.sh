@@ -1,11 +1,7 @@
 #!/usr/bin/env bash
 # An edited plan gets nothing past apply -check-spec, and a sensitive value that a child prints is not kept.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance
 
 export QUORATE_VAR_token=dummy-token-5f31
 # forge PLAN FILTER: writes the plan with this change and a matching digest to $WORK/forged.plan.

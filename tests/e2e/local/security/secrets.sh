@@ -2,10 +2,7 @@
 # Checks that no secret leaks: a client key that the spec reads from a file, a sensitive variable, or a token in the
 # environment. They must not appear in any plan file, journal, state, backup, log (at trace level), error or process
 # list. Processes that quorate starts do not inherit its environment.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 TOKEN=tok-4d9f1c7e2b8a6035
 VALUE=sensitive-value-77e1c0

@@ -1,10 +1,7 @@
 #!/usr/bin/env bash
 # The temporary etcds of a v2 backup and its restore open no port that gives a key to a client without a certificate.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # Prints the TCP addresses on which this spec's temporary etcds listen in this machine's network.
 temporary_listeners() {

@@ -1,10 +1,7 @@
 #!/usr/bin/env bash
 # Inventories from a spreadsheet, Terraform and Ansible, with the commands of docs/how-to/fleets.md. A module creates
 # a real cluster from a CSV file, and `import` finds it again through an Ansible inventory.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 log "the examples"
 cp -r "$REPO/examples/inventory" "$WORK/csv"

@@ -3,10 +3,7 @@
 # the lock and since when. Read-only commands still work. A lock is released when its holder exits, even by kill -9. A
 # run that loses its lock stops at a safe point.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 start_apply() { in_background apply -auto-approve -var "release=$1"; }
 # Waits until the background run has stopped a member.

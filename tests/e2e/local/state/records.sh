@@ -2,10 +2,7 @@
 # Tests what quorate stores. Backups are listed, verified and pruned, except those that a run may still need. Runs are
 # shown step by step, even from a damaged journal. Leftovers on hosts are cleaned, and all files are private. A full
 # disk stops a run before its first effect, never in the middle.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 q() { run_expect "$1" quorate "${@:2}" -var release=3.2.32; }
 newest_run() { find "$SPEC/.quorate/runs" -mindepth 1 -maxdepth 1 -type d -printf '%f\n' | sort | tail -n 1; }

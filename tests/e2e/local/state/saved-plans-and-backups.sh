@@ -2,10 +2,7 @@
 # Tests on-demand backups and plans that are saved, shown and applied. Runs the upgrades of both etcd guides from saved
 # plans.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # Takes a backup, and sets $MANIFEST to its manifest.
 backup_now() {

@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # Moves a cluster's state to a store, and uses it from directories that are discarded like CI jobs: an encrypted backup, a
 # race for the lock, and a restore. Runs the commands of the how-to pages on shared state and encryption.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
-# shellcheck source=tests/support/store.sh
-. "$TESTS/support/store.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support pages store
 
 start_store
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.2.32

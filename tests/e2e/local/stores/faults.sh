@@ -2,12 +2,8 @@
 # Tests runs with a shared state under faults: a killed controller, a store that goes away, a lock that is taken away,
 # and many controllers that race. A client writes throughout. Arguments select scenarios.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/store.sh
-. "$TESTS/support/store.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support store
 
 # With a shared state, a journal is a local file only until it is completely uploaded.
 journal() { find "$SPEC/.quorate/s3" -name journal.jsonl 2>/dev/null | sort | tail -n 1; }

@@ -3,18 +3,8 @@
 # overtakes it bring a new base. `drift` reports a stopped log, and `recover` one that is newer than its survivor.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/recover.sh
-. "$TESTS/support/recover.sh"
-# shellcheck source=tests/support/follow.sh
-. "$TESTS/support/follow.sh"
-# shellcheck source=tests/support/store.sh
-. "$TESTS/support/store.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members recover follow store
 
 start_store
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.37

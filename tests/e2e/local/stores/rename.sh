@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # Renames and removes a cluster whose state, encrypted backups and change log are in a store.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/store.sh
-. "$TESTS/support/store.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support store
 
 start_store
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37

@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # Tests uploads that are broken or killed, and retention, also of a backup that the store protects.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/store.sh
-. "$TESTS/support/store.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support store
 
 PART='^PUT .*snapshot.db.*(partNumber|blockid)='
 stored_backups() { store_keys quorate | grep -c '/manifest.json$'; }

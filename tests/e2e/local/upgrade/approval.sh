@@ -1,9 +1,6 @@
 #!/usr/bin/env bash
 # The approval prompt on a terminal: only 'yes' continues.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # The pseudo-terminal comes from Python, which only this test requires.
 python3 -c 'import pty' 2>/dev/null || skip_for_now "needs python3 with its pty module"

@@ -3,10 +3,7 @@
 # summary, the JSON and the report. A stall that exceeds the spec's limit ends the run with no member down, and the next
 # apply continues.
 # shellcheck disable=SC2016 # backticks in expected messages
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # declare_rollout LINE...: sets the extra lines in the rollout block.
 declare_rollout() {

@@ -3,10 +3,7 @@
 # Otherwise the member is rolled back to its old binary and the others are never touched. With a good release, apply
 # then finishes.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 log_line="this disk does not please me"
 

@@ -1,10 +1,7 @@
 #!/usr/bin/env bash
 # Runs the upgrades of both etcd guides on plain processes. Quorate creates the cluster, data is written, and the
 # cluster is upgraded under writing clients, which lose nothing.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 from_3_1_to_3_2() {
   use_process_spec v31

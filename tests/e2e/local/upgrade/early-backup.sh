@@ -1,9 +1,6 @@
 #!/usr/bin/env bash
 # A small backup is taken while the release is staged. It is stored only in its own step, and taken again if staging was slow.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 hidden_manifest() { compgen -G "$SPEC/.quorate/backups/.*.part/manifest.json"; }
 

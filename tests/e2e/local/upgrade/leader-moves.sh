@@ -2,12 +2,8 @@
 # Leadership moves to the next member just before its turn. That member is postponed, the former leader goes first, and
 # the new leader transfers leadership before it stops.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/faults.sh
-. "$TESTS/support/faults.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support faults
 
 etcdctl34() { ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.4.23)/etcdctl" "$@"; }
 # Prints `NAME ID IS-LEADER` for each member.

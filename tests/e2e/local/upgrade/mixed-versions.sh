@@ -2,10 +2,7 @@
 # Halfway through a rung, the first member runs the next version. No request from quorate may crash a member in that
 # state, and quorate can finish the rung.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # mixed NAME OLD NEW [VARIABLE...]: makes $SPEC a cluster at OLD whose m1 runs NEW.
 mixed() {

@@ -2,10 +2,7 @@
 # Runs the upgrades of both etcd guides over real SSH, as the calling user and with an ssh config. Quorate creates
 # clusters of plain processes and upgrades them under a writing client.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # roll NAME FROM TO: creates a cluster at FROM and upgrades it to TO.
 roll() {

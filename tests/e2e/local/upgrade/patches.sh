@@ -1,10 +1,7 @@
 #!/usr/bin/env bash
 # A patch release is upgraded and rolled back like a rung, and is installed first if the next rung requires it.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 versions() {
   for member in m1 m2 m3; do curl -fsS -m 2 "$(endpoint "$member")/version" | text_field etcdserver; done | sort -u | xargs

@@ -2,10 +2,7 @@
 # A creation that failed on a port in use resumes. A missing binary is refused while its member runs. After a run is
 # interrupted before the point of no return, the next run pauses there, and only the one after it finishes.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 plan_contains() {
   run_expect 0 quorate plan -var release=3.2.32

@@ -2,10 +2,7 @@
 # Members that respond differently from most: with HTTP on a separate port (listen-client-http-urls), and a learner,
 # which serves few calls. Both are reported as healthy, and the former are upgraded normally.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 etcdctl() { etcdctl_at "$(endpoints)" "$@"; }
 serves() { etcdctl_at "$(endpoint "$1")" get x --consistency=s >/dev/null 2>&1; }

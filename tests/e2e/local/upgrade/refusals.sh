@@ -2,10 +2,7 @@
 # Refusals on real clusters, before anything is changed: unreachable versions, unhealthy members, addresses that the
 # target version rejects, and stale saved plans.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 versions() {
   refused 3.0.17 no-step-down "m1 runs 3.1.20"

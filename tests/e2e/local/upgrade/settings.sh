@@ -3,10 +3,7 @@
 # settings, the upgrade is refused with a suggested change. If it allows rewrites, they are rewritten in the member's
 # step. They are restored with the old binary, both after a failed start and by a rollback.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # with_options MEMBER OPTION...: restarts the member with these extra options.
 with_options() {

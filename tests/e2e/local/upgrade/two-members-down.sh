@@ -2,10 +2,7 @@
 # Two of three members are down, so one started alone would never get a quorum. Apply starts both at once on their
 # current binaries, and no upgrade starts before that.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # Prints the leader according to the v2 API.
 leader() {

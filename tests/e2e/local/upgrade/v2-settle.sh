@@ -2,10 +2,7 @@
 # With more than 50 MB of v2 data, the etcd guide requires a wait after each member. The plan shows the wait that the
 # spec sets, and apply honors it.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 values=60 value_bytes=500000
 

@@ -1,18 +1,8 @@
 #!/usr/bin/env bash
 # An upgrade is undone after TLS was enabled. The old settings come back with the old version, and so do the HTTP URLs.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/urls.sh
-. "$TESTS/support/urls.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance certificates containers urls
 
 old=3.5.37 new=3.6.18
 "$TESTS/fixtures/release-dir" "$RELEASES" "$old" "$new"

@@ -1,18 +1,8 @@
 #!/usr/bin/env bash
 # A move to TLS is interrupted, and the earlier spec is applied. It must bring the cluster back, or name the way forward.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/urls.sh
-. "$TESTS/support/urls.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance certificates containers urls
 
 version=3.6.18
 "$TESTS/fixtures/release-dir" "$RELEASES" "$version"

@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # A member that serves TLS but advertises HTTP moves only with a certificate for its new address.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/urls.sh
-. "$TESTS/support/urls.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support urls
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 use_process_spec both 'release = "3.5.37"' 'members = ["m1"]' 'allow_downtime = true' 'verify = "hash"' 'soak = "0s"' \

@@ -2,18 +2,8 @@
 # Takes a plain cluster to optional and then to required TLS under the writer, through crashes, as docs/how-to/tls.md shows.
 # Then corrects the member list, and moves a member to another address.
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/urls.sh
-. "$TESTS/support/urls.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance certificates containers urls
 
 version=${1:-3.5.37}
 "$TESTS/fixtures/release-dir" "$RELEASES" "$version"

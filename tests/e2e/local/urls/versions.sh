@@ -2,8 +2,7 @@
 # Runs tls.sh and tests/e2e/local/security/users.sh on a sample of the other minor versions.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 for version in $(sample 3.7.5 3.6.18 3.4.23); do
   log "$version"

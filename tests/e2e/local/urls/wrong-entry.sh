@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # A wrong peer URL in the member list does not keep one apply from moving or adding members.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members maintenance
 
 # m3 never moves, so all requests go to it.
 misdirect() {

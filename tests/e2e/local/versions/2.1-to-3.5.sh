@@ -3,10 +3,7 @@
 # 3.0 serves them. All keys are present at the end and in each rung's backup. 3.4 is configured to keep serving v2, and
 # log entries from 2.1 that 3.5 cannot replay are cleared.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 runs() { find "$SPEC/.quorate/runs" -name journal.jsonl | wc -l; }
 serves_v3() { [[ $(curl -fsS -m 2 "$(endpoint m1)/version" | text_field etcdcluster) == 3.* ]] && etcdctl3 put data/first v3; }

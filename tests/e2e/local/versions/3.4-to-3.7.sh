@@ -3,10 +3,7 @@
 # requests. Each request left a log entry that makes 3.6 and 3.7 exit.
 # The default suite does this on lab hosts.
 # suite: exhaustive
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.4.23 3.5.37 3.6.18 3.7.5
 use_process_spec one_apply 'soak = "0s"' 'verify = "hash"'

@@ -4,10 +4,7 @@
 # upgrades again, and kills a downgrade after one member, once to reverse it and once to finish it. Needs 3.4.32 or
 # later.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 option=--next-cluster-version-compatible=true
 

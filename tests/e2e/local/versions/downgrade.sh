@@ -4,10 +4,7 @@
 # upgraded to 3.6.18 again. A downgrade can be reversed halfway, and a member whose older binary fails to start is
 # rolled back. Downgrades that etcd does not support are refused.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # has ENTRY EFFECT NUMBER: succeeds once the newest journal has NUMBER matching lines.
 has() {

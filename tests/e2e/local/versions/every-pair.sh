@@ -6,12 +6,8 @@
 # that an old binary rejects data that the new one wrote.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/rollback.sh
-. "$TESTS/support/rollback.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support rollback
 
 # Prints how many members run each version, such as `2 3.1.20, 1 3.2.32`.
 running_versions() {

@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # A cluster on an older patch is told of its flaws, is defragmented safely, and loses them in an upgrade whose mirror has
 # only an older patch for the intermediate rung.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support pages
 
 # The hosts' scripts find this sync first.
 install -D /dev/stdin "$WORK/bin/sync" <<SCRIPT

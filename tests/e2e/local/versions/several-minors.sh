@@ -2,10 +2,7 @@
 # Upgrades across several minor versions in one apply, under a writing client. Each rung gets its own backup and run.
 # The upgrade is stopped after a rung by -until, and continued through a Ctrl-C.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 runs() { find "$SPEC/.quorate/runs" -name journal.jsonl | wc -l; }
 backups() { find "$SPEC/.quorate/backups" -name manifest.json | wc -l; }

@@ -1,10 +1,7 @@
 #!/usr/bin/env bash
 # A multi-version upgrade waits between rungs if the spec sets rung_soak, and Ctrl-C ends it there.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.2.32 3.3.27 3.4.23
 use_process_spec soak 'soak = "0s"' 'verify = "hash"'

@@ -4,10 +4,7 @@
 # rolled back. With clearing, every rung succeeds under a writing client, which loses nothing.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 snapshots() { find "$SPEC/members" -path '*/data/member/snap/*.snap' | wc -l; }
 clearing() { jq -r 'select(.entry == "outcome" and .effect.effect == "take-raft-snapshots") | .result.result' "$(journal)"; }

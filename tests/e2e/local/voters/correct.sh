@@ -1,15 +1,7 @@
 #!/usr/bin/env bash
 # Stale raft voters are found on followers and on the leader, block every stop, and are corrected without losing a write.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/voters.sh
-. "$TESTS/support/voters.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance members voters
 
 create_for_replay stale
 add_and_remove_voter

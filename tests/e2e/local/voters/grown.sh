@@ -1,16 +1,8 @@
 #!/usr/bin/env bash
 # Raft counts three of five members, so a majority of the five can lack a write. No correction lets such a majority elect a leader.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/voters.sh
-. "$TESTS/support/voters.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance members voters
 
 port_of() { sed -n "s/^ports = .*$1 = \([0-9]*\).*/\1/p" "$SPEC/test.auto.hclvars"; }
 

@@ -1,16 +1,8 @@
 #!/usr/bin/env bash
 # Stale voters that leave out a listed member are corrected, and a cluster that they have cost its quorum is recovered.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/voters.sh
-. "$TESTS/support/voters.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance members voters
 
 # replace_m3_by_hand NAME
 replace_m3_by_hand() {

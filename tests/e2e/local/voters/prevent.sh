@@ -1,16 +1,8 @@
 #!/usr/bin/env bash
 # No restart by quorate, and no restart after one of its membership changes, leaves raft with stale voters.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/voters.sh
-. "$TESTS/support/voters.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance members voters
 
 log "a change of settings and a restart, after a membership change by hand"
 create_for_replay settings

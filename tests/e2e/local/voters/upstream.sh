@@ -1,10 +1,7 @@
 #!/usr/bin/env bash
 # The reproduction with etcd alone shows stale voters on the version that modules/etcd names, and on no other.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 reproduce() { unshare --net sh -c 'ip link set lo up && exec "$@"' sh "$TESTS/upstream/stale-voters.sh" "$("$TESTS/fixtures/get" "$1")"; }
 

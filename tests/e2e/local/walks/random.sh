@@ -2,9 +2,7 @@
 # Takes random walks of ten steps on plain processes.
 # suite: full
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/walks.sh
-. "$TESTS/support/walks.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support walks
 
 walker run "$(seeds 1 80)"
