@@ -44,6 +44,7 @@ assert_no_file() {
 
 # run_probe CMD...: stores the output of CMD in $PROBED, and fails the test if CMD or any step of it fails.
 run_probe() {
+  (($# > 0)) || fail "the assertion has no command"
   # `|| fail` would turn errexit off inside CMD, so that a loop over the hosts would only report the last one's status.
   local -
   set +e

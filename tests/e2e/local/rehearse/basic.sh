@@ -27,7 +27,8 @@ assert_phases restore check-before apply check-mixed apply check-after
 assert_eq "$(cat "$WORK/seen")" "before 3.1.20 3.1.20 3.1.20
 mixed 3.1.20 3.2.32 3.2.32
 after 3.2.32 3.2.32 3.2.32" "what the check saw"
-[[ $(result .clone_id) =~ ^[0-9a-f]+$ && $(result .clone_id) != *"$live_id" ]] || fail "cluster ID: $(result .clone_id)"
+clone_id=$(result .clone_id)
+[[ $clone_id =~ ^[0-9a-f]+$ && $clone_id != *"$live_id" ]] || fail "cluster ID: $clone_id"
 assert_contains "$(cat "$(result .report)")" "Rehearsal of 3.1.20 -&gt; 3.2.32 passed"
 assert_contains "$(cat "$(result .report)")" "&lt;b&gt;checked"
 assert_no_clone
