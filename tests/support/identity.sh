@@ -28,7 +28,7 @@ check_out() {
 
 m1() { "$("$TESTS/fixtures/get" "$IDENTITY_VERSION")/etcdctl" --endpoints "$(endpoint m1)" "$@"; }
 owner() { m1 get owner --print-value-only; }
-cluster_id() { printf '%x\n' "$(m1 endpoint status -w fields | sed -n 's/^"ClusterID" : //p')"; }
+cluster_id() { m1 endpoint status -w fields | sed -n 's/^"ClusterID" : //p' | xargs -r printf '%x\n'; }
 identity() { run_expect 0 quorate status -json && json "$WORK/OUT" .status.identity; }
 pin() { sed -i "s/^cluster .*/&\n  identity = \"$1\"/" "$SPEC/cluster.hcl"; }
 back_up() { run_expect 0 quorate backup && basename "$(dirname "$(journal)")"; }

@@ -63,7 +63,7 @@ listed_voters() { m1_etcdctl member list | cut -d, -f1 | sort | xargs; }
 # Prints the voters that the member's raft has logged last.
 raft_voters_of() {
   local ids
-  read -ra ids < <(sed -n 's/.*switched to configuration voters=(\([0-9 ]*\)).*/\1/p' "$SPEC/members/$1/log" | tail -n 1)
+  read -ra ids < <(sed -n 's/.*switched to configuration voters=(\([0-9 ]*\)).*/\1/p' "$SPEC/members/$1/log" | tail -n 1) || return
   printf '%x\n' "${ids[@]}" | sort | xargs
 }
 

@@ -31,7 +31,8 @@ run_expect 0 env -C "$SPEC" "$QUORATE" restore -as-copy -to-time=latest -auto-ap
 page_shows how-to/rebuild#practice-with-a-copy "quorate restore -as-copy -to-time=latest -auto-approve" '2,/^Plan:/'
 assert_eq "$(m1 get order --print-value-only)" 1 "the write that only the log has"
 assert_contains "$(<"$(dirname "$(journal)")/report.html")" "data age"
-assert_ne "$(identity)" "$prod_identity" "the copy has the identity of its source"
+copy_identity=$(identity)
+assert_ne "$copy_identity" "$prod_identity" "the copy has the identity of its source"
 m1 put owner drill
 run_expect 0 quorate plan -detailed-exitcode
 run_expect 0 env -C "$SPEC" "$QUORATE" destroy -copy -auto-approve
