@@ -2,7 +2,7 @@
 # Shared helpers for the tests of `recover` on plain processes. Source it after tests/support/members.sh.
 
 # ctl MEMBER ARG...: runs etcdctl against one member.
-ctl() { "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$(endpoint "$1")" "${@:2}"; }
+ctl() { etcdctl_at "$(endpoint "$1")" "${@:2}"; }
 
 # lose_data MEMBER...: kills the members and deletes their data.
 lose_data() {
@@ -19,6 +19,6 @@ is_recovered() {
   has_voters m1 m2 m3
   for member in m1 m2 m3; do
     assert_eq "$(ctl "$member" get "$1" --print-value-only)" "$2" "$1 on $member"
-    assert_not_contains "$(cat "$SPEC/members/$member/args"; tr '\0' ' ' <"/proc/$(pid_of "$member")/cmdline")" force-new-cluster
+    assert_no_match "$member is still forced" -l force-new-cluster "$SPEC/members/$member/args" "/proc/$(pid_of "$member")/cmdline"
   done
 }

@@ -2,14 +2,8 @@
 # Rotates the etcd CA of a one-node Kubernetes, and checks that the API server and `kubeadm upgrade` still work.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/pods.sh
-. "$TESTS/support/pods.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support pods certificates
 
 pki=/etc/kubernetes/pki/etcd
 apiserver=/etc/kubernetes/manifests/kube-apiserver.yaml
@@ -69,7 +63,7 @@ on_host h1 "sed -i 's/^    - etcd$/&\n    - --log-level=info/' $MANIFEST"
 wait_for 120 "etcd has restarted" on_host h1 "pgrep -f '^etcd.*--log-level'"
 wait_for 180 "the API server reaches etcd" api_reaches_etcd
 run_expect 0 on_host h1 "kubeadm upgrade apply \$(kubeadm version -o short) --yes --force --skip-phases=preflight,addon"
-assert_eq "$(comm -12 <(sort <<<"$before") <(serials | sort))" "" "certificates that kubeadm did not renew"
+assert_all_changed "$before" "certificates that kubeadm did not renew" serials
 assert_served_by new
 wait_for 180 "the API server reaches etcd" api_reaches_etcd
 run_expect 0 quorate plan -detailed-exitcode

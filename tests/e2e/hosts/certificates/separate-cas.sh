@@ -2,12 +2,8 @@
 # Adopts systemd members that have one CA for clients and another for peers. A spec with one CA is refused, and the
 # suggested block renews the peer certificates with theirs.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support certificates
 
 pki=/etc/etcd/pki
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
@@ -46,6 +42,6 @@ assert_not_contains "$APPLIED" "rejected connection"
 assert_eq "$(each_lab_host ca_files_and_process)" "$before" "CA files and processes"
 PORTS=$(echo 10.77.0.1{1,2,3}:2379) assert_served_by ca
 PORTS=$(echo 10.77.0.1{1,2,3}:2380) assert_served_by peer-ca
-"${IN_NET[@]}" curl -fsk --http1.1 -m 20 --cert "$SPEC/app.pem" --key "$SPEC/app-key.pem" https://10.77.0.11:2380/version &&
-  fail "the peer port takes a client's certificate"
+assert_fails "$CURL_REJECTED" "the peer port takes a client's certificate" \
+  "${IN_NET[@]}" curl -fsk --http1.1 -m 20 --cert "$SPEC/app.pem" --key "$SPEC/app-key.pem" https://10.77.0.11:2380/version
 run_expect 0 quorate drift

@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # Restores each kind of container onto an empty host, first as a copy.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/rebuild.sh
-. "$TESTS/support/rebuild.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers rebuild
 
 start_lab 2 --containers
 "$TESTS/lab/registry" 3.5.37
@@ -32,7 +26,7 @@ sed 's/10\.77\.0\.11/10.77.0.12/g' "$SPEC/cluster.hcl" >"$WORK/drill/cluster.hcl
 SPEC=$WORK/drill run_expect 0 quorate restore -as-copy -auto-approve "$BACKUP"
 SPEC=$WORK/drill ENDPOINTS=${ENDPOINTS//0.11/0.12} assert_rebuilt
 SPEC=$WORK/drill run_expect 0 quorate destroy -copy -auto-approve
-on_host h2 '! pgrep -x etcd'
+assert_fails 1 "etcd runs on h2" on_host h2 pgrep -x etcd
 
 log "the host is lost"
 lose_host 1 2

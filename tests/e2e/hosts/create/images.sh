@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # Creates, upgrades, destroys and restores a cluster with TLS: as static pods, or in containers of Docker or podman.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/rebuild.sh
-. "$TESTS/support/rebuild.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers rebuild
 
 start_lab 3 --containers
 "$TESTS/lab/registry" 3.5.37 3.6.18
@@ -54,7 +48,9 @@ back_up
 
 run_expect 0 quorate destroy -auto-approve
 for host in h1 h2 h3; do
-  on_host "$host" '! pgrep -x etcd && test ! -e /var/lib/etcd/member && test ! -e /etc/kubernetes/manifests/etcd.yaml && ! systemctl cat etcd'
+  assert_fails 1 "etcd runs on $host" on_host "$host" pgrep -x etcd
+  assert_fails 1 "$host has the unit" on_host "$host" systemctl cat etcd
+  on_host "$host" 'test ! -e /var/lib/etcd/member && test ! -e /etc/kubernetes/manifests/etcd.yaml'
 done
 run_expect 2 quorate status
 assert_contains "$OUT" "was destroyed"

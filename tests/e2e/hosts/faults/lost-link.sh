@@ -2,12 +2,8 @@
 # Upgrades 3.5 to 3.6 under a writing client. The controller vanishes between a swap and the start, and the next run loses its
 # link. The full suite does both at each member's stop.
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/link.sh
-. "$TESTS/support/link.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support link
 
 version_of() { "${IN_NET[@]}" curl -fsS -m 2 "http://10.77.0.1${1#h}:2379/version" | text_field etcdserver; }
 options_of() { on_host "$1" cat /etc/default/etcd; }
@@ -68,8 +64,8 @@ for turn in "${turns[@]}"; do
     run_ended 0
   fi
   assert_contains "$(<"$WORK/run")" "$LINK_NOTICE"
-  assert_eq "$(grep -c "$(entry_of intent put-back)" -E "$(journal)")" 0 "rollbacks"
-  ! grep -E 'cluster-wide stall ([0-9]{2,} s|[0-9]+ min)' "$WORK/run" || fail "the lost link is reported as a stall"
+  assert_no_match rollbacks -E "$(entry_of intent put-back)" "$(journal)"
+  assert_no_match "the lost link is reported as a stall" -E 'cluster-wide stall ([0-9]{2,} s|[0-9]+ min)' "$WORK/run"
 done
 assert_contains "$(<"$WORK/run")" "in which the controller could not measure"
 lab_at_version 3.6.18

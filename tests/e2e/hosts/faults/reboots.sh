@@ -3,12 +3,8 @@
 # whichever binary is installed, apply finishes, and the writing client loses nothing. A unit that is not enabled gets a
 # warning.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/faults.sh
-. "$TESTS/support/faults.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support faults
 
 is_healthy() { "${IN_NET[@]}" curl -fsS -m 2 "http://10.77.0.1${1#h}:2379/health" | grep true; }
 all_healthy() { is_healthy h1 && is_healthy h2 && is_healthy h3; }
@@ -26,7 +22,8 @@ loses_power() {
   resume
   wait "$APPLY" || status=$?
   [[ $status == 0 || $status == 1 ]] || fail "apply exited with $status: $(tail -n 30 "$WORK/apply")"
-  [[ $(stopped_members | wc -w) -le 3 ]] || fail "a member was stopped twice: $(stopped_members)"
+  stops=$(stopped_members | wc -w)
+  assert_at_most "$stops" 3 "stops, of $(stopped_members)"
   wait_for 30 "all are healthy" all_healthy
   echo "note: power lost at $1 $2 on $host: apply exited with $status; then $(for h in h1 h2 h3; do version_of $h; done | xargs)"
 }

@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # Hosts whose sshd forwards nothing, and whose sudo asks for a password.
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support certificates
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
 start_lab 3
@@ -47,9 +43,9 @@ QUORATE_LOG=debug run_expect 0 quorate apply saved
 lab_at_version 3.6.18
 assert_contains "$(on_host h1 "${BINARY%/*}/etcdctl version")" "etcdctl version: 3.6.18"
 assert_not_contains "$OUT$ERR" horse
-! grep -rlF c0rrect "$SPEC" || fail "the password is stored"
+assert_no_match "the password is stored" -rlF c0rrect "$SPEC"
 # sudo logs every command line.
-for host in h1 h2 h3; do on_host "$host" "! journalctl | grep c0rrect"; done
+for host in h1 h2 h3; do assert_not_printed c0rrect on_host "$host" journalctl; done
 run_expect 0 quorate drift
 
 rest_only_in_full_suite

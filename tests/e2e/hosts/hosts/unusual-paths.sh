@@ -3,10 +3,7 @@
 # has its own small disk. The plan detects what will not fit, and the reason for a failed start is read from the log
 # file.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 ON_START='echo "2026-01-02 03:04:05.678901 E | odd: nobody expects this" >&2'
 # Stops systemd from starting 3.2 while /etc/no-3.2 exists.
@@ -55,7 +52,7 @@ run_expect 2 quorate plan -detailed-exitcode -var release=3.2.32
 assert_contains "$OUT" \
   "h1, h2 and h3: needs-etcd.service, needs-that.service stop with etcd.service, and are restarted after it"
 assert_contains "$OUT" "copy its data and /srv/wal/etcd ("
-if has_text "$OUT" "copy its data and /srv/wal/etcd (0 B"; then fail "the size of the link's target was not measured"; fi
+assert_not_contains "$OUT" "copy its data and /srv/wal/etcd (0 B"
 run_expect 1 quorate apply -auto-approve -var release=3.2.32
 assert_contains "$OUT$ERR" "E | odd: not on this host"
 lab_at_version 3.1.20

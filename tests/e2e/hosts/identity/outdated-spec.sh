@@ -1,10 +1,7 @@
 #!/usr/bin/env bash
 # A checkout that has missed the move of two members calls its spec outdated, and builds no second cluster.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 5
@@ -14,7 +11,7 @@ run_expect 0 quorate backup
 backup=$(basename "$(dirname "$(journal)")")
 cp -a "$SPEC" "$WORK/stale"
 
-etcdctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints 10.77.0.11:2379,10.77.0.12:2379,10.77.0.13:2379 "$@"; }
+etcdctl() { etcdctl_at 10.77.0.11:2379,10.77.0.12:2379,10.77.0.13:2379 "$@"; }
 # The leader then runs at an address that the spec no longer has, and cannot be asked to transfer leadership.
 etcdctl move-leader "$(etcdctl member list | sed -n 's/, started, h2,.*//p')"
 

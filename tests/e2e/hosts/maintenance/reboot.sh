@@ -1,27 +1,21 @@
 #!/usr/bin/env bash
 # Reboots lab hosts under a writing client. Every spec here names only lab hosts, so no broken refusal can reboot this machine.
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance pages
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 3
 lab_etcd 3.5.37
 use_lab_spec reboot adopt 'release = "3.5.37"' 'soak = "0s"' 'verify = "hash"'
-boot_ids() { for host in h1 h2 h3; do echo "$host $(on_host "$host" cat /proc/sys/kernel/random/boot_id)"; done; }
+boot_ids() { for host in h1 h2 h3; do on_host "$host" "sed 's/^/$host /' /proc/sys/kernel/random/boot_id" || return; done; }
 # rebooted_since BOOT_IDS
-rebooted_since() { comm -13 <(echo "$1") <(boot_ids) | cut -d' ' -f1 | xargs; }
+rebooted_since() { boot_ids | comm -13 <(echo "$1") - | cut -d' ' -f1 | xargs; }
 # refused_with TEXT ARG...
 refused_with() {
   run_expect 1 quorate reboot -auto-approve "${@:2}"
   assert_contains "$ERR" "$1"
-  assert_eq "$(rebooted_since "$before")" "" "hosts rebooted after a refusal"
+  assert_no_output "hosts rebooted after a refusal" rebooted_since "$before"
 }
 
 log "members that would not come back"

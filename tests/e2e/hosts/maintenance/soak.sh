@@ -2,14 +2,8 @@
 # Runs the service of `maintain` through 60 simulated days, with seeded faults, kills, failing hooks and people at work.
 # suite: full
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/unattended.sh
-. "$TESTS/support/unattended.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance unattended
 
 DAYS=${DAYS:-60}
 RANDOM=${QUORATE_TEST_SEED:-1}
@@ -31,7 +25,6 @@ next_day() {
   day=$((day + 1))
   later $((day * 86400 + ${1:-0} * 3600))
 }
-etcdctl() { "${IN_NET[@]}" "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$ENDPOINTS" "$@"; }
 boot_id() { on_host "$1" cat /proc/sys/kernel/random/boot_id; }
 is_active() { on_host "$1" "systemctl -q is-active etcd"; }
 # A host that was rebooted within a day is not rebooted again, so each request waits for the day after the next.
@@ -43,7 +36,7 @@ request_reboot() {
   on_host "$host" "$1touch /run/reboot-required"
 }
 is_rebooted() { [[ $(boot_id "$host" 2>/dev/null || echo "$booted") != "$booted" ]]; }
-is_in_service() { [[ -z $(taken_out) ]] && etcdctl endpoint health; }
+is_in_service() { prints_nothing taken_out && lab_etcdctl endpoint health; }
 assert_left_alone() {
   await_round
   assert_eq "$(boot_id "$host"):$(taken_out)" "$booted:" "the boot ID of $host, and the members out of the balancer"
@@ -56,18 +49,19 @@ await_reboot() {
 quiet_day() {
   next_day
   await_round
-  if webhook_got 'any(.appeared[]?; .severity == "critical")'; then fail "a quiet day was paged: $(<"$WORK/received")"; fi
+  assert_fails 1 "a quiet day was paged: $(<"$WORK/received")" webhook_got 'any(.appeared[]?; .severity == "critical")'
 }
 plain_reboot() {
   request_reboot ""
   await_reboot
-  if paged member-running || paged host-reachable; then fail "a planned reboot was paged: $(<"$WORK/received")"; fi
+  assert_fails 1 "a planned reboot was paged: $(<"$WORK/received")" paged member-running
+  assert_fails 1 "a planned reboot was paged: $(<"$WORK/received")" paged host-reachable
 }
-is_small() { etcdctl put small x && etcdctl endpoint status -w json | jq -e 'all(.Status.dbSize < 4000000)'; }
+is_small() { lab_etcdctl put small x && lab_etcdctl endpoint status -w json | jq -e 'all(.Status.dbSize < 4000000)'; }
 defragmentation() {
   next_day
-  for _ in {1..8}; do head -c 1000000 /dev/zero | tr '\0' x | etcdctl put filler >/dev/null; done
-  etcdctl compact --physical "$(etcdctl put filler small -w json | jq .header.revision)" >/dev/null
+  for _ in {1..8}; do head -c 1000000 /dev/zero | tr '\0' x | lab_etcdctl put filler >/dev/null; done
+  lab_etcdctl compact --physical "$(lab_etcdctl put filler small -w json | jq .header.revision)" >/dev/null
   wait_for 180 "every database is small again" is_small
 }
 broken_hook() {
@@ -140,7 +134,7 @@ person_at_work() {
   wait_for 90 "the stopped member is paged" paged member-running "$host"
   next_day
   await_round
-  if is_active "$host"; then fail "the unit that a person has disabled was started"; fi
+  assert_fails 3 "the unit that a person has disabled was started" is_active "$host"
   on_host "$host" "systemctl -q enable --now etcd"
 }
 second_fault() {
@@ -151,7 +145,7 @@ second_fault() {
   local looks
   looks=$(metric drift_looks_total)
   wait_for 120 "the lost quorum is paged" paged member-running "$other"
-  assert_at_most "$(($(metric drift_looks_total) - looks))" 3 "checks until the page, with the one that it started in and the next"
+  assert_at_most "$(metric drift_looks_total)" $((looks + 3)) "checks until the page, with the one that it started in and the next"
   on_host "$other" "systemctl start --no-block etcd"
   rm "$SPEC/hold"
   await_reboot

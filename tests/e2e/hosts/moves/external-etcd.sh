@@ -2,16 +2,8 @@
 # One apply replaces all three machines of a Kubernetes' external etcd, with the hook of examples/kubeadm-external.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/lab-members.sh
-. "$TESTS/support/lab-members.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers lab-members certificates
 
 write() {
   local number=0
@@ -47,7 +39,8 @@ wait "$writer"
 for host in h2 h3 h4; do "$TESTS/lab/power" "$host" off; done
 
 on_host h1 kubectl create configmap afterwards
-assert_eq "$(comm -23 <(sort "$WORK/acknowledged") <(on_host h1 kubectl get configmaps -o name | sort))" "" "lost writes"
+lost=$(sort "$WORK/acknowledged" | comm -23 - <(on_host h1 kubectl get configmaps -o name | sort))
+assert_empty "$lost" "lost writes"
 endpoints=$(on_host h1 kubectl -n kube-system get configmap kubeadm-config -o yaml | grep -o '10[0-9.]*:2379' | xargs)
 assert_eq "$endpoints" "$(echo 10.77.0.1{5,6,7}:2379)" "the endpoints in kubeadm-config"
 assert_at_most 10 "$(wc -l <"$WORK/acknowledged")" "too few writes"

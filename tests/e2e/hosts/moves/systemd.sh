@@ -1,18 +1,8 @@
 #!/usr/bin/env bash
 # Moves the data of a sandboxed unit to another disk: wrong targets, a failed start, a boot without the disk, and a full disk.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/moves.sh
-. "$TESTS/support/moves.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers moves maintenance pages
 
 refuses() {
   declare_data_dir "$1"
@@ -50,12 +40,12 @@ for moment in Pre Post; do
   assert_contains "$OUT$ERR" "rolled back"
   each_lab_host assert_runs_in /var/lib/etcd /var/lib/etcd/member/wal
   each_lab_host on_host_first 'test ! -e /mnt/fast/etcd/member && cd /etc/systemd/system && rm etcd.service.d/picky.conf &&
-    ! grep -r /mnt/fast etcd.service* && systemctl daemon-reload'
+    { grep -r /mnt/fast etcd.service*; test $? = 1; } && systemctl daemon-reload'
 done
 
 log "members whose turn has not come do not need the new disk"
 kill_at intent backup apply
-each_lab_host on_host_first '! systemctl cat etcd | grep /mnt/fast'
+assert_not_printed /mnt/fast each_lab_host on_host_first 'systemctl cat etcd'
 declare_data_dir /var/lib/etcd
 apply_spec
 declare_data_dir /mnt/fast/etcd
@@ -66,7 +56,7 @@ page_shows how-to/move-data "quorate plan" "$HOW_TO_APPLY"
 apply_spec
 assert_contains "$APPLIED" "at /mnt/fast,"
 each_lab_host assert_runs_in /mnt/fast/etcd /mnt/fast/etcd/member/wal
-assert_eq "$(on_host h1 'find /mnt/fast/etcd ! -user etcd')" "" "files of another owner"
+assert_no_output "files of another owner" on_host h1 'find /mnt/fast/etcd ! -user etcd'
 stop_writer moves
 run_expect 0 quorate drift
 

@@ -2,10 +2,7 @@
 # Cuts off each thing that quorate reads, in turn, from a cluster that stays healthy. No check of `drift` disappears, those
 # that depend on it are unknown, and no advice touches a member.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 start_lab 3
 lab_etcd 3.5.37 --set bcrypt-cost=4
@@ -28,7 +25,7 @@ assert_unknown() {
   assert_matches_schema "$WORK/OUT"
   assert_eq "$(checks)" "$all_checks" "the checks"
   assert_contains " $(json "$WORK/OUT" '[.drift.checks[] | select(.unknown) | .check] | join(" ")') " " $1 "
-  assert_eq "$(json "$WORK/OUT" '[.drift.causes[]?.kind] | join(" ")')" "${2-}" "the causes"
+  assert_output "${2-}" "the causes" json "$WORK/OUT" '[.drift.causes[]?.kind] | join(" ")'
   for harmful in '"restart"' -replace recover; do assert_not_contains "$OUT" "$harmful"; done
 }
 # sshd_setting [LINE]

@@ -3,10 +3,7 @@
 # imported from one host or all, with a shared or per-host unit name, with or without TLS, and as root or through sudo.
 # Nothing on the hosts changes.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # imported NAME VERSION [IMPORT OPTION...] -- [OPTION...]: the OPTIONs go to install-etcd.
 imported() {
@@ -27,7 +24,7 @@ imported() {
   run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$name" status -verbose
   for host in h1 h2 h3; do assert_contains "$OUT" "$(unit_of "$host"), active (running), enabled"; done
   run_expect 0 "${IN_NET[@]}" "$QUORATE" "-chdir=$WORK/$name" drift -json
-  assert_eq "$(json "$WORK/OUT" '[.drift.checks[] | select(.outcome != "holds") | .check] - ["data-equal", "leader-stable"] | join(" ")')" "" "checks that did not pass"
+  assert_no_output "checks that did not pass" json "$WORK/OUT" '[.drift.checks[] | select(.outcome != "holds") | .check] - ["data-equal", "leader-stable"] | join(" ")'
   each_lab_host units after
   each_lab_host same_units
   drifts "$name"

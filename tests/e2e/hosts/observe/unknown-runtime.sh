@@ -2,14 +2,8 @@
 # Imports over SSH what quorate cannot control: an etcd inside another program, with the files and ports of k3s, and one that a
 # supervisor starts. Then reaches the first through a port forward.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/rebuild.sh
-. "$TESTS/support/rebuild.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers rebuild
 
 start_lab 3 --tls
 etcd=$("$TESTS/fixtures/get" 3.5.37)/etcd
@@ -64,7 +58,7 @@ include_keys
 back_up
 run_expect 0 quorate drift
 assert_not_contains "$OUT" restore-possible
-! grep -r K10secret "$SPEC.store" -l || fail "the token is stored in the clear"
+assert_no_match "the token is stored in the clear" -r K10secret "$SPEC.store" -l
 run_expect 0 quorate backup export -age-key=key.txt -out=snapshot.db -files=files "$BACKUP"
 assert_eq "$(<"$SPEC/files/h1-5c1a7f$token")" K10secret "the exported token"
 

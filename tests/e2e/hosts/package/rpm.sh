@@ -2,12 +2,8 @@
 # rpm installs the RPM, which then upgrades a cluster. An upgrade of the package keeps its timer, and removal stops the
 # timer and keeps the state. The host is Debian, so a stand-in package tells rpm what dpkg has installed.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/package.sh
-. "$TESTS/support/package.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support package
 
 install_rpmbuild() (
   # The labs of other scripts take this lock to install their tools.
@@ -53,7 +49,7 @@ assert_contains "$ERR" "ca-certificates is needed by quorate"
 log "install on h4"
 run_expect 0 on_host h4 'rpm -U base/RPMS/*/*.rpm'
 run_expect 0 on_host h4 "cd dist && $install"
-assert_not_contains "$ERR" "scriptlet failed"
+assert_not_contains "$OUT$ERR" "scriptlet failed"
 run_expect 0 on_host h4 rpm --verify quorate
 assert_eq "$(on_host h4 "rpm -q --queryformat '%{VERSION}' quorate")" "$(quorate_version | tr - '~')" "the package's version"
 run_expect 0 on_host h4 ls /usr/share/{man/man1/quorate-plan.1.gz,zsh/site-functions/_quorate}

@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # Adds, replaces and removes static pods, and recovers them from a lost quorum.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/pods.sh
-. "$TESTS/support/pods.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support pods
 
 start_lab 3 --containers
 lab_install static-pods 3.6.18 --hosts "h1 h2"
@@ -39,6 +35,6 @@ assert_contains "$(pod_etcdctl h3 get kept)" value
 log "a removed member leaves nothing in the folder"
 sed -i 's/^  member "h1" {$/&\n    state = "absent"/' "$SPEC/cluster.hcl"
 change apply
-assert_eq "$(on_host h1 ls -A "${MANIFEST%/*}")" "" "the manifests of h1"
+assert_no_output "the manifests of h1" on_host h1 ls -A "${MANIFEST%/*}"
 is_stopped h1 || fail "h1 still runs"
 assert_eq "$(voters h3)" "h2 h3" voters

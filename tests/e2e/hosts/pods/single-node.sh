@@ -2,14 +2,8 @@
 # Imports and upgrades the static pod that kubeadm wrote on a single node, with preloaded images and no registry. The full suite also
 # runs the other commands on it.
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/pods.sh
-. "$TESTS/support/pods.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support pods pages
 
 start_lab 1 --containers
 lab_install static-pods 3.5.37 --preload 3.6.18 --set snapshot-count=100
@@ -64,11 +58,11 @@ backup=$(find "$SPEC/.quorate/backups" -name manifest.json -printf '%h\n' | sort
 pod_etcdctl h1 put after backup
 change restore "${backup##*/}"
 assert_contains "$CHANGED" "kube-apiserver, kube-controller-manager and kube-scheduler"
-assert_eq "$(pod_etcdctl h1 get after)" "" "a write after the backup"
+assert_no_output "a write after the backup" pod_etcdctl h1 get after
 assert_contains "$(pod_etcdctl h1 get before)" upgrade
 pid=$(pod_pid h1)
 change restart
-[[ $(pod_pid h1) != "$pid" ]] || fail "the member was not restarted"
+assert_ne "$(pod_pid h1)" "$pid" "the member was not restarted"
 change defrag
 run_expect 0 quorate status
 run_expect 0 quorate drift

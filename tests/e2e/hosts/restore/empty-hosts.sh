@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # Loses the hosts and the state of an imported cluster with TLS and a WAL inside its data directory, and restores it at new addresses.
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/rebuild.sh
-. "$TESTS/support/rebuild.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers rebuild
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 4 --tls
@@ -20,7 +14,7 @@ on_host h1 'printf "%s\n" MONITOR_LOGIN=hunter2 ETCDCTL_USER=root:hunter2 >>/etc
 
 log "a plain backup has no secret, and drift says what it lacks"
 back_up
-! grep -rE 'hunter2|PRIVATE KEY' "$SPEC/.quorate" --exclude-dir=cache -l || fail "a secret is stored in the clear"
+assert_no_match "a secret is stored in the clear" -rE 'hunter2|PRIVATE KEY' "$SPEC/.quorate" --exclude-dir=cache -l
 run_expect 0 quorate drift
 assert_contains "$OUT" "set include_keys = true"
 cp -r "$SPEC/.quorate/backups/$BACKUP" "$WORK/plain"
@@ -35,7 +29,7 @@ back_up
 assert_contains "$OUT$ERR" "lacks /etc/kms/large"
 on_host h1 rm /etc/kms/large
 back_up
-! grep -rE 'hunter2|PRIVATE KEY' "$SPEC.store" -l || fail "a secret is stored in the clear"
+assert_no_match "a secret is stored in the clear" -rE 'hunter2|PRIVATE KEY' "$SPEC.store" -l
 run_expect 0 quorate drift
 assert_not_contains "$OUT" restore-possible
 
@@ -60,7 +54,7 @@ run_expect 0 quorate restore -auto-approve -lock-timeout=30s -age-key=key.txt "$
 assert_rebuilt
 assert_eq "$(on_host h3 systemctl cat etcd)" "$unit" "the unit"
 on_host h3 'grep -q hunter2 /etc/default/etcd && pgrep -u etcd -x etcd && ls /var/lib/etcd/wal/*.wal && systemctl is-enabled etcd'
-! grep -rE 'hunter2|PRIVATE KEY' "$SPEC/.quorate/runs" -l || fail "a run has recorded a secret"
+assert_no_match "a run has recorded a secret" -rE 'hunter2|PRIVATE KEY' "$SPEC/.quorate/runs" -l
 assert_eq "$(on_host h3 stat -c %a /etc/kms)" 700 "the mode of a private directory"
 on_host h4 systemctl is-active events
 

@@ -4,12 +4,8 @@
 # before it changes anything else. Tested through sudo and as root.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/faults.sh
-. "$TESTS/support/faults.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support faults
 
 use_two_specs() {
   use_lab_spec "$1" "${@:2}"
@@ -26,7 +22,7 @@ refused_by_lock() {
 }
 locks() { each_lab_host lock_on; }
 lock_on() { on_host "$1" 'find /run/quorate -name "*.lock*"'; }
-no_locks() { [[ -z $(locks) ]]; }
+no_locks() { prints_nothing lock_on h1 && prints_nothing lock_on h2 && prints_nothing lock_on h3; }
 forget() { on_host "$1" "rm -rf /var/lib/etcd.quorate-* /usr/local/lib/quorate"; }
 is_healthy() { "${IN_NET[@]}" curl -fsS -m 2 "http://10.77.0.1${1#h}:2379/health" | grep true; }
 

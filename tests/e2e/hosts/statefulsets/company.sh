@@ -2,20 +2,12 @@
 # A StatefulSet in a company's cluster: Pod Security "restricted", a quota, a policy on images, a full node, a load balancer that
 # closes idle connections, and a root user that has only a certificate.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/statefulset.sh
-. "$TESTS/support/statefulset.sh"
-# shellcheck source=tests/support/charts.sh
-. "$TESTS/support/charts.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers statefulset charts
 
 VOLUME_TYPE=local
 set_quota() { kubectl create quota team "--hard=limits.cpu=$1,limits.memory=$2" --dry-run=client -o json | kubectl apply -f -; }
-rejects_image() { ! kubectl set image pod/team-0 "etcd=$1" --dry-run=server; }
+rejects_image() { exits_with 1 kubectl set image pod/team-0 "etcd=$1" --dry-run=server; }
 
 # Requests all the memory that h1 has left.
 fill_node() {
@@ -94,5 +86,5 @@ fill_node
 ids=$(member_ids)
 run_expect 0 quorate apply -replace=team-1 -auto-approve
 assert_settled 3 3.5.37
-[[ $(member_ids) != "$ids" ]] || fail "no member was replaced"
+assert_ne "$(member_ids)" "$ids" "no member was replaced"
 assert_eq "$(pod_etcdctl team-1 get kept --print-value-only)" yes "the key"

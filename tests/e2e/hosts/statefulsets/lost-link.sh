@@ -1,16 +1,8 @@
 #!/usr/bin/env bash
 # Upgrades a StatefulSet through a vanished controller and a lost link.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/statefulset.sh
-. "$TESTS/support/statefulset.sh"
-# shellcheck source=tests/support/link.sh
-. "$TESTS/support/link.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers statefulset link
 
 pod_serves() { pod_etcdctl "$1" --dial-timeout=2s --command-timeout=2s endpoint health; }
 
@@ -26,7 +18,7 @@ log "the controller vanishes while a pod is stopped"
 hold_at_stop
 in_background apply -auto-approve
 await_stop
-! pod_serves "$STOPPED" || fail "$STOPPED serves although it is stopped"
+assert_fails 1 "$STOPPED serves although it is stopped" pod_serves "$STOPPED"
 vanishes pod_serves "$STOPPED"
 assert_eq "$(version_of_pod "$STOPPED")" 3.5.37 "the version of the pod that came back"
 

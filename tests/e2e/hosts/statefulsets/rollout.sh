@@ -2,14 +2,8 @@
 # Restarts, reconfigures, upgrades and rolls back a StatefulSet that Helm manages, with kills of the controller. Its pods are not
 # root, and keep their data at the root of their volumes.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/statefulset.sh
-. "$TESTS/support/statefulset.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers statefulset
 
 declare_setting() {
   sed -i '/^  settings = {/d' "$SPEC/cluster.hcl"
@@ -85,7 +79,7 @@ run_expect 0 quorate rollback -points -auto-approve
 declare_version 3.5.37
 declare_setting ''
 assert_settled 3 3.5.37
-assert_eq "$(pod_etcdctl kv-0 get after-the-upgrade)" "" "a key from after the points"
+assert_no_output "a key from after the points" pod_etcdctl kv-0 get after-the-upgrade
 assert_eq "$(set_field .spec.template)" "$template" "the template"
 
 log "another StatefulSet of the same name, and one that an operator controls, are refused"

@@ -3,10 +3,7 @@
 # data directory's name, and a wrapper on one host). In the rollback, two members leave and rejoin. Units, owners and
 # modes must not change.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # shellcheck disable=SC2153 # from etcd.env
 lab_endpoint() { tr , '\n' <<<"$ENDPOINTS" | sed -n "${1#h}p"; }
@@ -15,7 +12,7 @@ reports_healthy() { "${IN_NET[@]}" curl -fsS -m 5 "${CURL_TLS[@]}" "$(lab_endpoi
 owner_and_mode() { on_host "$1" "stat -c '%U:%G %a' '$DATA' '$DATA/member' '$BINARY'"; }
 # shellcheck disable=SC2016 # the host expands it
 unit_of() { on_host "$1" "systemctl cat '$UNIT'; systemctl show -p NeedDaemonReload -p DropInPaths '$UNIT'"; }
-set_aside() { on_host "$1" "ls -d '$DATA'.quorate-replaced-* && ! ls -d '$DATA'.quorate-replacing /run/systemd/system/$UNIT.d 2>/dev/null"; }
+set_aside() { on_host "$1" "ls -d '$DATA'.quorate-replaced-* && test ! -e '$DATA'.quorate-replacing && test ! -e /run/systemd/system/$UNIT.d"; }
 all_back() {
   each_lab_host runs_version 2.3.8 >"$WORK/versions"
   each_lab_host reports_healthy >"$WORK/health"

@@ -1,11 +1,7 @@
 #!/usr/bin/env bash
 # Accepts the usual key formats, and refuses a CA that cannot issue certificates.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support certificates
 
 use_tls_spec authorities 3.5.37
 cd "$SPEC"
@@ -28,4 +24,4 @@ refused_for ca-usable "is not the key of ca_cert"
 openssl x509 -in ec8.pem -key ec8-key.pem -days -1 -out sec1.pem
 declare_ca sec1
 refused_for ca-usable "is only valid from"
-assert_eq "$(running)" "" processes
+assert_no_output processes running

@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # Repairs expired certificates, and an expired CA, after the members have lost contact.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance certificates
 
 use_tls_spec expired 3.5.37
 run_expect 0 quorate cert init
@@ -16,11 +10,11 @@ declare_ca ca
 run_expect 0 quorate cert client app
 converge
 cp "$SPEC"/{ca,both}.pem
-ctl() {
-  "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$ENDPOINTS" --command-timeout 30s --dial-timeout 30s \
+as_app() {
+  lab_etcdctl --command-timeout 30s --dial-timeout 30s \
     --cacert "$SPEC/both.pem" --cert "$SPEC/app.pem" --key "$SPEC/app-key.pem" "$@"
 }
-ctl put kept value
+as_app put kept value
 
 # Gives all members expired certificates, and restarts two of them so that they cannot reconnect.
 expire() {
@@ -32,7 +26,7 @@ expire() {
   done
   for member in m1 m2; do stop_manually "$member" KILL; done
   start_manually m1
-  ! accepts "${ENDPOINTS##*,}" app || fail "the cluster still works"
+  assert_fails 60 "the cluster still works" health_as "${ENDPOINTS##*,}" app
 }
 
 log "expired certificates need no restart"
@@ -42,7 +36,7 @@ converge
 assert_contains "$APPLIED" certificates-expired
 assert_eq "$(pid_of m3)" "$before" "the process of m3"
 assert_served_by ca
-assert_eq "$(ctl get kept --print-value-only)" value "the key"
+assert_eq "$(as_app get kept --print-value-only)" value "the key"
 
 log "with a new CA, all members are stopped"
 expire
@@ -54,4 +48,4 @@ kill_at outcome certificates apply
 converge
 assert_served_by new-ca
 cp "$SPEC"/{new-ca,both}.pem
-assert_eq "$(ctl get kept --print-value-only)" value "the key"
+assert_eq "$(as_app get kept --print-value-only)" value "the key"

@@ -2,14 +2,8 @@
 # Keeps separate peer and client CAs apart, both intermediates of one root, through creation, renewal, rotation and
 # replacement. Then merges them on purpose.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/certificates.sh
-. "$TESTS/support/certificates.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance certificates
 
 use_tls_spec peer-ca 3.5.37
 client_ports=$(sed -n '1~2p' <<<"$PORTS") peer_ports=$(sed -n '2~2p' <<<"$PORTS")
@@ -32,11 +26,11 @@ assert_apart() {
   PORTS=$peer_ports assert_served_by "$1"
   for port in $client_ports; do
     takes "$port" "${app[@]}" || fail "$port rejects a client"
-    ! takes "$port" "${member[@]}" || fail "$port takes a peer as a client"
+    assert_fails "$CURL_REJECTED" "$port takes a peer as a client" takes "$port" "${member[@]}"
   done
   for port in $peer_ports; do
     takes "$port" "${member[@]}" || fail "$port rejects a peer"
-    ! takes "$port" "${app[@]}" || fail "$port takes a client as a peer"
+    assert_fails "$CURL_REJECTED" "$port takes a client as a peer" takes "$port" "${app[@]}"
   done
 }
 make_ca root

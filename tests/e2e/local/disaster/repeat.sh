@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # A rebuild or a drill that is killed at any journal line, or fails, is finished by the same command in a new checkout.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/identity.sh
-. "$TESTS/support/identity.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support identity
 
 kill_at_line() {
   in_background "${@:2}"
@@ -36,7 +32,7 @@ for line in $(sample_every 3 "${lines[@]}"); do
   log "a drill is killed at line $line, and destroyed or finished"
   kill_at_line "$line" restore -as-copy -auto-approve "$backup"
   run_expect 0 quorate destroy -copy -auto-approve -lock-timeout=30s
-  assert_eq "$(running)" "" "processes of the copy"
+  assert_no_output "processes of the copy" running
   kill_at_line "$line" restore -as-copy -auto-approve "$backup"
   finishes -as-copy "$backup"
   run_expect 0 quorate destroy -copy -auto-approve

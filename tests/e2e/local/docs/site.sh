@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # Builds the manual as .github/workflows/manual.yml does. Checks its links, and those that Quorate prints or has printed.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # Binaries and examples up to 0.3.0 name these. Add to the list at each release, and remove nothing.
 released=(docs/reference/spec.md docs/how-to/{rebuild,statefulsets,terraform,drift,maintain}.md
@@ -14,7 +13,7 @@ bin=$("$TESTS/fixtures/conda" mdbook=0.5.2)
 site=$WORK/site
 export QUORATE_SOURCE_URL=https://github.example/owner/quorate/blob/main MDBOOK_OUTPUT__HTML__SITE_URL=/quorate/
 run_expect 0 "$bin/mdbook" build --dest-dir "$site" "$REPO/docs"
-assert_not_contains "$ERR" WARN
+assert_no_match "warnings of mdbook" WARN "$WORK/ERR"
 run_expect 0 "$TESTS/tools/check-site" "$site" "${released[@]}" "${current[@]}"
 grep -qF "$QUORATE_SOURCE_URL/examples/" "$site/how-to/create.html" || fail "no link leads to the examples"
 grep -qF 'how-to/members.html#replace-a-member' "$site"/searchindex*.js || fail "the search lacks a section"

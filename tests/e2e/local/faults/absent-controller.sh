@@ -2,12 +2,8 @@
 # Plain processes over a slow SSH link: a real stall is caught, a suspended controller changes nothing under the member that its host
 # has started meanwhile, and a member that on_failure = "halt" has left stays down.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/link.sh
-. "$TESTS/support/link.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support link
 
 python3 -c '' 2>/dev/null || skip_for_now "needs python3 for the slow link"
 pids() { for member in m1 m2 m3; do pid_of "$member"; done; }
@@ -56,7 +52,7 @@ for member in m1 m2 m3; do wait_for 20 "$member serves again" responds "$member"
 log "halt leaves no timer that could start the member"
 bad_release "$WORK/bad" EVERYWHERE=0 HANGS=0
 run_expect 1 quorate apply -auto-approve -var release=3.2.32 -var "releases=$WORK/bad" -var on_failure=halt
-assert_eq "$(find "$SPEC/members" -name '*.timer' -o -name '*.quorate-old')" "" "files of a timer"
+assert_no_output "files of a timer" find "$SPEC/members" -name '*.timer' -o -name '*.quorate-old'
 sleep 50
 assert_eq "$(pids | wc -l)" 2 "running members"
 stop_writer absent

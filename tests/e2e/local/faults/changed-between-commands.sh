@@ -4,12 +4,8 @@
 # Nothing is lost without approval, and each case can be recovered. Also checks that rollback points of plain processes
 # include a separate WAL directory.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/interrupted.sh
-. "$TESTS/support/interrupted.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support interrupted
 
 by_points=(rollback -points -to=3.1.20 -auto-approve -var release=3.2.32)
 
@@ -71,4 +67,4 @@ sed -i 's/m3_client/other_client/; s/m3_peer/other_peer/' "$SPEC/test.auto.hclva
 before=$(running)
 run_expect 1 quorate restore -auto-approve -var release=3.2.32 "$backup"
 assert_contains "$OUT$ERR" "ports-free"
-assert_eq "$(running)" "$before" "processes after a refusal"
+assert_output "$before" "processes after a refusal" running

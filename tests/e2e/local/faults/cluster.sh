@@ -4,16 +4,12 @@
 # a member is restarted on a later release. Each time the run stops where it should, a later apply finishes, and the
 # writing client loses nothing. A member that hangs briefly is waited for, and the wait is reported immediately.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/faults.sh
-. "$TESTS/support/faults.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support faults
 
 version_of() { curl -fsS -m 2 "$(endpoint "$1")/version" | text_field etcdserver; }
 runs_version() { [[ $(version_of "$1") == "$2" ]]; }
-is_down() { [[ -z $(pid_of "$1") ]]; }
+is_down() { prints_nothing pid_of "$1"; }
 all_healthy() {
   local member
   for member in m1 m2 m3; do responds "$member" || return 1; done
@@ -23,7 +19,7 @@ untouched() { assert_eq "$(running)" "$before" "processes after $1"; }
 # halted_untouched WHAT WORD...: checks that the run failed without stopping a member.
 halted_untouched() {
   ended 1 "${@:2}"
-  assert_eq "$(stopped_members)" "" "members stopped after $1"
+  assert_no_output "members stopped after $1" stopped_members
   untouched "$1"
 }
 
@@ -46,7 +42,7 @@ an_alarm() {
   wait_for 20 "all are healthy" all_healthy
 }
 has_alarm() { etcdctl3 alarm list | grep NOSPACE; }
-disarmed() { etcdctl3 alarm disarm && ! has_alarm; }
+disarmed() { etcdctl3 alarm disarm && prints_nothing etcdctl3 alarm list; }
 
 # A member is added, or a peer URL is changed, before the first stop.
 changed_list() {
@@ -102,7 +98,7 @@ another_dies() {
   wait_for 20 "$ours is serving again" responds "$ours"
   ended 1 "$other does not respond"
   assert_eq "$(stopped_members)" "$ours" "members stopped"
-  assert_eq "$(rolled_back_members)" "" "rolled-back members"
+  assert_no_output "rolled-back members" rolled_back_members
   is_down "$other" || fail "$other was started by the run that found it dead"
   DONE=$ours
   a_lost_saved_binary
@@ -162,7 +158,7 @@ started_ahead() {
   resume
   ended 1 "$next was not stopped" "it now runs 3.3.27, but the plan changes it from 3.1.20 to 3.2.32" "quorate plan"
   assert_eq "$(pid_of "$next")" "$pid" "process of $next"
-  assert_eq "$(rolled_back_members)" "" "rolled-back members"
+  assert_no_output "rolled-back members" rolled_back_members
 }
 
 # An observation that is waiting for a hung member is reported while it waits.

@@ -2,10 +2,7 @@
 # Kills quorate with SIGKILL at random points of an upgrade, and once right after it stops a member. Another apply must
 # finish with nothing lost. Set QUORATE_SEED=N to repeat the same points. Then tests a graceful stop: Ctrl-C while a
 # member is down.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 RANDOM=${QUORATE_SEED:=$RANDOM}
 echo "note: seed $QUORATE_SEED"
@@ -54,7 +51,7 @@ run_expect 0 quorate apply -auto-approve -var release=3.2.32
 assert_no_changes 3.2.32
 stop_writer killing
 data_v3 >/dev/null
-assert_eq "$(find "$SPEC/.quorate/scratch" -mindepth 1 | wc -l)" 0 "files left in scratch"
+assert_no_output "files left in scratch" find "$SPEC/.quorate/scratch" -mindepth 1
 "$TESTS/cluster/stop" "$SPEC"
 
 rest_only_in_full_suite

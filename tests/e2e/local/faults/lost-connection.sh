@@ -3,10 +3,7 @@
 # takes its lock again and continues. A host that stays unreachable is given up after a timeout.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # Kills every sshd session, but not the listener.
 kill_sessions() {
@@ -44,7 +41,7 @@ log "disconnected right after a stop"
 begin stop -var release=3.2.32
 kill_sessions
 journal_reaches "$RUN" 2 "$(entry_of intent copy-data-dir)"
-assert_eq "$(jq -c 'select(.entry == "lock-lost" or .entry == "run-ended")' "$(journal)")" "" "entries of a run that has given up"
+assert_no_output "entries of a run that has given up" jq -c 'select(.entry == "lock-lost" or .entry == "run-ended")' "$(journal)"
 
 log "the host stays unreachable while the next member is down"
 "$TESTS/sshd/stop" "$WORK/sshd"

@@ -3,10 +3,7 @@
 # whichever record shows that it has served. Also, members on two versions that are all down are started, and the output
 # gives the next step.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 members=$WORK/lost/members
 stop_all() { "$TESTS/cluster/stop" "$SPEC"; }
@@ -25,7 +22,7 @@ log "one member's data is missing, with a plan saved earlier"
 set_aside m1
 run_expect 1 quorate apply "$WORK/start.plan"
 assert_contains "$ERR" "m1: data present was yes, is now no"
-assert_eq "$(running)" "" "processes"
+assert_no_output "processes" running
 
 log "all members' data is missing"
 set_aside m2 m3

@@ -3,12 +3,8 @@
 # that cancels it, or a plan saved earlier. Writes that were acknowledged in the meantime are never discarded without
 # approval, and a new, empty cluster never replaces one that may have served.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/interrupted.sh
-. "$TESTS/support/interrupted.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support interrupted
 
 now=(-auto-approve -var release=3.2.32)
 has_all() { for key in "$@"; do has "$key" || fail "$key is missing"; done; }
@@ -77,7 +73,7 @@ kill -STOP "$RUN"
 start_all
 wait_for 60 "a write succeeds" put meanwhile
 kill -CONT "$RUN"
-! wait "$RUN" || fail "members that had come up were stopped: $(tail -n 5 "$WORK/run")"
+run_ended 1
 assert_contains "$(cat "$WORK/run")" "are now running, and may have accepted writes since"
 has_all meanwhile
 "$TESTS/cluster/stop" "$SPEC"

@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # Takes three clusters of one spec through the commands of docs/how-to/fleets.md: create, status,
 # backup, drift, shards, and an upgrade in waves.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
-# shellcheck source=tests/support/fleet.sh
-. "$TESTS/support/fleet.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support pages fleet
 
 for section in select-clusters apply-in-waves sweep-in-shards; do
   page_text "how-to/fleets#$section" | sed -En 's/^(    |\$ )(quorate .*)/\2/p'
@@ -78,7 +72,8 @@ root = tree.parse(sys.argv[1]).getroot()
 assert len(root) == 4 and root.get("errors") == "1" and int(root.get("failures")) == len(root.findall(".//failure")) >= 3
 CHECK
 assert_eq "$(grep '^quorate_drift_up' "$WORK/all.prom" | cut -d' ' -f2 | xargs)" "1 1 0 1" "quorate_drift_up"
-assert_eq "$(grep -v '^#' "$WORK/all.prom" | cut -d'{' -f1 | uniq | sort | uniq -d)" "" "metrics whose samples are apart"
+scattered=$(grep -v '^#' "$WORK/all.prom" | cut -d'{' -f1 | uniq | sort | uniq -d)
+assert_empty "$scattered" "metrics whose samples are apart"
 run_expect 1 fleet plan -all -var release=3.2.32 -json -out="$WORK/partial.plan"
 assert_eq "$(outcomes)" "gone=refused test=changes eu-1=skipped eu-2=skipped"
 assert_no_file "$WORK/partial.plan"

@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # Runs the steps of examples/github-actions/quorate.yml, each in a fresh checkout at a path of its own, with the state in S3. A
 # script stands in for gh.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/fleet.sh
-. "$TESTS/support/fleet.sh"
-# shellcheck source=tests/support/s3.sh
-. "$TESTS/support/s3.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support fleet s3
 
 mkdir "$WORK/bin"
 ln -s "$QUORATE" "$WORK/bin/quorate"
@@ -88,7 +82,7 @@ log "otherwise it is applied, with the files of the new checkout"
 run_expect 0 job Apply
 assert_eq "$(version_of prod)" 3.2.32
 assert_file "$WORK/hooked"
-assert_eq "$(compgen -G "$WORK/job.*")" "" "checkouts that were created again"
+assert_no_output "checkouts that were created again" find "$WORK" -maxdepth 1 -name 'job.*'
 run_expect 0 job Drift
 run_expect 1 job Apply
 

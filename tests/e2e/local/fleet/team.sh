@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # What a team sees of two clusters: a failed rehearsal, a wait for the lock, and a cluster that is renamed, destroyed and
 # removed. Runs the commands for that in docs/how-to/identity.md.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/fleet.sh
-. "$TESTS/support/fleet.sh"
-# shellcheck source=tests/support/rehearse.sh
-. "$TESTS/support/rehearse.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support fleet rehearse
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
 use_fleet_spec
@@ -37,7 +31,8 @@ run_expect 0 fleet restart -all -dry-run
 assert_eq "$(pid_in etcd) $(pid_in staging)" "${pids[*]}" "the processes after a dry run"
 run_expect 0 fleet restart -all -auto-approve -json
 assert_eq "$(outcomes)" "etcd=applied staging=applied"
-[[ $(pid_in etcd) != "${pids[0]}" && $(pid_in staging) != "${pids[1]}" ]] || fail "a member was not restarted"
+assert_ne "$(pid_in etcd)" "${pids[0]}" "the member of etcd was not restarted"
+assert_ne "$(pid_in staging)" "${pids[1]}" "the member of staging was not restarted"
 # A busy machine has slow disks, which is a finding.
 fleet doctor -all -for=1s -json >"$WORK/OUT" || assert_eq $? 2 "the exit code"
 assert_eq "$(outcomes | sed s/unhealthy/healthy/g)" "etcd=healthy staging=healthy"
@@ -112,7 +107,7 @@ run_expect 1 fleet state mv prod staging
 rename etcd prod
 rename staging staging
 run_expect 0 fleet drift -all
-assert_not_contains "$ERR" "the state"
+[[ -z $ERR ]] || assert_not_contains "$ERR" "the state"
 
 log "a name that is used again"
 rename staging legacy

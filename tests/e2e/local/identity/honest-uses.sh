@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # The uses that look like a mix-up and are none: a restore by hand, another name, a seed, and a store for two clusters.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/follow.sh
-. "$TESTS/support/follow.sh"
-# shellcheck source=tests/support/identity.sh
-. "$TESTS/support/identity.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support follow identity
 
 "$TESTS/fixtures/release-dir" "$RELEASES" "$IDENTITY_VERSION"
 etcdutl=$("$TESTS/fixtures/get" "$IDENTITY_VERSION")/etcdutl
@@ -27,7 +21,7 @@ mv "$SPEC/members/m1/data" "$WORK/old-data"
   --initial-cluster "m1=$peer_url" --initial-advertise-peer-urls "$peer_url" --initial-cluster-token by-hand 2>/dev/null
 start_manually m1
 wait_for 20 "m1 serves again" responds m1
-[[ $(cluster_id) != "$old_id" ]] || fail "the restore has kept the cluster ID"
+assert_ne "$(cluster_id)" "$old_id" "the restore has kept the cluster ID"
 run_expect 0 quorate restart -auto-approve
 assert_eq "$(identity)" "$prod_identity" "the identity after a restore by hand"
 

@@ -2,18 +2,8 @@
 # Records a cluster through a crash, a restart of its members and a second recorder. Then restores deleted keys and the
 # whole cluster, as docs/how-to/backups.md and deleted-keys.md show.
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/recover.sh
-. "$TESTS/support/recover.sh"
-# shellcheck source=tests/support/follow.sh
-. "$TESTS/support/follow.sh"
-# shellcheck source=tests/support/s3.sh
-. "$TESTS/support/s3.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members recover follow s3
 
 # as_user STATUS ARG...: runs quorate in the spec's directory, and keeps what it prints.
 as_user() {
@@ -86,7 +76,7 @@ saved=$(quorate backup list -json | jq -r '.backups[-1].id')
 run_expect 0 quorate backup
 as_user 0 restore -key=/app/config -overwrite -auto-approve "$saved"
 assert_eq "$(value /app/config)" default "the value that was saved"
-assert_eq "$(grep -rl secret-7 "$WORK/printed" "$SPEC/.quorate/runs" || true)" "" "files with a value"
+assert_no_match "files with a value" -rl secret-7 "$WORK/printed" "$SPEC/.quorate/runs"
 log_reaches "$(revision)"
 assert_contains "$(curl -fsS "http://127.0.0.1:$port/metrics")" "quorate_backup_log_revision{cluster=\"test\"} $(revision)"
 as_user 0 backup verify all

@@ -3,23 +3,13 @@
 # must agree on what is left. src/backup/log/tests/damage.rs tries every file.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/recover.sh
-. "$TESTS/support/recover.sh"
-# shellcheck source=tests/support/follow.sh
-. "$TESTS/support/follow.sh"
-# shellcheck source=tests/support/s3.sh
-. "$TESTS/support/s3.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members recover follow s3
 
 write() { ctl m1 put /key "$1" >/dev/null && log_reaches "$(revision)" "${2:-1}"; }
 corrupt() { printf '\xaa\x55' | dd "of=$1" bs=1 "seek=$(($(stat -c %s "$1") - 40))" conv=notrunc status=none; }
 segment_of() { printf '%s\n' "$STORE"/_log/test/*/*.seg | awk -F/ -v r="$1" '{ split($NF, n, "-") } n[1] < r && n[2] >= r'; }
-findings() { { quorate drift -json || true; } | jq -r '[.drift.findings[].check] | unique | join(" ")'; }
+findings() { exits_with '0|2' quorate drift -json | jq -r '[.drift.findings[].check] | unique | join(" ")'; }
 metric_is() { [[ $(served_metric "$port" "quorate_backup_log_$1") == "$2" ]]; }
 # restores VALUE OPTION...
 restores() {
@@ -54,7 +44,7 @@ write three
 good=$(revision)
 write lost
 write later
-assert_eq "$(findings)" "" "findings"
+assert_no_output "findings" findings
 wait_for 30 "the first upkeep" metric_is damaged 0
 corrupt "$(segment_of $((good + 1)))"
 wait_for 60 "the metric" metric_is damaged 1

@@ -1,13 +1,7 @@
 #!/usr/bin/env bash
 # Restarts a cluster under writing clients, prepares stops, and clears a NOSPACE alarm by compacting and defragmenting.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance pages
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.6.18
 use_process_spec basic 'release = "3.6.18"' 'soak = "0s"' 'verify = "hash"' 'settings = { quota-backend-bytes = "8Mi" }'
@@ -25,14 +19,14 @@ run_expect 0 quorate restart -auto-approve
 stop_writer restart
 note_done "restart: "
 assert_leader_last stop
-assert_eq "$(comm -12 <(sort <<<"$before") <(running | sort))" "" "processes that were not restarted"
+assert_all_changed "$before" "processes that were not restarted" running
 
 log prepare-stop
 leads() { curl -fsS "$(endpoint "$1")/metrics" | grep -x 'etcd_server_is_leader 1' >/dev/null; }
 for member in m1 m2 m3; do if leads "$member"; then leader=$member; else follower=$member; fi; done
 run_expect 0 quorate prepare-stop "$leader"
 page_shows how-to/hooks#stop-a-member-with-another-tool "quorate prepare-stop $leader"
-! leads "$leader" || fail "$leader is still the leader"
+assert_contains "$(curl -fsS "$(endpoint "$leader")/metrics" | grep ^etcd_server_is_leader)" "etcd_server_is_leader 0"
 stop_manually "$leader"
 run_expect 1 quorate prepare-stop "$follower"
 run_expect 0 quorate prepare-stop -json "$leader"

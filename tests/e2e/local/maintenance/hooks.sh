@@ -1,13 +1,7 @@
 #!/usr/bin/env bash
 # Hooks run around each member, and a run stops when one fails, hangs or changes the member.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance pages
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
 use_process_spec hooks 'release = "3.5.37"' 'soak = "0s"' 'verify = "hash"'
@@ -82,7 +76,7 @@ failing while_stopped 'echo --force-new-cluster=true >>args'
 run_expect 1 quorate restart -auto-approve
 assert_contains "$OUT" "has changed the member's options (force-new-cluster)"
 member=$(members_of stop)
-assert_eq "$(pid_of "$member")" "" "the process of $member"
+assert_no_output "the process of $member" pid_of "$member"
 sed -i '$d' "$SPEC/members/$member/args"
 run_expect 0 quorate apply -auto-approve
 
@@ -90,7 +84,7 @@ log "the gates are checked again after a hook"
 set_variable gate_timeout '"3s"'
 failing before_stop "if [ \$QUORATE_MEMBER = m3 ]; then kill -9 $(pid_of m1); else kill -9 $(pid_of m3); fi"
 run_expect 1 quorate restart -auto-approve
-assert_eq "$(members_of stop)" "" "members stopped"
+assert_no_output "members stopped" members_of stop
 set_variable gate_timeout '"60s"'
 run_expect 0 quorate apply -auto-approve
 

@@ -1,15 +1,7 @@
 #!/usr/bin/env bash
 # `maintain` keeps what a run owes, yields to pauses, vetoes and reservations, and notifies of its jobs.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/unattended.sh
-. "$TESTS/support/unattended.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance unattended pages
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 use_process_spec owed 'release = "3.5.37"' 'soak = "0s"' 'verify = "hash"'
@@ -44,7 +36,7 @@ declare_policy "+3 hours" "+4 hours" </dev/null
 rm "$SPEC/broken"
 run_expect 0 briefly maintain -auto-approve
 page_shows how-to/maintain#finish-what-a-run-owes "quorate maintain -auto-approve"
-assert_eq "$(taken_out)" ""
+assert_no_output "members out of the balancer" taken_out
 assert_eq "$(large_members | wc -w)" 2 "members left for the window"
 job_notified finish applied || fail "no notification of the finished turn: $(<"$WORK/received")"
 run_expect 0 quorate drift
@@ -104,7 +96,7 @@ run_expect 0 briefly maintain dismiss
 page_shows how-to/maintain#finish-what-a-run-owes "quorate maintain dismiss"
 run_expect 0 quorate drift
 run_expect 0 quorate maintain -auto-approve
-assert_eq "$(large_members)" ""
+assert_no_output "members with a large database" large_members
 job_notified defrag applied || fail "no notification of the finished job: $(<"$WORK/received")"
 assert_no_overlap
 
@@ -133,7 +125,7 @@ run_expect 1 quorate restart -auto-approve
 rm "$SPEC/broken"
 run_expect 2 quorate maintain -auto-approve
 run_expect 0 "$TESTS/tools/on-a-terminal" $'yes\n' "$QUORATE" -chdir="$SPEC" maintain
-assert_eq "$(taken_out)" "" "members out of the balancer"
+assert_no_output "members out of the balancer" taken_out
 
 log "a damaged journal holds maintenance back only until it is dismissed"
 run_expect 0 quorate defrag -auto-approve

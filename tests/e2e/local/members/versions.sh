@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # Changes members on other versions, together with an upgrade, and with authentication.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.2.32 3.4.23 3.5.37 3.6.18 3.7.5
 
@@ -23,7 +19,7 @@ has_voters m1 m2 m3
 log "3.5 keeps the members that were added after the last write"
 sed -i 's/3.4.23/3.6.18/' "$SPEC/test.auto.hclvars"
 run_expect 0 quorate apply -auto-approve
-! grep -h "Removing zombie member" "$SPEC"/members/*/log || fail "members were treated as removed"
+assert_no_match "members were treated as removed" -h "Removing zombie member" "$SPEC"/members/*/log
 has_voters m1 m2 m3
 "$TESTS/cluster/stop" "$SPEC"
 

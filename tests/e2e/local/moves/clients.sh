@@ -1,11 +1,7 @@
 #!/usr/bin/env bash
 # The client_urls hook runs while both the old and the new members serve. If it fails, it is owed and the old member stays.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members
 
 urls() { for member in "$@"; do endpoint "$member"; done | LC_ALL=C sort | paste -sd,; }
 last_call() { tail -n 1 "$SPEC/calls"; }
@@ -35,7 +31,7 @@ assert_contains "$OUT" "owes the clients"
 rm "$SPEC/broken"
 run_expect 0 quorate apply -auto-approve
 assert_eq "$(<"$SPEC/calls")" "$(urls m1 m2 m3) $(urls m2 m3 m4) up"
-assert_eq "$(pid_of m1)" ""
+assert_no_output "the process of m1" pid_of m1
 assert_no_changes 3.5.37
 
 rest_only_in_full_suite

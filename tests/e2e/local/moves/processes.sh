@@ -1,13 +1,7 @@
 #!/usr/bin/env bash
 # Moves the data and the WAL of plain processes under a writing client. A run that is killed at any effect is finished or reverted.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/interrupted.sh
-. "$TESTS/support/interrupted.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members interrupted
 
 declare_dirs() { printf 'data_dirs = { %s }\nsettings = { %s }\n' "$1" "${2-}" >"$SPEC/dirs.auto.hclvars"; }
 converge() {
@@ -57,7 +51,7 @@ for effect in $(sample_every 2 prepare stop copy-data-dir rewrite-settings start
   declare_dirs ""
   converge
   assert_open m1 "$home/member/snap/db"
-  assert_eq "$(ls -A "$new" 2>/dev/null)" "" "what is left at the target"
+  [[ ! -e $new ]] || assert_no_output "what is left at the target" ls -A "$new"
 done
 
 log "a member that was started on its old data after the copy does not get that copy"
@@ -79,4 +73,4 @@ converge
 assert_open m1 "$home/member/wal/"
 stop_writer kills
 run_expect 0 quorate clean -auto-approve -include-rollback
-assert_eq "$(find "$WORK" -name '*.quorate-moved-*')" "" "old data after clean"
+assert_no_output "old data after clean" find "$WORK" -name '*.quorate-moved-*'

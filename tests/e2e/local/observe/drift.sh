@@ -1,10 +1,7 @@
 #!/usr/bin/env bash
 # Drift on real members. An unchanged cluster has no findings, and each manual change is reported with the declared and
 # the actual value. Also covers the reports for CI and Prometheus. A check changes nothing on the hosts.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 RELEASE=3.2.32
 drift() { run_expect "$1" quorate drift -var "release=$RELEASE" "${@:2}"; }
@@ -168,7 +165,8 @@ paused_run() {
   run=$!
   wait_for 60 "another controller detects the run" sees_a_run
   wait "$run" || fail "apply: $(cat "$WORK/apply")"
-  ! sees_a_run || fail "a finished run is still reported as in progress"
+  assert_fails 1 "a finished run is still reported as in progress" sees_a_run
+  assert_eq "$(json "$WORK/OUT" '.drift | type')" object "the report"
   drift 2 -json
   assert_eq "$(json "$WORK/OUT" '[.drift.findings[].check] | unique | join(" ")')" "one-version run-finished version-as-declared" "findings of a paused run"
   assert_contains "$(finding_field run-finished found)" "is paused"

@@ -2,10 +2,7 @@
 # `status` reports a cluster that is healthy, has a member down, has no quorum, or is in the middle of an upgrade. It
 # prints text and JSON, uses the documented exit codes, and changes nothing.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 status() { run_expect "$1" quorate status -var release=3.2.32 "${@:2}"; }
 
@@ -53,7 +50,7 @@ unhealthy_cluster() {
 }
 all_respond() { responds m1 && responds m2 && responds m3; }
 
-m3_is_gone() { ! pgrep -f "$SPEC/members/m3/etcd"; }
+m3_is_gone() { exits_with 1 pgrep -f "$SPEC/members/m3/etcd"; }
 why_of() { json "$WORK/OUT" ".status.members[] | select(.name == \"$1\") | .unwell"; }
 
 # Status reports why a member is not serving, if the host knows.

@@ -2,12 +2,8 @@
 # A release is signed with a key made as CONTRIBUTING.md describes. The install page's commands accept it, and reject
 # changed files and another key's signature. syft can read the SBOM, which lists only the binary's crates.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/package.sh
-. "$TESTS/support/package.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support package
 
 dist=$WORK/dist
 download=$WORK/download
@@ -60,12 +56,12 @@ assert_contains "$OUT" "$tarball: FAILED"
 log "with matching checksums"
 sha256sum "$tarball" >SHA256SUMS
 run_expect 255 sh -c "$verify"
-assert_not_contains "$OUT" ": OK"
+assert_not_contains "$OUT$ERR" ": OK"
 
 log "and a signature by another key"
 run_expect 0 sign "$download" other other
 run_expect 255 sh -c "$verify"
-assert_not_contains "$OUT" ": OK"
+assert_not_contains "$OUT$ERR" ": OK"
 
 log "a file that the checksums do not list"
 download_tarball
@@ -77,7 +73,7 @@ use_syft
 assert_eq "$(json "$sbom" .metadata.component.version)" "$(quorate_version)" "the SBOM's version"
 "$SYFT" convert -q "$sbom" -o purls | sort >"$WORK/listed"
 "$SYFT" scan -q --from file "$REPO/Cargo.lock" -o purls | sort >"$WORK/locked"
-assert_eq "$(comm -23 "$WORK/listed" "$WORK/locked")" "" "crates that are not in Cargo.lock"
+assert_no_output "crates that are not in Cargo.lock" comm -23 "$WORK/listed" "$WORK/locked"
 for linked in tokio rustls aws-lc-sys; do
   assert_contains "$(<"$WORK/listed")" "pkg:cargo/$linked@"
 done

@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # Recovers plain processes whose newest member is damaged, or cannot bind its port, or whose data was moved aside.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/recover.sh
-. "$TESTS/support/recover.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support members recover
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 use_members_spec proof 3.5.37 'verify = "hash"'
@@ -53,7 +47,7 @@ assert_eq "$(data_of m1 && data_of m2)" "$before" "the data of m1 and m2"
 run_expect 0 quorate recover -auto-approve
 assert_contains "$OUT" "recover from m2"
 is_recovered key first
-assert_eq "$(find "$SPEC/members" -name '*.quorate-trial-*')" "" "what the trial starts left"
+assert_no_output "what the trial starts left" find "$SPEC/members" -name '*.quorate-trial-*'
 
 
 log "without a network namespace, the data is checked in place"

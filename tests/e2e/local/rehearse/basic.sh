@@ -1,13 +1,7 @@
 #!/usr/bin/env bash
 # Rehearses 3.1 to 3.2 with a check. The full suite adds the rollback, a stored backup, a kept clone and signals.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
-# shellcheck source=tests/support/rehearse.sh
-. "$TESTS/support/rehearse.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support pages rehearse
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32
 use_process_spec rehearse 'release = "3.1.20"' 'soak = "0s"' 'verify = "hash"' 'settings = { snapshot-count = 4321 }'
@@ -33,12 +27,13 @@ assert_phases restore check-before apply check-mixed apply check-after
 assert_eq "$(cat "$WORK/seen")" "before 3.1.20 3.1.20 3.1.20
 mixed 3.1.20 3.2.32 3.2.32
 after 3.2.32 3.2.32 3.2.32" "what the check saw"
-[[ $(result .clone_id) =~ ^[0-9a-f]+$ && $(result .clone_id) != *"$live_id" ]] || fail "cluster ID: $(result .clone_id)"
+clone_id=$(result .clone_id)
+[[ $clone_id =~ ^[0-9a-f]+$ && $clone_id != *"$live_id" ]] || fail "cluster ID: $clone_id"
 assert_contains "$(cat "$(result .report)")" "Rehearsal of 3.1.20 -&gt; 3.2.32 passed"
 assert_contains "$(cat "$(result .report)")" "&lt;b&gt;checked"
 assert_no_clone
 assert_eq "$(running)" "$before" "live processes"
-assert_eq "$(etcdctl3 get --prefix written/)" "" "the check's keys in the live cluster"
+assert_no_output "the check's keys in the live cluster" etcdctl3 get --prefix written/
 assert_eq "$(journals)" 1 "recorded runs"
 run_expect 0 quorate plan
 assert_contains "$OUT" "Rehearsal of 3.1.20 -> 3.2.32 passed, with a check."
@@ -76,8 +71,8 @@ clone=$(result .kept)
 assert_eq "$(stat -c %a "$clone")" 700 "mode of the clone's directory"
 assert_eq "$("$clone/run" etcdctl get written/after --print-value-only)" clone
 assert_eq "$(data_v2 "$(endpoint m1)")" "$(IN_NET=("$clone/run") && data_v2 http://127.0.0.1:2379)" "v2 keys"
-assert_eq "$("$clone/run" tail -n +2 /proc/net/route)" "" "routes out of the clone's network"
-[[ $("$clone/run" readlink /proc/self/ns/net) != "$(readlink /proc/self/ns/net)" ]] || fail "the network is shared"
+assert_no_output "routes out of the clone's network" "$clone/run" tail -n +2 /proc/net/route
+assert_ne "$("$clone/run" readlink /proc/self/ns/net)" "$(readlink /proc/self/ns/net)" "the network is shared"
 assert_no_changes 3.1.20
 "$clone/remove"
 wait_for 10 "the clone is gone" clone_is_gone

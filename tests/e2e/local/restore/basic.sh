@@ -3,12 +3,8 @@
 # both etcdctl and etcdutl.
 # suite: full
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/restore.sh
-. "$TESTS/support/restore.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support restore
 
 # restored VERSION V3 V2: checks the version, that the data matches the backup, and that the old data was moved aside.
 restored() {
@@ -32,7 +28,7 @@ both_of_3_1() {
   write_after_v2
   restore 3.1.20
   restored 3.1.20 "$v3" "$v2"
-  [[ $(cluster_id3 m1) != "$id" ]] || fail "the restored cluster has the old cluster id"
+  assert_ne "$(cluster_id3 m1)" "$id" "the restored cluster has the old cluster id"
   assert_contains "$RESTORED" "matches the backup"
   assert_contains "$RESTORED" "restore-loses-writes"
 
@@ -99,7 +95,7 @@ v2_of() {
   write_after_v2
   restore "$version"
   restored "$version" - "$v2"
-  [[ $(cluster_id m1) != "$id" ]] || fail "the restored cluster has the old cluster id"
+  assert_ne "$(cluster_id m1)" "$id" "the restored cluster has the old cluster id"
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 2.3.8 3.1.20 3.2.32 3.4.23 3.5.37 3.6.18

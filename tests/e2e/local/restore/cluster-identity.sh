@@ -2,14 +2,8 @@
 # A rollback or restore never creates the wrong cluster: an empty one, a single-member one, or one whose members cannot
 # find each other.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/interrupted.sh
-. "$TESTS/support/interrupted.sh"
-# shellcheck source=tests/support/restore.sh
-. "$TESTS/support/restore.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support interrupted restore
 
 # refused_unchanged TEXT ARG...: checks that the command is refused with TEXT and that no member is stopped or started.
 refused_unchanged() {
@@ -17,7 +11,7 @@ refused_unchanged() {
   before=$(running)
   run_expect 1 quorate "${@:2}" -auto-approve -var release=3.4.23
   assert_contains "$OUT$ERR" "$1"
-  assert_eq "$(running)" "$before" "processes after a refusal"
+  assert_output "$before" "processes after a refusal" running
 }
 all_respond() { for member in m1 m2 m3; do wait_for 20 "$member responds" responds "$member"; done; }
 # ended_at_the_start ARG...: kills the run once the members have their new data. Their hosts then start them, and go

@@ -2,12 +2,8 @@
 # Restores when one member or all members are gone, and from a plain snapshot file with a revision bump. Also covers
 # what is refused before anything is stopped.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/restore.sh
-. "$TESTS/support/restore.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support restore
 
 lose() {
   local pid
@@ -27,8 +23,8 @@ refused_restore() {
   before=$(running)
   run_expect 1 quorate restore -auto-approve "$@"
   assert_contains "$OUT$ERR" "$word"
-  assert_eq "$(running)" "$before" "processes after a refusal"
-  assert_eq "$(find "$SPEC/members" -maxdepth 2 -name '*.quorate-*' | wc -l)" 0 "files left next to the data"
+  assert_output "$before" "processes after a refusal" running
+  assert_no_output "files left next to the data" find "$SPEC/members" -maxdepth 2 -name '*.quorate-*'
 }
 
 use_process_spec fresh
@@ -87,7 +83,7 @@ revision=$(etcdctl3 del last -w json | jq .header.revision)
 etcdctl3 compact --physical "$revision" >/dev/null
 v3=$(own_v3 m1) file="$WORK/saved by hand/etcd.db"
 mkdir "${file%/*}"
-"$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$(endpoint m1)" snapshot save "$file" >/dev/null 2>&1
+etcdctl_at "$(endpoint m1)" snapshot save "$file" >/dev/null 2>&1
 run_expect 0 "$QUORATE" -chdir="${file%/*}" backup verify etcd.db
 write_after_v3
 in_background restore -auto-approve -var release=3.5.37 -bump-revision=1000 "$file"

@@ -2,12 +2,8 @@
 # Restores backups of clusters that were in an abnormal state: one that had run out of space, and one in the middle of a
 # downgrade. The restored cluster has left that state.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/restore.sh
-. "$TESTS/support/restore.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support restore
 
 full() {
   local value keys i
@@ -97,7 +93,7 @@ another_pid_namespace() {
   backup_now 3.5.37
   run_expect 1 "${inside[@]}" "$QUORATE" -chdir="$SPEC" restore -auto-approve -var release=3.5.37 "$BACKUP"
   assert_contains "$OUT$ERR" "another PID namespace"
-  assert_eq "$(find "$SPEC/members" -name '*.quorate-replaced-*')" "" "data that was moved aside"
+  assert_no_output "data that was moved aside" find "$SPEC/members" -name '*.quorate-replaced-*'
   all_respond
 }
 

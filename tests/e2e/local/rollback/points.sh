@@ -4,12 +4,8 @@
 # upgraded and rolled back again. Also shows that starting the members in another order loses acknowledged writes.
 # QUORATE_REPEAT sets the number of cycles (default 1).
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/rollback.sh
-. "$TESTS/support/rollback.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support rollback
 
 # up_and_back FROM TO API
 up_and_back() {
@@ -117,7 +113,8 @@ another_order() {
   for member in "${older[@]}"; do wait_for 20 "$member responds" responds "$member"; done
   acknowledged=$(awk -v before="$stopped" '$2 < before' "$WORK/seq" | wc -l)
   for member in "${older[@]}"; do
-    [[ $(sequence_of "$member" v2 | wc -l) -lt $acknowledged ]] ||
+    stored=$(sequence_of "$member" v2 | wc -l)
+    ((stored < acknowledged)) ||
       fail "$member has all $acknowledged keys although the newest copy was not started; is the start order still needed?"
   done
   echo "note: another order: $acknowledged keys acknowledged before the last copy, $(sequence_of "${older[0]}" v2 | wc -l) remain"

@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # Tests a store behind HTTPS with several kinds of AWS_CA_BUNDLE, and web identity with a mock of STS.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/s3.sh
-. "$TESTS/support/s3.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support s3
 
 KEY=(-newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes)
 # self_signed NAME OPTION...: writes NAME.crt, and NAME.pem with its key too. OpenSSL marks it as a CA.
@@ -30,7 +26,7 @@ accepted() {
   AWS_CA_BUNDLE=$WORK/$1 run_expect 0 quorate runs
 }
 rejected() {
-  ! curl_with "$1" 2>/dev/null || fail "curl accepts $1"
+  assert_fails '60|77' "curl accepts $1" curl_with "$1"
   local started=$SECONDS
   AWS_CA_BUNDLE=$WORK/$1 run_expect 1 quorate runs
   assert_contains "$ERR" "$2"

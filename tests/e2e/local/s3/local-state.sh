@@ -2,12 +2,8 @@
 # Tests backups with a local state: encrypted in a directory, and plain in a bucket. Each has v2 and v3 data, and
 # is restored.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/s3.sh
-. "$TESTS/support/s3.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support s3
 
 all_data() { data_v2 "$(endpoint m1)" && data_v3; }
 # restores ARG...: changes the data, and checks that the restore brings it back.
@@ -36,7 +32,7 @@ take >/dev/null
 dir=$(take)
 assert_eq "$(find "$SPEC/vault" -type f -printf '%f\n' | sort | xargs)" \
   "manifest.json manifest.json.sha256 setup.json setup.json.age snapshot.db.age v2.tar.gz.age" "the files after pruning"
-assert_eq "$(grep -rl 'v3 value' "$SPEC/vault" "$SPEC/.quorate" || true)" "" "plaintext on the controller"
+assert_no_match "plaintext on the controller" -rl 'v3 value' "$SPEC/vault" "$SPEC/.quorate"
 age-keygen -o "$WORK/other-key" 2>/dev/null
 run_expect 1 quorate backup verify all -age-key="$WORK/other-key"
 assert_contains "$OUT" "The key does not fit 1 backup."

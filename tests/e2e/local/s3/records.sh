@@ -2,12 +2,8 @@
 # Tests what needs no cluster: migrating the state that 28efd354 wrote, managing its backups in a bucket, and stores and
 # credentials that are unusable.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/s3.sh
-. "$TESTS/support/s3.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support s3
 
 # Quorate adds .gitignore to a state directory of a release that wrote none.
 files_in() { (cd "$1" && find . -type f ! -name lock ! -name .gitignore -exec sha256sum {} + | sort); }
@@ -113,7 +109,7 @@ refuses_a_store_that_ignores_conditions() {
     S3_BUCKET=open S3_ENDPOINT=http://127.0.0.1:$port use_s3_state
     run_expect 1 quorate apply -auto-approve
     assert_contains "$ERR" "the store does not honor $header,"
-    assert_eq "$(s3_keys open)" "" "objects after the refusal"
+    assert_no_output "objects after the refusal" s3_keys open
   done
   assert_no_file "$SPEC/members"
 }

@@ -1,11 +1,7 @@
 #!/usr/bin/env bash
 # An edited plan gets nothing past apply -check-spec, and a sensitive value that a child prints is not kept.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance
 
 export QUORATE_VAR_token=dummy-token-5f31
 # forge PLAN FILTER: writes the plan with this change and a matching digest to $WORK/forged.plan.
@@ -57,7 +53,7 @@ log "what the comparison leaves out has no effect, and a new leader is no differ
 forge reviewed.plan ".state_dir = \"$WORK/elsewhere\""
 leader=$(for member in m1 m2 m3; do curl -fsS "$(endpoint "$member")/metrics" | sed -n "s/^etcd_server_is_leader 1$/$member/p"; done)
 heir=$(m1_etcdctl member list | awk -F', ' -v leader="$leader" '$3 != leader { id = $1 } END { print id }')
-ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$(endpoint "$leader")" move-leader "$heir"
+etcdctl_at "$(endpoint "$leader")" move-leader "$heir"
 run_expect 0 briefly apply -check-spec -json "$WORK/forged.plan"
 assert_eq "$(snapshot_count)" 5000 "the option of m1"
 assert_no_file "$WORK/elsewhere"

@@ -1,10 +1,7 @@
 #!/usr/bin/env bash
 # The temporary etcds of a v2 backup and its restore open no port that gives a key to a client without a certificate.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # Prints the TCP addresses on which this spec's temporary etcds listen in this machine's network.
 temporary_listeners() {
@@ -44,7 +41,7 @@ for version in 2.2.5 3.1.20; do
   assert_eq "$(data_v2 "$(endpoint m1)")" "$before" "the v2 keys"
   case $version in
     2.*) [[ -s $WORK/listeners ]] || fail "no port was seen, so none was tried" ;;
-    *) assert_eq "$(<"$WORK/listeners")" "" "the ports of a release that has Unix sockets" ;;
+    *) assert_no_output "the ports of a release that has Unix sockets" cat "$WORK/listeners" ;;
   esac
   "$TESTS/cluster/stop" "$SPEC"
 done

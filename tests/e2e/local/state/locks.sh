@@ -3,10 +3,7 @@
 # the lock and since when. Read-only commands still work. A lock is released when its holder exits, even by kill -9. A
 # run that loses its lock stops at a safe point.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 start_apply() { in_background apply -auto-approve -var "release=$1"; }
 # Waits until the background run has stopped a member.
@@ -66,7 +63,7 @@ after_kill() {
   # An apply from the other state directory works immediately, because the host lock is gone too.
   from_other run_expect 0 quorate apply -auto-approve -var release=3.2.32
   assert_contains "$OUT" "Done in"
-  assert_eq "$(find "$SPEC/members/.quorate" -name '*.lock*' | wc -l)" 0 "locks left on the host"
+  assert_no_output "locks left on the host" find "$SPEC/members/.quorate" -name '*.lock*'
   run_expect 0 quorate runs show "$dead" -var release=3.2.32
   assert_contains "$OUT" "Ended unexpectedly"
   run_expect 0 quorate runs show -json "$dead" -var release=3.2.32

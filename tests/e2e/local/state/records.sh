@@ -2,10 +2,7 @@
 # Tests what quorate stores. Backups are listed, verified and pruned, except those that a run may still need. Runs are
 # shown step by step, even from a damaged journal. Leftovers on hosts are cleaned, and all files are private. A full
 # disk stops a run before its first effect, never in the middle.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 q() { run_expect "$1" quorate "${@:2}" -var release=3.2.32; }
 newest_run() { find "$SPEC/.quorate/runs" -mindepth 1 -maxdepth 1 -type d -printf '%f\n' | sort | tail -n 1; }
@@ -113,7 +110,7 @@ on_the_disk_first() {
 }
 
 all_is_private() {
-  assert_eq "$(find "$SPEC/.quorate" -perm /077 | wc -l)" 0 "files that others can read: $(find "$SPEC/.quorate" -perm /077)"
+  assert_no_output "files that others can read" find "$SPEC/.quorate" -perm /077
   assert_eq "$(stat -c %a "$SPEC/.quorate")" 700 "mode of the state directory"
 }
 
@@ -144,7 +141,7 @@ leftovers_are_removed() {
     assert_file "$stays"
   done
   q 0 clean -all -auto-approve -json
-  assert_eq "$(find "$SPEC/members" -maxdepth 2 -name 'data.quorate-*-v3.1.20*' ! -type l | wc -l)" 0 "rollback points after -all"
+  assert_no_output "rollback points after -all" find "$SPEC/members" -maxdepth 2 -name 'data.quorate-*-v3.1.20*' ! -type l
   assert_eq "$(json "$WORK/OUT" '[.clean.removed[] | select(test("data.quorate-"))] | length')" 3 "rollback points in -json"
   assert_no_file "$store/3.1.20"
   for stays in "$store/2.3.8/etcd" "$store/notes" "$data.bak/x" "$data.quorate-unrelated" "$WORK/precious/x"; do

@@ -2,10 +2,7 @@
 # Tests on-demand backups and plans that are saved, shown and applied. Runs the upgrades of both etcd guides from saved
 # plans.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # Takes a backup, and sets $MANIFEST to its manifest.
 backup_now() {
@@ -16,7 +13,7 @@ backup_now() {
   MANIFEST=$(cat "$dir/manifest.json")
   BACKUP=$dir
   assert_contains "$(jq -r 'select(.type == "backup") | .backup.checks[]' "$WORK/OUT")" "test restore"
-  assert_eq "$(find "$dir" -perm /077 | wc -l)" 0 "backup files that others can read"
+  assert_no_output "backup files that others can read" find "$dir" -perm /077
 }
 
 backups_of_3_1() {
@@ -91,7 +88,7 @@ by_saved_plan() {
   diff <(the_plan) "$WORK/planned" || fail "show differs from plan"
   run_expect 0 "$QUORATE" show -json "$saved"
   assert_eq "$(jq -r '[.type, .plan.summary.to] | join(" ")' "$WORK/OUT")" "plan $to" "show -json"
-  assert_eq "$(running)" "$before" "processes after plan and show"
+  assert_output "$before" "processes after plan and show" running
   start_writer "$name" "$(endpoints)"
   # Use -json, so that each line is validated against its schema.
   run_expect 0 quorate apply "$saved" -json

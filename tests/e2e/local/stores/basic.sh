@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # Moves a cluster's state to a store, and uses it from directories that are discarded like CI jobs: an encrypted backup, a
 # race for the lock, and a restore. Runs the commands of the how-to pages on shared state and encryption.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
-# shellcheck source=tests/support/store.sh
-. "$TESTS/support/store.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support pages store
 
 start_store
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.2.32
@@ -43,10 +37,10 @@ fresh_checkout job
 from job run_expect 0 quorate backup -json
 BACKUP=$(json "$WORK/OUT" 'select(.type == "backup") | .backup.id')
 assert_eq "$(json "$WORK/OUT" 'select(.type == "backup") | .backup.dir')" "$STORE_URL/team/backups/test/$BACKUP" "its place"
-assert_eq "$(grep -rl hush-in-etcd "$WORK/job" || true)" "" "plaintext left on the controller"
+assert_no_match "plaintext left on the controller" -rl hush-in-etcd "$WORK/job"
 rm -r "$WORK/job"
 object "quorate/team/backups/test/$BACKUP/snapshot.db.age" -o "$WORK/snapshot.db.age"
-! grep -q hush-in-etcd "$WORK/snapshot.db.age" || fail "the stored backup is readable"
+assert_no_match "the stored backup is readable" hush-in-etcd "$WORK/snapshot.db.age"
 age -d -i "$SPEC/key.txt" -o "$WORK/snapshot.db" "$WORK/snapshot.db.age"
 grep -q hush-in-etcd "$WORK/snapshot.db" || fail "age did not decrypt it to the snapshot"
 
@@ -71,5 +65,5 @@ run_expect 1 quorate restore -identity=key.txt "$BACKUP"
 assert_contains "$(grep -e -auto-approve <<<"$ERR")" "$BACKUP"
 run_page backups#encrypt-backups
 assert_eq "$(etcdctl3 get --print-value-only data/password)" hush-in-etcd "the restored value"
-assert_eq "$(find "$SPEC/.quorate/scratch" -type f)" "" "plaintext left by the restore"
-assert_eq "$(store_keys quorate | grep -E 'probes/|being-restored|incomplete' || true)" "" "temporary objects"
+assert_no_output "plaintext left by the restore" find "$SPEC/.quorate/scratch" -type f
+assert_not_printed 'probes/|being-restored|incomplete' store_keys quorate

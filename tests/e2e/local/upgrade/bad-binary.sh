@@ -3,10 +3,7 @@
 # Otherwise the member is rolled back to its old binary and the others are never touched. With a good release, apply
 # then finishes.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 log_line="this disk does not please me"
 
@@ -40,7 +37,7 @@ found_by_the_test_restore() {
   run_expect 1 quorate apply -auto-approve -var release=3.2.32 -var "releases=$WORK/everywhere" -var verify=restore
   assert_contains "$OUT$ERR" "$log_line"
   assert_eq "$(running)" "$before" "processes after a failed backup"
-  assert_eq "$(jq -c 'select(.effect.operation.type == "stop")' "$(journal)")" "" "stops in the journal"
+  assert_no_output "stops in the journal" jq -c 'select(.effect.operation.type == "stop")' "$(journal)"
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.1.20 3.2.32

@@ -1,10 +1,7 @@
 #!/usr/bin/env bash
 # Runs the upgrades of both etcd guides on plain processes. Quorate creates the cluster, data is written, and the
 # cluster is upgraded under writing clients, which lose nothing.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 from_3_1_to_3_2() {
   use_process_spec v31
@@ -57,7 +54,7 @@ upgraded() {
   assert_eq "$(wc -w <<<"$order")" 3 "members stopped"
   assert_eq "${order##* }" "$leader" "the last member in $order"
   assert_eq "$(find "$SPEC/.quorate/backups" -name manifest.json | wc -l)" 1 backups
-  assert_eq "$(find "$SPEC/.quorate/scratch" -mindepth 1 | wc -l)" 0 "files left in scratch"
+  assert_no_output "files left in scratch" find "$SPEC/.quorate/scratch" -mindepth 1
 }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 3.1.20 3.2.32

@@ -2,10 +2,7 @@
 # Runs the upgrades of both etcd guides over real SSH, as the calling user and with an ssh config. Quorate creates
 # clusters of plain processes and upgrades them under a writing client.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # roll NAME FROM TO: creates a cluster at FROM and upgrades it to TO.
 roll() {
@@ -29,9 +26,9 @@ roll() {
   done
   # No ssh master connection or socket is left behind.
   wait_for 5 "quorate's ssh processes have exited" no_masters
-  assert_eq "$(find "$SPEC/.quorate" -type s | wc -l)" 0 "sockets left"
+  assert_no_output "sockets left" find "$SPEC/.quorate" -type s
 }
-no_masters() { ! pgrep -u "$(id -u)" -f "ssh.*$SPEC/.quorate"; }
+no_masters() { exits_with 1 pgrep -u "$(id -u)" -f "ssh.*$SPEC/.quorate"; }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 2.1.1 2.2.5 3.1.20 3.2.32
 start_sshd sshd m1 m2 m3

@@ -2,13 +2,10 @@
 # Members that respond differently from most: with HTTP on a separate port (listen-client-http-urls), and a learner,
 # which serves few calls. Both are reported as healthy, and the former are upgraded normally.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
-etcdctl() { ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$(endpoints)" "$@"; }
-serves() { ETCDCTL_API=3 "$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$(endpoint "$1")" get x --consistency=s >/dev/null 2>&1; }
+etcdctl() { etcdctl_at "$(endpoints)" "$@"; }
+serves() { etcdctl_at "$(endpoint "$1")" get x --consistency=s >/dev/null 2>&1; }
 reports_healthy() { quorate status -var release=3.5.37 >"$WORK/status" 2>&1; }
 
 http_ports() {
@@ -20,7 +17,7 @@ http_ports() {
     start_manually "$member"
     wait_for 30 "$member is serving" serves "$member"
   done
-  ! curl -fsS -m 2 -o /dev/null "$(endpoint m1)/version" 2>/dev/null || fail "HTTP is still served on the client port"
+  assert_fails "$CURL_REJECTED" "HTTP is still served on the client port" curl -fsS -m 10 "$(endpoint m1)/version"
   wait_for 30 "status reports all members healthy" reports_healthy
   assert_contains "$(cat "$WORK/status")" "3 of 3 voters up"
   run_expect 0 quorate plan -detailed-exitcode -var release=3.5.37
@@ -56,7 +53,7 @@ remove_member() {
   etcdctl member remove "$1" || true
   members=$(etcdctl member list) && [[ $members != *"$1"* ]]
 }
-m3_has_exited() { [[ -z $(pid_of m3) ]]; }
+m3_has_exited() { prints_nothing pid_of m3; }
 is_learner() {
   quorate status -json -var release=3.5.37 >"$WORK/status" 2>&1 || true
   [[ $(json "$WORK/status" '.status.members[] | select(.name == "m3") | .role') == learner ]]

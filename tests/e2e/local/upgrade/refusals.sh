@@ -2,10 +2,7 @@
 # Refusals on real clusters, before anything is changed: unreachable versions, unhealthy members, addresses that the
 # target version rejects, and stale saved plans.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 versions() {
   refused 3.0.17 no-step-down "m1 runs 3.1.20"
@@ -78,7 +75,7 @@ stale() {
   run_expect 1 quorate apply "$WORK/saved"
   assert_contains "$OUT$ERR" "has changed since the plan was saved"
   assert_contains "$OUT$ERR" "$1"
-  assert_eq "$(running)" "$before" "processes after a refusal"
+  assert_output "$before" "processes after a refusal" running
 }
 
 saved_plans() {
@@ -126,7 +123,7 @@ not_a_plan() {
   run_expect 1 quorate apply "$WORK/not a plan"
   assert_contains "$ERR" "not a plan"
   run_expect 1 quorate show "$WORK/not a plan"
-  assert_eq "$(running)" "$before" "processes after a plan that is $1"
+  assert_output "$before" "processes after a plan that is $1" running
 }
 
 # 3.1 can listen on a host name, but 3.2 exits.

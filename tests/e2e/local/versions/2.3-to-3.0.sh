@@ -3,10 +3,7 @@
 # leaves the cluster and rejoins empty on 2.3. This happens automatically if 3.0 fails to start, and through `rollback`
 # for two members, for one, and when that is killed halfway.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 # Asks the first member that responds.
 members_listed() {
@@ -25,7 +22,7 @@ set_aside() {
   assert_no_file "$SPEC/members/$1/data/member/snap/db"
   assert_no_file "$SPEC/members/$1/data.quorate-replacing"
 }
-is_stopped() { [[ -z $(pid_of "$1") ]]; }
+is_stopped() { prints_nothing pid_of "$1"; }
 three_members() { assert_eq "$(ids | grep -c .)" 3 "listed members"; }
 
 a_new_binary_does_not_come_up() {

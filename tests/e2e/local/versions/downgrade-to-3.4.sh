@@ -4,15 +4,13 @@
 # upgrades again, and kills a downgrade after one member, once to reverse it and once to finish it. Needs 3.4.32 or
 # later.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 option=--next-cluster-version-compatible=true
 
 # set_on NUMBER: checks that NUMBER members have the option in their args file.
-set_on() { assert_eq "$(cat "$SPEC"/members/m?/args | grep -cxF -- "$option" || true)" "$1" "members with $option"; }
+count_option() { cat "$SPEC"/members/m?/args | matching -cxF -- "$option"; }
+set_on() { assert_output "$1" "members with $option" count_option; }
 
 # killed_after_one VERSION: kills an apply once the first member runs VERSION.
 killed_after_one() {

@@ -6,12 +6,8 @@
 # that an old binary rejects data that the new one wrote.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/rollback.sh
-. "$TESTS/support/rollback.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support rollback
 
 # Prints how many members run each version, such as `2 3.1.20, 1 3.2.32`.
 running_versions() {
@@ -66,7 +62,7 @@ rung() {
 wrote_first() {
   assert_eq "$(jq -r '.rungs[].steps[].action | select(.type == "first-write").hazard' "$(dirname "$(journal)")/plan.json")" "$1" "the hazard"
   assert_eq "$(jq -r 'select(.entry == "outcome" and .effect.effect == "first-write").result.detail.revision' "$(journal)")" 3 "revision"
-  assert_eq "$(etcdctl3 get --prefix '' --keys-only)" "" "keys"
+  assert_no_output "keys" etcdctl3 get --prefix '' --keys-only
 }
 
 # 3.5 treats members as removed if it replays the whole log into a database that was never written. 3.1.17 and later
@@ -77,7 +73,7 @@ nothing_written() {
   apply 3.4.23
   apply 3.5.37
   wrote_first members-taken-for-removed
-  ! grep -h "Removing zombie member" "$SPEC"/members/*/log || fail "members were treated as removed"
+  assert_no_match "members were treated as removed" -h "Removing zombie member" "$SPEC"/members/*/log
   "$TESTS/cluster/stop" "$SPEC"
 
   log "only v2 keys before 3.1"
@@ -116,7 +112,7 @@ marked_as_removed() {
   etcdctl3 put written too-late >/dev/null
   run_expect 1 quorate apply -auto-approve -var release=3.6.18
   assert_contains "$OUT" "marks current members as removed"
-  assert_eq "$(jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)")" "" "members stopped"
+  assert_no_output "members stopped" jq -r 'select(.entry == "intent" and .effect.operation.type == "stop") | .effect.member' "$(journal)"
   at_version 3.5.37
   "$TESTS/cluster/stop" "$SPEC"
 }

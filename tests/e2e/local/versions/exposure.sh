@@ -1,12 +1,8 @@
 #!/usr/bin/env bash
 # A cluster on an older patch is told of its flaws, is defragmented safely, and loses them in an upgrade whose mirror has
 # only an older patch for the intermediate rung.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/pages.sh
-. "$TESTS/support/pages.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support pages
 
 # The hosts' scripts find this sync first.
 install -D /dev/stdin "$WORK/bin/sync" <<SCRIPT
@@ -58,6 +54,6 @@ assert_contains "$APPLIED" "3.5.33 -> 3.6.14 -> 3.7.5"
 assert_contains "$APPLIED" "3.7.5 fixes defrag-not-synced, snapshot-not-synced, empty-range-end and txn-reads-compacted"
 at_version 3.7.5
 assert_eq "$(data_v3)" "$data" "v3 data"
-assert_eq "$(find "$SPEC"/members/m?/data -name '*.snap' | wc -l)" 0 "raft snapshots, which 3.7.5 does not need"
+assert_no_output "raft snapshots, which 3.7.5 does not need" find "$SPEC"/members/m?/data -name '*.snap'
 run_expect 0 quorate drift
 defrag_syncs 0

@@ -2,10 +2,7 @@
 # Upgrades across several minor versions in one apply, under a writing client. Each rung gets its own backup and run.
 # The upgrade is stopped after a rung by -until, and continued through a Ctrl-C.
 # suite: full
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 runs() { find "$SPEC/.quorate/runs" -name journal.jsonl | wc -l; }
 backups() { find "$SPEC/.quorate/backups" -name manifest.json | wc -l; }
@@ -29,7 +26,7 @@ from_3_0_to_3_5() {
   local hold=(-auto-approve -var release=3.5.37 -until 3.2 -var hold_before=no-return)
   run_expect 0 quorate apply "${hold[@]}"
   assert_eq "$(running | wc -l)" 3 "running members"
-  assert_eq "$(grep -c '^Done in ' "$WORK/OUT" || true)" 0 "rungs done"
+  assert_no_match "rungs done" '^Done in ' "$WORK/OUT"
   run_expect 0 quorate apply "${hold[@]}"
   assert_eq "$(grep -c '^Done in ' "$WORK/OUT")" 1 "rungs done"
   assert_eq "$(jq -r 'select(.entry == "run-ended") | .ending.ending' "$(journal)")" held "the second rung"

@@ -4,10 +4,7 @@
 # rolled back. With clearing, every rung succeeds under a writing client, which loses nothing.
 # suite: sampled
 # runs: first
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 snapshots() { find "$SPEC/members" -path '*/data/member/snap/*.snap' | wc -l; }
 clearing() { jq -r 'select(.entry == "outcome" and .effect.effect == "take-raft-snapshots") | .result.result' "$(journal)"; }
@@ -60,7 +57,7 @@ created_on_3_4() {
   assert_contains "$OUT" "clears leftover-v2-entries-3.6"
   assert_contains "$OUT" "clears leftover-v2-entries-3.7"
   apply 3.5.37
-  assert_eq "$(snapshots)" 0 "raft snapshots before clearing"
+  assert_output 0 "raft snapshots before clearing" snapshots
   log "3.6 without clearing"
   fails_without 3.6.18 "detected disallowed v2 WAL"
   at_version 3.5.37
@@ -101,7 +98,7 @@ created_on_3_5() {
   assert_eq "$(quorate plan -json -var release=3.6.18 | jq '.plan.rungs[0].steps[].action.no_ops // empty')" 0 "planned no-ops"
   apply 3.6.18
   assert_eq "$(clearing)" skipped
-  assert_eq "$(snapshots)" 0 "raft snapshots"
+  assert_output 0 "raft snapshots" snapshots
   log "3.7 without clearing"
   fails_without 3.7.1 "unmarshal should never fail"
   at_version 3.6.18

@@ -1,16 +1,8 @@
 #!/usr/bin/env bash
 # Raft counts three of five members, so a majority of the five can lack a write. No correction lets such a majority elect a leader.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/voters.sh
-. "$TESTS/support/voters.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance members voters
 
 port_of() { sed -n "s/^ports = .*$1 = \([0-9]*\).*/\1/p" "$SPEC/test.auto.hclvars"; }
 
@@ -49,7 +41,7 @@ kill_member m5
 run_expect 0 quorate restart -correct-voters -auto-approve
 run_expect 0 quorate apply -auto-approve
 for member in m1 m2 m3 m4 m5; do
-  value=$("$("$TESTS/fixtures/get" 3.5.37)/etcdctl" --endpoints "$(endpoint "$member")" get written --print-value-only)
+  value=$(etcdctl_at "$(endpoint "$member")" get written --print-value-only)
   assert_eq "$value" by-two "the value on $member"
 done
 assert_raft_has_listed_voters

@@ -1,16 +1,8 @@
 #!/usr/bin/env bash
 # Stale voters that leave out a listed member are corrected, and a cluster that they have cost its quorum is recovered.
 # suite: sampled
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/maintenance.sh
-. "$TESTS/support/maintenance.sh"
-# shellcheck source=tests/support/members.sh
-. "$TESTS/support/members.sh"
-# shellcheck source=tests/support/voters.sh
-. "$TESTS/support/voters.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support maintenance members voters
 
 # replace_m3_by_hand NAME
 replace_m3_by_hand() {
@@ -41,7 +33,7 @@ restart_by_hand m1 m2 m3 m1 m2
 lead m1
 kill_member m3
 start_manually m3
-[[ $(raft_voters_of m1) != "$(listed_voters)" ]] || fail "m1 has the listed voters"
+assert_ne "$(raft_voters_of m1)" "$(listed_voters)" "m1 has the listed voters"
 m1_etcdctl put written before >/dev/null
 run_expect 2 quorate status -json
 assert_eq "$(jq -r '.status.causes[0].cures[0].steps[0].args | join(" ")' <<<"$OUT")" "restart -correct-voters"
