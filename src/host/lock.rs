@@ -13,7 +13,7 @@ use tokio::time::timeout;
 
 use super::command::Privilege;
 use super::connect_errors::{ConnectFailure, explain_not_started};
-use super::framing::{FrameProgress, Marker, MarkerFinder, words};
+use super::framing::{Marker, MarkerFinder, words};
 use super::link::{Exit, Link, LinkError, Running};
 use super::reconnect::Reconnecting;
 use super::{Host, HostError};
@@ -553,11 +553,11 @@ impl LockProcess {
             _ => None,
         };
         let errors = timeout(RELEASE_TIMEOUT, &mut self.errors).await.ok().and_then(Result::ok).unwrap_or_default();
-        let Some(finder) = &self.finder else {
+        if self.finder.is_found {
             let reason = format!("its script exited without a response: {}", sanitize(&errors));
             return LockError::Failed { host, path, reason };
-        };
-        let failure = explain_not_started(become_, status, finder.noise(), &errors);
+        }
+        let failure = explain_not_started(become_, status, self.finder.noise(), &errors);
         HostError::Access { host, command, reason: failure.reason, fix: failure.fix }.into()
     }
 }

@@ -2,7 +2,7 @@
 
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
-use super::framing::{FrameProgress, Marker, MarkerFinder};
+use super::framing::{Marker, MarkerFinder};
 use super::link::Running;
 use super::perform::{CHUNK_SIZE, CommandState, StreamError, Tail, after_marker};
 use crate::units::Bytes;

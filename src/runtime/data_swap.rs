@@ -67,7 +67,7 @@ pub async fn stage_rollback_point(
 pub async fn mark_replacement(host: &Host, at: DataPaths<'_>, marker: &str) -> Result<String, RuntimeError> {
     let (data, wal) = checked(at)?;
     if marker.len() > MAX_MARKER_BYTES || marker.contains('\n') {
-        return Err(RuntimeError::invalid("marker file", &marker, "is too long or contains a line break"));
+        return Err(RuntimeError::invalid("marker file", marker, "is too long or contains a line break"));
     }
     let response = run_script(host, scripts::MARK_REPLACEMENT, &[&data, &wal, marker], RENAME_DEADLINE).await?;
     Ok(response.require("path")?.to_owned())
@@ -98,5 +98,5 @@ pub(super) fn check_id(id: &str) -> Result<&str, RuntimeError> {
     if !id.is_empty() && id.len() <= 64 && id.chars().all(plain) {
         return Ok(id);
     }
-    Err(RuntimeError::invalid("run ID", &id, "must consist of letters, digits, - and _"))
+    Err(RuntimeError::invalid("run ID", id, "must consist of letters, digits, - and _"))
 }

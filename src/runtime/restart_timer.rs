@@ -11,7 +11,7 @@ use super::scripts::{self, Text};
 use super::service::MARGIN;
 use super::{RuntimeError, Site};
 use crate::host::{Fence, Host, HostError, part_separator};
-use crate::units::host_text::{identifier, sanitize_line};
+use crate::units::host_text::identifier;
 use crate::units::{MemberName, Sha256};
 
 /// It outlasts the 25 seconds in which a connection counts as alive, and leaves the member 20 seconds to serve within a minute.

@@ -124,7 +124,7 @@ impl Identity<'_> {
             for url in urls {
                 let plain = url.contains("://") && !url.contains([',', '=']) && !url.chars().any(char::is_control);
                 if !plain {
-                    return Err(RuntimeError::invalid("peer URL", &url, "is not a plain URL"));
+                    return Err(RuntimeError::invalid("peer URL", url, "is not a plain URL"));
                 }
                 initial.push(format!("{name}={url}"));
             }

@@ -93,7 +93,7 @@ fn check_program(name: &str) -> Result<&str, RuntimeError> {
     if !name.is_empty() && name.len() <= 32 && name.bytes().all(|b| b.is_ascii_lowercase() || b.is_ascii_digit()) {
         return Ok(name);
     }
-    Err(RuntimeError::invalid("program", &name, "is not a plain name"))
+    Err(RuntimeError::invalid("program", name, "is not a plain name"))
 }
 
 /// Returns the digests of files on a host, in order, with `None` for a file that is missing or unreadable.

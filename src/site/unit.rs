@@ -178,6 +178,14 @@ mod tests {
     }
 
     #[test]
+    fn an_account_may_have_any_name_that_the_spec_accepts() {
+        let mut spec = spec();
+        let Runtime::Systemd(systemd) = &mut spec.runtime else { unreachable!() };
+        systemd.user = "Etcd.svc".into();
+        assert!(render_unit(&spec).unwrap().contains("\nUser=Etcd.svc\n"));
+    }
+
+    #[test]
     fn a_unit_with_hostile_values() {
         let mut spec = spec();
         spec.token = "a b\" \\ %h $HOME ; `id` ' #x".into();

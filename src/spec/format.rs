@@ -2,9 +2,8 @@
 //! trailing comments aligned across consecutive lines. It changes only the whitespace between tokens, and verifies that
 //! comments and meaning are preserved.
 
-use super::diagnostic::{Diagnostic, Reports, Severity};
+use super::diagnostic::{Diagnostic, Reports};
 use super::parse;
-use super::rule::SpecRule;
 use super::scan::{self, Token, TokenKind};
 use super::source::{self, Shown, Sources};
 use super::text::graphemes;

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use hcl_edit::structure::Body;
 
-use super::diagnostic::{Diagnostic, Severity};
+use super::diagnostic::Diagnostic;
 use super::scan::{self, Token, TokenKind};
 use super::source;
 use crate::spec::diagnostic::Reports;

@@ -122,6 +122,7 @@ fn runs_load_with_their_plans_and_journals() {
 fn moves_and_hooks_for_clients_keep_their_meaning() {
     let saved = fixture("8452b4d8/moves", "move.plan");
     assert_lossless(&json(&saved)["plan"], &plan_file::load(&saved).unwrap());
+    assert_loads::<crate::facts::data_move::MoveRecord>(&fixture("8452b4d8/moves", "record.json"));
     let (_dir, state) = unpack_state("8452b4d8/moves");
     let mut plans = Vec::new();
     for id in state.run_ids().unwrap() {

@@ -15,9 +15,7 @@ use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::changes::stopped;
 use crate::plan::commands::backup;
-use crate::plan::model::{
-    Action, BinaryChange, Gate, HandOver, MemberAction, Operation, Plan, PlanKind, Refusal, Step,
-};
+use crate::plan::model::{Action, Gate, HandOver, MemberAction, Operation, Plan, PlanKind, Refusal, Step};
 use crate::plan::preconditions::checks::external::{self, HostCommand};
 use crate::plan::preconditions::checks::{health, restart, safe_start};
 use crate::plan::preconditions::data_swap;

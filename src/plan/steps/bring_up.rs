@@ -12,7 +12,6 @@ use crate::plan::model::{Action, BinaryChange, Gate, MemberAction, Operation, Ro
 use crate::plan::preconditions::preparation::settings;
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::upgrade::{StepInputs, cluster_gates, member_gates, with_readd_rollback};
-use crate::spec::model::OnFailure;
 use crate::units::{MemberName, Problem, Sha256, Version};
 
 /// Refuses a version change while a member is down, as every upgrade guide requires: the operator has to find out why.
@@ -92,7 +91,7 @@ fn rewrite_settings_first(from: &StepInputs<'_>, member: &SurveyedMember<'_>, st
         from: old.map_or_else(|| version.clone(), |old| old.version),
         operations: vec![Operation::RewriteSettings],
         settings: Some(settings),
-        ..MemberAction::in_place(&member.view.name, &version, &path, sha256)
+        ..MemberAction::in_place(&member.view.name, version, path, sha256)
     };
     let why = format!("{} is down, and its options do not match the installed {version}", action.member);
     steps.push(Step::new(Action::Member(action), why));

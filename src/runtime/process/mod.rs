@@ -72,7 +72,7 @@ impl MemberRuntime for ProcessMember<'_> {
     fn start_joining<'a>(&'a self, more: &'a [String], watch: Duration) -> HostCall<'a, StartOutcome> {
         Box::pin(async move {
             if let Some(word) = more.iter().find(|word| word.contains('\n')) {
-                return Err(RuntimeError::invalid("argument", &word, "contains a line break"));
+                return Err(RuntimeError::invalid("argument", word, "contains a line break"));
             }
             let watched = hundredths(watch);
             let mut args = vec![self.dir, &watched, LAST_LINES, &self.site.data_dir, self.wal_dir()];

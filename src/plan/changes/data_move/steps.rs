@@ -9,9 +9,9 @@ use crate::plan::base::transition::{self, StoppedMember};
 use crate::plan::base::{basis, estimate};
 use crate::plan::changes::maintenance::{self, Job};
 use crate::plan::model::{
-    Action, BinaryChange, MemberAction, Operation, Plan, PlanKind, Refusal, Role, StageSubject, Step, UnfinishedMove,
+    Action, MemberAction, Operation, Plan, PlanKind, Refusal, StageSubject, Step, UnfinishedMove,
 };
-use crate::spec::model::{OnFailure, Rollout};
+use crate::spec::model::Rollout;
 use crate::units::{Bytes, MemberName};
 
 pub(super) fn plan(input: &Input<'_>, movers: &[Mover<'_>], begun: &[UnfinishedMove]) -> Result<Plan, Vec<Refusal>> {
@@ -92,7 +92,7 @@ fn move_stopped(mover: &Mover<'_>, rollout: &Rollout) -> Option<Step> {
     let action = MemberAction {
         operations: switch(mover, rollout).into(),
         settings: Some(mover.switch.change.clone()),
-        ..MemberAction::in_place(&mover.name(), &version, &facts.binary.path, sha256)
+        ..MemberAction::in_place(mover.name(), version, &facts.binary.path, sha256)
     };
     Some(Step::new(Action::Member(action), "it is down, and may not be able to start where it is"))
 }

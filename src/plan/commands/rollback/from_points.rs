@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::plan::base::findings::Findings;
-use crate::plan::base::transition::{Direction, Transition};
+use crate::plan::base::transition::Transition;
 use crate::plan::commands::rollback::binaries::{self, MemberVersions};
 use crate::plan::commands::rollback::steps::{cancel_steps, steps};
 use crate::plan::commands::rollback::{PointSet, Rollback, RollbackInput, RollbackMethod, assemble, points};
@@ -253,7 +253,7 @@ fn hosts_ready(from: &RollbackInput<'_>, survey: &Survey<'_>, findings: &mut Fin
     let cluster = from.input.cluster;
     let left = survey.members.iter().map(|member| member.view.name.clone()).collect();
     let path = Transition::restart(&cluster.version, left);
-    hosts::check(from.input, survey, &path, findings);
+    hosts::check(&from.input, survey, &path, findings);
 }
 
 fn replacements(

@@ -3,11 +3,11 @@
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::plan::base::estimate;
 use crate::plan::model::{
-    Action, BinaryChange, Gate, MemberAction, Moment, Operation, ReplaceAction, Replacement, ReplacementPhase, Role,
-    Step, Undo,
+    Action, BinaryChange, Gate, MemberAction, Moment, Operation, ReplaceAction, Replacement, ReplacementPhase, Step,
+    Undo,
 };
 use crate::plan::steps::upgrade::CAUGHT_UP_ENTRIES;
-use crate::spec::model::{Cluster, OnFailure};
+use crate::spec::model::Cluster;
 use crate::units::{MemberName, Sha256};
 
 /// Returns the remaining steps for the replacement's current phase.
@@ -129,7 +129,7 @@ fn start(cluster: &Cluster, survey: &Survey<'_>, replacement: &Replacement, step
         let path = binary(replacement, name).map_or_else(String::new, |binary| binary.path.clone());
         let action = MemberAction {
             operations: vec![Operation::Start { timeout: rollout.ready_timeout }],
-            ..MemberAction::in_place(&name, &replacement.to, &path, sha256)
+            ..MemberAction::in_place(name, &replacement.to, &path, sha256)
         };
         let duration = estimate::member(&action.operations, &after);
         let why = "its log is shorter, so it starts too late to be elected and catches up from the others".to_owned();

@@ -7,7 +7,7 @@ use crate::erased::Order as _;
 use crate::facts::settings::SettingsChange;
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::plan::base::findings::Findings;
-use crate::plan::base::transition::{Direction, Transition};
+use crate::plan::base::transition::Transition;
 use crate::plan::base::{estimate, releases};
 use crate::plan::changes::readd;
 use crate::plan::commands::rollback::binaries::{self, MemberVersions, is_on, version};
@@ -137,7 +137,7 @@ fn check(
             refuse_leaderless(survey, findings);
         }
     }
-    hosts::check(from.input, survey, path, findings);
+    hosts::check(&from.input, survey, path, findings);
     quorum::check(&from.input, survey, path, findings);
 }
 
@@ -216,7 +216,7 @@ fn start_members_on_old_binary(from: &StepInputs<'_>, to: &Version, steps: &mut 
         let action = MemberAction {
             operations: bring_up::start_operations(settings.as_ref(), from),
             settings,
-            ..MemberAction::in_place(&name, &to, &facts.binary.path, sha256)
+            ..MemberAction::in_place(&name, to, &facts.binary.path, sha256)
         };
         let after = member_gates(from, &name, to, sha256);
         let duration = estimate::member(&action.operations, &after);

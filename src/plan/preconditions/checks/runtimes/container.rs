@@ -1,10 +1,8 @@
 //! Plans for members that Docker or podman runs.
 
 use super::RuntimePlanner;
-use crate::facts::inventory::{HostFacts, Inventory, LaunchProblem, StartScript};
+use crate::facts::inventory::{Inventory, LaunchProblem, StartScript};
 use crate::facts::survey::{Survey, SurveyedMember};
-use crate::health::traces;
-use crate::knowledge::Knowledge;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::model::{Action, Plan, Refusal};

@@ -12,7 +12,6 @@ pub(in crate::plan) use stateful_set::check_resolved;
 use crate::facts::inventory::{HostFacts, Inventory, MemberFacts};
 use crate::facts::survey::SurveyedMember;
 use crate::health::traces;
-use crate::knowledge::Knowledge;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::model::{Plan, Refusal};

@@ -3,11 +3,10 @@
 use super::RuntimePlanner;
 use crate::facts::inventory::HostFacts;
 use crate::facts::survey::{MemberState, SurveyedMember};
-use crate::knowledge::Knowledge;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::rules::PlanRule;
-use crate::spec::model::{Cluster, Process};
+use crate::spec::model::Process;
 use crate::units::Problem;
 
 impl RuntimePlanner for Process {

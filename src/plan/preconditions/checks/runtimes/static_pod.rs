@@ -3,11 +3,10 @@
 use super::RuntimePlanner;
 use crate::diff::images::declared_images;
 use crate::diff::kubeadm::Mismatch;
-use crate::facts::inventory::{HostFacts, MemberFacts, PodFacts};
+use crate::facts::inventory::{MemberFacts, PodFacts};
 use crate::facts::kubeadm::{KubeadmKey, is_stacked};
 use crate::facts::settings::SettingsKind;
 use crate::facts::survey::{MemberState, SurveyedMember};
-use crate::health::traces;
 use crate::knowledge::Knowledge;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
