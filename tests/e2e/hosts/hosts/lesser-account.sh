@@ -1,10 +1,7 @@
 #!/usr/bin/env bash
 # Other accounts on a host gain nothing from a run. The layout is that of Debian's package, where the account etcd owns the directory
 # around the data. Here the data is a link of that account's to another disk.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 
 old=3.5.33 new=3.5.37
 data=/var/lib/etcd/default disk=/srv/disk/data
@@ -57,8 +54,8 @@ for name in quorate.json quorate.json.part quorate-replacing.part; do as_etcd ln
 run_expect 0 quorate apply -auto-approve -var release=$new
 assert_contains "$(ask endpoint status)" $new
 assert_eq "$(roots_files)" "$before" "root's files after an upgrade"
-assert_eq "$(on_host h1 "stat -c %U $BINARY; find $disk/ ! -user etcd")" etcd "the owner of the binary, and data that is not etcd's"
-run_expect 1 on_host h1 "find /usr/local/lib/quorate -user etcd | grep ."
+assert_output etcd "the owner of the binary, and data that is not etcd's" on_host h1 "stat -c %U $BINARY && find $disk/ ! -user etcd"
+assert_no_output "staged files that are etcd's" on_host h1 find /usr/local/lib/quorate -user etcd
 run_expect 1 on_host h1 test -e /tmp/tool-ran-as.0
 
 log "a backup of v2 keys does not follow a link among the raft snapshots"
@@ -74,7 +71,7 @@ log "the link to the data now leads to root's files"
 as_etcd ln -sfn /root/private $data
 run_expect 1 quorate restart -auto-approve -var release=$new
 assert_eq "$(roots_files)" "$before" "root's files after a restart"
-run_expect 1 on_host h1 "ls /root | grep quorate"
+assert_not_printed quorate on_host h1 ls /root
 assert_eq "$(ask get key --print-value-only)" before "the key of the member, which must still run"
 as_etcd ln -sfn $disk $data
 rest_only_in_full_suite

@@ -34,7 +34,7 @@ restored() {
     assert_eq "$(owner_of "$host" | sort -u | xargs)" "${OWNERS[$host]}" "owner of the data on $host"
     assert_eq "$(on_host "$host" "systemctl is-active $UNIT")" active "$UNIT on $host"
     run_expect 0 on_host "$host" "ls -d $(printf %q "$DATA").quorate-replaced-*"
-    run_expect 1 on_host "$host" "ls -d $(printf %q "$DATA").quorate-replacing $(printf %q "$DATA").quorate-in-* 2>/dev/null | grep ."
+    assert_not_printed '[.]quorate-(replacing$|in-)' on_host "$host" "ls -d $(printf %q "$DATA")*"
   done
 }
 

@@ -107,6 +107,7 @@ done <<'CASES'
 1 if probe | grep a; then fail what; fi
 1 probe && fail what
 1 on_host h1 "! journalctl | grep secret"
+1 run_expect 1 on_host h1 "ls dir | grep secret"
 1 found=$(grep -r secret dir || true)
 0 # ! probe || fail what
 0 assert_empty "$found" what
