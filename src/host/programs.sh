@@ -35,6 +35,17 @@ open_unprivileged() { # FILE
     resolve_links "$1" && hold_program "$resolved_path"
 }
 
+# Like open_program, for a tool that root has staged and that gets the cluster's data. No other account may see that, even if it
+# owns a directory above the tool.
+open_staged_tool() { # FILE
+    open_program "$1" || return
+    [ -n "$program_account" ] || return 0
+    # shellcheck disable=SC2012 # the name is not read
+    open_unprivileged "$1" && LC_ALL=C ls -Lldn -- "$program" | judge_listing >/dev/null && return 0
+    printf '%s can be changed by another account\n' "$1" >&2
+    return 1
+}
+
 hold_program() { # FILE, without links
     [ -f "$1" ] && command exec 5<"$1" && verify_descriptor 5 "$1" && program=$pinned
 }

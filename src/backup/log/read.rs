@@ -76,6 +76,18 @@ impl ChangeLog {
         LogError::Segment { path: self.folder.path().join(extent.key(timeline)), flaw, after }.into()
     }
 
+    /// Whether a restore would refuse the newest block for its signature, which no listing shows.
+    pub fn ends_unsigned(&self, catalog: &Catalog) -> bool {
+        let newest = catalog.timelines.iter().rev().find_map(|(id, timeline)| Some((*id, timeline.end()?)));
+        let Some((timeline, extent)) = newest else { return false };
+        if !self.trust.expects_signatures() {
+            return false;
+        }
+        let Ok(Some(bytes)) = self.get(&extent.key(timeline)) else { return false };
+        let last = block::split(&bytes, timeline, extent).map_while(Result::ok).last();
+        last.is_some_and(|block| block.check_origin(&self.trust).is_err())
+    }
+
     /// Returns where a recorder can continue the newest timeline, unless its end is damaged or lacks its signature.
     pub fn end(&self, catalog: &Catalog) -> Result<Option<Position>, BackupError> {
         let Some((&timeline, Some(extent))) =

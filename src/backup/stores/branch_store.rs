@@ -84,16 +84,31 @@ impl BranchStore {
         self.write(record, SETUP, &renewed.map_err(|error| BackupError::file(self.folder.path(), &error))?, key)
     }
 
-    /// Returns the newest credible record of the members' files in this branch's past, apart from those in backups.
-    pub fn renewed_setup(&self, trust: &Trust, doubts: &mut Doubts) -> Result<Option<RenewedSetup>, BackupError> {
+    /// Returns the newest credible record of the members' files in this branch's past, apart from those in backups. `unread`
+    /// gets the error of a file that is left out.
+    pub fn renewed_setup(
+        &self,
+        trust: &Trust,
+        doubts: &mut Doubts,
+        unread: &mut Option<BackupError>,
+    ) -> Result<Option<RenewedSetup>, BackupError> {
         let Some(record) = &self.scope.record else { return Ok(None) };
         let mut newest = None::<(RenewedSetup, Vec<Doubt>)>;
         for file in self.files(SETUP)? {
-            let Some(content) = self.folder.read_one(&file.name, MAX_SETUP_SIZE)? else { continue };
-            let renewed: RenewedSetup = serde_json::from_slice(&content).map_err(|_| BackupError::File {
-                path: self.folder.path().join(&file.name),
-                reason: "it is damaged".to_owned(),
-            })?;
+            // One bad file must not hide the others.
+            let content = match self.folder.read_one(&file.name, MAX_SETUP_SIZE) {
+                Ok(Some(content)) => content,
+                Ok(None) => continue,
+                Err(error) => {
+                    unread.get_or_insert(error);
+                    continue;
+                }
+            };
+            let Ok(renewed) = serde_json::from_slice::<RenewedSetup>(&content) else {
+                let path = self.folder.path().join(&file.name);
+                unread.get_or_insert(BackupError::File { path, reason: "it is damaged".to_owned() });
+                continue;
+            };
             if !record.includes(file.branch, renewed.at) {
                 continue;
             }

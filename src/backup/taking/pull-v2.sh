@@ -17,6 +17,8 @@ main() {
     trap 'exit 143' TERM
     work=$tmp/work
     mkdir -p "$work/from/member/snap" "$work/from/member/wal" || exit 70
+    # Without this file, 3.5 succeeds and writes nothing (observed 3.5.37).
+    : >"$work/from/member/snap/db" || exit 70
     copy_log "$work/from/member" && back_up >&2 || exit 71
     [ -d "$work/to/member/wal" ] || exit 72
     # Since 3.3 etcdctl creates a v3 database without keys (observed 3.3.27). 3.0 to 3.2 create none, and a restore expects none.
@@ -51,7 +53,7 @@ segments_from() { # INDEX
 }
 
 back_up() {
-    open_program "$etcdctl" || return
+    open_staged_tool "$etcdctl" || return
     lent_dir=$work
     [ -z "$program_account" ] || lend_dir "$work" || return
     run_program '' ETCDCTL_API=2 -- backup --data-dir "$lent_dir/from" --backup-dir "$lent_dir/to" || return

@@ -70,6 +70,6 @@ enter_home() { # DIR
     for file in . etcd args env; do
         [ ! -e "$file" ] || ls -ldn -- "$file" | judge_listing >/dev/null ||
             refuse failed "$1/${file#.} can be changed by another account, so root does not start the member from it. Connect \
-as that account without \`become\`, or run \`chown -R root $1 && chmod -R go-w $1\`"
+as that account without \`become\`, or check its files and run \`chown -R root $1 && chmod -R go-w $1\`"
     done
 }

@@ -22,7 +22,7 @@ main() {
 }
 
 restore() {
-    open_program "$tool" || return
+    open_staged_tool "$tool" || return
     if [ -z "$program_account" ]; then
         run_tool "$work"
         return

@@ -102,7 +102,7 @@ impl Session {
             Err(error) => unread = Some(error),
         }
         if unread.is_none() {
-            match BranchStore::of(&self.cluster, &scope).renewed_setup(&trust, &mut doubts) {
+            match BranchStore::of(&self.cluster, &scope).renewed_setup(&trust, &mut doubts, &mut unread) {
                 Ok(renewed) => dated.extend(renewed.map(|renewed| (renewed.at, renewed.open(&identities)))),
                 Err(error) => unread = Some(error),
             }

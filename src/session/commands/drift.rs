@@ -291,6 +291,13 @@ impl Session {
             Ok(_) => self.change_log().restorable().map_err(|error| error.problem()),
             Err(error) => Err(error.clone()),
         };
+        let log = match log {
+            Ok(log) if self.change_log().ends_unsigned(&log.catalog) => {
+                let problem = Problem::observed("the change log is not signed by a key in signed_by");
+                Err(problem.fix("restart the recorder with such a key"))
+            }
+            other => other,
+        };
         let backup_hints = log.as_ref().err().map(|error| Fix::texts(&error.fixes)).unwrap_or_default();
         let newest_backup = newest_backup.map_err(|error| error.observed);
         let (log_until, log_damage) = match log {

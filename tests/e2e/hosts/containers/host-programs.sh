@@ -1,14 +1,8 @@
 #!/usr/bin/env bash
 # A program that only a host has supplied gets none of the controller's files, network and environment: in a test restore, in the
 # assembly of a v2 backup and in a rehearsal, in namespaces and under Landlock.
-# shellcheck source=tests/lib.sh
-. "$(dirname "${BASH_SOURCE[0]}")/../../../lib.sh"
-# shellcheck source=tests/support/lib.sh
-. "$TESTS/support/lib.sh"
-# shellcheck source=tests/support/containers.sh
-. "$TESTS/support/containers.sh"
-# shellcheck source=tests/support/rehearse.sh
-. "$TESTS/support/rehearse.sh"
+. "$(dirname "$0")/../../../prelude.sh"
+use_support containers rehearse
 
 start_lab 1 --containers
 lab_install containers 3.5.37 docker --set enable-v2=true

@@ -56,8 +56,13 @@ says "files is not encrypted, although the spec has encrypt_to"
 
 log "with signed_by"
 cp "$WORK/signed.hcl" "$SPEC/cluster.hcl"
+# A damaged record beside it hides nothing.
+junk=${record%.*.setup.json}.deadbeef.setup.json
+echo junk >"$junk"
 restore -dry-run -allow-unsigned
 says "+ /root/marker"
+says "it is damaged"
+rm "$junk"
 before=$(all_paths)
 restore -auto-approve
 says "files is not signed by a key in signed_by, so the rebuild takes no files from there"

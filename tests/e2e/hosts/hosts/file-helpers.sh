@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The helpers of the scripts for hosts, as root, in a directory of another account and under each shell. Needs no lab.
-. "$(dirname "$0")/../../../lib.sh"
+. "$(dirname "$0")/../../../prelude.sh"
 need_root
 
 other=4100
@@ -35,7 +35,7 @@ planted_links_are_not_followed() {
     'copy_file "$home/file-link" "$home/copy"' 'copy_tree "$home/link" "$home/copy"' 'rename_path "$home/link/file" "$home/copy"'; do
     run_expect 1 helpers "$code"
     assert_contains "$ERR" "chown -h root $home/"
-    assert_eq "$OUT" "" "the output of $code"
+    assert_empty "$OUT" "the output of $code"
     assert_no_file "$home/copy"
     assert_secret_untouched "$code"
   done
@@ -84,6 +84,9 @@ programs_get_no_more_than_their_owner_has() {
   assert_eq "$(runs_as "$WORK/bin/id" open_unprivileged)" 65533 "the program of an image"
   install /usr/bin/id "$home/id"
   assert_eq "$(runs_as "$home/id")" $other "root's program in another account's directory"
+  assert_eq "$(runs_as "$home/id" open_staged_tool)" 65533 "a tool there, which gets the data"
+  chown $other "$home/id"
+  run_expect 1 runs_as "$home/id" open_staged_tool
   as_other ln -s "$WORK/bin/id" "$home/link"
   assert_eq "$(runs_as "$home/link")" $other "another account's link"
   install -o $other /usr/bin/id "$secret/id"

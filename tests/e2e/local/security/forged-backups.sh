@@ -87,6 +87,8 @@ stop_service
 run_expect 0 quorate restore -dry-run -to-time=latest
 says "nothing proves who wrote the change log"
 set_backup 'log_interval = "100ms"' "$signers"
+run_expect 2 quorate drift
+says "the change log is not signed by a key in signed_by"
 refuses backup-origin restore -dry-run -to-time=latest
 timeline=$(ranges last.timeline)
 start_service signing -follow
