@@ -65,12 +65,8 @@ pub(in crate::plan) fn run_preflight_checks(
                     readd::check(rung, survey, findings);
                 }
                 match path.direction {
-                    Direction::Up => {
-                        requirements::check(rung, path, survey, input.cluster, input.knowledge, findings);
-                    }
-                    Direction::Down => {
-                        downgrade_path::check(rung, path, survey, input.cluster, input.knowledge, findings);
-                    }
+                    Direction::Up => requirements::check(input, rung, path, survey, findings),
+                    Direction::Down => downgrade_path::check(input, rung, path, survey, findings),
                 }
             }
             None => findings.rule(PlanRule::RungKnown).refuse(

@@ -147,7 +147,7 @@ impl Session {
     pub(in crate::session) fn public_setup(&self, newest: &StoredBackup) -> Result<ClusterSetup, BackupError> {
         let no_keys = Identities::default();
         let branches = BranchStore::of(&self.cluster, &self.backup_scope());
-        let renewed = branches.renewed_setup(&self.trust(), &mut Doubts::default())?;
+        let renewed = branches.renewed_setup(&self.trust(), &mut Doubts::default(), &mut None)?;
         let mut dated = Vec::from_iter(renewed.map(|renewed| (renewed.at, renewed.open(&no_keys))));
         dated.push((newest.manifest.known().taken_at, Repository::of(&self.cluster.backup).setup(newest, &no_keys)?));
         Ok(records::combine(&self.cluster, &newest_first(&dated), Secrets::Assumed))

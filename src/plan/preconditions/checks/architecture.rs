@@ -4,21 +4,17 @@
 use crate::facts::survey::SurveyedMember;
 use crate::knowledge::Knowledge;
 use crate::plan::base::findings::Findings;
+use crate::plan::base::input::Input;
 use crate::plan::base::transition::Transition;
 use crate::plan::preconditions::preparation::architecture::{ARCH_VARIABLE, arch_override, missing_arch};
 use crate::plan::preconditions::preparation::settings::{self, at_start};
 use crate::plan::rules::PlanRule;
-use crate::spec::model::{Cluster, SettingsPolicy};
+use crate::spec::model::SettingsPolicy;
 use crate::units::{Problem, Version};
 
 /// Refuses to upgrade or downgrade a member that would not start, after any rewrite that the spec allows.
-pub fn check_rung(
-    cluster: &Cluster,
-    path: &Transition,
-    member: &SurveyedMember<'_>,
-    knowledge: &Knowledge,
-    findings: &mut Findings,
-) {
+pub fn check_rung(input: &Input<'_>, path: &Transition, member: &SurveyedMember<'_>, findings: &mut Findings) {
+    let Input { cluster, knowledge, .. } = *input;
     // Return early, to avoid computing the rewrite for every member of every plan.
     let Some(arch) = member.facts().and_then(|facts| missing_arch(member, &at_start(facts), &path.to, knowledge))
     else {

@@ -26,7 +26,7 @@ use crate::units::{Bytes, MemberName, Problem};
 
 /// Checks all hosts.
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, findings: &mut Findings) {
-    let Input { cluster, knowledge, .. } = *input;
+    let cluster = input.cluster;
     let before = findings.refusals.len();
     let has_own_units = cluster.members.iter().any(|member| member.unit.is_some() || member.container.is_some());
     for member in &survey.members {
@@ -36,7 +36,7 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, findings
             warn_shared_binary(member, findings);
             warn_misleading_binary_path(cluster, member, findings);
             restart::check(member, findings);
-            architecture::check_rung(cluster, path, member, knowledge, findings);
+            architecture::check_rung(input, path, member, findings);
         }
         // A lookup for each member is slow with a thousand members.
         let runtime = match has_own_units {

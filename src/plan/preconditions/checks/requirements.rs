@@ -7,6 +7,7 @@ use crate::knowledge::{
     Affected, Change, Check, Downgrade, Hazard, HazardCure, HazardKind, Knowledge, Requirement, Rung, Severity, When,
 };
 use crate::plan::base::findings::Findings;
+use crate::plan::base::input::Input;
 use crate::plan::base::transition::Transition;
 use crate::plan::model::Note;
 use crate::plan::preconditions::checks::spec_hints;
@@ -15,14 +16,8 @@ use crate::spec::model::{Cluster, SettingsPolicy, Users};
 use crate::units::Problem;
 
 /// Checks every requirement, hazard and silent change of a rung against the cluster.
-pub fn check(
-    rung: &Rung,
-    path: &Transition,
-    survey: &Survey<'_>,
-    cluster: &Cluster,
-    knowledge: &Knowledge,
-    findings: &mut Findings,
-) {
+pub fn check(input: &Input<'_>, rung: &Rung, path: &Transition, survey: &Survey<'_>, findings: &mut Findings) {
+    let Input { cluster, knowledge, .. } = *input;
     let can_switch_api = || v2_content::can_switch_api(cluster, survey, path, knowledge);
     let check_v2 = |requirement: &Requirement, findings: &mut Findings| {
         let alternative = || can_switch_api().then(|| spec_hints::to_retire_v2_api(cluster, survey));

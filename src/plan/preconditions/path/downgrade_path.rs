@@ -12,6 +12,7 @@ use crate::facts::inventory::MemberView;
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::knowledge::{Downgrade, Knowledge, Rung};
 use crate::plan::base::findings::{Findings, names_with_verb};
+use crate::plan::base::input::Input;
 use crate::plan::base::transition::{Direction, Transition, runs};
 use crate::plan::preconditions::checks::requirements;
 use crate::plan::preconditions::path::target::describe_versions;
@@ -191,14 +192,8 @@ pub fn downgrade_fact_name(knowledge: &Knowledge, to: Minor) -> String {
 }
 
 /// Checks the observed cluster against the downgrade's requirements in `modules/etcd`.
-pub fn check(
-    rung: &Rung,
-    path: &Transition,
-    survey: &Survey<'_>,
-    cluster: &Cluster,
-    knowledge: &Knowledge,
-    findings: &mut Findings,
-) {
+pub fn check(input: &Input<'_>, rung: &Rung, path: &Transition, survey: &Survey<'_>, findings: &mut Findings) {
+    let Input { cluster, knowledge, .. } = *input;
     let Some(downgrade) = &rung.downgrade else { return };
     let method = match rung.compatibility_option() {
         Some(option) => format!("{} members started with {option} can join a {} cluster", rung.from, rung.to),

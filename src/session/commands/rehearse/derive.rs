@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::pki::{self, Names};
 use crate::erased::CollectMap as _;
+use crate::execute::world::facts_of;
 use crate::facts::inventory::{Inventory, MemberFacts, OptionFact, OptionSource};
 use crate::knowledge::Knowledge;
 use crate::plan::model::Plan;
@@ -96,16 +97,8 @@ fn substitute(dir: &Path, name: &str, value: &str, omitted: &mut BTreeSet<String
     }
 }
 
-fn member_facts<'a>(inventory: &'a Inventory, name: &MemberName) -> Option<&'a MemberFacts> {
-    inventory.member(name)?.host.known()?.member.as_ref()
-}
-
 fn any_member(inventory: &Inventory) -> Option<&MemberFacts> {
-    inventory
-        .members
-        .iter()
-        .filter(|view| view.etcd.known().is_some())
-        .find_map(|view| member_facts(inventory, &view.name))
+    inventory.members.iter().filter(|view| view.etcd.known().is_some()).find_map(|view| facts_of(inventory, &view.name))
 }
 
 fn login_of_pods(inventory: &Inventory) -> Option<UserLogin> {
@@ -171,7 +164,7 @@ pub(super) fn blueprint(
     let mut options = BTreeMap::new();
     for member in &live {
         let mut own = Options::default();
-        let set = member_facts(inventory, &member.name).map_or(model, |facts| &facts.options);
+        let set = facts_of(inventory, &member.name).map_or(model, |facts| &facts.options);
         for option in set.iter().filter(|option| option.effective) {
             let flag = knowledge.flag(&option.name);
             // Not every variable that starts with ETCD_ is an option.

@@ -7,7 +7,6 @@ use crate::facts::inventory::{MemberFacts, PodFacts};
 use crate::facts::kubeadm::{KubeadmKey, is_stacked};
 use crate::facts::settings::SettingsKind;
 use crate::facts::survey::{MemberState, SurveyedMember};
-use crate::knowledge::Knowledge;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::preconditions::preparation::settings;
@@ -26,7 +25,7 @@ impl RuntimePlanner for StaticPod {
         let changes_version = facts.binary.version.as_ref() != Some(&cluster.version);
         let changes_options = settings::differ(cluster, facts, knowledge);
         if changes_version || changes_options {
-            check_probes(cluster, member, facts, knowledge, findings);
+            check_probes(input, member, facts, findings);
             if member.host().is_some_and(is_stacked) {
                 warn_of_kubeadm(cluster, pod, facts, findings);
             }
@@ -96,13 +95,8 @@ pub(in crate::plan) fn check_strays(member: &SurveyedMember<'_>, findings: &mut 
     }
 }
 
-fn check_probes(
-    cluster: &Cluster,
-    member: &SurveyedMember<'_>,
-    facts: &MemberFacts,
-    knowledge: &Knowledge,
-    findings: &mut Findings,
-) {
+fn check_probes(input: &Input<'_>, member: &SurveyedMember<'_>, facts: &MemberFacts, findings: &mut Findings) {
+    let Input { cluster, knowledge, .. } = *input;
     let manifest = |facts: &MemberFacts| {
         facts.files.iter().find(|file| file.kind == SettingsKind::Manifest).map(|file| file.text.clone())
     };

@@ -5,7 +5,6 @@ use crate::facts::inventory::{EtcdProcess, HostFacts, MemberFacts, UnitFacts};
 use crate::facts::settings::SettingsKind;
 use crate::facts::survey::{MemberState, SurveyedMember};
 use crate::health::traces;
-use crate::knowledge::Knowledge;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::preconditions::checks::hosts::election_timeout;
@@ -17,8 +16,7 @@ use crate::units::{Problem, Span};
 
 impl RuntimePlanner for Systemd {
     fn check_member(&self, input: &Input<'_>, member: &SurveyedMember<'_>, findings: &mut Findings) {
-        let Input { cluster, knowledge, .. } = *input;
-        unit(cluster, self, member, knowledge, findings);
+        unit(input, self, member, findings);
     }
 
     fn read_only_store_hint(&self, store: &str, host: &HostFacts) -> String {
@@ -37,13 +35,8 @@ impl RuntimePlanner for Systemd {
     }
 }
 
-fn unit(
-    cluster: &Cluster,
-    systemd: &Systemd,
-    member: &SurveyedMember<'_>,
-    knowledge: &Knowledge,
-    findings: &mut Findings,
-) {
+fn unit(input: &Input<'_>, systemd: &Systemd, member: &SurveyedMember<'_>, findings: &mut Findings) {
+    let Input { cluster, .. } = *input;
     let Some(host) = member.host() else {
         return;
     };
@@ -59,7 +52,7 @@ fn unit(
         return;
     };
     unit_state(&|| unit_as_declared(cluster, systemd, member), unit, member, findings);
-    stop_timeout(cluster, unit, member, knowledge, findings);
+    stop_timeout(input, unit, member, findings);
     if !unit.takes_along.is_empty() {
         let (stop_verb, be_verb) = if unit.takes_along.len() == 1 { ("stops", "is") } else { ("stop", "are") };
         let dependents = unit.takes_along.join(", ");
@@ -157,13 +150,8 @@ fn describe_etcd_processes(host: Option<&HostFacts>) -> String {
 }
 
 /// Warns if systemd would kill the member sooner than etcd may need to stop (`stop_bound` in the knowledge).
-fn stop_timeout(
-    cluster: &Cluster,
-    unit: &UnitFacts,
-    member: &SurveyedMember<'_>,
-    knowledge: &Knowledge,
-    findings: &mut Findings,
-) {
+fn stop_timeout(input: &Input<'_>, unit: &UnitFacts, member: &SurveyedMember<'_>, findings: &mut Findings) {
+    let Input { cluster, knowledge, .. } = *input;
     let rule = &knowledge.timing().stop;
     let needed = Span::from(rule.deadline(election_timeout(member, knowledge)));
     let Some(timeout) = unit.timeout_stop_us.map(|microseconds| Span::from_millis(microseconds / 1000)) else {
