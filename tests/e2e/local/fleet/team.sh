@@ -73,7 +73,7 @@ for lock in "$SPEC/.quorate/locks/etcd" "$SPEC/etcd/.quorate/members.lock"; do
 done
 
 log "a renamed cluster"
-backups_of() { fleet backup list -cluster="$1" -json | jq -r '[.backups[].backup.id] | join(" ")'; }
+backups_of() { fleet backup list -cluster="$1" -json | jq -r '[.backups[].id] | join(" ")'; }
 backups=$(backups_of etcd)
 run_expect 1 fleet state rm etcd
 assert_contains "$ERR" "still declares"
