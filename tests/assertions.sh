@@ -32,14 +32,14 @@ assert_contains() {
   has_text "$1" "$2" || fail "'$2' not found in: $1"
 }
 assert_not_contains() {
-  [[ -n $1 ]] || fail "the text that must not contain '$2' is empty"
+  [[ $1 == *[![:space:]]* ]] || fail "the text that must not contain '$2' is empty"
   ! has_text "$1" "$2" || fail "unexpected '$2' in: $1"
 }
 
 assert_file() { [[ -e $1 ]] || fail "$1 does not exist"; }
 assert_no_file() {
   [[ -n $1 ]] || fail "the path is empty"
-  [[ ! -e $1 ]] || fail "$1 should not exist"
+  [[ ! -e $1 && ! -L $1 ]] || fail "$1 should not exist"
 }
 
 # run_probe CMD...: stores the output of CMD in $PROBED, and fails the test if CMD or any step of it fails.

@@ -97,7 +97,8 @@ impl FileCache {
         let known: BTreeMap<&String, &CachedFile> = before.fresh_entries(member, now).collect_map();
         let files = output.prints.iter().filter_map(|(inode, fingerprint)| {
             let sha256 = *output.digests.get(inode)?;
-            let version = output.versions.get(inode).cloned();
+            // A program may have failed for a reason outside its file, such as the rights of a directory or a timeout.
+            let version = output.versions.get(inode).filter(|version| !version.is_empty()).cloned();
             let unchanged = known.get(fingerprint).filter(|file| file.sha256 == sha256 && file.version == version);
             let read_at = unchanged.map_or(now, |file| file.read_at);
             Some((fingerprint.clone(), CachedFile { sha256, version, read_at }))
@@ -151,6 +152,11 @@ mod tests {
             cache.complete(&member, late, &mut output);
             assert!(output.digests.is_empty() && output.versions.is_empty());
         }
+    }
+
+    #[test]
+    fn a_program_that_did_not_run_is_asked_again() {
+        assert_eq!(cache_with(Some("")).arguments(&"m1".parse().unwrap(), NOW), [format!("digest-of={PRINT}")]);
     }
 
     #[test]

@@ -51,17 +51,18 @@ pub(crate) fn differences(saved: &Plan, fresh: &Plan) -> Vec<String> {
     if saved.replaces_later != fresh.replaces_later {
         differences.push("the saved plan replaces other members than the command line names".to_owned());
     }
-    let reviewed = changes(saved.steps());
-    // Another release may have ordered the stages differently, and left out what it could not do yet.
+    // Another release may have ordered the stages differently, and left out what it could not do yet. Any file can claim to be
+    // from one, so its first stage must still be among the declared changes, and the stage that runs first among its own.
     let is_same_release = saved.made_by == fresh.made_by;
-    let due = if is_same_release { changes(fresh.steps()) } else { changes(fresh.steps_of_all_stages()) };
-    for change in reviewed.iter().filter(|change| !due.contains(change)) {
+    let compared =
+        |plan| if is_same_release { changes(Plan::steps_of_all_stages(plan)) } else { changes(Plan::steps(plan)) };
+    let reviewed = changes(saved.steps_of_all_stages());
+    let due = changes(fresh.steps_of_all_stages());
+    for change in compared(saved).iter().filter(|change| !due.contains(change)) {
         differences.push(format!("the saved plan has {change}, which the spec does not ask for in this form"));
     }
-    if is_same_release {
-        for change in due.iter().filter(|change| !reviewed.contains(change)) {
-            differences.push(format!("the spec asks for {change}, which the saved plan does not have in this form"));
-        }
+    for change in compared(fresh).iter().filter(|change| !reviewed.contains(change)) {
+        differences.push(format!("the spec asks for {change}, which the saved plan does not have in this form"));
     }
     differences.dedup();
     differences
@@ -123,14 +124,14 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_turn_is_accepted_only_from_an_earlier_release() {
+    fn a_missing_turn_is_refused_from_any_release() {
         let fresh = fixtures::upgrade();
         let mut saved = fresh.clone();
         let steps = &mut saved.rungs[0].steps;
         steps.remove(steps.iter().position(|step| matches!(step.action, Action::Member(_))).unwrap());
         assert!(differences(&saved, &fresh)[0].starts_with("the spec asks for a change of"));
         saved.made_by = "0.0.1".to_owned();
-        assert_eq!(differences(&saved, &fresh), Vec::<String>::new());
+        assert!(differences(&saved, &fresh)[0].starts_with("the spec asks for a change of"));
     }
 
     #[test]

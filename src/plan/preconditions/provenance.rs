@@ -77,7 +77,7 @@ impl Provenance {
     }
 }
 
-fn warn_unproved(version: &Version) -> Note {
+pub(crate) fn warn_unproved(version: &Version) -> Note {
     let text = format!(
         "etcd {version} is taken from the cache on trust, because its source cannot be reached to check it against its \
          checksum"

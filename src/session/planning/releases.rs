@@ -11,7 +11,7 @@ use crate::execute::event::Event;
 use crate::knowledge::Feature;
 use crate::plan::base::releases::MissingRelease;
 use crate::plan::model::{PinnedBinary, ReleasePin, StepId};
-use crate::plan::preconditions::provenance::SandboxGap;
+use crate::plan::preconditions::provenance::{SandboxGap, warn_unproved};
 use crate::sandbox::Sandbox;
 use crate::session::base::context::{Events, Session};
 use crate::session::base::error::SessionError;
@@ -46,6 +46,8 @@ pub async fn get(
         let release = for_hosts.release;
         let provenance = &mut live.gathered.provenance;
         if for_hosts.is_unproved || archive.as_ref().is_some_and(|archive| archive.is_unproved) {
+            // A backup shows no plan, and a restore runs the programs before it has one.
+            events(Event::Notice { text: warn_unproved(&release.version).text });
             provenance.unproved.insert((release.version.clone(), release.platform.arch.clone()));
         }
         let may_run_here = release.platform.arch == live.gathered.controller_arch;

@@ -24,6 +24,10 @@ use crate::settings::{line_to_write, live};
 use crate::spec::model::{Cluster, SettingsPolicy, Toggle, ToolPolicy};
 use crate::units::{Bytes, MemberName, Problem};
 
+/// A program that root does not control runs under an account without rights, which may not be allowed to execute it.
+pub(crate) const IF_INSTALLED: &str =
+    "If it is there, let only root write to it and to the directories above it, or let every account run it";
+
 /// Checks all hosts.
 pub fn check(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, findings: &mut Findings) {
     let cluster = input.cluster;
@@ -271,7 +275,7 @@ fn binary(member: &SurveyedMember<'_>, findings: &mut Findings) {
                     "the binary of a stopped member must report its version, so that quorate knows which version \
                      wrote its data",
                 )
-                .fix(format!("{fix}, then plan again")),
+                .fix(format!("{fix}, then plan again. {IF_INSTALLED}")),
         );
     }
 }
