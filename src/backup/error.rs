@@ -134,7 +134,7 @@ impl BackupError {
         }
     }
 
-    pub(super) fn file(path: impl Into<PathBuf>, error: &std::io::Error) -> Self {
+    pub(crate) fn file(path: impl Into<PathBuf>, error: &std::io::Error) -> Self {
         Self::File { path: path.into(), reason: error.to_string() }
     }
 

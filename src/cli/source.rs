@@ -87,6 +87,14 @@ fn to_rfc_3339(text: &str) -> String {
     }
 }
 
+/// Far below etcd's 63 bits, and exact in every JSON reader.
+const MAX_REVISION_BUMP: u64 = 1_000_000_000_000_000;
+
+pub(super) fn parse_bump(text: &str) -> Result<u64, String> {
+    let bump = parse_number(text).filter(|bump| *bump <= MAX_REVISION_BUMP);
+    bump.ok_or_else(|| format!("expected a number from 0 to {MAX_REVISION_BUMP}"))
+}
+
 #[cfg(test)]
 mod tests {
     use std::time::Duration;

@@ -125,6 +125,16 @@ impl EtcdError {
         }
     }
 
+    /// Whether an election can cause this, so that the same request may succeed a moment later.
+    pub(crate) fn may_be_an_election(&self) -> bool {
+        const MESSAGES: [&str; 3] = ["leader changed", "no leader", "request timed out"];
+        match self {
+            Self::NoQuorum { .. } | Self::HttpStatus { status: 500 | 503, .. } => true,
+            Self::Refused { said: message, .. } => MESSAGES.iter().any(|known| message.contains(known)),
+            _ => false,
+        }
+    }
+
     /// Whether there was no response at all, because the member is down or unreachable.
     pub fn is_unreachable(&self) -> bool {
         matches!(

@@ -11,6 +11,7 @@ mod admin;
 mod backlog;
 mod bolt;
 mod bolt_writer;
+mod bump;
 mod client;
 mod compare;
 mod compat;

@@ -22,7 +22,8 @@ const BYTES_PER_SPLIT: u64 = 512 * 1024;
 const MIN_RECORD_WEIGHT: u64 = 512;
 
 /// In the `meta` bucket.
-pub(super) const COMPACTION_KEYS: [&str; 2] = ["finishedCompactRev", "scheduledCompactRev"];
+pub(super) const COMPACTION_KEYS: [&str; 2] = ["finishedCompactRev", SCHEDULED_COMPACTION];
+pub(super) const SCHEDULED_COMPACTION: &str = "scheduledCompactRev";
 
 /// Returns the key of a record: its revision and its index in the transaction, and a mark for a deletion.
 pub(super) fn position(revision: Revision, index: u64, is_deletion: bool) -> Vec<u8> {

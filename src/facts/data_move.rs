@@ -159,4 +159,8 @@ pub(crate) struct TargetFacts {
     pub denied: Option<(String, String)>,
     /// The properties of the member's unit that restrict its view of the file system.
     pub sandbox: BTreeMap<String, String>,
+    /// The name that systemd has for the source's mount.
+    pub source_mount_unit: Option<String>,
+    /// The lines of the member's unit and all its drop-ins that may name that mount, each with its file.
+    pub unit_lines: Vec<(String, String)>,
 }

@@ -38,7 +38,7 @@ pub struct Replacement {
     pub over: Option<String>,
     /// The source of the new data, for display: the runs that took the rollback points, or a backup ID.
     pub source: String,
-    /// The amount that a restore adds to the revision. A run that resumes it must add the same amount, or members would
+    /// The amount that is added to the revision. A run that resumes it must add the same amount, or members would
     /// differ.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bump_revision: Option<u64>,
@@ -46,8 +46,7 @@ pub struct Replacement {
     pub first: Vec<MemberName>,
     /// The other members, started one at a time in this order.
     pub then: Vec<MemberName>,
-    /// The member list after the replacement; empty if it is unknown until the members are serving. For a re-add, the
-    /// member's previous entry.
+    /// For a re-add, the member's previous entry. For a restore, the names and IDs of the members before it.
     pub member_list: Vec<ListedMember>,
     pub members: BTreeMap<MemberName, MemberReplacement>,
 }

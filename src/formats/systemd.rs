@@ -175,7 +175,7 @@ fn as_systemd_word(word: &str) -> String {
 }
 
 /// Parses a duration such as `1min 30s` into microseconds. Returns `None` for `infinity` and for invalid text.
-fn microseconds(text: &str) -> Option<u64> {
+pub(crate) fn microseconds(text: &str) -> Option<u64> {
     let mut total = 0u64;
     for part in text.split_whitespace() {
         let digits = part.bytes().take_while(u8::is_ascii_digit).count();

@@ -308,6 +308,11 @@ impl Effect {
     pub fn can_be_abandoned(&self) -> bool {
         matches!(self, Self::TakeRaftSnapshots | Self::RestoreKeys)
     }
+
+    /// Returns whether the effect only copies data, beside members that it leaves alone. A later run removes what is left of it.
+    pub(crate) fn is_transfer(&self) -> bool {
+        matches!(self, Self::Stage | Self::Backup | Self::ReadyData | Self::AssembleData | Self::LayRestored)
+    }
 }
 
 impl PartialEq for EffectResult {

@@ -30,7 +30,7 @@ pub(crate) async fn find_damage(
     (data, id): (&DataDirFacts, MemberId),
     scratch: &Path,
 ) -> Result<Option<Damage>, ReadError> {
-    let Some(copy) = copy_database(host, data, scratch).await? else { return Ok(Some(Damage::Database)) };
+    let Some(copy) = copy_database(host, &data.path, scratch).await? else { return Ok(Some(Damage::Database)) };
     let read_all = move |db: &SnapshotDb| Ok((db.check_pages()?, db.applied_index()?, db.is_learner(id)?));
     let applied = match SnapshotDb::read(copy.path(), read_all).await {
         Ok(((), _, true)) => return Ok(Some(Damage::Learner)),
@@ -74,10 +74,11 @@ async fn read(
     Ok(host.receive(&Command::read_file(path).deadline(READ_DEADLINE), to, limit).await?.success())
 }
 
-async fn copy_database(host: &Host, data: &DataDirFacts, dir: &Path) -> Result<Option<NamedTempFile>, ReadError> {
+/// Copies the database in `data_dir` to `dir` on the controller, if it can be read.
+pub(crate) async fn copy_database(host: &Host, data_dir: &str, dir: &Path) -> Result<Option<NamedTempFile>, ReadError> {
     let copy = NamedTempFile::new_in(dir)?;
     let mut file = tokio::fs::File::from_std(copy.reopen()?);
-    let is_whole = read(host, &format!("{}/member/snap/db", data.path), &mut file, Bytes(u64::MAX)).await?;
+    let is_whole = read(host, &format!("{data_dir}/member/snap/db"), &mut file, Bytes(u64::MAX)).await?;
     file.flush().await?;
     Ok(is_whole.then_some(copy))
 }
@@ -88,7 +89,7 @@ pub(crate) async fn copy_intact_database(
     data: &DataDirFacts,
     dir: &Path,
 ) -> Result<Option<(Revision, NamedTempFile)>, ReadError> {
-    let Some(copy) = copy_database(host, data, dir).await? else { return Ok(None) };
+    let Some(copy) = copy_database(host, &data.path, dir).await? else { return Ok(None) };
     let check = |db: &SnapshotDb| {
         db.check_pages()?;
         Ok(db.revisions()?.current)

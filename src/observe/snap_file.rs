@@ -1,7 +1,7 @@
 //! The file of a raft snapshot, `member/snap/TERM-INDEX.snap`. It has the members twice: as raft's configuration, and in the
 //! v2 store. See `etcdserver/api/snap/snapshotter.go` for the format.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use prost::Message as _;
 use serde::Deserialize;
@@ -86,11 +86,7 @@ pub(crate) struct RaftSnapshotFile {
 impl RaftSnapshotFile {
     /// Returns `None` if the file is incomplete or damaged, or lists no voter.
     pub fn parse(bytes: &[u8]) -> Option<Self> {
-        let envelope = Envelope::decode(bytes).ok()?;
-        if crc_fast::crc32_iscsi(&envelope.data) != envelope.checksum {
-            return None;
-        }
-        let snapshot = Snapshot::decode(envelope.data.as_slice()).ok()?;
+        let snapshot = unseal(bytes)?;
         let configuration = &snapshot.metadata.configuration;
         let ids = |ids: &[u64]| ids.iter().copied().map(MemberId).collect();
         let counted = Roles { voters: ids(&configuration.voters), learners: ids(&configuration.learners) };
@@ -112,6 +108,19 @@ impl RaftSnapshotFile {
         };
         seal(&self.snapshot)
     }
+}
+
+/// Returns the voters that raft starts with, without reading the v2 store.
+pub(crate) fn counted_voters(bytes: &[u8]) -> Option<BTreeSet<MemberId>> {
+    Some(unseal(bytes)?.metadata.configuration.voters.into_iter().map(MemberId).collect())
+}
+
+fn unseal(bytes: &[u8]) -> Option<Snapshot> {
+    let envelope = Envelope::decode(bytes).ok()?;
+    if crc_fast::crc32_iscsi(&envelope.data) != envelope.checksum {
+        return None;
+    }
+    Snapshot::decode(envelope.data.as_slice()).ok()
 }
 
 fn seal(snapshot: &Snapshot) -> Vec<u8> {

@@ -130,6 +130,8 @@ pub(crate) async fn inspect_target(host: &Host, query: &TargetQuery) -> Result<T
         enclosing_data: text("inside"),
         link_in_source: text("link"),
         denied: text("denied").and_then(|line| line.split_once(' ').map(pair)),
+        source_mount_unit: text("mount-unit"),
+        unit_lines: response.texts("unit-line").iter().filter_map(|line| line.split_once(' ')).map(pair).collect(),
         sandbox: response.all("property").into_iter().filter_map(|line| line.split_once('=')).map(pair).collect_map(),
     })
 }

@@ -19,7 +19,7 @@ mod copy_progress;
 mod create;
 pub(crate) mod data_move;
 mod data_swap;
-mod database_file;
+pub(crate) mod database_file;
 mod definition;
 mod error;
 mod external;

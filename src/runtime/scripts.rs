@@ -8,7 +8,7 @@ macro_rules! parts {
     (pod) => { parts!("../../observe/probe/manifest.sh", "../../observe/probe/contained.sh", "lib-container.sh", "lib-pod.sh") };
     (image) => { parts!("../../observe/probe/image.sh", "lib-image.sh") };
     (moves) => { parts!("lib-data-swap.sh", "lib-label.sh", "lib-move.sh") };
-    (restore) => { parts!("lib-data-swap.sh", "lib-label.sh", "lib-restore.sh") };
+    (restore) => { parts!("lib-data-swap.sh", "lib-label.sh", "lib-carry.sh", "lib-restore.sh") };
     (retire) => { parts!("lib-data-swap.sh", "lib-retire.sh") };
     ($($file:literal),+) => { concat!($(include_str!(concat!("scripts/", $file)), crate::host::part_separator!(),)+) };
 }
@@ -47,6 +47,8 @@ scripts! {
     NEWEST_SNAP = "find the newest raft snapshot", ["newest-snap.sh"];
     REPLACE_SNAP = "correct the raft snapshot", ["replace-snap.sh"];
     FIND_DATABASE = "find the database file", ["find-database.sh"];
+    INSPECT_FOR_BUMP = "check whether the revision is to be bumped", ["inspect-for-bump.sh"];
+    REPLACE_DATABASE = "replace the database", ["lib-data-swap.sh", "replace-database.sh"];
     SYNC_DATABASE = "sync the database's directory", ["sync-database.sh"];
     FIND_SAVED_BINARY = "find a saved binary", ["find-saved-binary.sh"];
     PREPARE_SWAP = "prepare the swap", ["lib-save.sh", "lib-package.sh", "lib-label.sh", "prepare-swap.sh"];
@@ -75,7 +77,7 @@ scripts! {
     FLUSH = "flush the copy", ["flush.sh"];
     SEAL = "hash the copy", ["seal.sh"];
     ABANDON_POINTS = "abandon rollback points", ["abandon-points.sh"];
-    STAGE_POINT = "stage a copy", ["lib-data-swap.sh", "stage-point.sh"];
+    STAGE_POINT = "stage a copy", ["lib-data-swap.sh", "lib-carry.sh", "stage-point.sh"];
     MARK_REPLACEMENT = "write the marker file", ["lib-data-swap.sh", "mark-replacement.sh"];
     SET_MARKER = "record the cluster's identity", ["lib-data-swap.sh", "set-marker.sh"];
     SWAP_DATA = "replace the data", ["lib-data-swap.sh", "swap-data.sh"];

@@ -29,6 +29,7 @@ pub(crate) use commands::import_stateful_set::{NamedSet, import_stateful_set};
 pub(crate) use commands::migrate::Migrated;
 pub(crate) use commands::reboot::RebootScope;
 pub(crate) use commands::restore::RestoreRequest;
+pub(crate) use commands::rollback::RollbackExtras;
 pub use commands::rollback::RollbackPlanned;
 pub(crate) use commands::sources::RestoreOrigin;
 pub use commands::stored_ids::StoredIds;

@@ -3,7 +3,7 @@
 //! Then all are stopped, and each data directory is packed for its host. There the members find each other like any
 //! cluster that was down.
 //!
-//! Four details are not in etcd's documentation:
+//! Five details are not in etcd's documentation:
 //!
 //! - Each assembly gets a new identity (by running `etcdctl backup` on the backup), so that two clusters from one
 //!   backup do not accept each other's messages.
@@ -13,6 +13,9 @@
 //!   itself, it then leads alone. So every member takes a snapshot once all have joined.
 //! - Peer URLs are changed while the members are still connected, the leader's last. Each member must report all new
 //!   URLs before it is stopped.
+//! - If the leader stops first, the others elect a new one and go on appending, so its log falls behind theirs. It stops last.
+//!
+//! The stopped members' files must then show that they agree ([`super::agreement`]).
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -20,6 +23,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
+use super::agreement::{Disagreement, RaftState, find_disagreement};
 use super::examine::{Examined, unpack};
 use crate::backup::error::BackupError;
 use crate::backup::formats::opened::Opened;
@@ -37,6 +41,11 @@ use crate::units::{MemberId, MemberName, Revision};
 const SNAPSHOT_COUNT: &str = "10";
 /// The maximum number of quorum reads, each of which appends an entry, that are made to trigger a raft snapshot.
 const MAX_READS: u32 = 400;
+/// The election timeout of all members but the first, in milliseconds. On a busy controller they would otherwise depose it, and
+/// once they have their real peer URLs, they cannot connect again.
+const PATIENT_ELECTION_TIMEOUT: &str = "10000";
+/// How long the leader is given to notice that its peers are gone. It would otherwise try for seconds to hand over to one.
+const PEER_LOSS_DELAY: Duration = Duration::from_millis(300);
 
 /// The inputs for assembling a cluster.
 pub struct Assembly<'a> {
@@ -69,8 +78,8 @@ pub async fn assemble(assembly: &Assembly<'_>) -> Result<Vec<Assembled>, BackupE
             .tempdir_in(assembly.scratch)
             .map_err(|error| BackupError::file(assembly.scratch, &error))?;
         match attempt_in(assembly, &release, work_dir.path()).await {
-            Err(BackupError::Assembly { log, .. })
-                if attempt < PORT_ATTEMPTS && log.contains("address already in use") => {}
+            // A port may have been taken, or a member may have been starved of processor time.
+            Err(BackupError::Assembly { .. } | BackupError::Etcd(_)) if attempt < PORT_ATTEMPTS => {}
             result => return result,
         }
     }
@@ -98,13 +107,28 @@ async fn attempt_in(
     cluster.snapshot_all().await?;
     cluster.set_real_urls(assembly.members).await?;
     let data_dirs = cluster.stop_all().await?;
+    data_dirs.iter().try_for_each(|(_, data_dir)| require_only_files(data_dir))?;
+    check_agreement(release, &data_dirs)?;
     let mut assembled = Vec::new();
     for (member, data_dir) in data_dirs {
-        require_only_files(&data_dir)?;
         let packed = pack(&data_dir, &assembly.out.join(format!("{member}.tar.gz"))).await?;
         assembled.push(Assembled { member, packed });
     }
     Ok(assembled)
+}
+
+fn check_agreement(release: &Release, data_dirs: &[(MemberName, PathBuf)]) -> Result<(), BackupError> {
+    let error = |member: &MemberName, why: Disagreement| BackupError::Assembly {
+        member: member.clone(),
+        version: release.version.clone(),
+        reason: why.to_string(),
+        log: String::new(),
+    };
+    let mut states = Vec::new();
+    for (member, data_dir) in data_dirs {
+        states.push(RaftState::read(member, data_dir).ok_or_else(|| error(member, Disagreement::Unreadable))?);
+    }
+    find_disagreement(&states).map_or(Ok(()), |(member, why)| Err(error(member, why)))
 }
 
 /// The temporary cluster during assembly.
@@ -238,7 +262,8 @@ impl Scratch<'_> {
             // This is refused while there is no leader, which can happen because adding a member changes the quorum
             // size.
             match first.client.v2_add_member(std::slice::from_ref(&node.addresses.peer_url)).await {
-                Ok(()) => break,
+                // A request that has timed out may have been applied all the same.
+                Ok(()) | Err(EtcdError::HttpStatus { status: 409, .. }) => break,
                 Err(error) if Instant::now() >= stop_all => return Err(first.error(self.release, &error.to_string())),
                 Err(_) => {}
             }
@@ -366,25 +391,21 @@ impl Scratch<'_> {
         }
     }
 
-    /// Stops the members one by one, the leader first, so that it can transfer leadership to a member that is still
-    /// running.
+    /// Stops the members one by one, the leader last, so that no new term begins and every log is a prefix of the leader's.
     async fn stop_all(&mut self) -> Result<Vec<(MemberName, PathBuf)>, BackupError> {
+        let mut nodes = Vec::new();
+        for node in std::mem::take(&mut self.nodes) {
+            let status = node.client.v2_status().await?;
+            nodes.push((status.leader == Some(status.member_id), node));
+        }
+        nodes.order_by_key(|(is_leader, _)| *is_leader);
         let mut data_dirs = Vec::new();
-        while !self.nodes.is_empty() {
-            let leader = match self.nodes.first() {
-                Some(node) => node.client.v2_status().await.ok().and_then(|status| status.leader),
-                None => None,
-            };
-            let mut at = 0;
-            for (index, node) in self.nodes.iter().enumerate() {
-                let id = node.client.v2_status().await.ok().map(|status| status.member_id);
-                if id.is_some() && id == leader {
-                    at = index;
-                }
+        for (is_leader, mut node) in nodes {
+            if is_leader && !data_dirs.is_empty() {
+                tokio::time::sleep(PEER_LOSS_DELAY).await;
             }
-            let mut node = self.nodes.remove(at);
             node.stop(self.limit).await?;
-            data_dirs.push((node.name.clone(), node.data_dir.clone()));
+            data_dirs.push((node.name, node.data_dir));
         }
         data_dirs.order();
         Ok(data_dirs)
@@ -434,6 +455,9 @@ impl Node {
         let mut options = vec!["--initial-advertise-peer-urls", self.addresses.peer_url.as_str()];
         options.extend(["--initial-cluster", &initial_cluster, "--initial-cluster-state", "existing"]);
         options.extend(["--snapshot-count", SNAPSHOT_COUNT]);
+        if !cluster.nodes.is_empty() {
+            options.extend(["--election-timeout", PATIENT_ELECTION_TIMEOUT]);
+        }
         if join == Join::ForceNewCluster {
             options.push("--force-new-cluster");
         }

@@ -1,5 +1,6 @@
 //! Turns a backup into what a restore puts on the hosts.
 
+mod agreement;
 pub(super) mod assemble;
 pub(super) mod examine;
 pub(super) mod export;

@@ -82,6 +82,9 @@ fn run(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
     if !args.rollback && (args.method.points || args.method.to.is_some()) {
         return Err(Failure::Usage("-points and -to require -rollback".to_owned()));
     }
+    if !args.rollback && args.method.undo_restore {
+        return Err(Failure::Usage("-undo-restore requires -rollback".to_owned()));
+    }
     if args.rollback && args.until.is_some() {
         return Err(Failure::Usage("-until cannot be used with -rollback".to_owned()));
     }
@@ -139,7 +142,12 @@ fn run_fleet(args: &PlanArgs, context: &Context) -> Result<Exit, Failure> {
     if args.new_cluster {
         return Err(Failure::Usage("-new-cluster works on one cluster: use -cluster=NAME".to_owned()));
     }
-    if args.rollback || args.method.points || args.method.cancel || args.method.to.is_some() || !args.replace.is_empty()
+    if args.rollback
+        || args.method.points
+        || args.method.cancel
+        || args.method.undo_restore
+        || args.method.to.is_some()
+        || !args.replace.is_empty()
     {
         return Err(Failure::Usage("-rollback and -replace work on one cluster: use -cluster=NAME".to_owned()));
     }

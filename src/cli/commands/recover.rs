@@ -8,6 +8,7 @@ use crate::cli::command::{Command, Example, Invocation, example};
 use crate::cli::exit::Exit;
 use crate::cli::failure::Failure;
 use crate::cli::frontend::plan_and_run;
+use crate::cli::source::parse_bump;
 use crate::units::MemberName;
 
 /// Rebuild a cluster that has lost its quorum from the member with the newest log.
@@ -19,6 +20,10 @@ pub(in crate::cli) struct RecoverArgs {
     /// Confirm that this member is not serving, although its host cannot be checked. Can be repeated.
     #[arg(long, value_name = "NAME", value_delimiter = ',')]
     lost: Vec<MemberName>,
+    /// Raise the revision by N and mark earlier revisions compacted, so that watchers reload. Kubernetes data gets a
+    /// billion, unless N is 0.
+    #[arg(long, value_name = "N", value_parser = parse_bump)]
+    bump_revision: Option<u64>,
     #[command(flatten)]
     run: RunOptions,
 }
@@ -33,13 +38,15 @@ impl Command for RecoverArgs {
     fn run(&self, invocation: &Invocation) -> Result<Exit, Failure> {
         let from = self.from.iter().map(|name| format!("-from={name}"));
         let lost = self.lost.iter().map(|name| format!("-lost={name}"));
-        let request = ApprovalRequest::new("recover", from.chain(lost), &self.run);
+        let bump = self.bump_revision.map(|bump| format!("-bump-revision={bump}"));
+        let request = ApprovalRequest::new("recover", from.chain(lost).chain(bump), &self.run);
         invocation.on_spec(&self.run.declared, |context| {
             let mut moves_back = false;
             loop {
                 let exit = plan_and_run(context, &request, async |session, events| {
-                    let planned =
-                        session.plan_recovery(self.from.clone(), self.lost.clone(), moves_back, events).await?;
+                    let planned = session
+                        .plan_recovery(self.from.clone(), self.lost.clone(), self.bump_revision, moves_back, events)
+                        .await?;
                     moves_back = planned.plan.moves_back().is_some();
                     Ok(planned)
                 })?;

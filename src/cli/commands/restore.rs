@@ -13,16 +13,13 @@ use crate::cli::failure::{Failure, session_failure};
 use crate::cli::frontend::TerminalFrontend;
 use crate::cli::keys::KeyOptions;
 use crate::cli::session::runtime;
-use crate::cli::source::{SourceOptions, TrustOptions, parse_number};
+use crate::cli::source::{SourceOptions, TrustOptions, parse_bump};
 use crate::cli::{again, session, specs};
 use crate::plan::commands::restore::Begin;
 use crate::session::RestoreRequest;
 use crate::session::frontend::Frontend;
 use crate::session::restore_keys::KeyRequest;
 use crate::units::{BranchId, ClusterName};
-
-/// Far below etcd's 63 bits, and exact in every JSON reader.
-const MAX_REVISION_BUMP: u64 = 1_000_000_000_000_000;
 
 /// Restore the cluster from a backup or to a moment, discarding all later writes, or restore only some keys.
 #[derive(Debug, Args)]
@@ -57,11 +54,6 @@ pub(in crate::cli) struct RestoreArgs {
     branch: Option<BranchId>,
     #[command(flatten)]
     run: RunOptions,
-}
-
-fn parse_bump(text: &str) -> Result<u64, String> {
-    let bump = parse_number(text).filter(|bump| *bump <= MAX_REVISION_BUMP);
-    bump.ok_or_else(|| format!("expected a number from 0 to {MAX_REVISION_BUMP}"))
 }
 
 impl Command for RestoreArgs {

@@ -10,9 +10,10 @@ use crate::cli::exit::Exit;
 use crate::cli::failure::{Failure, session_failure};
 use crate::cli::frontend::TerminalFrontend;
 use crate::cli::session::runtime;
+use crate::cli::source::parse_bump;
 use crate::cli::{again, session};
 use crate::plan::commands::rollback::{RollbackMethod, RollbackRequest};
-use crate::session::{Planned, RollbackPlanned, Session};
+use crate::session::{Planned, RollbackExtras, RollbackPlanned, Session};
 use crate::units::Version;
 use crate::view::{choices_json, choices_text, nothing_json, nothing_text};
 
@@ -37,6 +38,13 @@ pub(super) struct RollbackOptions {
     /// Cancel a -points rollback or a restore that was interrupted before any data was replaced.
     #[arg(long, conflicts_with_all = ["points", "to"])]
     pub cancel: bool,
+    /// Give up a restore that cannot finish, and return every member to the data that it had before.
+    #[arg(long, conflicts_with_all = ["points", "to", "cancel"])]
+    pub undo_restore: bool,
+    /// With -points, raise the revision by N and mark earlier revisions compacted, so that watchers reload. Kubernetes
+    /// data gets a billion, unless N is 0.
+    #[arg(long, value_name = "N", value_parser = parse_bump, requires = "points")]
+    pub bump_revision: Option<u64>,
 }
 
 impl Command for RollbackArgs {
@@ -52,9 +60,12 @@ impl Command for RollbackArgs {
 }
 
 fn run(args: &RollbackArgs, context: &Context) -> Result<Exit, Failure> {
-    let RollbackOptions { to, points, cancel } = &args.options;
-    let options = [points.then(|| "-points".to_owned()), cancel.then(|| "-cancel".to_owned())].into_iter().flatten();
-    let options = options.chain(to.as_ref().map(|to| format!("-to={to}")));
+    let RollbackOptions { to, points, cancel, undo_restore, bump_revision } = &args.options;
+    let switches = [(points, "-points"), (cancel, "-cancel"), (undo_restore, "-undo-restore")];
+    let switches = switches.into_iter().filter(|(is_set, _)| **is_set).map(|(_, name)| name.to_owned());
+    let options = switches
+        .chain(to.as_ref().map(|to| format!("-to={to}")))
+        .chain(bump_revision.map(|bump| format!("-bump-revision={bump}")));
     let request = ApprovalRequest {
         planned_by: Some(&["plan", "-rollback"]),
         ..ApprovalRequest::new("rollback", options, &args.run)
@@ -89,8 +100,10 @@ pub(super) async fn make(
     };
     let request = RollbackRequest { to: options.to.clone(), by };
     let screen = &context.screen;
+    let extras = RollbackExtras { bump_revision: options.bump_revision, undoes_restore: options.undo_restore };
     let planned =
-        session::observe(context, session, async |events| session.plan_rollback(&request, events).await).await;
+        session::observe(context, session, async |events| session.plan_rollback_with(&request, extras, events).await)
+            .await;
     match planned.map_err(|error| session_failure(error, session))? {
         RollbackPlanned::Plan(planned) => Ok(RollbackPlanning::Plan(planned)),
         RollbackPlanned::Nothing { why } => {

@@ -37,6 +37,7 @@ const STALL_POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// the process after 30 seconds. Ctrl-C does not end a wait, because its user can press it again.
 const TERMINATION_GRACE: Duration = Duration::from_secs(15);
 const TERMINATE: &str = "SIGTERM";
+const INTERRUPT: &str = "SIGINT";
 
 /// Holds the name of the signal once a stop has been requested.
 pub type StopSignal = watch::Receiver<Option<String>>;
@@ -402,9 +403,11 @@ impl<'a> Driver<'a> {
                 }
                 _ => *stall_written = true,
             }
+            // A person is waiting after Ctrl-C. A job that is terminated should rather finish its backup.
+            let is_ctrl_c = matches!(&line.entry, Entry::StopRequested { signal } if signal == INTERRUPT);
             engine.record(&line.entry);
             events(Event::Journal(line));
-            if effect.can_be_abandoned() {
+            if effect.can_be_abandoned() || (is_ctrl_c && effect.is_transfer()) {
                 return EffectResult::LeftOff;
             }
         }

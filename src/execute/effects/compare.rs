@@ -24,6 +24,24 @@ const MAX_ATTEMPTS: u32 = 5;
 /// The delay before retrying after a compaction.
 const RETRY_DELAY: Duration = Duration::from_millis(200);
 
+/// The delay before a comparison that met an election is repeated.
+const ELECTION_DELAY: Duration = Duration::from_millis(500);
+
+/// Repeats a comparison that an election has interrupted. Its reads fail then, although the data is not in doubt.
+pub async fn across_elections(world: &Environment<'_>, compare: impl AsyncFn() -> Performed) -> Performed {
+    let wait = world.clock.wait_up_to(world.cluster.rollout.gate_timeout.duration()).every(ELECTION_DELAY);
+    let mut is_first = true;
+    loop {
+        let result = compare().await;
+        let is_interrupted = matches!(&result, Err(ExecuteError::Etcd(error)) if error.may_be_an_election());
+        // The first attempt alone may outlast the timeout, if the data is large.
+        if !is_interrupted || !(wait.pause().await || is_first) {
+            return result;
+        }
+        is_first = false;
+    }
+}
+
 /// Compares all members at the lowest current revision among them.
 pub async fn compare(world: &Environment<'_>, progress: ProgressSink<'_>, plan: &Plan) -> Performed {
     // Replaced data is from an earlier time, and so are its users and passwords.

@@ -8,13 +8,16 @@ use crate::erased::join_all;
 use crate::execute::effects::member::copy_timeout;
 use crate::execute::effects::{Performer, done, settings, skipped};
 use crate::execute::gates::observer::Observer;
+use crate::execute::interfaces::environment::RevisionBump;
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::journal::{Detail, EffectResult};
 use crate::plan::model::{
     Action, Gate, MemberReplacement, Plan, ReplaceAction, Replacement, ReplacementPhase, Step, StepId,
 };
 use crate::plan::rules::PlanRule;
-use crate::runtime::{DataPaths, Digest, MemberNow, Room, START_WATCH, StagedCopy, StopOutcome, Swap, SwapState};
+use crate::runtime::{
+    Aside, DataPaths, Digest, MemberNow, Room, START_WATCH, StagedCopy, StopOutcome, Swap, SwapState,
+};
 use crate::units::{Bytes, Fix, Hinted, MemberName, Span};
 
 /// Stages copies of the rollback points on all hosts in parallel, while the members are running.
@@ -33,7 +36,20 @@ pub async fn stage_all_data(
         size += staged.size.0;
         already += u32::from(!staged.copied);
     }
+    bump_staged(performer, step, id).await?;
     Ok(done(Detail::DataReady { size: Bytes(size), already }))
+}
+
+/// Gives every staged copy the database of the longest log, bumped. A member skips the entries that its database has already,
+/// so those with a shorter log catch up without applying any twice.
+async fn bump_staged(performer: &Performer<'_>, step: &Step, id: &str) -> Result<(), ExecuteError> {
+    let Some(replacement) = performer.plan.replacement() else { return Ok(()) };
+    let Some(amount) = replacement.bump_revision else { return Ok(()) };
+    let longest = replacement.first.first().ok_or(step.mismatch())?;
+    let point = replacement.members.get(longest).and_then(|member| member.copy_of.as_ref()).ok_or(step.mismatch())?;
+    let targets = replacement.members.iter().map(|(name, member)| (name, member.data_dir.as_str())).collect();
+    let order = RevisionBump { amount, source_dir: &point.data, targets, staged_id: Some(id) };
+    performer.bump_revision(step, longest, &order).await
 }
 
 async fn stage_data(
@@ -233,6 +249,14 @@ pub async fn replace(performer: &Performer<'_>, action: &ReplaceAction) -> Perfo
         return Ok(done(Detail::Replaced { aside: replaced.aside }));
     }
     Ok(skipped(&format!("the data is already in place; the previous data is at {}", replaced.aside)))
+}
+
+/// Returns one member to the data that an unfinished restore has moved aside, if it has got that far.
+pub async fn revert(performer: &Performer<'_>, action: &ReplaceAction) -> Performed {
+    let member = performer.world.member(&action.member)?;
+    let previous = Aside::Retired { run: replacement_id(performer, action.id.as_deref()), files: &[] };
+    member.host.move_back(member.site, previous, performer.run).await?;
+    Ok(done(Detail::Nothing))
 }
 
 /// Installs the binary that matches the data.

@@ -46,8 +46,8 @@ use crate::execute::effects::membership::readd::Readd;
 use crate::execute::effects::rollback::roll_back;
 use crate::execute::engine::can_roll_back;
 use crate::execute::gates::observer::Observer;
-use crate::execute::interfaces::environment::{Environment, Turn};
-use crate::execute::interfaces::error::Performed;
+use crate::execute::interfaces::environment::{Environment, RevisionBump, Turn};
+use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
 use crate::journal::{Detail, Effect, EffectResult};
 use crate::plan::model::{HandOver, MemberAction, Operation, Plan, Step, StepId, Work};
@@ -246,7 +246,10 @@ impl<'a> Performer<'a> {
             Work::Stage { version, members, dir, programs } => self.stage(step, version, members, dir, programs).await,
             Work::Preflight(version, members) => self.preflight(step, version, members).await,
             Work::Backup(action) => take_backup::take(self, step, action).await,
-            Work::CompareData(_) => compare::compare(self.world, (self.events, step.id), self.plan).await,
+            Work::CompareData(_) => {
+                let compare = async || compare::compare(self.world, (self.events, step.id), self.plan).await;
+                compare::across_elections(self.world, compare).await
+            }
             Work::RepairBinary(action) => repair::repair_binary(self, action, observer).await,
             Work::FirstWrite(write) => first_write::write(self, step, write).await,
             Work::DeleteV2Keys { through, hidden, .. } => v2_keys::delete(self, through, hidden).await,
@@ -260,12 +263,18 @@ impl<'a> Performer<'a> {
                 Effect::AssembleData => restore::assemble_all(self, action).await,
                 _ => restore::stage_all(self, step, action).await,
             },
-            Work::CompareRestored(backup) => restore::compare(self, backup).await,
+            Work::CompareRestored(backup) => {
+                compare::across_elections(self.world, async || restore::compare(self, backup).await).await
+            }
             Work::StopAll(members, timeout) => data_swap::stop_all(self, members, timeout, observer).await,
             Work::MarkReplacement(replacement) => data_swap::mark(self, step, replacement).await,
             Work::ReplaceData(action) => match effect {
                 Effect::ReplaceBinary { .. } => data_swap::replace_binary(self, action, observer).await,
                 _ => data_swap::replace(self, action).await,
+            },
+            Work::RevertData(action) => match effect {
+                Effect::ReplaceBinary { .. } => data_swap::replace_binary(self, action, observer).await,
+                _ => data_swap::revert(self, action).await,
             },
             Work::EndReplacement(members) => data_swap::end(self, members).await,
             Work::InstallMember(action) => {
@@ -299,6 +308,19 @@ impl<'a> Performer<'a> {
             }
             _ => Err(step.mismatch()),
         }
+    }
+
+    /// `source` is the member whose host has the database.
+    async fn bump_revision(
+        &self,
+        step: &Step,
+        source: &MemberName,
+        order: &RevisionBump<'_>,
+    ) -> Result<(), ExecuteError> {
+        let turn = Turn { plan: self.plan, run: self.run, step: step.id, member: source, events: self.events };
+        let revision = self.world.host_work.ok_or(step.mismatch())?.bump_revision(&turn, order).await?;
+        self.notice(format!("the revision is bumped to {revision}"));
+        Ok(())
     }
 
     pub(super) fn timestamp(&self) -> String {

@@ -16,8 +16,9 @@ use crate::journal::{Detail, EffectResult, KeysCompared};
 use crate::knowledge::RestoreMeans;
 use crate::plan::base::layout;
 use crate::plan::model::{RestoreAction, RestoreMember, RestoreSource, Step};
+use crate::plan::preconditions::data_swap::offer_of_undo;
 use crate::runtime::{Identity, RestoreFrom, RestoreRequest, Site, StagedRestore};
-use crate::units::{Bytes, MemberName, Revision, fix};
+use crate::units::{Bytes, MemberName, Revision, fix, quorate};
 
 /// How often to compare the members with each other when the backup has no reference digest. Clients may write in
 /// between.
@@ -176,6 +177,9 @@ pub async fn compare(performer: &Performer<'_>, backup: &RestoreSource) -> Perfo
     };
     let clients = performer.world.clients();
     let members = u32::try_from(clients.len()).unwrap_or(u32::MAX);
+    if let Some(reason) = find_former_member(performer).await? {
+        return Ok(backup_mismatch(performer, reason));
+    }
     if performer.plan.defers_test_restore {
         examined.v3 = match &performer.test_restored {
             Some(tested) if tested.keys.is_some() => Some(tested.clone()),
@@ -214,7 +218,7 @@ pub async fn compare(performer: &Performer<'_>, backup: &RestoreSource) -> Perfo
             v3: v3.flatten(),
             v2,
         })),
-        Err(CompareError::Differs(reason)) => Ok(backup_mismatch(reason)),
+        Err(CompareError::Differs(reason)) => Ok(backup_mismatch(performer, reason)),
         Err(CompareError::Etcd(EtcdError::Denied { .. })) => {
             Ok(skipped("authentication is enabled in the restored cluster, and these credentials cannot read all keys"))
         }
@@ -223,6 +227,23 @@ pub async fn compare(performer: &Performer<'_>, backup: &RestoreSource) -> Perfo
         }
         Err(CompareError::Etcd(error)) => Err(error.into()),
     }
+}
+
+/// A member's own data has the backup's keys at the backup's revision too, so only its ID shows that it serves the restored data.
+/// Every restore gives the members new IDs.
+async fn find_former_member(performer: &Performer<'_>) -> Result<Option<String>, ExecuteError> {
+    let Some(host_work) = performer.world.host_work else { return Ok(None) };
+    for name in performer.world.members.keys() {
+        let id = match host_work.served_id(name).await {
+            // The comparison of the keys reports that.
+            Err(ExecuteError::Etcd(EtcdError::Denied { .. })) => continue,
+            id => id?,
+        };
+        if performer.plan.former_members.contains(&id) {
+            return Ok(Some(format!("{name} still serves its previous data, as member {id}")));
+        }
+    }
+    Ok(None)
 }
 
 fn is_replaced(restore: OpenBackup<'_>) -> bool {
@@ -245,14 +266,18 @@ async fn all_have_hash(
     })
 }
 
-fn backup_mismatch(reason: String) -> EffectResult {
+fn backup_mismatch(performer: &Performer<'_>, reason: String) -> EffectResult {
+    let undo = performer.plan.replacement().map_or_else(|| fix!(""), offer_of_undo);
     let todo = vec![
         fix!(
             "keep clients from writing until the cause is known: all members are serving, but their data differs \
              from the backup"
         ),
         fix!(
-            "nothing was deleted: the previous data is on each host, in the directory that ends in .quorate-replaced-…"
+            "nothing was deleted: the previous data is on each host, in the directory that ends in .quorate-replaced-…. \
+             Start over with ",
+            quorate!("restore", "-from-scratch", "BACKUP"),
+            undo
         ),
     ];
     EffectResult::failure(reason, Vec::new(), todo, None)

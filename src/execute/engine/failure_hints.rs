@@ -4,6 +4,7 @@ use super::{Engine, Failure, can_roll_back};
 use crate::execute::engine::manual_recovery;
 use crate::journal::Ending;
 use crate::plan::model::{Action, Gate, Kind, ReplacementKind, Step, StepId, Work};
+use crate::plan::preconditions::data_swap::why_not_undoable;
 use crate::units::{Fix, Invocation, MemberName, Span, fix, mention, quorate};
 
 impl Engine<'_> {
@@ -109,6 +110,9 @@ impl Engine<'_> {
                 member.data_dir,
                 replacement.id.as_deref().unwrap_or("RUN"),
             )));
+        }
+        if why_not_undoable(replacement).is_none() {
+            todo.push(fix!("to get the previous data back instead, run ", quorate!("rollback", "-undo-restore")));
         }
         if replacement.kind == ReplacementKind::Rollback {
             todo.push(fix!(

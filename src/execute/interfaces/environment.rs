@@ -29,7 +29,7 @@ use crate::runtime::data_move::DataMover;
 use crate::runtime::{MemberHost, MemberRuntime, Site};
 use crate::spec::model::Cluster;
 use crate::state::StateError;
-use crate::units::{MemberId, MemberName, Sha256, Version};
+use crate::units::{MemberId, MemberName, Revision, Sha256, Version};
 
 /// What the effects act on.
 pub(crate) struct Environment<'a> {
@@ -182,6 +182,10 @@ pub(crate) trait HostWork: Send + Sync {
     async fn run_hook(&self, turn: &Turn<'_>, call: &HookCall) -> Performed;
     async fn reboot(&self, turn: &Turn<'_>, reboot: &Reboot) -> Performed;
     async fn await_neighbors(&self, turn: &Turn<'_>, neighbors: &[Neighbor]) -> Performed;
+    /// Returns the ID under which the member serves, by whichever API it has.
+    async fn served_id(&self, member: &MemberName) -> Result<MemberId, ExecuteError>;
+    /// Returns the new revision.
+    async fn bump_revision(&self, turn: &Turn<'_>, order: &RevisionBump<'_>) -> Result<Revision, ExecuteError>;
     async fn update_kubeadm(&self, changes: &[KubeadmChange]) -> Performed;
     /// Returns why the step must not go on now.
     async fn find_objection(
@@ -190,6 +194,16 @@ pub(crate) trait HostWork: Send + Sync {
         step: &Step,
         moment: TurnMoment,
     ) -> Result<Option<String>, ExecuteError>;
+}
+
+/// Gives members the database in `source_dir`, with a higher revision.
+pub(crate) struct RevisionBump<'a> {
+    pub amount: u64,
+    pub source_dir: &'a str,
+    /// Each member with its data directory.
+    pub targets: Vec<(&'a MemberName, &'a str)>,
+    /// Set if their staged copies get the database, and not their data.
+    pub staged_id: Option<&'a str>,
 }
 
 /// A moment at which a member still runs, so that its turn can be postponed.

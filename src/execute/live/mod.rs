@@ -1,6 +1,7 @@
 //! Connects the driver to real hosts, etcd members, files and time.
 
 mod backups;
+mod bump;
 mod certificates;
 mod hooks;
 pub(super) mod issuing;
@@ -32,7 +33,7 @@ use crate::execute::effects::member::copy_timeout;
 use crate::execute::interfaces::availability::{Answers, Stalled};
 use crate::execute::interfaces::environment::{
     AvailabilityProbe, Environment, Events, HostWork, JournalWriter, LinkState, MemberHandle, MovingMember, Observer,
-    Turn, TurnMoment,
+    RevisionBump, Turn, TurnMoment,
 };
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
@@ -41,13 +42,14 @@ use crate::execute::live::world::{MemberWorld, World};
 use crate::facts::inventory::{EtcdFacts, HostFacts, Observed};
 use crate::facts::kubeadm::KubeadmChange;
 use crate::journal::{Ending, Entry, Line};
+use crate::knowledge::Feature;
 use crate::observe::{FileCache, ObserveOptions, Purpose, QuickOptions, observe_member_for, quick};
 use crate::plan::model::{HookCall, Neighbor, Plan, PlanKind, Reboot, Step, StepId};
 use crate::runtime::data_move::MoveSite;
 use crate::runtime::{Site, member_runtime};
 use crate::spec::model::Toggle;
 use crate::state::{JournalFile, Run, StateError, new_id};
-use crate::units::{Hinted, MemberName};
+use crate::units::{Hinted, MemberId, MemberName, Revision};
 
 /// The user and host that execute the run, for the journal.
 #[derive(Debug, Clone)]
@@ -211,6 +213,19 @@ impl HostWork for World {
 
     async fn await_neighbors(&self, turn: &Turn<'_>, neighbors: &[Neighbor]) -> Performed {
         reboot::await_neighbors(self, turn, neighbors).await
+    }
+
+    async fn served_id(&self, member: &MemberName) -> Result<MemberId, ExecuteError> {
+        let client = &self.member(member)?.client;
+        let version = client.version().await?.server;
+        Ok(match self.knowledge.features(&version).has(Feature::V3Api) {
+            true => client.status().await?.member_id,
+            false => client.v2_status().await?.member_id,
+        })
+    }
+
+    async fn bump_revision(&self, turn: &Turn<'_>, order: &RevisionBump<'_>) -> Result<Revision, ExecuteError> {
+        bump::bump(self, turn, order).await
     }
 
     async fn update_kubeadm(&self, changes: &[KubeadmChange]) -> Performed {

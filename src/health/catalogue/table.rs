@@ -853,9 +853,13 @@ catalogue! {
         "The cluster may need them for quorum, and every other change needs a healthy cluster.",
         ["After they have started, run ", quorate!("plan"), " to see what is refused."];
     GoesBack: "goes-back", plan Check,
-        "A plan that takes data or options back in time says what else goes back with them.",
-        "The data has the users and the member list, and a settings file also has the addresses and TLS.",
-        ["Run ", quorate!("apply"), " right afterwards, which brings the cluster back to the spec."];
+        "A way back keeps today's addresses, certificates and paths, and leaves each member with options that its version accepts.",
+        "Today's clients depend on them, and trust that was withdrawn must not return.",
+        ["Remove an option that the older version lacks. If options have gone back with an unfinished upgrade, run ", quorate!("apply"), " afterwards."];
+    StartTimeout: "start-timeout", plan Check,
+        "systemd gives each member enough time to load the restored data.",
+        "It would otherwise kill the members at every start, after their data has been replaced.",
+        ["Set TimeoutStartSec=0 in the member's unit."];
     GatewayClients: "gateway-clients", plan Check,
         "With authentication and client-cert-auth, etcd's JSON gateway rejects a certificate that has a common name.",
         "Clients that use it, such as Patroni and APISIX, are locked out even with the right password.",

@@ -190,6 +190,7 @@ pub(crate) struct EndScan {
     owner: Option<Metadata>,
     commit: u64,
     last: u64,
+    last_membership_change: u64,
     pending: Vec<u8>,
 }
 
@@ -202,7 +203,13 @@ impl EndScan {
                 METADATA_RECORD => self.owner = Metadata::decode(data).ok(),
                 STATE_RECORD => self.commit = HardState::decode(data).map_or(self.commit, |state| state.commit),
                 // A new leader may overwrite entries, so the last one counts and not the highest.
-                ENTRY_RECORD => self.last = Entry::decode(data).map_or(self.last, |entry| entry.index),
+                ENTRY_RECORD => {
+                    let Ok(entry) = Entry::decode(data) else { return };
+                    self.last = entry.index;
+                    if entry.kind != NORMAL_ENTRY {
+                        self.last_membership_change = entry.index;
+                    }
+                }
                 _ => {}
             }
         })
@@ -211,6 +218,16 @@ impl EndScan {
     /// Returns the number of buffered bytes of an incomplete frame.
     pub(crate) fn pending(&self) -> usize {
         self.pending.len()
+    }
+
+    /// Prepares for the next file of the same WAL.
+    pub(crate) fn start_file(&mut self) {
+        self.pending.clear();
+    }
+
+    /// Returns the last entry that adds, removes or updates a member, or 0.
+    pub(crate) fn last_membership_change(&self) -> RaftIndex {
+        RaftIndex(self.last_membership_change)
     }
 
     /// Returns `None` if the file is not a WAL, or nothing in it was ever committed.

@@ -90,7 +90,7 @@ fn check_replaceable(
     None
 }
 
-/// Ends a rollback with the return of the tools that were updated past its version.
+/// Ends a rollback or a restore with the return of the tools that were updated past its version.
 pub(in crate::plan) fn add_to_rollback(plan: &mut Plan, inventory: &Inventory) {
     let mut tools = Vec::new();
     for member in &Survey::from_inventory(inventory).members {

@@ -177,6 +177,8 @@ pub fn why_kept(member: &MemberName, leftover: &Leftover, known: &CleanupFacts<'
             Some("another etcd on this host may need it".to_owned())
         }
         LeftoverKind::Release { .. } | LeftoverKind::Part | LeftoverKind::Trial => None,
+        // Without a marker file, the next restore stages its data again. A host that was not observed may have one.
+        LeftoverKind::Incoming { .. } if !known.is_mixed => None,
         LeftoverKind::RollbackPoint { run, .. } | LeftoverKind::Replaced { run } | LeftoverKind::Incoming { run } => {
             run_reason(run)
         }
@@ -298,6 +300,13 @@ mod tests {
             // Rollback data is kept in the middle of a rung.
             assert_eq!(kept(Extent::All, true), usual, "{kind:?}, all, while versions are mixed");
         }
+    }
+
+    #[test]
+    fn staged_data_without_a_marker_file_is_removed() {
+        let staged = || LeftoverKind::Incoming { run: "r1".to_owned() };
+        assert_eq!(kept(staged(), Extent::Usual, false), None);
+        assert!(kept(staged(), Extent::Usual, true).is_some());
     }
 
     #[test]

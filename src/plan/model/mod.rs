@@ -6,6 +6,7 @@ mod certificates;
 mod data_move;
 mod first_member;
 mod gate;
+mod going_back;
 mod keys;
 mod kind;
 mod maintenance;
@@ -29,6 +30,7 @@ pub use certificates::{CertificateAction, CertificateChange, Certification};
 pub(crate) use data_move::{DataLocation, DataMove, UnfinishedMove};
 pub(crate) use first_member::{FirstMemberHold, PausedPass};
 pub use gate::Gate;
+pub(crate) use going_back::{ClusterPart, Fate, WayBack};
 pub(crate) use keys::{KeyCount, KeyDiff, KeyFilter, KeyRestore, KeySource, key_name};
 pub use kind::Kind;
 pub use maintenance::DefragAction;
@@ -153,6 +155,15 @@ pub struct Plan {
     /// Whether the test restore of the backup is still to come, while the hosts receive it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) defers_test_restore: bool,
+    /// The amount by which a recovery or a rebuild raises the revision. Other plans have it in their marker files.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) bump_without_marker: Option<u64>,
+    /// The plan gives up an unfinished restore, and its `replace-data` steps return the data that this has moved aside.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) undoes_restore: bool,
+    /// The IDs that the members had before a restore. None may serve afterwards.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) former_members: Vec<MemberId>,
     /// Set if the plan builds a copy of another cluster.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) copy: Option<Box<CopyPlan>>,
@@ -397,11 +408,13 @@ impl Plan {
         // Kubernetes data gets a bump unless 0 is given.
         let is_kubernetes = |backup: &RestoreSource| backup.v3.as_ref().is_some_and(|v3| v3.kubernetes);
         let bump = self.restored_from().and_then(|backup| backup.bump_revision.or(is_kubernetes(backup).then_some(0)));
+        let bump = bump.or(self.bump_without_marker);
         let compacts = self.steps().any(|step| matches!(step.action, Action::Compact { .. }));
         let skips_backup = self.warnings.iter().any(|note| note.is(PlanRule::FinalBackup));
         std::iter::once(self.kind.command().to_owned())
             .chain(copy_options)
             .chain(self.removes_copy().then(|| "-copy".to_owned()))
+            .chain(self.undoes_restore.then(|| "-undo-restore".to_owned()))
             .chain(skips_backup.then(|| "-skip-backup".to_owned()))
             .chain(self.reboots_if_required.then(|| "-if-required".to_owned()))
             .chain(self.corrects_voters.then(|| "-correct-voters".to_owned()))
@@ -428,6 +441,9 @@ impl Plan {
         let mut args = self.finished_by();
         let cancels = |step: &Step| matches!(&step.action, Action::EndReplacement { gives_up: Some(_), .. });
         let loses_writes = self.warnings.iter().any(|note| note.is(PlanRule::WritesLost));
+        if self.undoes_restore {
+            return args;
+        }
         if self.steps().any(cancels) {
             args.push("-cancel".to_owned());
         } else if self.kind().rolls_back() && loses_writes {
@@ -439,6 +455,7 @@ impl Plan {
     /// Returns the `quorate` arguments that make this kind of plan again.
     pub fn made_by_words(&self) -> String {
         match (self.kind, self.replacement()) {
+            _ if self.undoes_restore => "plan -rollback -undo-restore".to_owned(),
             (Kind::Rollback, Some(_)) => format!("plan -rollback -points -to={}", self.summary.to),
             (Kind::Rollback, None) => "plan -rollback".to_owned(),
             _ => std::iter::once("plan".to_owned()).chain(self.replace_options()).collect::<Vec<_>>().join(" "),

@@ -20,6 +20,8 @@ pub(crate) enum Work<'a> {
     NotifyClients(&'a ClientUrlChange, &'a [HookCall]),
     /// Make the ConfigMap `kubeadm-config` describe the members.
     EditKubeadmConfig(&'a [KubeadmChange]),
+    /// Return a stopped member to the data and the binary that it had before an unfinished restore.
+    RevertData(&'a ReplaceAction),
     EndTurn(&'a MemberName, &'a [HookCall]),
     ReplaceTools(&'a [ToolChange]),
     Compact(Revision, Span),
@@ -106,6 +108,7 @@ impl Plan {
             Action::StopAll { members, timeout } => Work::StopAll(members, *timeout),
             Action::MarkReplacement(replacement) => Work::MarkReplacement(replacement),
             Action::LayRestored(action) => Work::LayRestored(action),
+            Action::ReplaceData(action) if self.undoes_restore => Work::RevertData(action),
             Action::ReplaceData(action) => Work::ReplaceData(action),
             Action::CompareRestored { backup } => Work::CompareRestored(backup),
             Action::EndReplacement { members, .. } => Work::EndReplacement(members),

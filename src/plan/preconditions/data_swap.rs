@@ -47,6 +47,26 @@ pub fn why_touched(survey: &Survey<'_>, note: &Replacement) -> Option<String> {
     })
 }
 
+/// Returns the end of a hint that offers `-undo-restore`, if it applies to the replacement.
+pub(crate) fn offer_of_undo(note: &Replacement) -> Fix {
+    if why_not_undoable(note).is_some() {
+        return fix!("");
+    }
+    fix!(", or return to the previous data with ", quorate!("rollback", "-undo-restore"))
+}
+
+/// Returns what the marker alone shows against an undo.
+pub(crate) fn why_not_undoable(note: &Replacement) -> Option<String> {
+    if note.kind != ReplacementKind::Restore {
+        return Some(format!("{} is in progress, and not a restore", noun(note)));
+    }
+    if let Some(earlier) = &note.over {
+        return Some(format!("run {earlier} had already replaced data when this restore began"));
+    }
+    let (name, _) = note.members.iter().find(|(_, member)| member.was_empty)?;
+    Some(format!("{name} had no data before the restore"))
+}
+
 /// Returns the refusals that block all other operations during a replacement.
 pub fn refusals(inventory: &Inventory) -> Vec<Refusal> {
     let mut findings = Findings::default();
@@ -85,6 +105,7 @@ pub fn differs(saved: &Plan, inventory: &Inventory) -> Option<String> {
         Notes::One(note) if note.id.as_ref() == finishes => {
             let survey = Survey::from_inventory(inventory);
             if canceled.is_some()
+                && !saved.undoes_restore
                 && let Some(touched) = why_touched(&survey, &note)
             {
                 return Some(touched);
@@ -158,7 +179,7 @@ fn restore_conditions(note: &Replacement) -> Fix {
             )
         }
     };
-    fix!(format!(", provided that the spec sets version = \"{}\"", note.to), without_backup)
+    fix!(format!(", provided that the spec sets version = \"{}\"", note.to), offer_of_undo(note), without_backup)
 }
 
 /// Refuses unusable marker files, for the commands that would otherwise finish the replacement.

@@ -111,6 +111,18 @@ pub(crate) struct Gathered {
     /// What the `client_urls` hooks have last heard, if a run owes them a call.
     pub owed_client_urls: Option<BTreeSet<String>>,
     pub verdicts: BTreeMap<MemberName, ProofVerdict>,
+    pub watchers: Watchers,
+}
+
+/// What decides whether rollback points or a recovery bump the revision.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Watchers {
+    /// The value of `-bump-revision`.
+    pub asked_bump: Option<u64>,
+    /// A member's database looks as if kube-apiserver has written to it.
+    pub is_kubernetes: bool,
+    /// The data directories and rollback points that have a raft snapshot, each with its member.
+    pub with_raft_snapshot: BTreeSet<(MemberName, String)>,
 }
 
 pub(crate) fn needs(releases: &Releases, lookups: &[Lookup]) -> Vec<Need> {

@@ -38,3 +38,4 @@ mod stages;
 mod unattended;
 mod upgrades;
 mod versions;
+mod ways_back;

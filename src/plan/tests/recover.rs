@@ -84,7 +84,7 @@ fn the_others_keep_their_data_until_the_newest_log_is_forced() {
 fn an_older_survivor_is_told_what_it_lacks() {
     let request = RecoveryRequest { from: Some(name("m1")), ..with_logs(&[(1, 80), (3, 90)]) };
     let text = unwrapped(&plan_text(&all_down().recovery(&request).unwrap(), Style::plain(100)));
-    assert!(text.contains("m3 has committed 10 more entries. How far m2 got is unknown."), "{text}");
+    assert!(text.contains("m3 has committed 10 more entries. How far m2 got is unknown"), "{text}");
 }
 
 #[test]

@@ -292,13 +292,13 @@ fn rewritten(case: Situation) -> Situation {
 }
 
 /// Applies `change` to a member, as made between the two versions, and adds the record of its previous settings.
-fn written(case: Situation, member: &str, (from, to): (&str, &str), change: &SettingsChange) -> Situation {
+pub(super) fn written(case: Situation, member: &str, (from, to): (&str, &str), change: &SettingsChange) -> Situation {
     case.host(member, |host| {
         let facts = host.member.as_mut().unwrap();
         host.kept_settings.push(KeptSettings {
             format: KEPT_SETTINGS_FORMAT,
             member: name(member),
-            run: "20260102T030405Z-0a0b0c0d".to_owned(),
+            run: format!("20260102T0304{:02}Z-0a0b0c0d", 5 + host.kept_settings.len()),
             version: version(from),
             binary_stayed: from == to,
             edit: change.files[0].clone(),
@@ -348,7 +348,9 @@ fn rollback_reverts_the_edits_of_several_runs() {
         texts.push(text);
     }
     let survey = Survey::from_inventory(&case.inventory);
-    let back = |to: &str| settings::rollback_change(&survey.members[0], &version(to));
+    let back = |to: &str| settings::files_under(&survey.members[0], &version(to)).map(|earlier| earlier.change);
+    let exact = settings::rollback_change(&survey.members[0], &version("3.4.23"));
+    assert_eq!(exact, None, "the second edit had nothing to do with the version");
     let edit = back("3.4.23").unwrap().files.remove(0);
     assert_eq!(edit.apply(&file(&case).text), Some(original));
     assert_eq!(back("3.5.37"), None, "the file already has that content");

@@ -4,6 +4,7 @@ main() {
     resolve "$3" && data=$resolved
     resolve "$1" && from=$resolved
     report_file_system source "$near"
+    [ -z "$unit" ] || [ "$mount" = / ] || report_unit_lines
     resolve "$2" && to=$resolved
     report_file_system target "$near"
     emit real-source "$from"
@@ -41,6 +42,15 @@ report_file_system() { # KEY PATH
     entry=$(mount_of "$2")
     mount=${entry#* * }
     emit "$1" "$free $(stat -L -c %d -- "$2") $entry"
+}
+
+# The observation reads only the files that set options, and any other drop-in may tie the unit to the old disk.
+report_unit_lines() {
+    mount_unit=$(systemd-escape --path --suffix=mount -- "$mount" 2>/dev/null) && emit mount-unit "$mount_unit"
+    systemctl cat --no-pager -- "$unit" 2>/dev/null | MOUNT=$mount MOUNT_UNIT=${mount_unit:-$mount} awk '
+        /^# \/.*\.(service|conf)$/ && (NR == 1 || previous == "") { file = $2 }
+        { previous = $0 }
+        index($0, ENVIRON["MOUNT"]) || index($0, ENVIRON["MOUNT_UNIT"]) { print file, $0 }' | head -n 64 | emit_lines unit-line
 }
 
 report_unmounted() { # PATH REAL-PATH

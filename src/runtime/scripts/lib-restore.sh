@@ -34,7 +34,7 @@ stage() { # WAL ID USER
     fi
     adopt_access "$work/data$inner" "$unit" "$3"
     # Only now, because these files keep their own owners.
-    [ -n "$inner" ] || carry_over_files
+    [ -n "$inner" ] || carry_over_files "$work/data"
     emit size "$(du -sk -- "$work/data" | awk '{ print $1 + 0; exit }')"
     place "$work/data$inner" "$2"
     remove_tree "$work_dir"
@@ -50,37 +50,6 @@ stage_wal() { # ID USER
     must "copying the WAL to $part" copy_tree "$work/data/member/wal" "$part"
     remove_tree "$work/data/member/wal"
     place "$part" "$1"
-}
-
-# Other files in the data directory, such as a config file, are carried over because the member may need them. This is
-# the size limit in KB.
-max_carry_kb=262144
-carry_over_files() {
-    [ -d "$unit" ] || return 0
-    set +f
-    for other in "$unit"/* "$unit"/.[!.]*; do
-        case ${other##*/} in
-            member | lost+found | "$wal_inside") continue ;;
-        esac
-        [ -e "$other" ] || [ -L "$other" ] || continue
-        if [ "$(du -sk -- "$other" | awk '{ print $1 + 0; exit }')" -gt "$max_carry_kb" ]; then
-            emit left "${other##*/}"
-            continue
-        fi
-        must "copying $other" carry_over "${other##*/}"
-    done
-    set -f
-}
-
-# A directory that has the WAL further down exists already.
-carry_over() { # PATH, relative to the data directory
-    case $wal_inside in
-        "$1") ;;
-        "$1"/*)
-            for entry in "$unit/$1"/* "$unit/$1"/.[!.]*; do carry_over "$1/${entry##*/}" || return; done
-            ;;
-        *) copy_path "$unit/$1" "$work/data/$1" ;;
-    esac
 }
 
 # check-scripts: DIR is inside the private working directory

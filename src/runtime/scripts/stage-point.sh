@@ -8,9 +8,10 @@ main() {
     refuse_if_changed
     size=0
     copied=no
+    locate_wal "$wal"
     unit_of_data
     remove_stale_copies
-    stage "$point$inner"
+    if [ -n "$inner" ]; then stage "$point$inner"; else stage "$point" with_todays_files; fi
     unit_of_wal "$wal"
     if [ -n "$unit" ]; then
         [ -d "$point_wal" ] || refuse missing "the rollback point has no copy of the WAL directory $wal"
@@ -56,7 +57,28 @@ listing() {
     (enter_dir "$1" && find . -type f ! -name quorate-put-in-place -exec stat -c '%n %s %y' -- {} + 2>/dev/null | sort)
 }
 
-stage() { # FROM
+# The point also has the other files of the data directory as they were, perhaps with a CA that has been retired since. A member
+# that has lost its whole directory keeps those, because it could not start otherwise.
+with_todays_files() { # COPY
+    [ -n "$(ls -A -- "$unit" 2>/dev/null)" ] || return 0
+    set +f
+    remove_other_files "$1" ''
+    set -f
+    carry_over_files "$1"
+}
+
+remove_other_files() { # COPY PREFIX
+    for old in "$1/$2"* "$1/$2".[!.]*; do
+        relative=${old#"$1"/}
+        case $wal_inside in
+            "$relative") ;;
+            "$relative"/*) [ "$relative" = member ] || remove_other_files "$1" "$relative/" ;;
+            *) [ "$relative" = member ] || must "removing $old" remove_tree "$old" ;;
+        esac
+    done
+}
+
+stage() { # FROM [FUNCTION that completes the copy]
     target=$unit.quorate-in-$id
     part=$unit.part.quorate-in-$id
     need=$(du -sk -- "$1" | awk '{ print $1 + 0; exit }')
@@ -75,6 +97,7 @@ stage() { # FROM
         [ "$copier" = copy_entries ] || refuse no-space "a copy of $1 needs $need KB, but only $free KB are free next to $unit"
         refuse_failed "copying $1 to $part" "$output"
     }
+    [ -z "${2-}" ] || "$2" "$part"
     sync -f -- "$part/" 2>/dev/null || sync
     output=$(rename_path "$part" "$target" 2>&1) || {
         remove_tree "$part"

@@ -14,14 +14,17 @@ use crate::session::planning::plan::Planned;
 use crate::spec::model::Toggle;
 
 impl Session {
-    /// Executes an approved plan, and then the hooks that it owes.
+    /// Executes an approved plan, and then sets the users and calls the hooks that it owes.
     pub(in crate::session) async fn run_and_tell_clients<F: Frontend>(
         &self,
         Planned { plan, live }: Planned,
         frontend: &F,
     ) -> Result<Ending, F::Error> {
         let stop = frontend.stop_signal()?;
-        let ending = self.run_plan(&plan, live, Completed::default(), stop.clone(), frontend).await?;
+        let mut ending = self.run_plan(&plan, live, Completed::default(), stop.clone(), frontend).await?;
+        if ending == Ending::Succeeded {
+            ending = Box::pin(self.set_declared_users(&plan, stop.clone(), frontend)).await?;
+        }
         let may_owe = plan.client_urls.is_some() || plan.kind().restores() || plan.kind().recovers();
         if ending != Ending::Succeeded || !may_owe {
             return Ok(ending);

@@ -8,3 +8,4 @@ pub(super) mod restore_run;
 pub(super) mod run;
 pub(super) mod setup_records;
 pub(crate) mod upgrade_path;
+mod users;

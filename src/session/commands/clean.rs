@@ -5,10 +5,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use crate::backup;
+use crate::diff::data::destination;
 use crate::erased::{Order as _, join_all};
 use crate::execute::world::{facts_of, site};
-use crate::facts::data_move::{DataPart, MoveRecord};
-use crate::facts::inventory::{EtcdProcess, HostFacts};
+use crate::facts::data_move::{DataPart, MoveRecord, MoveSide};
+use crate::facts::inventory::EtcdProcess;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::host::Host;
 use crate::plan::commands::leftovers::{CleanupFacts, Extent, why_kept};
 use crate::plan::preconditions::checks::external::HostCommand;
@@ -17,7 +19,7 @@ use crate::session::base::context::Session;
 use crate::session::base::error::SessionError;
 use crate::session::observation::observe::{Live, Scope};
 use crate::session::stored::records::needed_runs_of;
-use crate::spec::model::Toggle;
+use crate::spec::model::{Cluster, Toggle};
 use crate::units::{Bytes, Hinted, MemberName, Version};
 
 /// The location of a leftover.
@@ -71,13 +73,13 @@ impl Session {
         self.require_identity(&live, live.intent)?;
         let mut unseen = live.locks.missing.iter().map(ToString::to_string).collect::<Vec<_>>();
         let mut sites = Vec::new();
+        let survey = Survey::from_inventory(&live.observation.inventory);
         for member in &self.cluster.members {
             let facts = facts_of(&live.observation.inventory, &member.name);
             match live.hosts.get(&member.name) {
                 Some(Ok(host)) => {
                     let own = site(&self.cluster, &member.name, facts)?;
-                    let observed = live.observation.inventory.member(&member.name).and_then(|view| view.host.known());
-                    for site in with_former_sites(own, observed) {
+                    for site in with_former_sites(own, &self.cluster, survey.member(&member.name)) {
                         sites.push(SearchedSite {
                             member: member.name.clone(),
                             host: host.clone(),
@@ -110,7 +112,8 @@ impl Session {
                 Err(error) => unseen.push(format!("{name}: {error}", error = error.with_inline_hints())),
             }
         }
-        let mut found = self.controller_leftovers()?;
+        let may_be_restoring = !unseen.is_empty() || listed.iter().any(|(_, _, left)| left.kind == LeftoverKind::Note);
+        let mut found = self.controller_leftovers(may_be_restoring)?;
         found.extend(self.classify_leftovers(&live, listed, extent)?);
         found.order_by(|one, other| (&one.place, &one.path).cmp(&(&other.place, &other.path)));
         Ok(Cleaning { found, unseen, live, sites })
@@ -183,11 +186,16 @@ impl Session {
         Ok(listed.into_iter().map(judge).collect())
     }
 
-    /// Lists what test restores and interrupted backups left on the controller. The lock ensures that none of it is in
+    /// Lists what test restores, abandoned restores and interrupted backups left on the controller. The lock ensures that none of it is in
     /// use.
-    fn controller_leftovers(&self) -> Result<Vec<FoundLeftover>, SessionError> {
+    fn controller_leftovers(&self, may_be_restoring: bool) -> Result<Vec<FoundLeftover>, SessionError> {
         let scratch = self.state.scratch_dir()?;
-        let entries = fs::read_dir(&scratch).into_iter().flatten().flatten().map(|entry| (entry.path(), "scratch"));
+        let mut dirs = vec![scratch];
+        if !may_be_restoring {
+            dirs.push(self.state.restores_dir(&self.cluster.name)?);
+        }
+        let entries = dirs.iter().filter_map(|dir| fs::read_dir(dir).ok()).flatten().flatten();
+        let entries = entries.map(|entry| (entry.path(), "scratch"));
         let incomplete =
             backup::Repository::of(&self.cluster.backup).orphans().into_iter().map(|path| (path, "half of a backup"));
         let found = entries.chain(incomplete).map(|(path, kind)| FoundLeftover {
@@ -294,11 +302,24 @@ fn size_of(path: &Path) -> Bytes {
     Bytes(total)
 }
 
-fn with_former_sites(own: Site, host: Option<&HostFacts>) -> Vec<Site> {
-    let records = DataPart::ALL.into_iter().filter_map(|part| MoveRecord::of(host?, part));
-    let former =
-        records.filter(|(record, _)| record.is_finished).flat_map(|(record, _)| [&record.from, &record.origin]);
-    let directories = former.filter(|path| path.starts_with('/')).map(|path| path.trim_end_matches("/member/wal"));
+/// Adds the directories that the member has moved from, and those of a move that the spec has given up.
+fn with_former_sites(own: Site, cluster: &Cluster, member: Option<&SurveyedMember<'_>>) -> Vec<Site> {
+    let mut former: Vec<&str> = Vec::new();
+    for part in DataPart::ALL {
+        let Some((member, (record, side))) =
+            member.and_then(|member| Some((member, MoveRecord::of(member.host()?, part)?)))
+        else {
+            continue;
+        };
+        let goes_on = destination(cluster, member, part).is_some_and(|declared| declared.on_host == record.to);
+        if record.is_finished {
+            former.extend([record.from.as_str(), record.origin.as_str()]);
+        } else if side == MoveSide::Source && !goes_on {
+            former.push(&record.to);
+        }
+    }
+    let directories =
+        former.into_iter().filter(|path| path.starts_with('/')).map(|path| path.trim_end_matches("/member/wal"));
     let mut sites = vec![own.clone()];
     sites.extend(directories.map(|path| Site { data_dir: path.to_owned(), wal_dir: None, ..own.clone() }));
     sites

@@ -29,3 +29,4 @@ pub(super) mod sources;
 pub(crate) mod state_clusters;
 pub(super) mod stored_ids;
 pub(super) mod unlisted;
+mod watchers;

@@ -24,6 +24,7 @@ impl Session {
         &self,
         from: Option<MemberName>,
         lost: Vec<MemberName>,
+        bump_revision: Option<u64>,
         has_moved_back: bool,
         events: Events<'_>,
     ) -> Result<Planned, SessionError> {
@@ -47,8 +48,12 @@ impl Session {
         self.require_identity(&live, live.intent)?;
         Box::pin(self.check_not_running_elsewhere(&live)).await?;
         self.observe_new_members(&mut live.observation, &live.hosts).await;
-        let (logs, retired) =
-            tokio::join!(wal::log_ends(&live.observation.inventory, &live.hosts), self.retired(&live));
+        let (logs, retired, watchers) = tokio::join!(
+            wal::log_ends(&live.observation.inventory, &live.hosts),
+            self.retired(&live),
+            self.find_watchers(&live, bump_revision)
+        );
+        live.gathered.watchers = watchers;
         let forced = self.forced_member();
         let verdicts = BTreeMap::new();
         // A recovery must work while the store of the backups is down.

@@ -177,6 +177,11 @@ impl Session {
         let mut plan = self
             .decide_restore(&mut live, &source(&examined, Proof::Manifest), request, rebuild.as_ref(), events)
             .await?;
+        if plan.steps().any(|step| matches!(step.action, Action::LayRestored(_))) {
+            let size = opened.snapshot.as_ref().map(|snapshot| snapshot.size).unwrap_or_default();
+            restore::start_time::check(&live.observation.inventory, size, scan.records)
+                .map_err(SessionError::Refused)?;
+        }
         let is_tested = self.cluster.backup.verify == Verify::Restore;
         // A cluster with v2 keys is assembled on this machine, also without a test restore.
         let runs_here = (is_tested || opened.v2_archive.is_some()).then_some(&self.cluster.version);

@@ -1,6 +1,6 @@
 //! Plans a rollback from the live cluster and the recent runs in the state.
 
-use crate::plan::commands::rollback::{self, Choices, Rollback, RollbackMethod, RollbackRequest};
+use crate::plan::commands::rollback::{self, Choices, Rollback, RollbackMethod, RollbackRequest, undo_restore};
 use crate::plan::preconditions::checks::external::HostCommand;
 use crate::plan::steps::first_member;
 use crate::session::base::context::{Events, Session};
@@ -15,6 +15,14 @@ pub enum RollbackPlanned {
     Choices(Box<Choices>),
 }
 
+/// The options of a rollback that [`RollbackRequest`] has no room for.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct RollbackExtras {
+    pub bump_revision: Option<u64>,
+    /// Give up an unfinished restore, instead of what the request asks for.
+    pub undoes_restore: bool,
+}
+
 impl Session {
     /// Observes the cluster, and plans a rollback.
     pub async fn plan_rollback(
@@ -22,11 +30,28 @@ impl Session {
         request: &RollbackRequest,
         events: Events<'_>,
     ) -> Result<RollbackPlanned, SessionError> {
+        self.plan_rollback_with(request, RollbackExtras::default(), events).await
+    }
+
+    pub(crate) async fn plan_rollback_with(
+        &self,
+        request: &RollbackRequest,
+        extras: RollbackExtras,
+        events: Events<'_>,
+    ) -> Result<RollbackPlanned, SessionError> {
         self.check_supports(HostCommand::Rollback)?;
         let mut live = self.observe_hosts(Scope::Present, self.cluster.rollout.compare_hashes).await?;
-        live.intent = rollback_intent(request.by == RollbackMethod::Points);
-        let decided =
-            self.decide(&mut live, events, |input, gathered| rollback::decide(input, request, gathered)).await;
+        let uses_points = request.by == RollbackMethod::Points;
+        live.intent = rollback_intent(uses_points || extras.undoes_restore);
+        if uses_points {
+            live.gathered.watchers = self.find_watchers(&live, extras.bump_revision).await;
+        }
+        let decided = self
+            .decide(&mut live, events, |input, gathered| match extras.undoes_restore {
+                true => Ok(undo_restore::plan(input)?),
+                false => rollback::decide(input, request, gathered),
+            })
+            .await;
         let no_plan = match decided {
             Ok(Rollback::Plan(mut plan)) => {
                 first_member::attach(&mut plan, self.unfinished_pass());

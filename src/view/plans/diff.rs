@@ -57,6 +57,7 @@ pub fn plan_text(plan: &Plan, style: Style) -> String {
     for (index, later) in plan.later.iter().enumerate() {
         write_later_stage(&mut page, plan, index, later);
     }
+    super::going_back::write_fates(&mut page, plan);
     page.paragraph_break();
     write_notes(&mut page, plan);
     page.paragraph_break();
@@ -199,6 +200,8 @@ fn write_changes(page: &mut Page, plan: &Plan) {
             bump.unwrap_or_default()
         );
         write_attribute(page, 2, "~", "data", &text);
+    } else if plan.undoes_restore {
+        write_attribute(page, 2, "~", "data", "as it was before the restore");
     } else if plan.steps().any(|step| matches!(step.action, Action::ReplaceData(_))) {
         write_attribute(page, 2, "~", "data", "replaced with each member's rollback point");
     }

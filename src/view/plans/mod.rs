@@ -4,6 +4,7 @@ pub(in crate::view) mod actions;
 pub(crate) mod choices;
 pub(crate) mod diff;
 mod first_member;
+mod going_back;
 pub(crate) mod graph;
 pub(in crate::view) mod hooks;
 pub(crate) mod markdown;

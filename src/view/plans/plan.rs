@@ -30,6 +30,7 @@ pub(crate) fn verbose_plan_text(plan: &Plan, style: Style) -> String {
     for (index, later) in plan.later.iter().enumerate() {
         write_later(&mut page, plan, index, later);
     }
+    super::going_back::write_fates(&mut page, plan);
     write_checks(&mut page, plan);
     page.blank();
     write_notes(&mut page, "warnings", Tone::Warn, &plan.warnings);
@@ -195,6 +196,7 @@ pub(in crate::view) fn title(plan: &Plan) -> String {
         (PlanKind::RestoreKeys, _) => format!("Cluster {}: restore keys", plan.cluster),
         (PlanKind::Destroy, _) => format!("Cluster {}: destroy", plan.cluster),
         (PlanKind::Create, _) => format!("Cluster {}: create with etcd {}", plan.cluster, summary.to),
+        (PlanKind::Rollback, _) if plan.undoes_restore => format!("Cluster {}: undo the restore", plan.cluster),
         (PlanKind::Rollback, Some(from)) if *from == summary.to && plan.members_changed() == 0 => {
             format!("Cluster {}: cancel the rollback and stay at {from}", plan.cluster)
         }

@@ -6,6 +6,7 @@ use crate::etcd::MemberRequest;
 use crate::execute::effects::member::{copy_timeout, describe_death};
 use crate::execute::effects::{done, skipped, stale_voters};
 use crate::execute::gates::observer::Observer;
+use crate::execute::interfaces::environment::RevisionBump;
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
 use crate::facts::inventory::{Alarm, EtcdFacts};
@@ -229,8 +230,25 @@ impl Task<'_, '_> {
         self.member()?.runtime.enable().await?;
         match self.stop_for_restart(observer).await? {
             Some(failure) => Ok(failure),
-            None => self.start_with(&[]).await,
+            None => {
+                self.bump_revision().await?;
+                self.start_with(&[]).await
+            }
         }
+    }
+
+    /// The forced start has applied the whole log, and the database is closed now. A failure must not keep the cluster down.
+    async fn bump_revision(&self) -> Result<(), ExecuteError> {
+        let Some(amount) = self.performer.plan.revision_bump() else { return Ok(()) };
+        let data_dir = self.member()?.site.data_dir.as_str();
+        let order =
+            RevisionBump { amount, source_dir: data_dir, targets: vec![(self.name, data_dir)], staged_id: None };
+        if let Err(error) = self.performer.bump_revision(self.step, self.name, &order).await {
+            self.performer.notice(format!(
+                "restart every client that watches, because the revision could not be bumped: {error}"
+            ));
+        }
+        Ok(())
     }
 
     /// Brings back what `run` has moved aside. The member stays stopped and disabled.

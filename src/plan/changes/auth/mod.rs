@@ -11,7 +11,7 @@ use crate::plan::base::draft::{Draft, Projected};
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::changes::maintenance::wanted_releases;
-use crate::plan::model::{Action, AuthAction, AuthChange, Gate, PlanKind, Refusal, Step, Undo};
+use crate::plan::model::{Action, AuthAction, AuthChange, Gate, Plan, PlanKind, Refusal, Step, Undo};
 use crate::plan::preconditions::checks::{disk_space, gateway, health};
 use crate::plan::preconditions::needs::{FOR_BACKUP, Gathered, PlanResult, needs};
 use crate::plan::rules::PlanRule;
@@ -30,14 +30,7 @@ pub(crate) fn is_supported(version: &Version) -> bool {
 pub(in crate::plan) fn decide(input: &Input<'_>, gathered: &Gathered) -> PlanResult<Option<Projected<AuthFacts>>> {
     let Some(auth) = &input.cluster.auth else { return Ok(None) };
     let mut findings = Findings::default();
-    let live = match diff::live(input.inventory) {
-        Ok(live) => live,
-        Err(NotMade::Unknown(why) | NotMade::NotApplicable(why)) => {
-            let observed = format!("the users cannot be read: {why}");
-            refuse(PlanRule::AuthAsDeclared, observed, "check the `client` block", &mut findings);
-            return Err(findings.refusals.into());
-        }
-    };
+    let live = live_users(input)?;
     let steps = steps(input, auth, live, &mut findings);
     findings.stop_if_refused()?;
     if steps.is_empty() {
@@ -46,6 +39,29 @@ pub(in crate::plan) fn decide(input: &Input<'_>, gathered: &Gathered) -> PlanRes
     let mut after = live.clone();
     diff::changes(input.cluster, auth, live).into_iter().for_each(|change| project(change, &mut after));
     Ok(Some(Projected { plan: with_backup(input, steps, findings, gathered)?, after }))
+}
+
+/// Like [`decide`], for data that has just come from a backup or a copy. Its old users must not wait for another backup.
+pub(in crate::plan) fn plan_without_backup(input: &Input<'_>) -> Result<Option<Plan>, Vec<Refusal>> {
+    let Some(auth) = &input.cluster.auth else { return Ok(None) };
+    let survey = Survey::from_inventory(input.inventory);
+    let mut findings = Findings::default();
+    let steps = steps(input, auth, live_users(input)?, &mut findings);
+    findings.stop_if_refused()?;
+    if steps.is_empty() {
+        return Ok(None);
+    }
+    let version = survey.serving().map(|(_, etcd)| &etcd.server_version).min().unwrap_or(&input.cluster.version);
+    Ok(Some(Draft::at(PlanKind::Auth, version).steps(steps, Vec::new()).finish(input, &survey, findings)))
+}
+
+fn live_users<'a>(input: &Input<'a>) -> Result<&'a AuthFacts, Vec<Refusal>> {
+    diff::live(input.inventory).map_err(|(NotMade::Unknown(why) | NotMade::NotApplicable(why))| {
+        let mut findings = Findings::default();
+        let observed = format!("the users cannot be read: {why}");
+        refuse(PlanRule::AuthAsDeclared, observed, "check the `client` block", &mut findings);
+        findings.refusals
+    })
 }
 
 fn project(change: AuthChange, users: &mut AuthFacts) {

@@ -194,6 +194,8 @@ fn warn(mover: &Mover<'_>, findings: &mut Findings) {
         warn(format!("keep {from} after the move, because it is still used for {}", listed(left)));
     }
     if !mover.facts.data_dir.rollback_points.is_empty() {
-        warn("its rollback points stay where they are, so move it back before you roll back to one".to_owned());
+        warn(format!(
+            "its rollback points stay beside {from}, so keep that disk and move back before you roll back to one"
+        ));
     }
 }

@@ -1,15 +1,20 @@
-//! Lists what goes back in time together with a member's data or its settings files, and what that exposes.
+//! Carries out what `model/going_back.rs` decides for the options, the revision and the users, and warns of what still goes back.
+
+pub(in crate::plan) mod options;
+pub(crate) mod revisions;
 
 use std::collections::BTreeSet;
 
 use crate::diff::tls::Usage;
 use crate::facts::inventory::MemberFacts;
 use crate::facts::survey::{Survey, SurveyedMember};
-use crate::facts::url_list::{self, ADVERTISE_CLIENT, ADVERTISE_PEER};
+use crate::facts::url_list::{self, ADVERTISE_CLIENT};
 use crate::knowledge::Knowledge;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
+use crate::plan::changes::auth;
 use crate::plan::model::{Action, Plan, Refusal};
+use crate::plan::preconditions::needs::{Gathered, Lookup, Need, PlanResult};
 use crate::plan::preconditions::preparation::settings::at_start;
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::clients::{self, ClientUrls};
@@ -33,13 +38,20 @@ pub(in crate::plan) fn review(plan: &mut Plan, input: &Input<'_>) -> Result<(), 
             Action::ReplaceData(action) => (&action.member, &action.replacement.settings, &action.to),
             _ => continue,
         };
-        let (Some(member), Some(change)) = (survey.member(name), change) else { continue };
+        let Some(member) = survey.member(name) else { continue };
         // Its options go forward, to what the spec declares.
         if member.view.unfinished_rebuild().is_some() {
             continue;
         }
         let Some(now) = member.facts().map(at_start) else { continue };
+        let Some(change) = change else {
+            if now.binary.version.as_ref().is_some_and(|installed| installed > to) {
+                options::check_accepted(member, &now, to, input.knowledge, &mut findings);
+            }
+            continue;
+        };
         let Some(then) = after_change(&now, change, to, input.knowledge) else { continue };
+        options::check_accepted(member, &then, to, input.knowledge, &mut findings);
         let reverted = Reverted { member, now: &now, then: &then };
         reverted.warn(to, input.knowledge, &mut findings);
         reverted.check_peer_urls(to, replaces_data, &mut findings);
@@ -51,6 +63,12 @@ pub(in crate::plan) fn review(plan: &mut Plan, input: &Input<'_>) -> Result<(), 
         clients::note_change(plan, input, clients::current(input), new);
     }
     Ok(())
+}
+
+/// Plans the declared users for a cluster whose data has just gone back. Returns `None` if it has them.
+pub(crate) fn declared_users(input: &Input<'_>, gathered: &Gathered) -> PlanResult<Option<Plan>> {
+    gathered.require([Need::Lookup(Lookup::Auth)])?;
+    Ok(auth::plan_without_backup(input)?)
 }
 
 /// Returns the client URLs that a rollback or a restore leaves.
@@ -108,7 +126,13 @@ fn warn_of_users(plan: &Plan, replaces_data: bool, cluster: &Cluster, findings: 
         return;
     };
     let cure = match cluster.auth {
-        Some(_) => const_fix!("Run ", quorate!("apply"), " right afterwards").text,
+        Some(_) => {
+            const_fix!(
+                "Quorate sets the declared ones once the members serve. After a saved plan, run ",
+                quorate!("apply")
+            )
+            .text
+        }
         None => "Repeat the later changes right afterwards",
     };
     findings.rule(PlanRule::AuthAsDeclared).warn(format!(
@@ -164,14 +188,8 @@ impl Reverted<'_> {
 
     /// The member list is part of the data. It goes back with the options only if the data does.
     fn check_peer_urls(&self, to: &Version, replaces_data: bool, findings: &mut Findings) {
-        // Read both as the old version does, because an interrupted run may have put its options back already.
-        let peer_urls = |facts: &MemberFacts| {
-            let mut facts = facts.clone();
-            facts.binary.version = Some(to.clone());
-            url_list::urls(&facts, ADVERTISE_PEER)
-        };
-        let now = peer_urls(self.now);
-        let then = peer_urls(self.then);
+        let now = options::peer_urls(self.now, to);
+        let then = options::peer_urls(self.then, to);
         let name = &self.member.view.name;
         let old = then.join(", ");
         let hosts = then.iter().filter_map(|url| crate::facts::urls::host_of(url));

@@ -26,7 +26,7 @@ use crate::spec::capabilities::MemberAccess;
 use crate::units::MemberName;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum ChangeKind {
+pub(in crate::plan) enum ChangeKind {
     /// No other change works until the members accept each other.
     ExpiredCertificates,
     /// Comes before the changes that restart members, which need all of them healthy.
@@ -48,7 +48,7 @@ pub(super) enum ChangeKind {
     Start,
 }
 
-const ORDER: [ChangeKind; 10] = [
+pub(in crate::plan) const ORDER: [ChangeKind; 10] = [
     ChangeKind::ExpiredCertificates,
     ChangeKind::Members,
     ChangeKind::Clients,

@@ -1,7 +1,7 @@
 //! Plans `apply`, as a loop: compare the spec with the facts, plan a stage for the first kind of change that is due, and
 //! predict the facts that it leaves. The first stage is executed as planned, and the others are a forecast.
 
-mod kinds;
+pub(in crate::plan) mod kinds;
 mod leftovers;
 mod past;
 

@@ -42,7 +42,7 @@ fn plan(
     let input = &from.input;
     let cluster = input.cluster;
     let survey = Survey::from_inventory(input.inventory);
-    restore::check_before_installing(from, &survey, &mut findings);
+    let bump = restore::check_before_installing(from, &survey, &mut findings);
     let pins = releases::pins(input, &survey, &mut findings);
     releases::warn_unverified(&pins, &mut findings);
     releases::check_restore_tool(input, pins.values().copied(), &mut findings);
@@ -60,13 +60,6 @@ fn plan(
         if let (false, Some(installation)) = (cluster.runtime.is_managed(), installations.get(&member.name)) {
             declared::warn_of_remaining(cluster, member, &installation.setup, &mut findings);
         }
-    }
-    if cluster.auth.is_some() {
-        let text = format!(
-            "the users and roles are those of the backup. For the declared ones, run {} afterwards",
-            quorate!("apply")
-        );
-        findings.rule(PlanRule::AuthAsDeclared).warn(text);
     }
     warn_of_survivors(&survey, &mut findings);
     findings.stop_if_refused()?;
@@ -102,7 +95,9 @@ fn plan(
         ));
     }
     let draft = Draft::new(PlanKind::Install, None, &cluster.version).steps(steps, Vec::new());
-    Ok(draft.releases(pins.into_values()).finish(input, &survey, findings))
+    let mut plan = draft.releases(pins.into_values()).finish(input, &survey, findings);
+    plan.bump_without_marker = bump;
+    Ok(plan)
 }
 
 /// The restore that follows fills the data directory, whether or not the record lists it.

@@ -308,8 +308,7 @@ pub fn warn_of_loss(
     if !unread.is_empty() {
         text.push_str(&format!(" How far {} got is unknown.", listed(unread)));
     }
-    text.push_str(" Revisions may be reused, so restart clients that watch or cache");
-    findings.rule(PlanRule::RecoveryLosesWrites).warn(text);
+    findings.rule(PlanRule::RecoveryLosesWrites).warn(text.trim_end_matches('.'));
 
     if survivors.len() >= voters.quorum && survivors.iter().any(|survivor| survivor.member.etcd().is_none()) {
         let text = format!(

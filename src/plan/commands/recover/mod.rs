@@ -59,6 +59,7 @@ pub(crate) fn decide(input: &Input<'_>, request: &RecoveryRequest, gathered: &Ga
     let mut plan =
         crate::plan::changes::urls::repair::for_recovery(input, |input| decide_in_place(input, request, gathered))?;
     going_back::review(&mut plan, input)?;
+    going_back::revisions::attach(&mut plan, input, &gathered.watchers)?;
     Ok(plan)
 }
 

@@ -10,11 +10,12 @@ use crate::health::traces;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::base::layout;
-use crate::plan::changes::create;
+use crate::plan::changes::{create, going_back};
 use crate::plan::commands::restore::RestoreInput;
 use crate::plan::model::{BinaryChange, CreateAction, ReleasePin, RestoreMember};
+use crate::plan::preconditions::checks::hosts::IF_INSTALLED;
 use crate::plan::preconditions::checks::peer_tls;
-use crate::plan::preconditions::preparation::settings::{at_start, rollback_change};
+use crate::plan::preconditions::preparation::settings::at_start;
 use crate::plan::rules::PlanRule;
 use crate::settings::after_change;
 use crate::spec::model::TlsMode;
@@ -124,7 +125,7 @@ pub(super) fn members(
 fn reverted_peer_urls(input: &Input<'_>, member: &SurveyedMember<'_>) -> Option<Vec<String>> {
     let to = &input.cluster.version;
     let now = at_start(member.facts()?);
-    let then = after_change(&now, &rollback_change(member, to)?, to, input.knowledge)?;
+    let then = after_change(&now, &going_back::options::change(input, member, to)?, to, input.knowledge)?;
     let urls = url_list::urls(&then, ADVERTISE_PEER);
     (!url_list::are_same(&urls, &url_list::urls(&now, ADVERTISE_PEER))).then_some(urls)
 }
@@ -176,7 +177,7 @@ pub(super) fn binaries(
                     .expected(format!(
                         "quorate must be able to identify the member's binary before replacing it with {to}"
                     ))
-                    .fix(format!("install etcd {to} at that path")),
+                    .fix(format!("install etcd {to} at that path. {IF_INSTALLED}")),
             );
             continue;
         };

@@ -9,8 +9,9 @@ pub(crate) mod keys;
 mod members;
 pub(crate) mod quota;
 mod resume;
-pub(crate) mod revisions;
+mod revisions;
 pub(in crate::plan) mod settings;
+pub(crate) mod start_time;
 mod steps;
 
 use std::collections::BTreeSet;
@@ -80,8 +81,12 @@ pub(in crate::plan) fn wanted_releases(
     Ok(wanted)
 }
 
-/// Makes the checks that hold whether or not the members exist yet.
-pub(in crate::plan) fn check_before_installing(from: &RestoreInput<'_>, survey: &Survey<'_>, findings: &mut Findings) {
+/// Makes the checks that hold whether or not the members exist yet, and returns the bump that the restore will have.
+pub(in crate::plan) fn check_before_installing(
+    from: &RestoreInput<'_>,
+    survey: &Survey<'_>,
+    findings: &mut Findings,
+) -> Option<u64> {
     for member in &survey.members {
         findings.require(
             PlanRule::HostReachable,
@@ -98,6 +103,7 @@ pub(in crate::plan) fn check_before_installing(from: &RestoreInput<'_>, survey: 
     means(from, findings);
     members::refuse_undeclared_quorum(&from.input, survey, findings);
     warn_data_loss(from, survey, false, findings);
+    bump_revision
 }
 
 /// Returns the restore plan, or every reason to refuse.
@@ -174,7 +180,9 @@ pub fn plan(from: &RestoreInput<'_>) -> Result<Plan, Vec<Refusal>> {
     let rung = Rung { clients: FOR_CLIENTS.map(str::to_owned).into(), ..Rung::new(None, to.minor(), steps) };
     let draft = Draft::new(PlanKind::Restore, existing_version(&survey).as_ref(), to).rungs([rung]);
     let mut plan = draft.releases(pins.values().copied()).finish(input, &survey, findings);
+    plan.former_members = ingredients.replacement.member_list.iter().map(|member| member.id).collect();
     going_back::review(&mut plan, input)?;
+    crate::plan::changes::tools::add_to_rollback(&mut plan, input.inventory);
     Ok(plan)
 }
 

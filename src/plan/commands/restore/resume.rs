@@ -4,9 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::erased::CollectMap as _;
 use crate::facts::data_swap::start_over;
-use crate::facts::survey::Survey;
+use crate::facts::inventory::ListedMember;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::knowledge::RestoreMeans;
 use crate::plan::base::findings::Findings;
+use crate::plan::changes::going_back;
 use crate::plan::commands::restore::{Begin, RestoreInput, existing_version};
 use crate::plan::model::{
     BinaryChange, CreateAction, MemberReplacement, REPLACEMENT_FORMAT, Replacement, ReplacementKind, ReplacementPhase,
@@ -14,7 +16,6 @@ use crate::plan::model::{
 };
 use crate::plan::preconditions::checks::safe_start;
 use crate::plan::preconditions::data_swap::{Notes, has_run_since, notes, noun, refuse_wrong, why_touched};
-use crate::plan::preconditions::preparation::settings;
 use crate::plan::rules::PlanRule;
 use crate::units::{FixStep, MemberName, Problem, fix};
 
@@ -217,7 +218,7 @@ pub(super) fn replacement(
             binary: binaries.get(name).cloned(),
             settings: surveyed(name).and_then(|member| match super::settings::declared(&from.input, member) {
                 Some(rewrite) => rewrite.change,
-                None => settings::rollback_change(member, &to),
+                None => going_back::options::change(&from.input, member, &to),
             }),
         };
         (name.clone(), replacement)
@@ -236,9 +237,19 @@ pub(super) fn replacement(
         // All members have identical data, so none has to wait for another.
         first: members.keys().cloned().collect(),
         then: Vec::new(),
-        member_list: Vec::new(),
+        member_list: former_members(survey),
         members: planned,
     }
+}
+
+/// Returns the members whose data the restore replaces, so that the final comparison notices one that still serves it.
+fn former_members(survey: &Survey<'_>) -> Vec<ListedMember> {
+    let entry = |member: &SurveyedMember<'_>| {
+        let id = member.etcd().map(|etcd| etcd.member_id).or_else(|| member.facts()?.data_dir.member_id)?;
+        let name = member.view.name.to_string();
+        Some(ListedMember { id, name, peer_urls: Vec::new(), client_urls: Vec::new(), is_learner: false })
+    };
+    survey.members.iter().filter_map(entry).collect()
 }
 
 /// Returns the ID of the replacement that this one supersedes, if it had already replaced data.

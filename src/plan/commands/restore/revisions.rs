@@ -3,13 +3,11 @@
 use crate::facts::survey::Survey;
 use crate::knowledge::{Feature, Knowledge};
 use crate::plan::base::findings::Findings;
+use crate::plan::changes::going_back::revisions::{RESTART_KUBERNETES, recommended_bump};
 use crate::plan::commands::restore::RestoreInput;
 use crate::plan::model::RestoreSource;
 use crate::plan::rules::PlanRule;
 use crate::units::{Problem, Revision, Version};
-
-/// Bumps are recommended in multiples of this. It covers a week at 1,500 writes a second.
-const BUMP_UNIT: u64 = 1_000_000_000;
 
 /// Returns the bump of a new restore. The API server keeps serving what it has cached unless the revision rises, so
 /// Kubernetes data gets one by default. A bump of 0 asks for none.
@@ -36,11 +34,6 @@ pub(super) fn choose_bump(from: &RestoreInput<'_>, survey: &Survey<'_>, findings
         ));
     }
     Some(bump)
-}
-
-/// `behind` is the number of revisions that the cluster is ahead of the backup.
-pub(crate) fn recommended_bump(behind: u64) -> u64 {
-    (behind.saturating_add(BUMP_UNIT / 2) / BUMP_UNIT + 1).saturating_mul(BUMP_UNIT)
 }
 
 /// Refuses a bump that the restore cannot perform.
@@ -105,7 +98,7 @@ pub(super) fn warn(from: &RestoreInput<'_>, live: Option<Revision>, resumed: boo
         ),
         (None, obstacle) if v3.kubernetes => format!(
             "this looks like Kubernetes data, and its controllers keep stale caches when the revision decreases: \
-             restart the API servers, controllers and kubelets after the restore{}",
+             {RESTART_KUBERNETES} after the restore{}",
             obstacle.map(|obstacle| format!(" ({})", obstacle.why)).unwrap_or_default()
         ),
         (None, _) => {

@@ -7,10 +7,10 @@ pub use crate::health::exposure::version_of as version;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::layout;
 use crate::plan::base::releases::why_missing;
+use crate::plan::changes::going_back;
 use crate::plan::commands::rollback::RollbackInput;
 use crate::plan::model::{BinaryChange, ReleasePin};
 use crate::plan::preconditions::checks::options;
-use crate::plan::preconditions::preparation::settings;
 use crate::plan::rules::PlanRule;
 use crate::units::{Problem, Sha256, Version};
 
@@ -158,7 +158,7 @@ pub fn swap_back_change(
             (release.sha256, staged)
         }
     };
-    if settings::rollback_change(member, to).is_none() {
+    if going_back::options::change(&from.input, member, to).is_none() {
         options::check_file(member, to, from.input.knowledge, findings);
     }
     let running = version(member)?;

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::plan::base::findings::Findings;
 use crate::plan::base::transition::Transition;
+use crate::plan::changes::going_back;
 use crate::plan::commands::rollback::binaries::{self, MemberVersions};
 use crate::plan::commands::rollback::steps::{cancel_steps, steps};
 use crate::plan::commands::rollback::{PointSet, Rollback, RollbackInput, RollbackMethod, assemble, points};
@@ -19,7 +20,6 @@ use crate::plan::model::{
 use crate::plan::preconditions::checks::{hosts, safe_start};
 use crate::plan::preconditions::data_swap;
 use crate::plan::preconditions::data_swap::{has_run_since, may_have_served, why_touched};
-use crate::plan::preconditions::preparation::settings;
 use crate::plan::rules::PlanRule;
 use crate::units::{MemberName, Problem, Version, fix, quorate};
 
@@ -159,7 +159,7 @@ pub fn cancel(
                 .expected(
                     "a replacement can be canceled only if every member is confirmed to still have its original data",
                 )
-                .fix(fix!("finish it with ", note.invocation())),
+                .fix(fix!("finish it with ", note.invocation(), data_swap::offer_of_undo(note))),
         );
         return Err(findings.refusals);
     }
@@ -265,6 +265,7 @@ fn replacements(
     let mut members = BTreeMap::new();
     for (name, point) in &set.members {
         let Some(member) = survey.member(name) else { continue };
+        going_back::options::check_point_has_peer_urls(&from.input, member, &set.version, findings);
         let (Some(facts), Some(binary)) =
             (member.facts(), binaries::swap_back_change(from, survey, member, &set.version, findings))
         else {
@@ -281,7 +282,7 @@ fn replacements(
                 given_up: points::taken_after(member, point).map(|later| later.path.clone()).collect(),
                 size: hosts::rollback_point_size(facts),
                 binary: Some(binary),
-                settings: settings::rollback_change(member, &set.version),
+                settings: going_back::options::change(&from.input, member, &set.version),
             },
         );
     }
@@ -317,8 +318,6 @@ fn clients(set: &PointSet) -> Vec<String> {
          small cluster"
             .to_owned(),
         format!("writes since {} are lost, including acknowledged ones", set.taken_last()),
-        "revisions and indexes decrease and are reused, so clients that track them (watches, caches) must read \
-         everything again"
-            .to_owned(),
+        "clients that track revisions or indexes (watches, caches) must read everything again".to_owned(),
     ]
 }

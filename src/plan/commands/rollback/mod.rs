@@ -12,6 +12,7 @@ mod from_points;
 mod points;
 mod steps;
 mod swap_back;
+pub(crate) mod undo_restore;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -115,6 +116,7 @@ pub(crate) fn decide(input: &Input<'_>, asked: &RollbackRequest, gathered: &Gath
     };
     if let Rollback::Plan(plan) = &mut rollback {
         going_back::review(plan, input)?;
+        going_back::revisions::attach(plan, input, &gathered.watchers)?;
         crate::plan::changes::tools::add_to_rollback(plan, input.inventory);
         crate::plan::steps::hooks::attach(plan);
     }

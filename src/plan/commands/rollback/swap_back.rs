@@ -9,7 +9,7 @@ use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::plan::base::findings::Findings;
 use crate::plan::base::transition::Transition;
 use crate::plan::base::{estimate, releases};
-use crate::plan::changes::readd;
+use crate::plan::changes::{going_back, readd};
 use crate::plan::commands::rollback::binaries::{self, MemberVersions, is_on, version};
 use crate::plan::commands::rollback::{Rollback, RollbackInput, assemble};
 use crate::plan::model::{
@@ -56,7 +56,7 @@ pub fn plan(
         .filter_map(|member| {
             let binary = binaries::swap_back_change(from, survey, member, to, &mut findings)?;
             let readd = readd::needed(from.input.knowledge, survey, member, to, &binary);
-            let settings = settings::rollback_change(member, to);
+            let settings = going_back::options::change(&from.input, member, to);
             let release = binaries::release_for(from, member, to);
             Some(MemberRollback {
                 member: *member,

@@ -155,17 +155,32 @@ pub fn change(
     }
 }
 
-/// Returns the change that restores the settings that a member had under version `to`. Only files that still match what
-/// quorate wrote are restored. A file that the user has edited since is left alone, and the older version's flag parser
-/// decides whether it is acceptable.
+/// Returns the change that restores the settings that a member had under version `to`, unless that would also undo a change
+/// that had nothing to do with the version.
 pub fn rollback_change(member: &SurveyedMember<'_>, to: &Version) -> Option<SettingsChange> {
+    let earlier = files_under(member, to)?;
+    (!earlier.undoes_other_changes).then_some(earlier.change)
+}
+
+/// A member's files as they were under an earlier version.
+pub(in crate::plan) struct EarlierFiles {
+    /// From today's files to those.
+    pub change: SettingsChange,
+    /// A run that kept the version has edited them since, for example for TLS or a move of the data.
+    pub undoes_other_changes: bool,
+}
+
+/// Only files that still match what quorate wrote count. A file that the user has edited since is left alone.
+pub(in crate::plan) fn files_under(member: &SurveyedMember<'_>, version: &Version) -> Option<EarlierFiles> {
     let facts = member.facts()?;
     let host = member.host()?;
     let kept = recorded_changes(member, host);
-    let found: Vec<_> = facts.files.iter().filter_map(|file| content_under_version(to, file, &kept)).collect();
+    let found: Vec<_> = facts.files.iter().filter_map(|file| content_under_version(version, file, &kept)).collect();
     let args = found.iter().map(|reversal| reversal.oldest).min_by_key(|note| &note.run)?.args_before.clone();
+    let undoes_other_changes = found.iter().any(|reversal| reversal.undoes_other_changes);
     let files = found.into_iter().map(|reversal| reversal.edit).collect();
-    Some(SettingsChange { files, args_before: at_start(facts).args.clone(), args })
+    let change = SettingsChange { files, args_before: at_start(facts).args.clone(), args };
+    Some(EarlierFiles { change, undoes_other_changes })
 }
 
 /// Returns the settings change that a stopped member needs to start on a binary other than the declared one, after a
@@ -232,6 +247,7 @@ struct Reversal<'k> {
     edit: FileEdit,
     /// The oldest of the changes that it undoes.
     oldest: &'k KeptSettings,
+    undoes_other_changes: bool,
 }
 
 /// Walks back through the recorded edits to the file's content when its member last ran `version`.
@@ -244,6 +260,7 @@ fn content_under_version<'k>(
     let mut notes: Vec<&KeptSettings> = kept.iter().copied().filter(|note| note.edit.path == file.path).collect();
     let mut text = file.text.clone();
     let mut first = None;
+    let mut undoes_other_changes = false;
     while !first.is_some_and(left_version) {
         let sha256 = Sha256::of(text.as_bytes());
         let Some(index) = notes.iter().position(|note| note.edit.after == sha256) else { break };
@@ -254,6 +271,7 @@ fn content_under_version<'k>(
         // The record comes from a host, so its edit must apply cleanly to the content that was read.
         text = note.edit.reversed().apply(&text)?;
         first = Some(note);
+        undoes_other_changes |= note.binary_stayed;
     }
     if text == file.text {
         return None;
@@ -264,7 +282,8 @@ fn content_under_version<'k>(
         return None;
     }
     // A drop-in that quorate created looks like any other, so take the kind from the record.
-    Some(Reversal { edit: FileEdit { kind: first.edit.kind, ..FileEdit::between(file, &text).ok()? }, oldest: first })
+    let edit = FileEdit { kind: first.edit.kind, ..FileEdit::between(file, &text).ok()? };
+    Some(Reversal { edit, oldest: first, undoes_other_changes })
 }
 
 /// Returns the recorded settings changes of a member, newest first. Run IDs sort by time.

@@ -170,7 +170,7 @@ pub fn completed(from: &str, to: &str) -> Situation {
 }
 
 /// Adds rollback points, each given as the member, the second at which it was taken, and the raft index.
-fn points(mut situation: Situation, release: &str, taken: &[(&str, u32, u64)]) -> Situation {
+pub(super) fn points(mut situation: Situation, release: &str, taken: &[(&str, u32, u64)]) -> Situation {
     for (member, second, index) in taken {
         situation = situation.facts(member, |facts| {
             let run = "20260102T030000Z-aaaaaaaa";

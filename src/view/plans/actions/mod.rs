@@ -104,6 +104,7 @@ pub(in crate::view) fn describe(plan: &Plan, action: &Action) -> Description {
         Work::LayRestored(action) => replacement::stage_backup(plan, action),
         Work::MarkReplacement(marked) => replacement::mark(marked),
         Work::ReplaceData(action) => replacement::replace_data(action),
+        Work::RevertData(action) => replacement::revert_data(action),
         Work::CompareRestored(backup) => replacement::compare(backup),
         Work::EndReplacement(members) => replacement::unmark(plan, members),
 

@@ -76,6 +76,17 @@ pub(super) fn replace_data(action: &ReplaceAction) -> Description {
     }
 }
 
+pub(super) fn revert_data(action: &ReplaceAction) -> Description {
+    let member = &action.member;
+    let data_dir = &action.replacement.data_dir;
+    let id = action.id.as_deref().unwrap_or(RUN_ID_PLACEHOLDER);
+    Description {
+        summary: format!("return {member} to its previous data"),
+        details: vec![("does", format!("move {data_dir} aside, and {data_dir}.quorate-replaced-{id} into its place"))],
+        ..replace_data(action)
+    }
+}
+
 fn replaced(replace: &ReplaceAction) -> Vec<String> {
     let MemberReplacement { data_dir, wal_dir, binary, .. } = &replace.replacement;
     let id = replace.id.as_deref().unwrap_or(RUN_ID_PLACEHOLDER);

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# An upgrade is undone after TLS was enabled. The old settings come back with the old version, and so do the HTTP URLs.
+# An upgrade is undone after TLS was enabled. The old version comes back, and TLS stays.
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
 use_support maintenance certificates containers urls
@@ -26,7 +26,7 @@ run_expect 1 quorate rollback -points -auto-approve
 assert_contains "$ERR" "restore a backup instead"
 set_variable release "\"$old\""
 run_expect 0 quorate restore -auto-approve "$backup"
-assert_contains "$OUT" "(goes-back)"
+run_expect 0 quorate plan -detailed-exitcode
 run_expect 0 lab_etcdctl endpoint health
-assert_eq "$(listed peerURLs | tr , '\n' | cut -d: -f1 | sort -u)" http "the scheme of the peers"
+assert_eq "$(listed peerURLs | tr , '\n' | cut -d: -f1 | sort -u)" https "the scheme of the peers"
 assert_eq "$(lab_etcdctl get before --print-value-only)" upgrade "the key from before the upgrade"

@@ -1,0 +1,110 @@
+//! Gives up a restore that cannot finish, and returns every member to the data and the binary that it had before.
+//!
+//! Each step only renames, and does nothing where it is done already. So the same command finishes an interrupted run.
+
+use crate::facts::profile::WAL_DIR;
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::plan::base::estimate;
+use crate::plan::base::findings::Findings;
+use crate::plan::base::input::Input;
+use crate::plan::commands::rollback::{Rollback, assemble};
+use crate::plan::model::{
+    Action, BinaryChange, Gate, MemberReplacement, Refusal, ReplaceAction, Replacement, Step, Undo,
+};
+use crate::plan::preconditions::checks::safe_start;
+use crate::plan::preconditions::data_swap::{self, Notes, may_have_served, why_not_undoable};
+use crate::plan::rules::PlanRule;
+use crate::units::{MemberName, Problem, fix, is_below, quorate};
+
+pub(crate) fn plan(input: &Input<'_>) -> Result<Rollback, Vec<Refusal>> {
+    let note = match data_swap::notes(input.inventory) {
+        Notes::None => {
+            let start = quorate!("apply");
+            return Ok(Rollback::Nothing(format!(
+                "no restore is unfinished. If members are stopped, start them with {start}"
+            )));
+        }
+        Notes::Wrong(_) => return Err(data_swap::refusals(input.inventory)),
+        Notes::One(note) => note,
+    };
+    let survey = Survey::from_inventory(input.inventory);
+    let mut findings = Findings::default();
+    let obstacles = survey.members.iter().filter_map(|member| obstacle(input, member, &note));
+    let has_others = note.members.keys().any(|name| survey.member(name).is_none());
+    let undeclared = has_others.then(|| "the marker file lists different members than the spec".to_owned());
+    for why in why_not_undoable(&note).into_iter().chain(undeclared).chain(obstacles) {
+        findings.rule(PlanRule::ReplacementUnderWay).refuse(
+            Problem::observed(why)
+                .expected("a restore is undone only if every member can get its previous data back")
+                .fix(fix!("finish it with ", note.invocation())),
+        );
+    }
+    safe_start::check_disks_mounted(&survey, &note, &mut findings);
+    survey.members.iter().for_each(|member| safe_start::check_force_new_cluster(member, &mut findings));
+    findings.stop_if_refused()?;
+    if may_have_served(&survey) {
+        let text = "what clients have written to the restored data is lost. That data is moved aside, and not deleted";
+        findings.rule(PlanRule::WritesLost).warn(text);
+    }
+    let clients = vec!["the cluster is unavailable until the members have started again".to_owned()];
+    let mut plan = assemble(input, &survey, &note.to, &note.from, findings, steps(input, &note), clients);
+    plan.undoes_restore = true;
+    Ok(Rollback::Plan(Box::new(plan)))
+}
+
+/// The marker comes from a host, so its paths are used only if they match the observed ones.
+fn obstacle(input: &Input<'_>, member: &SurveyedMember<'_>, note: &Replacement) -> Option<String> {
+    let name = &member.view.name;
+    let (Some(facts), Some(host), Some(planned)) = (member.facts(), member.host(), note.members.get(name)) else {
+        return Some(format!("{name} cannot be observed, or the marker file does not list it"));
+    };
+    let is_own_binary = |binary: &BinaryChange| {
+        binary.path == facts.binary.path && is_below(&binary.kept, &input.cluster.runtime.store())
+    };
+    let mut edits = planned.settings.iter().flat_map(|change| &change.files);
+    let has_own_files = edits.all(|edit| facts.files.iter().any(|file| file.path == edit.path));
+    if planned.data_dir != facts.data_dir.path || !planned.binary.iter().all(is_own_binary) || !has_own_files {
+        return Some(format!("the marker file has other paths than {name}"));
+    }
+    let wal_mount = host.vitals.profile.mount_point(WAL_DIR);
+    let is_wal_a_mount = wal_mount.is_some() && wal_mount == planned.wal_dir.as_deref();
+    is_wal_a_mount.then(|| format!("the WAL directory of {name} is a mount point"))
+}
+
+fn steps(input: &Input<'_>, note: &Replacement) -> Vec<Step> {
+    let rollout = &input.cluster.rollout;
+    let members: Vec<MemberName> = note.members.keys().cloned().collect();
+    let stop = Action::StopAll { members: members.clone(), timeout: rollout.stop_timeout };
+    let why = "no member may serve the restored data while others serve the previous data";
+    let mut steps = vec![Step::new(stop, why).undo(Undo::StopAgain)];
+    for (name, member) in &note.members {
+        let revert = ReplaceAction {
+            member: name.clone(),
+            id: note.id.clone(),
+            from: note.to.clone(),
+            to: note.from.clone(),
+            replacement: reversed(member),
+        };
+        let why = "the restore has only moved the previous data aside";
+        steps.push(Step::new(Action::ReplaceData(Box::new(revert)), why).undo(Undo::MoveBack));
+    }
+    let end = Action::EndReplacement { gives_up: note.id.clone(), members: note.members.clone() };
+    steps.push(Step::new(end, "every member is as it was before the restore"));
+    let within = rollout.ready_timeout;
+    let start = Step::new(Action::StartTogether { members }, "the members need each other for quorum");
+    steps.push(start.takes(estimate::START).after(vec![Gate::AllServe { within }, Gate::OneLeader { within }]));
+    steps
+}
+
+fn reversed(member: &MemberReplacement) -> MemberReplacement {
+    let binary = member.binary.as_ref().and_then(|binary| {
+        Some(BinaryChange {
+            path: binary.path.clone(),
+            old_sha256: Some(binary.new_sha256),
+            new_sha256: binary.old_sha256?,
+            staged: binary.kept.clone(),
+            kept: binary.staged.clone(),
+        })
+    });
+    MemberReplacement { binary, settings: member.settings.as_ref().map(|change| change.reversed()), ..member.clone() }
+}

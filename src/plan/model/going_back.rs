@@ -1,0 +1,145 @@
+//! What each way back takes back in time, and what it leaves as it is today.
+//!
+//! The rule behind the table: only what etcd keeps in its data goes back with the data. How the members are reached and whom they
+//! trust never does, because today's clients depend on it, and a retired CA or a plain port must not return.
+
+use super::{Action, Plan, PlanKind, Work};
+
+/// A way to return a cluster to an earlier version or to earlier data.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum WayBack {
+    /// The old binaries are swapped back, before the cluster version has risen.
+    Rollback,
+    Downgrade,
+    Points,
+    Restore,
+    Recovery,
+    Rebuild,
+}
+
+/// Something that a cluster has, and that may have changed since the moment to go back to.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum ClusterPart {
+    Data,
+    Revisions,
+    Members,
+    Addresses,
+    Certificates,
+    Users,
+    Options,
+    Paths,
+    Tools,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Fate {
+    GoesBack,
+    /// The revision is raised above any that a client has seen.
+    Bumped,
+    AsDeclared,
+    Stays,
+}
+
+impl WayBack {
+    #[cfg(test)]
+    pub const ALL: [Self; 6] =
+        [Self::Rollback, Self::Downgrade, Self::Points, Self::Restore, Self::Recovery, Self::Rebuild];
+
+    pub fn rewinds_data(self) -> bool {
+        match self {
+            Self::Rollback | Self::Downgrade => false,
+            Self::Points | Self::Restore | Self::Recovery | Self::Rebuild => true,
+        }
+    }
+
+    /// Returns the most that can happen to a part. [`Plan::fate_of`] knows what a plan really does.
+    pub fn fate_of(self, part: ClusterPart) -> Fate {
+        use ClusterPart::{Addresses, Certificates, Data, Members, Options, Paths, Revisions, Tools, Users};
+        match (part, self) {
+            (Data | Revisions | Users, _) if self.rewinds_data() => Fate::GoesBack,
+            (Data | Revisions | Users, _) => Fate::Stays,
+            (Members | Addresses | Certificates | Options, Self::Rebuild) => Fate::AsDeclared,
+            (Members, Self::Restore | Self::Recovery) => Fate::AsDeclared,
+            // Rollback points have the member list, so they are refused if it has changed.
+            (Members | Addresses | Certificates | Paths, _) => Fate::Stays,
+            (Options | Tools, Self::Recovery | Self::Rebuild) => Fate::Stays,
+            // Only as far as they have changed with the version.
+            (Options | Tools, Self::Rollback | Self::Downgrade | Self::Points | Self::Restore) => Fate::GoesBack,
+        }
+    }
+}
+
+impl ClusterPart {
+    pub const ALL: [Self; 9] = [
+        Self::Data,
+        Self::Revisions,
+        Self::Members,
+        Self::Addresses,
+        Self::Certificates,
+        Self::Users,
+        Self::Options,
+        Self::Paths,
+        Self::Tools,
+    ];
+
+    /// Returns the part that an option of etcd sets.
+    pub fn of_option(name: &str) -> Self {
+        const TRUST: [&str; 9] =
+            ["cert", "ca-file", "key-file", "crl-file", "tls", "cipher", "auth-token", "cors", "host-"];
+        if name.ends_with("-urls") {
+            Self::Addresses
+        } else if matches!(name, "data-dir" | "wal-dir") {
+            Self::Paths
+        } else if TRUST.iter().any(|word| name.contains(word)) {
+            Self::Certificates
+        } else {
+            Self::Options
+        }
+    }
+}
+
+impl Plan {
+    /// Returns `None` for a plan that takes nothing back.
+    pub(crate) fn way_back(&self) -> Option<WayBack> {
+        let replaces_data = self.replacement().is_some();
+        match self.kind() {
+            _ if self.is_empty() || self.undoes_restore || self.removes_copy() => None,
+            PlanKind::Rollback if replaces_data => Some(WayBack::Points),
+            PlanKind::Rollback if self.members_changed() > 0 => Some(WayBack::Rollback),
+            PlanKind::Downgrade => Some(WayBack::Downgrade),
+            PlanKind::Restore => Some(WayBack::Restore),
+            PlanKind::Recover if self.moves_back().is_none() => Some(WayBack::Recovery),
+            PlanKind::Install => Some(WayBack::Rebuild),
+            _ => None,
+        }
+    }
+
+    /// Returns what this plan does to a part.
+    pub(crate) fn fate_of(&self, part: ClusterPart) -> Fate {
+        let Some(way) = self.way_back() else { return Fate::Stays };
+        let edits_options = |action: &Action| match action {
+            Action::Member(turn) => turn.settings.is_some(),
+            Action::ReplaceData(swap) => swap.replacement.settings.is_some(),
+            _ => false,
+        };
+        let replaces_tools = self.all_work().any(|work| matches!(work, Work::ReplaceTools(_)));
+        match (way.fate_of(part), part) {
+            (Fate::GoesBack, ClusterPart::Revisions) if self.revision_bump().is_some() => Fate::Bumped,
+            (Fate::GoesBack, ClusterPart::Users) if self.declared.auth.is_some() => Fate::AsDeclared,
+            (Fate::GoesBack, ClusterPart::Options) if !self.steps().any(|step| edits_options(&step.action)) => {
+                Fate::Stays
+            }
+            (Fate::GoesBack, ClusterPart::Tools) if !replaces_tools && !self.updates_tools_later() => Fate::Stays,
+            (fate, _) => fate,
+        }
+    }
+
+    fn updates_tools_later(&self) -> bool {
+        self.stages.contains(&super::StageSubject::Tools)
+    }
+
+    /// Returns the amount by which the plan raises the revision.
+    pub(crate) fn revision_bump(&self) -> Option<u64> {
+        self.replacement().and_then(|replacement| replacement.bump_revision).or(self.bump_without_marker)
+    }
+}

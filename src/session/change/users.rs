@@ -1,0 +1,55 @@
+//! Sets the declared users again, after a restore, a recovery or rollback points have brought back older ones.
+
+use super::frontend::{ApplyProgress, Completed, Frontend};
+use crate::execute::StopSignal;
+use crate::execute::event::Event;
+use crate::journal::Ending;
+use crate::plan::changes::going_back;
+use crate::plan::model::{ClusterPart, Fate, Plan, WayBack};
+use crate::session::base::context::{Events, Session};
+use crate::session::base::error::SessionError;
+use crate::session::planning::plan::Planned;
+use crate::spec::model::Toggle;
+use crate::units::quorate;
+
+impl Session {
+    /// The approval of `finished` covers this, because that plan has announced it.
+    pub(super) async fn set_declared_users<F: Frontend>(
+        &self,
+        finished: &Plan,
+        stop: StopSignal,
+        frontend: &F,
+    ) -> Result<Ending, F::Error> {
+        // A rebuild has no data until the restore that follows it.
+        if finished.fate_of(ClusterPart::Users) != Fate::AsDeclared || finished.way_back() == Some(WayBack::Rebuild) {
+            return Ok(Ending::Succeeded);
+        }
+        // The data is back in any case. Quorate's own password may have gone back with it.
+        let plan_or_warn = async |events: Events<'_>| {
+            Ok(self.plan_declared_users(events).await.unwrap_or_else(|_| {
+                let text = format!(
+                    "the users and roles are still those of the older data. {} says why, and sets the declared ones",
+                    quorate!("apply")
+                );
+                events(Event::Notice { text });
+                None
+            }))
+        };
+        let Some(Planned { plan, live }) = frontend.show_planning(plan_or_warn).await? else {
+            return Ok(Ending::Succeeded);
+        };
+        frontend.report(ApplyProgress::Planned(&plan));
+        self.run_plan(&plan, live, Completed::default(), stop, frontend).await
+    }
+
+    async fn plan_declared_users(&self, events: Events<'_>) -> Result<Option<Planned>, SessionError> {
+        let mut live = self.observe(Toggle::Off).await?;
+        match self.decide(&mut live, events, going_back::declared_users).await {
+            Ok(Some(plan)) => Ok(Some(Planned { plan, live })),
+            no_plan => {
+                live.close().await;
+                no_plan.map(|_| None)
+            }
+        }
+    }
+}
