@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use crate::facts::inventory::UnitFacts;
-use crate::units::Sha256;
+use crate::units::{Sha256, Span};
 
 /// A unit's command, with variables not yet expanded.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -34,6 +34,12 @@ impl Properties {
 
     pub fn all(&self, name: &str) -> &[String] {
         self.0.get(name).map_or(&[], Vec::as_slice)
+    }
+
+    /// Only a unit that waits for its process to report that it is ready can time out.
+    pub(crate) fn start_timeout(&self) -> Option<Span> {
+        let timeout = microseconds(self.get("TimeoutStartUSec")).filter(|timeout| *timeout > 0)?;
+        (self.get("Type") == "notify").then(|| Span::from_millis(timeout / 1000))
     }
 
     pub fn facts(&self, sha256: Option<Sha256>) -> UnitFacts {
@@ -175,7 +181,7 @@ fn as_systemd_word(word: &str) -> String {
 }
 
 /// Parses a duration such as `1min 30s` into microseconds. Returns `None` for `infinity` and for invalid text.
-pub(crate) fn microseconds(text: &str) -> Option<u64> {
+fn microseconds(text: &str) -> Option<u64> {
     let mut total = 0u64;
     for part in text.split_whitespace() {
         let digits = part.bytes().take_while(u8::is_ascii_digit).count();

@@ -56,6 +56,7 @@ pub fn host_facts(output: &ProbeOutput, setup: &Setup, declared: &Declared<'_>, 
             .as_ref()
             .is_some_and(|facts| output.data.get(&facts.data_dir.path).is_some_and(|data| data.is_hidden)),
         account: setup.account.as_ref().map(|account| account.user.clone()),
+        start_timeout: output.unit.as_ref().and_then(|unit| unit.properties.start_timeout()),
         peer_chain: certificates_in("peer-cert-file").unwrap_or_default(),
         pause: output.pause.clone(),
         moves: output.moves.clone(),

@@ -6,7 +6,7 @@ use super::CertificateFacts;
 use crate::facts::profile::Profile;
 use crate::knowledge::{OsError, Stall};
 use crate::pki::Certificate;
-use crate::units::{Bytes, MemberName};
+use crate::units::{Bytes, MemberName, Span};
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Vitals {
@@ -17,6 +17,8 @@ pub(crate) struct Vitals {
     pub stale_sources: Vec<String>,
     /// The account that the member's unit runs it as, if not root.
     pub account: Option<String>,
+    /// How long systemd waits for the member's unit to become ready, if not forever.
+    pub start_timeout: Option<Span>,
     /// The probing account cannot look into the data directory, which is then assumed to have its data.
     pub is_data_hidden: bool,
     /// The certificates in `peer-cert-file`.

@@ -63,7 +63,7 @@ report_variables() {
 report_unit() {
     command -v systemctl >/dev/null 2>&1 || return 0
     show=$(systemctl show --no-pager -p Id -p LoadState -p ActiveState -p SubState -p UnitFileState -p MainPID \
-        -p NeedDaemonReload -p Type -p Restart -p FragmentPath -p DropInPaths -p TimeoutStopUSec -p User \
+        -p NeedDaemonReload -p Type -p Restart -p FragmentPath -p DropInPaths -p TimeoutStartUSec -p TimeoutStopUSec -p User \
         -p ControlGroup -p Group -p SupplementaryGroups -p RequiredBy -p BoundBy -p ConsistsOf \
         -p RuntimeDirectory -p StateDirectory -p CacheDirectory -p LogsDirectory -p ConfigurationDirectory \
         -p WorkingDirectory -p ExecStart -p EnvironmentFiles -p Environment -- "$name" 2>/dev/null)
@@ -98,7 +98,7 @@ report_unit() {
                 ;;
             # Keep only these properties, because an environment value could span several lines.
             Id=* | LoadState=* | ActiveState=* | SubState=* | UnitFileState=* | MainPID=* | NeedDaemonReload=* | Type=* | Restart=* | \
-                FragmentPath=* | DropInPaths=* | TimeoutStopUSec=* | User=* | Group=* | SupplementaryGroups=* | WorkingDirectory=* | \
+                FragmentPath=* | DropInPaths=* | Timeout*USec=* | User=* | Group=* | SupplementaryGroups=* | WorkingDirectory=* | \
                 RuntimeDirectory=?* | StateDirectory=?* | CacheDirectory=?* | LogsDirectory=?* | ConfigurationDirectory=?* | \
                 ExecStart=* | EnvironmentFile*=*) unit_state=$unit_state$line$nl ;;
             *) continue ;;

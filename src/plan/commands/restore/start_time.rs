@@ -1,9 +1,7 @@
 //! Refuses a restore whose members systemd would kill while they load the restored data.
 
 use crate::facts::inventory::Inventory;
-use crate::facts::profile::Facet;
 use crate::facts::survey::{Survey, SurveyedMember};
-use crate::formats::systemd::microseconds;
 use crate::plan::base::findings::Findings;
 use crate::plan::model::Refusal;
 use crate::plan::rules::PlanRule;
@@ -31,10 +29,7 @@ pub(crate) fn check(inventory: &Inventory, size: Bytes, records: u64) -> Result<
     findings.stop_if_refused()
 }
 
-/// Only a unit that waits for etcd to report that it is ready can time out.
 fn start_timeout<'a>(member: &SurveyedMember<'a>) -> Option<(&'a str, Span)> {
     let host = member.host()?;
-    let unit = host.unit.as_ref().filter(|unit| unit.kind == "notify")?;
-    let timeout = microseconds(host.vitals.profile.get(Facet::Unit, "TimeoutStartUSec")?)?;
-    (timeout > 0).then(|| (unit.name.as_str(), Span::from_millis(timeout / 1000)))
+    Some((host.unit.as_ref()?.name.as_str(), host.vitals.start_timeout?))
 }
