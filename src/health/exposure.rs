@@ -191,7 +191,7 @@ fn applicable(flaw: &Flaw, survey: &Survey<'_>) -> Option<ApplicableFlaw> {
 }
 
 /// Returns `None` if the observation does not show it.
-fn is_met(condition: &FlawCondition, member: &SurveyedMember<'_>, survey: &Survey<'_>) -> Option<bool> {
+pub(crate) fn is_met(condition: &FlawCondition, member: &SurveyedMember<'_>, survey: &Survey<'_>) -> Option<bool> {
     let member_list = || survey.serving().next().map(|(_, etcd)| &etcd.members);
     let value_of = |name: &str| Some(member.facts()?.option(name)?.value.as_str());
     match condition {
@@ -203,6 +203,9 @@ fn is_met(condition: &FlawCondition, member: &SurveyedMember<'_>, survey: &Surve
             let entries = member_list().into_iter().flat_map(|list| list.iter());
             let advertised = entries.flat_map(|entry| entry.peer_urls.iter().chain(&entry.client_urls));
             Some(listening.chain(advertised.map(String::as_str)).any(|urls| urls.contains("https://")))
+        }
+        FlawCondition::DefaultCiphers => {
+            Some(is_met(&FlawCondition::Tls, member, survey)? && value_of("cipher-suites").is_none_or(str::is_empty))
         }
         FlawCondition::Options(names) => {
             let is_set = |name: &String| value_of(name).is_some_and(|value| !value.is_empty());

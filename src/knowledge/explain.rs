@@ -82,6 +82,7 @@ fn entries(knowledge: &Knowledge) -> impl Iterator<Item = Entry<'_>> {
     rung_facts
         .chain(defects.map(|x| (FactKind::Defect, &x.fact, Some(&x.versions))))
         .chain(knowledge.flaws.iter().map(|flaw| (FactKind::Defect, &flaw.fact, Some(&flaw.versions))))
+        .chain(knowledge.client_changes.iter().map(|x| (FactKind::Change, &x.fact, Some(&x.versions))))
         .chain(knowledge.features.iter().map(|x| (FactKind::Feature, &x.fact, Some(&x.versions))))
         .chain(knowledge.config_rules.iter().map(|x| (FactKind::ConfigRule, &x.fact, Some(&x.versions))))
         .chain(knowledge.logs.iter().map(|x| (FactKind::LogPattern, &x.fact, Some(&x.versions))))

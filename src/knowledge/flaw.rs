@@ -26,7 +26,7 @@ pub(crate) enum FlawKind {
     DataLoss,
 }
 
-/// What a cluster needs for a flaw to matter.
+/// What a cluster needs for a flaw, or a change for its clients, to matter.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub(crate) enum FlawCondition {
@@ -35,6 +35,8 @@ pub(crate) enum FlawCondition {
     Auth,
     /// The member serves TLS to clients or peers.
     Tls,
+    /// It serves TLS without `cipher-suites`.
+    DefaultCiphers,
     OneMember,
     /// The member has all of these options.
     Options(Vec<String>),

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::Knowledge;
 use super::backup::BackupRule;
 use super::block::{File, Reader};
+use super::client_change::ClientChange;
 use super::config::ConfigRule;
 use super::error::{KnowledgeError, Problem};
 use super::fact::Fact;
@@ -26,6 +27,7 @@ use crate::units::Minor;
 struct Draft {
     lines: Vec<Line>,
     flaws: Vec<Flaw>,
+    client_changes: Vec<ClientChange>,
     rungs: Vec<Rung>,
     every_rung: Parts,
     flags: Vec<Flag>,
@@ -84,6 +86,9 @@ impl Draft {
                 let flaw = Flaw::read(reader, flaw_kind)?;
                 facts.push(flaw.fact.clone());
                 self.flaws.push(flaw);
+            }
+            "client_change" => {
+                self.client_changes.push(read_with(ClientChange::read, reader, &mut facts, |x| one(&x.fact))?);
             }
             "rung" => self.rungs.push(read_with(Rung::read, reader, &mut facts, rung_facts)?),
             "every_rung" => {
@@ -205,9 +210,11 @@ impl Draft {
             let location = format!("config_rule \"{}\"", rule.fact.name);
             named.extend(rule.referenced_options().into_iter().map(|option| (location.clone(), option)));
         }
-        for flaw in &self.flaws {
-            if let FlawCondition::Options(options) = &flaw.condition {
-                named.extend(options.iter().map(|option| (flaw.fact.name.clone(), option.as_str())));
+        let of_flaws = self.flaws.iter().map(|flaw| (&flaw.fact, &flaw.condition));
+        let of_changes = self.client_changes.iter().map(|change| (&change.fact, &change.condition));
+        for (fact, condition) in of_flaws.chain(of_changes) {
+            if let FlawCondition::Options(options) = condition {
+                named.extend(options.iter().map(|option| (fact.name.clone(), option.as_str())));
             }
         }
         let downgrade_requirements =
@@ -241,6 +248,7 @@ impl Draft {
         }
         ranges.extend(self.features.iter().map(|x| (x.fact.name.clone(), x.versions.clone())));
         ranges.extend(self.config_rules.iter().map(|x| (x.fact.name.clone(), x.versions.clone())));
+        ranges.extend(self.client_changes.iter().map(|x| (x.fact.name.clone(), x.versions.clone())));
         ranges.extend(self.logs.iter().map(|x| (x.fact.name.clone(), x.versions.clone())));
         ranges.extend(self.backups.iter().map(|x| (x.fact.name.clone(), x.versions.clone())));
         for rule in &self.restores {
@@ -296,6 +304,7 @@ impl Draft {
             timing: Timing { version_checks: self.version_checks, stop, settle: self.settles },
             lines: self.lines,
             flaws: self.flaws,
+            client_changes: self.client_changes,
             rungs: self.rungs,
             flags: self.flags,
             features: self.features,

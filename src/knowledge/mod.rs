@@ -10,6 +10,7 @@
 
 mod backup;
 mod block;
+mod client_change;
 mod compat;
 mod config;
 mod error;
@@ -38,6 +39,7 @@ mod tests;
 use std::path::Path;
 
 pub use backup::{BackupMeans, BackupRule, KeySpace};
+pub(crate) use client_change::ClientChange;
 pub use compat::*;
 pub use config::{ConfigRule, ConfigRuleKind, Effect, LooksAt, YamlType};
 pub use error::{KnowledgeError, Problem};
@@ -70,6 +72,7 @@ pub struct Knowledge {
     minors: Vec<Minor>,
     lines: Vec<Line>,
     flaws: Vec<Flaw>,
+    client_changes: Vec<ClientChange>,
     rungs: Vec<Rung>,
     flags: Vec<Flag>,
     features: Vec<FeatureFact>,

@@ -860,6 +860,10 @@ catalogue! {
         "systemd gives each member enough time to load the restored data.",
         "It would otherwise kill the members at every start, after their data has been replaced.",
         ["Set TimeoutStartSec=0 in the member's unit."];
+    ClientsComeThrough: "clients-come-through", plan Check,
+        "A plan names each change of its releases that can lock out a client.",
+        "The health gates pass while a client is locked out, and even a patch release can do that.",
+        ["Read about each change with ", quorate!("explain", "NAME"), ", and update the clients that it concerns first."];
     GatewayClients: "gateway-clients", plan Check,
         "With authentication and client-cert-auth, etcd's JSON gateway rejects a certificate that has a common name.",
         "Clients that use it, such as Patroni and APISIX, are locked out even with the right password.",

@@ -75,3 +75,19 @@ fn a_start_that_may_fail_is_refused_if_a_script_would_then_delete_the_data() {
     assert!(!planned(scripted(healthy("3.5.37").to("3.6.18"), false)).is_empty());
     assert!(!planned(scripted(healthy("3.5.33").to("3.5.37"), true)).is_empty());
 }
+
+#[test]
+fn a_patch_that_can_lock_out_clients_is_announced_where_it_applies() {
+    let warned = |situation: Situation| Vec::from_iter(planned(situation).warnings.into_iter().map(|note| note.rule));
+    let with_auth = |running, enabled| healthy(running).to("3.5.33").every_etcd(|etcd| etcd.auth_enabled = enabled);
+    let login = "login-for-members-and-leases".to_owned();
+    assert!(warned(with_auth("3.5.16", Some(true))).contains(&login));
+    assert!(!warned(with_auth("3.5.16", Some(false))).contains(&login));
+    assert!(!warned(with_auth("3.5.30", Some(true))).contains(&login));
+
+    let with_tls = || with_auth("3.5.16", Some(false)).option("m3", "listen-client-urls", "https://10.0.0.13:2379");
+    let triple_des = "no-3des".to_owned();
+    assert!(warned(with_tls()).contains(&triple_des));
+    assert!(!warned(with_tls()).contains(&"no-rsa-key-exchange".to_owned()));
+    assert!(!warned(with_tls().option("m3", "cipher-suites", "TLS_AES_128_GCM_SHA256")).contains(&triple_des));
+}

@@ -1,12 +1,13 @@
 //! What a plan says about the release that it ends on.
 
 use crate::facts::inventory::Inventory;
-use crate::facts::survey::Survey;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::health::exposure;
-use crate::knowledge::{Knowledge, ReleaseStatus};
+use crate::knowledge::{ClientChange, Knowledge, ReleaseStatus};
 use crate::plan::model::{Action, Note, Plan, Step};
 use crate::plan::rules::PlanRule;
 use crate::spec::listed;
+use crate::units::Version;
 
 pub(in crate::plan) fn about_release(plan: &Plan, inventory: &Inventory, knowledge: &Knowledge) -> Vec<Note> {
     let goal = plan.goal();
@@ -22,5 +23,44 @@ pub(in crate::plan) fn about_release(plan: &Plan, inventory: &Inventory, knowled
         let names = listed(fixed.iter().map(|flaw| flaw.name.as_str()));
         notes.push(Note::new(PlanRule::ReleaseExposure, format!("{goal} fixes {names}")));
     }
+    let mut general = client_changes(plan, inventory, knowledge);
+    general.retain(|change| change.is_general);
+    if !general.is_empty() {
+        let names = listed(general.iter().map(|change| change.fact.name.as_str()));
+        notes.push(Note::new(PlanRule::ClientsComeThrough, format!("{goal} is stricter with clients: {names}")));
+    }
     notes
+}
+
+/// Warns of the changes that can lock out the clients of this cluster.
+pub(in crate::plan) fn client_warnings(plan: &Plan, inventory: &Inventory, knowledge: &Knowledge) -> Vec<Note> {
+    let warning = |ClientChange { fact, .. }: &ClientChange| Note {
+        rule: fact.name.clone(),
+        member: None,
+        text: format!(
+            "etcd {} can lock out clients. {} {}",
+            plan.goal(),
+            fact.what,
+            fact.fix.as_deref().unwrap_or_default().trim_end_matches('.')
+        ),
+        source: None,
+    };
+    let changes = client_changes(plan, inventory, knowledge);
+    changes.into_iter().filter(|change| !change.is_general).map(warning).collect()
+}
+
+/// Returns the changes that a member gets from the plan, unless their condition is known not to be met.
+fn client_changes<'k>(plan: &Plan, inventory: &Inventory, knowledge: &'k Knowledge) -> Vec<&'k ClientChange> {
+    let survey = Survey::from_inventory(inventory);
+    let changes_version = |step: &Step| matches!(&step.action, Action::Member(turn) if turn.from != turn.to);
+    if !plan.steps_of_all_stages().any(changes_version) {
+        return Vec::new();
+    }
+    let is_new_to = |member: &SurveyedMember<'_>, change: &ClientChange| {
+        let is_before = |version: &Version| !change.versions.contains(version);
+        exposure::version_of(member).is_some_and(is_before)
+            && exposure::is_met(&change.condition, member, &survey) != Some(false)
+    };
+    let at_goal = knowledge.client_changes().iter().filter(|change| change.versions.contains(plan.goal()));
+    at_goal.filter(|change| survey.members.iter().any(|member| is_new_to(member, change))).collect()
 }

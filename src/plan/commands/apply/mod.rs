@@ -78,6 +78,8 @@ pub(in crate::plan) fn plan_and_project(
     keep_last_of(PlanRule::EtcdctlStays, &mut plan.warnings);
     let present = input.inventory.without_absent(input.cluster);
     plan.notes = versions::notes::about_release(&plan, &present, input.knowledge);
+    let for_clients = versions::notes::client_warnings(&plan, &present, input.knowledge);
+    plan.warnings.extend(for_clients);
     plan.warnings.extend(urls::notes(&Input { inventory: &present, ..*input }));
     plan.warnings.extend(request.certificates.into_iter().flat_map(certificates::expiring_authorities));
     for name in replaced {
