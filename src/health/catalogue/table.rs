@@ -864,6 +864,10 @@ catalogue! {
         "A plan names each change of its releases that can lock out a client.",
         "The health gates pass while a client is locked out, and even a patch release can do that.",
         ["Read about each change with ", quorate!("explain", "NAME"), ", and update the clients that it concerns first."];
+    FileManaged: "file-managed", plan Check,
+        "A warning that a file which the run edits has the header of Ansible, Chef, Puppet or Salt.",
+        "That tool writes the old content back at its next run, and the member may not start with it.",
+        "Make the same change in that tool, and keep it from running until then.";
     GatewayClients: "gateway-clients", plan Check,
         "With authentication and client-cert-auth, etcd's JSON gateway rejects a certificate that has a common name.",
         "Clients that use it, such as Patroni and APISIX, are locked out even with the right password.",

@@ -10,7 +10,7 @@ use crate::health::identity::checks::{fork, other_name};
 use crate::health::raft_voters;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
-use crate::plan::base::{basis, estimate};
+use crate::plan::base::{basis, estimate, managed_files};
 use crate::plan::model::{
     Action, CheckOutcome, Foreseen, Note, PLAN_FORMAT, Plan, PlanKind, ReleasePin, Rung, Step, StepId, Summary,
 };
@@ -71,6 +71,7 @@ impl Draft {
         let serving = || survey.serving_in_cluster().map(|(_, etcd)| etcd);
         let db_size = serving().filter_map(|etcd| etcd.db_size).max();
         warnings.extend(db_size.and_then(|size| cost_of_comparisons(&rungs, size)));
+        warnings.extend(managed_files::warnings(rungs.iter().flat_map(|rung| &rung.steps), survey));
         let corrected_at_start = corrected_at_start(&rungs, survey);
         warnings.extend(corrected_at_start.iter().map(correction_warning));
         let inaccessible = survey.members.iter().filter(|member| member.is_running_unseen());
