@@ -17,14 +17,15 @@ pub(super) fn check(
         // The refusals would only repeat those findings.
         _ if judge.has_critical_finding() => Err(NotMade::not_applicable("the cluster has to be repaired first")),
         Err(why) => Err(why.clone()),
-        Ok(RestoreOutlook { in_place, on_empty_hosts }) if input.cluster.backup.include_keys => {
+        Ok(RestoreOutlook { in_place, on_empty_hosts, .. }) if input.cluster.backup.include_keys => {
             Ok([in_place.clone(), on_empty_hosts.clone()].concat())
         }
-        Ok(RestoreOutlook { in_place, on_empty_hosts }) => {
+        Ok(RestoreOutlook { in_place, on_empty_hosts, .. }) => {
             advice.clone_from(on_empty_hosts);
             Ok(in_place.clone())
         }
     };
+    advice.extend(outlook.iter().flat_map(|outlook| outlook.kept_elsewhere.clone()));
     if is_checked {
         judge.record(Check::RestorePossible, None, judged);
     } else {

@@ -258,10 +258,8 @@ async fn write_setup(
 ) -> Result<Option<SetupFiles>, BackupError> {
     let snapshot = dir.join(SNAPSHOT);
     let kubernetes = SnapshotDb::read(&snapshot, SnapshotDb::has_kubernetes_keys).await.unwrap_or(false);
-    // k3s and RKE2 start etcd themselves, so the snapshot of any other member need not be searched.
-    let may_need_token = kubernetes && !setup.values().any(|member| member.has_service_definition());
     let needs_server_token =
-        may_need_token && SnapshotDb::read(&snapshot, SnapshotDb::has_bootstrap_key).await.unwrap_or(false);
+        kubernetes && SnapshotDb::read(&snapshot, SnapshotDb::has_bootstrap_key).await.unwrap_or(false);
     if setup.is_empty() && !needs_server_token {
         return Ok(None);
     }

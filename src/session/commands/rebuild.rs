@@ -186,8 +186,8 @@ impl Session {
         let repository = Repository::of(&self.cluster.backup);
         let backup = repository.read_one(&newest.id).map_err(|error| NotMade::unknown(error.to_string()))?;
         let recorded = self.public_setup(&backup).map_err(|error| NotMade::unknown(error.to_string()))?;
+        let needs_token = backup.manifest.setup.as_ref().is_some_and(|setup| setup.needs_server_token);
         if !self.cluster.runtime.has_hosts() {
-            let needs_token = backup.manifest.setup.as_ref().is_some_and(|setup| setup.needs_server_token);
             if !needs_token && !self.cluster.backup.include_keys {
                 return Err(NotMade::not_applicable("another tool restores this cluster"));
             }
@@ -210,6 +210,9 @@ impl Session {
             packed: &|_| false,
         };
         let mut outlook = outlook::of(&from, &recorded, OffsetDateTime::now_utc());
+        if needs_token && !recorded.values().any(|member| member.has_server_token()) {
+            outlook.kept_elsewhere.push(outlook::token_of_clients());
+        }
         // A backup has the ID of its run, and the one of that very run was taken before its changes.
         let unrecorded = self.baseline().and_then(|baseline| baseline.setup_changed_by).filter(|run| *run >= newest.id);
         if run_on_hosts(inventory).is_none() {

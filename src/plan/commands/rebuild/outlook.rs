@@ -15,6 +15,8 @@ use crate::units::{Fix, Problem, fix, quorate};
 pub(crate) struct RestoreOutlook {
     pub in_place: Vec<Problem>,
     pub on_empty_hosts: Vec<Problem>,
+    /// What the clients need besides the backup. No backup can include it, so it is only advice.
+    pub kept_elsewhere: Vec<Problem>,
 }
 
 /// Plans both restores without their releases, so that nothing is downloaded.
@@ -34,6 +36,7 @@ pub(crate) fn of(from: &RestoreInput<'_>, recorded: &ClusterSetup, now: OffsetDa
     RestoreOutlook {
         in_place: in_place.collect(),
         on_empty_hosts: gaps.map(|gap| gap.expected(format!("{expected} on empty hosts"))).collect(),
+        kept_elsewhere: Vec::new(),
     }
 }
 
@@ -52,9 +55,17 @@ pub(crate) fn of_external(cluster: &Cluster, recorded: &ClusterSetup, needs_serv
     }
     let expected = "the newest backup can be restored on empty hosts";
     RestoreOutlook {
-        in_place: Vec::new(),
         on_empty_hosts: gaps.into_iter().map(|gap| gap.expected(expected)).collect(),
+        ..RestoreOutlook::default()
     }
+}
+
+/// For k3s on an external etcd, whose servers are other hosts.
+pub(crate) fn token_of_clients() -> Problem {
+    let observed = "the newest backup lacks the server token of k3s, without which new servers cannot use its data";
+    Problem::new("k3s can be rebuilt on the newest backup", observed)
+        .about("token")
+        .fix("keep a copy of /var/lib/rancher/k3s/server/token from one of its servers")
 }
 
 pub(crate) fn outdated_record(run: &str) -> Problem {
