@@ -131,6 +131,13 @@ impl Knowledge {
         next.flat_map(|rung| &rung.hazards).any(|hazard| matches!(hazard.hazard, HazardKind::V2EntriesInWal { .. }))
     }
 
+    /// Whether a rung between these versions begins to read the members from a database that may have them wrong.
+    pub(crate) fn path_trusts_stored_members(&self, from: Minor, to: Minor) -> bool {
+        let rungs = self.rungs.iter().filter(|rung| rung.from >= from && rung.to <= to);
+        let mut hazards = rungs.flat_map(|rung| &rung.hazards);
+        hazards.any(|hazard| matches!(hazard.hazard, HazardKind::MembershipStoresDiffer { .. }))
+    }
+
     /// Returns the rung that leads to this minor version, if etcd can downgrade a cluster that has completed it.
     pub fn rung_down_from(&self, minor: Minor) -> Option<&Rung> {
         let rung = self.rung(self.previous_minor(minor)?, minor)?;

@@ -20,6 +20,14 @@ pub(crate) async fn database_is_missing(host: &Host, site: &Site) -> Result<bool
     Ok(response.get("missing").is_some())
 }
 
+/// Returns `false` only if the database certainly lists no member as a learner.
+pub(crate) async fn may_list_learner(host: &Host, data_dir: &str) -> bool {
+    match run_script(host, scripts::FIND_LEARNER_RECORD, &[data_dir], FIND_DEADLINE).await {
+        Ok(response) => response.get("record").is_some(),
+        Err(_) => true,
+    }
+}
+
 /// Syncs the directory of the database file.
 pub(super) async fn sync_database_dir(host: &Host, site: &Site) -> Result<(), RuntimeError> {
     run_script(host, scripts::SYNC_DATABASE, &[&site.data_dir], super::COPY_DEADLINE).await.map(drop)

@@ -52,7 +52,7 @@ rung "3.5" "3.6" {
     cure    = { patch-first = { at_least = "3.5.32" } }
     what    = "Removed members reappear, or voters become learners, because the membership in the v3 database differs from that in the v2 store."
     why     = "3.5 stores the member list in both places but reads it only from the v2 store, so a difference is harmless until 3.6, which reads the database."
-    fix     = "Upgrade all members to 3.5.32 or later first. After the first 3.6 member has started, compare its member list with the previous one."
+    fix     = "Upgrade all members to 3.5.32 or later first. Members that still ran the old patch when another restarted keep its stale entry, so then run `etcdctl member update` for each member, with the same URLs. quorate does that if a database mentions a learner."
     sources = ["issue #19557", "issue #20793", "issue #20967", "issue #20995"]
   }
 

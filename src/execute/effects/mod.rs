@@ -26,6 +26,7 @@ pub(super) mod rollback_point;
 mod settings;
 mod staging;
 pub(super) mod stale_voters;
+mod stored_members;
 mod take_backup;
 mod tools;
 mod v2_keys;
@@ -229,6 +230,7 @@ impl<'a> Performer<'a> {
             Work::EditKubeadmConfig(changes) => {
                 self.world.host_work.ok_or(step.mismatch())?.update_kubeadm(changes).await
             }
+            Work::RewriteMemberList => stored_members::rewrite(self, step).await,
             Work::ReplaceTools(changes) => tools::replace(self, changes).await,
             Work::Compact(revision, within) => defrag::compact(self, step, revision, within).await,
             Work::Defragment(action) => match effect {

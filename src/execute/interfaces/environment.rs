@@ -186,6 +186,8 @@ pub(crate) trait HostWork: Send + Sync {
     async fn served_id(&self, member: &MemberName) -> Result<MemberId, ExecuteError>;
     /// Returns the new revision.
     async fn bump_revision(&self, turn: &Turn<'_>, order: &RevisionBump<'_>) -> Result<Revision, ExecuteError>;
+    /// Returns those of `among` that a snapshot of the member lists as learners.
+    async fn stored_learners(&self, turn: &Turn<'_>, among: &[MemberId]) -> Result<Vec<MemberId>, ExecuteError>;
     async fn update_kubeadm(&self, changes: &[KubeadmChange]) -> Performed;
     /// Returns why the step must not go on now.
     async fn find_objection(

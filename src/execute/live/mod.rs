@@ -15,6 +15,7 @@ pub mod probe;
 mod reboot;
 pub(super) mod setup;
 pub(crate) mod signing;
+mod stored_members;
 pub(crate) mod veto;
 pub mod world;
 
@@ -226,6 +227,10 @@ impl HostWork for World {
 
     async fn bump_revision(&self, turn: &Turn<'_>, order: &RevisionBump<'_>) -> Result<Revision, ExecuteError> {
         bump::bump(self, turn, order).await
+    }
+
+    async fn stored_learners(&self, turn: &Turn<'_>, among: &[MemberId]) -> Result<Vec<MemberId>, ExecuteError> {
+        stored_members::learners(self, turn, among).await
     }
 
     async fn update_kubeadm(&self, changes: &[KubeadmChange]) -> Performed {

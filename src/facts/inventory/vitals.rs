@@ -19,6 +19,8 @@ pub(crate) struct Vitals {
     pub account: Option<String>,
     /// How long systemd waits for the member's unit to become ready, if not forever.
     pub start_timeout: Option<Span>,
+    /// Its database may list a member as a learner. Only looked up before a version that reads the members from there.
+    pub may_list_learner: bool,
     /// The probing account cannot look into the data directory, which is then assumed to have its data.
     pub is_data_hidden: bool,
     /// The certificates in `peer-cert-file`.

@@ -22,6 +22,8 @@ pub(crate) enum Work<'a> {
     EditKubeadmConfig(&'a [KubeadmChange]),
     /// Return a stopped member to the data and the binary that it had before an unfinished restore.
     RevertData(&'a ReplaceAction),
+    /// Have every member store the member list again, and check the result in its snapshot.
+    RewriteMemberList,
     EndTurn(&'a MemberName, &'a [HookCall]),
     ReplaceTools(&'a [ToolChange]),
     Compact(Revision, Span),
@@ -90,6 +92,7 @@ impl Plan {
             Action::Stage { version, members, folder: dir, programs } => {
                 Work::Stage { version, members, dir, programs }
             }
+            Action::Preflight { .. } if action.rewrites_member_list() => Work::RewriteMemberList,
             Action::Preflight { version, members } => Work::Preflight(version, members),
             Action::Backup(action) => Work::Backup(action),
             Action::CompareData { moment } => Work::CompareData(*moment),
@@ -190,6 +193,14 @@ impl Action {
     /// The plan's `kubeadm_changes` have the details.
     pub(in crate::plan) fn edit_kubeadm_config() -> Self {
         Self::ReplaceTools { tools: Vec::new() }
+    }
+
+    pub(in crate::plan) fn rewrite_member_list(to: &Version) -> Self {
+        Self::Preflight { version: to.clone(), members: Vec::new() }
+    }
+
+    pub(crate) fn rewrites_member_list(&self) -> bool {
+        matches!(self, Self::Preflight { members, .. } if members.is_empty())
     }
 
     /// The journal records the calls under the name of `member`.

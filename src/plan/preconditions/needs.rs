@@ -86,6 +86,8 @@ pub(crate) enum Lookup {
     V2Entries,
     /// The v2 keys that the API does not list, which decide whether a backup includes the v2 store.
     HiddenV2Keys,
+    /// Whether a database may list a promoted member as a learner.
+    StoredLearners,
     /// The users and roles.
     Auth,
     KubeadmConfig,

@@ -22,7 +22,7 @@ use crate::plan::preconditions::preparation::{first_write, raft_snapshots, setti
 use crate::plan::steps::summary::clients;
 use crate::plan::steps::{backup, bring_up, defrag, readd, rolling, settle};
 use crate::spec::model::{Cluster, Toggle};
-use crate::units::{MemberName, RaftIndex, Sha256, Span, Version};
+use crate::units::{Bytes, MemberName, RaftIndex, Sha256, Span, Version};
 
 /// How close to the leader's raft index a restarted member must be before the next one is stopped. This is below the
 /// lag at which etcd sends a snapshot instead of entries, and above what a busy cluster advances between two polls.
@@ -54,6 +54,7 @@ pub fn steps(from: &StepInputs<'_>) -> Vec<Step> {
         preflight(from, &members, &mut steps);
         prepare(from, &to_change, &mut steps);
         first_write(from, &mut steps);
+        rewrite_member_list(from, &mut steps);
         take_raft_snapshots(from, &to_change, &mut steps);
         compare_if_enabled(Moment::BeforeFirstStop, from, &mut steps);
         backup(from, &mut steps);
@@ -152,6 +153,23 @@ fn first_write(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
     let why = format!("the v3 database may be behind the log, and {} would fail on such a database", from.path.to);
     let write = Action::FirstWrite(needed);
     steps.push(Step::new(write, why).before(cluster_gates(from)).after(cluster_gates(from)));
+}
+
+/// Adds the repair of the members' stored lists. It writes membership changes to the log, so it comes before the raft
+/// snapshots, and never while versions are mixed.
+fn rewrite_member_list(from: &StepInputs<'_>, steps: &mut Vec<Step>) {
+    let StepInputs { survey, knowledge, path, .. } = *from;
+    let is_suspect = |member: &SurveyedMember<'_>| member.host().is_some_and(|host| host.vitals.may_list_learner);
+    let is_mixed = survey.serving().any(|(_, etcd)| etcd.server_version.minor() == path.to.minor());
+    let is_read = knowledge.path_trusts_stored_members(path.live_minor(), path.to.minor());
+    if !is_read || is_mixed || !survey.members.iter().any(is_suspect) {
+        return;
+    }
+    let why = format!("a database may still list a promoted member as a learner, and {} would trust that", path.to);
+    let sizes = survey.serving().filter_map(|(_, etcd)| etcd.db_size);
+    let estimate = estimate::transfer(Bytes(sizes.map(|size| size.0).sum()));
+    let step = Step::new(Action::rewrite_member_list(&path.to), why);
+    steps.push(step.before(cluster_gates(from)).after(cluster_gates(from)).takes(estimate));
 }
 
 /// Adds the raft snapshot step. It is slow, so it comes after every step that may still refuse, and before the backup.

@@ -3,6 +3,7 @@
 pub(super) mod certificates;
 pub(super) mod holds;
 pub(super) mod images;
+mod learners;
 pub(super) mod needs;
 pub(super) mod packages;
 pub(super) mod plan;

@@ -1,6 +1,6 @@
 //! Calls a planner until it has what it needs.
 
-use super::{packages, releases};
+use super::{learners, packages, releases};
 use crate::erased::CollectMap as _;
 use crate::execute::ExecuteError;
 use crate::observe::{peer_names, v2_left, wal};
@@ -108,6 +108,7 @@ impl Session {
             Lookup::V2Content => v2_left::look_up(observation, &plain, (&nonce, timeout)).await,
             Lookup::Auth => crate::observe::auth::look_up(&self.cluster, observation).await,
             Lookup::KubeadmConfig => kubeadm::look_up(&mut observation.inventory, hosts).await,
+            Lookup::StoredLearners => learners::look_up(members, hosts).await,
             Lookup::V2Entries => {}
             Lookup::HiddenV2Keys => v2_left::look_up_hidden(observation, &plain, (&nonce, timeout)).await,
         }

@@ -280,6 +280,9 @@ pub fn effect<'a>(effect: &'a Effect, action: Option<&Action>) -> (Option<&'a Me
         Effect::DisarmNoSpace => (None, "disarm NOSPACE".to_owned()),
         Effect::Stage => (None, "stage the release on the hosts".to_owned()),
         Effect::Prepare => (None, "prepare the hosts while the members run".to_owned()),
+        Effect::Preflight if action.is_some_and(Action::rewrites_member_list) => {
+            (None, "store the member list again, and check each member's snapshot".to_owned())
+        }
         Effect::Preflight => (None, "check each member's options with the new binary".to_owned()),
         Effect::Backup => (None, "take and verify the backup".to_owned()),
         Effect::ReplaceTools => (None, "make the update".to_owned()),

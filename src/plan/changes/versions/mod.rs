@@ -37,11 +37,14 @@ pub(in crate::plan) fn decide(input: &Input<'_>, gathered: &Gathered) -> PlanRes
     let lowest = running().map(|version| version.minor()).min();
     let ends_v2_content = lowest.is_some_and(|lowest| knowledge.path_rejects_v2_content(lowest, &cluster.version));
     let replays_v2 = lowest.is_some_and(|lowest| knowledge.next_rung_rejects_v2_entries(lowest, &cluster.version));
+    let trusts_stored =
+        lowest.is_some_and(|lowest| knowledge.path_trusts_stored_members(lowest, cluster.version.minor()));
     let lookups = [
         (Lookup::PeerNames, running().any(|version| *version != cluster.version)),
         (Lookup::Packages, true),
         (Lookup::V2Content, ends_v2_content),
         (Lookup::V2Entries, replays_v2),
+        (Lookup::StoredLearners, trusts_stored),
     ];
     gathered.require(lookups.into_iter().filter(|(_, is_due)| *is_due).map(|(lookup, _)| Need::Lookup(lookup)))?;
 

@@ -324,7 +324,7 @@ fn check_hazard(
                 }
             }
         }
-        // A gate on every step freezes membership, and a separate requirement refuses old patch releases.
+        // A gate on every step freezes membership, a requirement refuses old patches, and a step rewrites the stored list.
         HazardKind::MembershipStoresDiffer { .. }
         | HazardKind::MemberAddedWhileMixed
         | HazardKind::LeasesExpireDifferently => {}

@@ -74,6 +74,15 @@ pub(super) fn first_write(write: &FirstWrite) -> Description {
     }
 }
 
+pub(super) fn rewrite_member_list() -> Description {
+    Description {
+        summary: "have every member store the member list again".to_owned(),
+        headline: "all members: store the member list again; no member changes or restarts".to_owned(),
+        details: vec![("proof", "no voter is a learner in any member's snapshot".to_owned())],
+        ..Description::titled("rewrite", "the member list")
+    }
+}
+
 pub(super) fn delete_v2_keys(through: &MemberName, keys: u64, others: &[String]) -> Description {
     let mut deleted = vec![count(usize::try_from(keys).unwrap_or(usize::MAX), "v2 key", "v2 keys")];
     deleted.extend_from_slice(others);

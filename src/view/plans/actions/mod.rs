@@ -90,6 +90,7 @@ pub(in crate::view) fn describe(plan: &Plan, action: &Action) -> Description {
 
         Work::Backup(action) => data::back_up(action),
         Work::CompareData(moment) => data::compare(moment),
+        Work::RewriteMemberList => data::rewrite_member_list(),
         Work::FirstWrite(write) => data::first_write(write),
         Work::DeleteV2Keys { through, keys, others, .. } => data::delete_v2_keys(through, keys, others),
         Work::TakeRaftSnapshots(snapshots) => data::take_raft_snapshots(plan, snapshots),
