@@ -9,10 +9,11 @@ use crate::drift::memory::format_duration;
 use crate::drift::{CertificateEnd, Check, Input, RunOutcome, baseline, runtimes};
 use crate::facts::inventory::CertificateFacts;
 use crate::facts::survey::{Survey, SurveyedMember};
-use crate::health::certificates::{describe, readable, valid};
+use crate::health::certificates::{at_next_start, describe, readable, valid};
 use crate::health::cluster::is_without_data;
 use crate::health::member::{self, NOT_RUNNING, facts, host};
 use crate::health::{Judged, NotMade, one};
+use crate::plan::preconditions::checks::next_options;
 use crate::units::{Problem, Sha256, Version};
 
 pub(super) const STARTED_BY_WRAPPER: &str =
@@ -47,9 +48,10 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>
         .and_then(|facts| require_usable_baseline(input).and_then(|()| baseline::options(input, member, facts)));
     record(Check::OptionsUnchanged, options);
     record(Check::DataDirAsDeclared, compared(Aspect::DataDir));
-    record(Check::NextStart, next_start(member));
+    record(Check::NextStart, next_start(input, member));
     record(Check::CertificateReadable, certificates(member, readable));
-    record(Check::CertificateValid, certificates(member, valid));
+    let with_peers = |own: Vec<Problem>| own.into_iter().chain(at_next_start(survey, member)).collect();
+    record(Check::CertificateValid, certificates(member, valid).map(with_peers));
     record(Check::CertificateLasts, certificates(member, |certificate| expires_soon(input, certificate)));
 }
 
@@ -189,8 +191,11 @@ pub(super) fn require_usable_baseline(input: &Input<'_>) -> Result<(), NotMade> 
     }
 }
 
-fn next_start(member: &SurveyedMember<'_>) -> Judged {
+fn next_start(input: &Input<'_>, member: &SurveyedMember<'_>) -> Judged {
     let facts = facts(member)?;
+    if !next_options::refusals(input.cluster, member, input.knowledge).is_empty() {
+        return Err(NotMade::not_applicable("the member would not start with its new configuration"));
+    }
     if facts.started_by_other {
         return Err(NotMade::not_applicable(STARTED_BY_WRAPPER));
     }

@@ -354,7 +354,7 @@ pub(crate) fn find_with(input: &Input<'_>, extras: &Extras<'_>) -> Drift {
                 diff.judged(Aspect::Tools, Some(&member.view.name)),
             );
         }
-        blockers.report(&survey, member, &mut judge);
+        blockers.report(input, &survey, member, &mut judge);
     }
     let mut advice =
         extras.restore.as_ref().map(|outlook| restorable::check(input, outlook, &mut judge)).unwrap_or_default();

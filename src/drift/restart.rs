@@ -5,6 +5,7 @@ use crate::drift::{Check, Input, Outcome};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::health::{Judged, NotMade, member};
 use crate::plan::model::Refusal;
+use crate::plan::preconditions::checks::next_options;
 use crate::plan::restart_refusals;
 use crate::plan::rules::PlanRule;
 use crate::units::Problem;
@@ -32,7 +33,7 @@ impl RestartBlockers {
     }
 
     /// Call this after the member's other checks, so that no cause is reported twice.
-    pub fn report(&self, survey: &Survey<'_>, member: &SurveyedMember<'_>, judge: &mut Judge) {
+    pub fn report(&self, input: &Input<'_>, survey: &Survey<'_>, member: &SurveyedMember<'_>, judge: &mut Judge) {
         let is_stopped = matches!(member.status, MemberState::Stopped { .. });
         // A refusal that names no member is reported once, for the first stopped member or else the first member.
         let gets_unnamed = || {
@@ -41,11 +42,17 @@ impl RestartBlockers {
         };
         let mut by_check: Vec<(Check, Vec<&Refusal>)> =
             CRITICAL.into_iter().chain([Check::MemberRestartable]).map(|check| (check, Vec::new())).collect();
+        let rejected_options = next_options::refusals(input.cluster, member, input.knowledge);
+        let drift_check = |refusal: &Refusal| {
+            let prevents_start = refusal.is(PlanRule::NextStart)
+                || rejected_options.iter().any(|rejected| rejected.rule == refusal.rule && rejected.seen == refusal.seen);
+            if prevents_start { Some(Check::StartPermitted) } else { drift_check_of(refusal) }
+        };
         for refusal in &self.0 {
             if !refusal.member.as_ref().map_or_else(gets_unnamed, |name| *name == member.view.name) {
                 continue;
             }
-            match CRITICAL.iter().position(|check| Some(*check) == drift_check_of(refusal)) {
+            match CRITICAL.iter().position(|check| Some(*check) == drift_check(refusal)) {
                 Some(index) => by_check[index].1.push(refusal),
                 None if is_covered(refusal, is_stopped, judge) => {}
                 None => by_check[CRITICAL.len()].1.push(refusal),

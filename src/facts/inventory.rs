@@ -27,7 +27,7 @@ pub use member::{
     PackageManager, Permission, RestartFacts,
 };
 use serde::{Deserialize, Serialize};
-pub(crate) use vitals::{Dial, DialOutcome, Limit, RecentLog, Vitals};
+pub(crate) use vitals::{Dial, DialOutcome, Limit, PeerIdentity, RecentLog, Vitals};
 
 use crate::etcd::NO_TLS;
 pub use crate::etcd::{Alarm, HashKv, ListedMember};

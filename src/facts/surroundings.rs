@@ -8,7 +8,7 @@ pub(crate) struct Surroundings {
     pub runner_fault: Option<RunnerFault>,
     /// Directories with member data, beside or inside the member's empty one. The newest comes first.
     pub data_nearby: Vec<NearbyData>,
-    /// The variables and limits that the next start would get and the process lacks, each with its source. Only looked up for a plan.
+    /// The variables and limits that the next start would get and the process lacks, each with its source.
     pub inherited: Vec<String>,
     pub proxies: Proxies,
     pub next_proxies: Proxies,

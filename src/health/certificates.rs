@@ -4,6 +4,7 @@ use super::member_list;
 use crate::facts::inventory::CertificateFacts;
 use crate::facts::survey::{Survey, SurveyedMember};
 use crate::facts::urls::host_of;
+use crate::spec::listed;
 use crate::units::{MemberName, Problem};
 
 /// `/etc/etcd/peer.crt (peer-cert-file)`.
@@ -72,4 +73,22 @@ pub(crate) fn mismatch<'a>(survey: &Survey<'a>, member: &SurveyedMember<'a>) -> 
     }
     is_most(others().filter(|other| trusts(member, other) == Some(false)).count())
         .then_some(Mismatch::TrustsNoPeer { ca_file })
+}
+
+/// Finds why a running member would not get back to its peers with the files that it has now.
+pub(crate) fn at_next_start(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Option<Problem> {
+    const EXPECTED: &str = "a restarted member and its running peers accept each other's certificates";
+    let vitals = &member.host().filter(|_| member.etcd().is_some())?.vitals;
+    if let Some(identity) = vitals.renewed_identity.as_ref().filter(|_| !vitals.rejected_by.is_empty()) {
+        let peers = listed(vitals.rejected_by.iter().map(MemberName::as_str));
+        let observed =
+            format!("the CA that {peers} loaded at the start has not issued the new {}", identity.certificate);
+        let fix = "restart no single member. Put the previous CA and certificates back, and then rotate the CA in steps. \
+                   Or, if all hosts have the new CA, restart etcd on all of them at once, and give the clients new certificates";
+        return Some(Problem::new(EXPECTED, observed).about("peer-cert-file").fix(fix));
+    }
+    let Mismatch::TrustsNoPeer { ca_file } = mismatch(survey, member)? else { return None };
+    let observed = format!("no CA in {} has issued the certificates of its peers", ca_file.path);
+    let fix = format!("add the CA of the other members to {} before the member restarts", ca_file.path);
+    Some(Problem::new(EXPECTED, observed).about(&ca_file.option).fix(fix))
 }

@@ -82,6 +82,10 @@ pub(crate) fn spare_voters(survey: &Survey<'_>) -> Option<usize> {
     if !raft_voters::stale(survey).is_empty() {
         return Some(0);
     }
+    // Such a member does not come back, and no connection that breaks does.
+    if survey.members.iter().filter_map(|member| member.host()).any(|host| !host.vitals.rejected_by.is_empty()) {
+        return Some(0);
+    }
     let mut uncounted = links::at_fault(links::broken(survey));
     uncounted.extend(falling_short(survey).into_iter().map(|(member, _)| &member.view.name));
     // Without the leader's record, only a member's own read through the quorum shows that it replicates.

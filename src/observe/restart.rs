@@ -1,7 +1,8 @@
 //! Finds conditions that affect a member's restart and that no option shows. Pure functions of the probe's output.
 
-use crate::facts::inventory::{DataDirFacts, DeniedFile, Permission, RestartFacts};
-use crate::observe::member::Setup;
+use crate::facts::inventory::{DataDirFacts, DeniedFile, MemberFacts, PeerIdentity, Permission, RestartFacts};
+use crate::facts::peer_identity::shown_to_peers;
+use crate::observe::member::{CERTIFICATES, Setup};
 use crate::observe::probe_output::{ProbeOutput, Process};
 
 /// The start time is only accurate to two seconds, and a wrapper script may write the config file before it starts
@@ -26,6 +27,16 @@ pub fn facts(output: &ProbeOutput, setup: &Setup, config: Option<&str>, data: &D
         },
         denied: if is_root { Vec::new() } else { denied(output, setup, config) },
     }
+}
+
+/// Returns the files with which the member connects to its peers, if they are newer than its process.
+pub(super) fn renewed_identity(output: &ProbeOutput, setup: &Setup, facts: &MemberFacts) -> Option<PeerIdentity> {
+    let certificate = shown_to_peers(&facts.certificates).filter(|it| it.problem.is_none() && it.valid_now)?;
+    let started = output.processes.iter().find(|process| Some(process.pid) == setup.pid)?.started_at?;
+    let written = output.file("cert", &certificate.path)?.written_at?;
+    let (_, key_option) = CERTIFICATES.into_iter().find(|(option, _)| *option == certificate.option)?;
+    let key = setup.host_path(&facts.option(key_option)?.value);
+    (written >= started).then(|| PeerIdentity { certificate: certificate.path.clone(), key })
 }
 
 /// Returns an open data file outside the configured directories. It compares inodes, because links and mounts give a

@@ -38,6 +38,7 @@ mod member_runtime;
 mod move_back;
 mod package;
 mod peer_port;
+pub(crate) mod peer_trial;
 mod process;
 mod raft_snapshot;
 mod readd;

@@ -25,6 +25,12 @@ pub(crate) struct Vitals {
     pub is_data_hidden: bool,
     /// The certificates in `peer-cert-file`.
     pub peer_chain: Vec<Certificate>,
+    /// Set if the certificate that it shows to its peers was written after its process started.
+    pub renewed_identity: Option<PeerIdentity>,
+    /// The members whose processes reject that certificate. They have loaded another CA.
+    pub rejected_by: Vec<MemberName>,
+    /// The peer URLs that the proxy of its process does not reach.
+    pub cut_off_by_proxy: Vec<String>,
     /// The certificates in `peer-trusted-ca-file`.
     pub peer_authorities: Vec<Certificate>,
     /// Only looked up for a member that does not respond, as is `log`.
@@ -56,6 +62,13 @@ pub(crate) struct Vitals {
     pub surroundings: crate::facts::surroundings::Surroundings,
     /// The CA, certificate and key of an etcd that is not the member, by their names in the `client` block.
     pub tls_files_of_process: Vec<(&'static str, String)>,
+}
+
+/// Paths on the host.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct PeerIdentity {
+    pub certificate: String,
+    pub key: String,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -335,14 +335,14 @@ catalogue! {
         "If its unit, environment, arguments or config file changed after it started, the upgrade's restart would \
          apply that change too. So would a variable or a limit that it inherits from its host. A new proxy between the \
          members is refused.",
-        "Restart the member first, revert the change, or confirm that it is intended.";
+        ["Revert the change or, if it is intended, run ", quorate!("restart"), ", which checks that the members would come back."];
     CertificateReadable: "certificate-readable", plan Check, drift Critical Unhealthy,
         "A member's account must be able to read its certificates and keys, and each key must match its certificate.",
         "etcd reads them at startup, so a running member would fail to restart.",
         "Fix the files, their owner or their mode.";
     CertificateValid: "certificate-valid", plan Check, drift Critical Unhealthy, symptom Certificate,
-        "A member's certificates must be currently valid.",
-        "Its peers would reject the member after a restart.",
+        "A member's certificates must be currently valid, and fit the CA that its running peers have loaded.",
+        "Its peers would reject the member after a restart. etcd reads its CA only at the start.",
         "Renew the certificates first.";
     CertificateLasts: "certificate-lasts", drift Warning Undeclared,
         "A member's certificates remain valid for longer than `certificates` in the `drift` block requires.",
@@ -364,10 +364,10 @@ catalogue! {
          start.",
         "Revert the option. To move the data, then change data_dir or wal-dir in the spec.";
     StartPermitted: "start-permitted", plan Check, drift Critical Unhealthy,
-        "A member's account must be able to execute its binary and read its config file.",
-        "Both are needed only at startup, so a running member would fail to restart on either the old or the new \
-         binary.",
-        "Fix the owner or mode of the file, or of a parent directory.";
+        "A member's account must be able to execute its binary and read its config file. For `drift`, that binary must also \
+         accept the options of the next start, and no proxy may cut the member off from its peers.",
+        "These count only at startup, so a running member would fail to come back from a restart.",
+        "Fix the owner or mode of the file, or of a parent directory. Otherwise revert the option or the variable.";
     MemberRestartable: "member-restartable", drift Warning Undeclared,
         "The member passes every other check that `plan` makes before it restarts a member.",
         "Otherwise the problem shows only when an upgrade is refused, or when the member does not come back from a reboot.",

@@ -13,9 +13,10 @@ pub(super) fn explain(input: &DiagnosisInput<'_>, survey: &Survey<'_>, cause: &m
         return;
     }
     let members: Vec<&SurveyedMember<'_>> = cause.members.iter().filter_map(|name| survey.member(name)).collect();
-    let diverted: Vec<&MemberName> =
-        members.iter().filter(|member| uses_proxy(input, member)).map(|member| &member.view.name).collect();
-    if !diverted.is_empty() {
+    if members.iter().any(|member| uses_proxy(input, member)) {
+        // One that does not respond, or that the others still reach, has the same fault.
+        let diverted = survey.members.iter().filter(|member| uses_proxy(input, member));
+        let diverted: Vec<&MemberName> = diverted.map(|member| &member.view.name).collect();
         let them = names(diverted.iter().copied());
         cause.evidence.insert(0, format!("{them}: HTTP_PROXY or HTTPS_PROXY diverts the connections to the peers"));
         let text =

@@ -76,6 +76,6 @@ report_inherited() {
             container) print_variables_of_docker "$pid" | report_new_variables "$pid" ;;
             *) continue ;;
         esac
-        report_surroundings "$pid"
+        [ -n "$brief" ] || report_surroundings "$pid"
     done
 }

@@ -176,7 +176,7 @@ main() {
         [ "$mode" != container ] || report_exited_processes
         [ -z "$silent" ] || report_silent
         [ -z "$elections" ] || report_elections
-        [ -n "$brief" ] || report_inherited
+        report_inherited
         # Starting a member for the first time requires knowing which ports are in use.
         [ -n "$running" ] || {
             report_listening

@@ -193,6 +193,7 @@ impl Session {
         observation.inventory.addresses = baseline.addresses();
         self.look_up_addresses(&mut observation.inventory, &hosts).await;
         Box::pin(links::complete(&self.cluster, &mut observation.inventory, &hosts, &peers, &options)).await;
+        Box::pin(super::peer_trials::look_up(&mut observation.inventory, &hosts)).await;
         Box::pin(progress::look_up(&mut observation)).await;
         Box::pin(super::tools::look_up(&self.cluster, &mut observation.inventory.members, &hosts)).await;
         let gathered = Gathered { controller_arch: Platform::of_controller().arch, ..Gathered::default() };

@@ -49,6 +49,11 @@ pub fn check(input: &Input<'_>, survey: &Survey<'_>, path: &Transition, findings
         };
         planner(&runtime).check_member(input, member, findings);
         certificates(member, findings);
+        if path.left.contains(&member.view.name)
+            && let Some(problem) = health::certificates::at_next_start(survey, member)
+        {
+            findings.rule(PlanRule::CertificateValid).member(member.view).refuse(problem);
+        }
     }
     if cluster.tools == ToolPolicy::Keep {
         warn_etcdctl_not_upgraded(cluster, survey, path, findings);

@@ -11,6 +11,7 @@ pub(crate) mod health;
 pub(crate) mod hosts;
 pub(crate) mod member_list;
 pub(crate) mod min_members;
+pub(crate) mod next_options;
 pub(crate) mod options;
 pub(crate) mod own_data;
 pub(crate) mod packages;

@@ -11,8 +11,8 @@ use crate::knowledge::{ConfigRule, ConfigRuleKind, Effect, FlagState, Knowledge,
 use crate::plan::base::findings::{Findings, names_with_verb};
 use crate::plan::base::transition;
 use crate::plan::base::transition::Transition;
-use crate::plan::preconditions::checks::config_keys;
 use crate::plan::preconditions::checks::declared::wrong_values;
+use crate::plan::preconditions::checks::{config_keys, next_options};
 use crate::plan::preconditions::preparation::settings;
 use crate::plan::preconditions::preparation::settings::option_turned_off;
 use crate::plan::rules::{FactRule, PlanRule};
@@ -41,8 +41,9 @@ pub fn check(
         }
         let first = findings.refusals.len();
         options += check(None, findings);
-        // Suggest a rewrite only for a refusal that it resolves. Without a new version no step would perform it.
-        let is_refused = findings.refusals.len() > first && path.from != path.to;
+        // Suggest a rewrite only for a refusal that it resolves, and if a step would perform it.
+        let has_step = path.from != path.to || !next_options::refusals(cluster, member, knowledge).is_empty();
+        let is_refused = findings.refusals.len() > first && has_step;
         let Some(rewritten) = is_refused.then(rewrite).flatten() else { continue };
         let mut remaining = Findings::default();
         check(Some(&rewritten), &mut remaining);
@@ -74,7 +75,7 @@ pub fn check(
 
 /// Checks the options that the member would start with, after applying `rewritten` if given. Returns the number of
 /// options.
-fn check_member(
+pub(super) fn check_member(
     cluster: &Cluster,
     path: &Transition,
     knowledge: &Knowledge,
@@ -198,6 +199,8 @@ fn flag(
             "do not restart the member before its upgrade ({present} does not start without this option once it has \
              used it), and plan again"
         )
+    } else if !known_to_running {
+        "do not restart the member until then".to_owned()
     } else {
         format!("restart the member on {present}, then plan again")
     };

@@ -47,6 +47,12 @@ pub(in crate::plan) fn check_runner(member: &SurveyedMember<'_>, findings: &mut 
 fn check_inheritance(member: &SurveyedMember<'_>, findings: &mut Findings) {
     let (Some(host), Some(etcd)) = (member.host(), member.etcd()) else { return };
     let surroundings = &host.vitals.surroundings;
+    if let Some(url) = host.vitals.cut_off_by_proxy.iter().find(|url| surroundings.next_proxies.divert(url)) {
+        return findings.rule(PlanRule::NextStart).member(member.view).refuse(
+            Problem::new("a restarted member must reach its peers", format!("its proxy does not reach {url}"))
+                .fix("add the addresses of all members to its NO_PROXY, or remove the proxy. Then restart the member"),
+        );
+    }
     if surroundings.inherited.is_empty() {
         return;
     }

@@ -7,6 +7,7 @@ use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::knowledge::{Flaw, Knowledge, ReleaseStatus, Rung};
 use crate::plan::base::findings::Findings;
 use crate::plan::base::transition::{Direction, Transition, runs};
+use crate::plan::preconditions::checks::next_options;
 use crate::plan::preconditions::path::{downgrade_path, unsupported_downgrade};
 use crate::plan::preconditions::preparation::settings;
 use crate::plan::rules::PlanRule;
@@ -99,12 +100,13 @@ pub fn is_ahead(running: &Version, leg: &Version, goal: &Version) -> bool {
 }
 
 /// Returns the members whose options differ from the spec, if the spec allows quorate to rewrite them, and those that
-/// move to another image.
+/// move to another image. One that would not start again is included too, so that it is repaired or refused.
 fn to_restart(cluster: &Cluster, survey: &Survey<'_>, knowledge: &Knowledge) -> BTreeSet<MemberName> {
     let may_rewrite = cluster.rollout.settings == SettingsPolicy::Rewrite;
     let differs = |member: &&SurveyedMember<'_>| {
         let has_other_options = member.facts().is_some_and(|facts| settings::differ(cluster, facts, knowledge));
-        (may_rewrite && has_other_options) || wanted_instead(cluster, member.view).is_some()
+        let would_exit = !next_options::refusals(cluster, member, knowledge).is_empty();
+        (may_rewrite && has_other_options) || would_exit || wanted_instead(cluster, member.view).is_some()
     };
     survey.members.iter().filter(differs).map(|member| member.view.name.clone()).collect()
 }
