@@ -64,6 +64,7 @@ pub(crate) use restoring::open::open_path;
 pub use restoring::packed_set;
 pub(crate) use restoring::shrink::{Shrunk, fit_quota};
 pub(crate) use restoring::snapshot_file::{open_unverified, verify_file};
+pub(crate) use restoring::unleased::without_leased_keys;
 pub(crate) use stores::branch_store::BranchStore;
 pub use taking::relay::relay_if_asked;
 pub use taking::request::{Progress, Request, Source, Tools, TrialListens, V2Part, V3Compare, V3Part};

@@ -331,7 +331,10 @@ pub(crate) fn find_with(input: &Input<'_>, extras: &Extras<'_>) -> Drift {
     }
     auth::check(input, &diff, &mut judge);
     if input.cluster.updates_kubeadm {
-        judge.record(Check::SettingsAsDeclared, None, diff.judged(Aspect::Kubeadm, None));
+        let outgrown = crate::diff::kubeadm::outgrown_image(input.cluster, input.inventory);
+        let judged =
+            diff.judged(Aspect::Kubeadm, None).map(|differences| differences.into_iter().chain(outgrown).collect());
+        judge.record(Check::SettingsAsDeclared, None, judged);
     }
     let exposure = Exposure::find(&input.cluster.version, &survey, input.knowledge);
     if input.policy.releases == ExposurePolicy::Warn || input.policy.ignore.contains(Check::ReleaseExposure.name()) {

@@ -45,7 +45,9 @@ impl RestartBlockers {
         let rejected_options = next_options::refusals(input.cluster, member, input.knowledge);
         let drift_check = |refusal: &Refusal| {
             let prevents_start = refusal.is(PlanRule::NextStart)
-                || rejected_options.iter().any(|rejected| rejected.rule == refusal.rule && rejected.seen == refusal.seen);
+                || rejected_options
+                    .iter()
+                    .any(|rejected| rejected.rule == refusal.rule && rejected.seen == refusal.seen);
             if prevents_start { Some(Check::StartPermitted) } else { drift_check_of(refusal) }
         };
         for refusal in &self.0 {
@@ -106,7 +108,7 @@ fn judged(check: Check, member: &SurveyedMember<'_>, refusals: Vec<&Refusal>) ->
     }
     let text = |refusal: &Refusal| {
         let text = Problem::new(&refusal.must, &refusal.seen).fix(refusal.typed_fix());
-        if check == Check::MemberRestartable { text.about(&refusal.rule) } else { text }
+        if check.name() == refusal.rule { text } else { text.about(&refusal.rule) }
     };
     Ok(failed.into_iter().map(text).collect())
 }

@@ -13,7 +13,7 @@ use prost::Message as _;
 use super::bolt::{BoltError, field};
 use super::bolt_writer::BoltWriter;
 use super::snapshot_db::{COMPACTION_KEYS, SnapshotDb, is_deletion, is_no_space, position, revision_of};
-use super::{HashKv, Transaction};
+use super::{HashKv, KeyChange, Record, Transaction};
 use crate::units::Revision;
 
 const BUFFER_SIZE: usize = 1024 * 1024;
@@ -107,6 +107,18 @@ impl History {
             self.index.add(self.revision, (&change.record.key, change.record.lease), change.is_deletion);
         }
         Ok(())
+    }
+
+    /// Appends one revision that deletes every key with a lease, if there is any.
+    pub(crate) fn delete_leased_keys(&mut self) -> Result<(), BoltError> {
+        let leased = self.index.current.iter().filter(|(_, (_, lease))| *lease != 0);
+        let keys: BTreeSet<Vec<u8>> = leased.map(|(key, _)| key.to_vec()).collect();
+        if keys.is_empty() {
+            return Ok(());
+        }
+        let deletion = |key| KeyChange { is_deletion: true, record: Record { key, ..Record::default() } };
+        let changes = keys.into_iter().map(deletion).collect();
+        self.append(&Transaction { revision: self.revision.0 + 1, changes, ..Transaction::default() })
     }
 
     /// Visits each record's position and message, with its revision and the one that ended it. Nothing may be appended

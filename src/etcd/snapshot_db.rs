@@ -8,6 +8,7 @@ use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::ops::ControlFlow;
 use std::path::Path;
 
+use memchr::memmem;
 use prost::Message as _;
 
 use super::bolt::{Bolt, BoltError, Bucket, Direction, field};
@@ -49,9 +50,17 @@ fn is_from_kubernetes(key: &[u8], value: &[u8]) -> bool {
     key.starts_with(b"/registry/") || value.starts_with(b"k8s\0") || key == b"compact_rev_key"
 }
 
+/// Whether a record looks like the one with which a node of Patroni announces itself.
+fn is_from_patroni(key: &[u8], value: &[u8]) -> bool {
+    value.starts_with(b"{")
+        && memmem::find(key, b"/members/").is_some()
+        && memmem::find(value, b"\"api_url\"").is_some()
+}
+
 #[derive(Default)]
 pub(crate) struct KeyScan {
     pub is_kubernetes: bool,
+    pub has_patroni: bool,
     /// How many were read.
     pub records: u64,
 }
@@ -175,6 +184,7 @@ impl SnapshotDb {
         let mut scan = KeyScan::default();
         self.has_key(direction, |key, value| {
             scan.records += 1;
+            scan.has_patroni |= is_from_patroni(key, value);
             scan.is_kubernetes = is_from_kubernetes(key, value);
             scan.is_kubernetes || scan.records == limit
         })?;

@@ -75,6 +75,11 @@ impl Replacement {
         Some((name, member, before))
     }
 
+    /// Returns the ID of the backup in its store.
+    pub(crate) fn stored_backup(&self) -> &str {
+        stored_id(self.backup())
+    }
+
     /// Returns the backup ID for use in a command line. `source` comes from a host, so anything that is not a valid ID
     /// is replaced by a placeholder.
     pub(crate) fn backup(&self) -> &str {
@@ -178,4 +183,11 @@ pub(crate) fn start_over(bump: Option<u64>, backup: &str) -> Invocation {
         Some(bump) => quorate!("restore", "-from-scratch", "-bump-revision={bump}", backup),
         None => quorate!("restore", "-from-scratch", backup),
     }
+}
+
+/// Ends the ID of a backup that is restored without its leased keys.
+pub(crate) const UNLEASED: &str = ".unleased";
+
+pub(crate) fn stored_id(restored_id: &str) -> &str {
+    restored_id.strip_suffix(UNLEASED).unwrap_or(restored_id)
 }

@@ -24,25 +24,29 @@ pub(crate) fn parse(text: &str) -> Result<Option<LocalEtcd>, String> {
         (KubeadmKey::ImageTag, local.get("imageTag").text()),
     ];
     let fields = fields.into_iter().filter_map(|(key, value)| Some((key, value?.to_owned())));
-    let arguments = arguments(local).into_iter().map(|(name, value)| (KubeadmKey::Argument(name), value));
-    Ok(Some(fields.chain(arguments).collect_map()))
+    let arguments =
+        entries(local.get("extraArgs")).into_iter().map(|(name, value)| (KubeadmKey::Argument(name), value));
+    let variables =
+        entries(local.get("extraEnvs")).into_iter().map(|(name, value)| (KubeadmKey::Variable(name), value));
+    Ok(Some(fields.chain(arguments).chain(variables).collect_map()))
 }
 
-/// They are a map up to v1beta3, and a list from v1beta4.
-fn arguments(local: &Node) -> Vec<(String, String)> {
-    let all = local.get("extraArgs");
+/// The arguments are a map up to v1beta3, and a list from v1beta4, as the variables are.
+fn entries(all: &Node) -> Vec<(String, String)> {
     let listed = all.items().filter_map(|item| Some((item.get("name").text()?, item.get("value"))));
     let owned = |(name, value): (&str, &Node)| (name.to_owned(), value.text().unwrap_or_default().to_owned());
     all.entries().chain(listed).map(owned).collect()
 }
 
-/// Returns the text with the changes, or `None` if `etcd.local` is not written as a block.
+/// Returns the text with the changes, or `None` if `etcd.local` is not written as a block of plain values.
 pub(crate) fn edit(text: &str, changes: &[KubeadmChange]) -> Option<String> {
     let mut text = text.to_owned();
     for KubeadmChange { key, new, .. } in changes {
         let root = Node::parse(&text).ok()?;
         let entry = match key {
-            KubeadmKey::Argument(name) => arguments_entry(&root, name, new.as_deref()),
+            KubeadmKey::Argument(name) | KubeadmKey::Variable(name) => {
+                list_entry(&root, key.field(), name, new.as_deref())?
+            }
             field => vec![format!("{}: {}", field.field(), json!(new))],
         };
         text = with_entry(&text, root.get("etcd").get("local"), key.field(), &entry)?;
@@ -51,20 +55,24 @@ pub(crate) fn edit(text: &str, changes: &[KubeadmChange]) -> Option<String> {
     changes.iter().all(|change| after.get(&change.key) == change.new.as_ref()).then_some(text)
 }
 
-fn arguments_entry(root: &Node, name: &str, value: Option<&str>) -> Vec<String> {
-    let mut all = arguments(root.get("etcd").get("local"));
+fn list_entry(root: &Node, field: &str, name: &str, value: Option<&str>) -> Option<Vec<String>> {
+    let list = root.get("etcd").get("local").get(field);
+    if list.items().any(|item| item.get("valueFrom").is_known()) {
+        return None;
+    }
+    let mut all = entries(list);
     all.retain(|(other, _)| other != name);
     all.extend(value.map(|value| (name.to_owned(), value.to_owned())));
     let version = root.get("apiVersion").text().unwrap_or_default();
     let is_map = ["v1beta1", "v1beta2", "v1beta3"].iter().any(|old| version.ends_with(old));
-    let mut lines = Vec::from_iter(all.first().map(|_| "extraArgs:".to_owned()));
+    let mut lines = Vec::from_iter(all.first().map(|_| format!("{field}:")));
     for (name, value) in all {
         match is_map {
             true => lines.push(format!("  {name}: {}", json!(value))),
             false => lines.extend([format!("- name: {name}"), format!("  value: {}", json!(value))]),
         }
     }
-    lines
+    Some(lines)
 }
 
 /// Replaces the lines of one key in a map, or adds them.

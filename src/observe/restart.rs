@@ -36,7 +36,7 @@ pub(super) fn renewed_identity(output: &ProbeOutput, setup: &Setup, facts: &Memb
     let written = output.file("cert", &certificate.path)?.written_at?;
     let (_, key_option) = CERTIFICATES.into_iter().find(|(option, _)| *option == certificate.option)?;
     let key = setup.host_path(&facts.option(key_option)?.value);
-    (written >= started).then(|| PeerIdentity { certificate: certificate.path.clone(), key })
+    (written > started).then(|| PeerIdentity { certificate: certificate.path.clone(), key })
 }
 
 /// Returns an open data file outside the configured directories. It compares inodes, because links and mounts give a

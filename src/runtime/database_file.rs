@@ -36,6 +36,7 @@ pub(super) async fn sync_database_dir(host: &Host, site: &Site) -> Result<(), Ru
 /// What some data directories of one host show about a bump of their revision.
 pub(crate) struct BumpFacts {
     pub has_kubernetes_keys: bool,
+    pub has_patroni_keys: bool,
     pub with_raft_snapshot: Vec<String>,
 }
 
@@ -43,7 +44,8 @@ pub(crate) struct BumpFacts {
 pub(crate) async fn inspect_for_bump(host: &Host, data_dirs: &[&str]) -> Result<BumpFacts, RuntimeError> {
     let response = run_script(host, scripts::INSPECT_FOR_BUMP, data_dirs, FIND_DEADLINE).await?;
     let has_kubernetes_keys = response.get("kubernetes").is_some();
-    Ok(BumpFacts { has_kubernetes_keys, with_raft_snapshot: response.texts("raft-snapshot") })
+    let has_patroni_keys = response.get("patroni").is_some();
+    Ok(BumpFacts { has_kubernetes_keys, has_patroni_keys, with_raft_snapshot: response.texts("raft-snapshot") })
 }
 
 /// A database on the controller that takes the place of a member's.

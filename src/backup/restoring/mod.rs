@@ -9,3 +9,4 @@ pub(super) mod open;
 pub mod packed_set;
 pub(super) mod shrink;
 pub(super) mod snapshot_file;
+pub(super) mod unleased;

@@ -15,10 +15,11 @@ use crate::cli::keys::KeyOptions;
 use crate::cli::session::runtime;
 use crate::cli::source::{SourceOptions, TrustOptions, parse_bump};
 use crate::cli::{again, session, specs};
+use crate::facts::data_swap::UNLEASED;
 use crate::plan::commands::restore::Begin;
-use crate::session::RestoreRequest;
 use crate::session::frontend::Frontend;
 use crate::session::restore_keys::KeyRequest;
+use crate::session::{RestoreOrigin, RestoreRequest};
 use crate::units::{BranchId, ClusterName};
 
 /// Restore the cluster from a backup or to a moment, discarding all later writes, or restore only some keys.
@@ -40,6 +41,9 @@ pub(in crate::cli) struct RestoreArgs {
     /// billion, unless N is 0.
     #[arg(long, value_name = "N", value_parser = parse_bump, conflicts_with = "keys")]
     bump_revision: Option<u64>,
+    /// Leave out the keys that have a lease, such as the locks that clients held at the time of the backup.
+    #[arg(long, conflicts_with = "keys")]
+    without_leased_keys: bool,
     /// Start from scratch, ignoring an earlier restore or rollback. Its data is also moved aside.
     #[arg(long, alias = "anew", conflicts_with = "keys")]
     from_scratch: bool,
@@ -88,8 +92,21 @@ fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
     resume_options.extend(args.branch.map(|branch| format!("-branch={branch}")));
     let copy_of = args.copy_of.as_ref().map(|name| format!("-copy-of={name}"));
     let filter = args.keys.filter();
-    let source = args.source.source();
-    let switches = [(args.as_copy, "-as-copy"), (args.from_scratch, "-from-scratch"), (args.overwrite, "-overwrite")];
+    let mut source = args.source.source();
+    let mut omits_leased_keys = args.without_leased_keys;
+    // The marker of an interrupted restore has such an ID.
+    if let RestoreOrigin::Backup(id) = &mut source
+        && let Some(stored) = id.strip_suffix(UNLEASED)
+    {
+        *id = stored.to_owned();
+        omits_leased_keys = true;
+    }
+    let switches = [
+        (args.as_copy, "-as-copy"),
+        (omits_leased_keys, "-without-leased-keys"),
+        (args.from_scratch, "-from-scratch"),
+        (args.overwrite, "-overwrite"),
+    ];
     let switches = switches.into_iter().filter(|(is_set, _)| *is_set).map(|(_, name)| name.to_owned());
     let options = switches
         .chain(copy_of)
@@ -112,7 +129,8 @@ fn run(args: &RestoreArgs, context: &Context) -> Result<Exit, Failure> {
         let terminal = TerminalFrontend::new(context, &session, Some(&request)).with_resume_options(&resume_options);
         if filter.is_empty() {
             let copy_of = args.as_copy.then(|| args.copy_of.as_ref().unwrap_or(&session.cluster.name).clone());
-            let request = RestoreRequest { source, begin, bump_revision: args.bump_revision, copy_of };
+            let request =
+                RestoreRequest { source, begin, bump_revision: args.bump_revision, omits_leased_keys, copy_of };
             return Ok(Exit::of(&session.restore(&request, &terminal).await?));
         }
         let request = KeyRequest { source, filter, overwrites: args.overwrite };

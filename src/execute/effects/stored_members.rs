@@ -51,7 +51,9 @@ async fn store_again(
 ) -> Result<(), ExecuteError> {
     let world = performer.world;
     let wait = world.clock.wait_up_to(world.cluster.rollout.ready_timeout.duration()).every(RETRY_INTERVAL);
-    while let Err(error) = client.change_members(MemberRequest::Update { id: voter.id, peer_urls: &voter.peer_urls }).await {
+    while let Err(error) =
+        client.change_members(MemberRequest::Update { id: voter.id, peer_urls: &voter.peer_urls }).await
+    {
         if !wait.pause().await {
             return Err(error.into());
         }

@@ -8,7 +8,11 @@ use crate::execute::interfaces::event::Event;
 use crate::execute::live::world::World;
 use crate::units::MemberId;
 
-pub(super) async fn learners(world: &World, turn: &Turn<'_>, among: &[MemberId]) -> Result<Vec<MemberId>, ExecuteError> {
+pub(super) async fn learners(
+    world: &World,
+    turn: &Turn<'_>,
+    among: &[MemberId],
+) -> Result<Vec<MemberId>, ExecuteError> {
     let (name, step, events) = (turn.member, turn.step, turn.events);
     let what = format!("a snapshot of {name}");
     let progress = |done, total| events(Event::transfer(step, Some(name), what.clone(), done, Some(total), None));

@@ -90,7 +90,7 @@ pub struct PodFacts {
     pub by_kubeadm: bool,
     #[serde(default)]
     pub ca_key: CaKeyState,
-    /// The version of the host's kubeadm. Only observed for a plan, and not stored.
+    /// The version of the host's kubeadm. Not stored.
     #[serde(skip)]
     pub kubeadm: Option<crate::units::Version>,
 }

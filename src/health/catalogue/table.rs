@@ -868,6 +868,10 @@ catalogue! {
         "A warning that a file which the run edits has the header of Ansible, Chef, Puppet or Salt.",
         "That tool writes the old content back at its next run, and the member may not start with it.",
         "Make the same change in that tool, and keep it from running until then.";
+    LocksGoBack: "locks-go-back", plan Check,
+        "A warning that older data brings back the leader lock of Patroni.",
+        "Its former holder takes over again, although another node has been the primary since.",
+        "Stop Patroni on the replicas first, or restore with -without-leased-keys.";
     GatewayClients: "gateway-clients", plan Check,
         "With authentication and client-cert-auth, etcd's JSON gateway rejects a certificate that has a common name.",
         "Clients that use it, such as Patroni and APISIX, are locked out even with the right password.",

@@ -50,6 +50,7 @@ pub use crate::facts::data_swap::{
     BinaryChange, DataCopy, MemberReplacement, REPLACEMENT_FORMAT, ReplaceAction, Replacement, ReplacementKind,
     ReplacementPhase,
 };
+use crate::facts::data_swap::{UNLEASED, stored_id};
 use crate::facts::identity::CopySource;
 use crate::facts::inventory::ListedMembers;
 pub use crate::health::address::PeerUrlChange;
@@ -399,16 +400,19 @@ impl Plan {
         }
         let backup = self.restored_from().map(|backup| {
             // An ID only resolves in the spec's backup directory.
-            let in_backup_dir = backup.path == self.declared.backup.dir.join(&backup.id);
-            let in_source_dir = self.copy.as_ref().is_some_and(|copy| {
-                backup.path == self.declared.backup.of_sibling(&copy.source.cluster).dir.join(&backup.id)
-            });
-            if in_backup_dir || in_source_dir { backup.id.clone() } else { backup.path.display().to_string() }
+            let id = stored_id(&backup.id);
+            let in_backup_dir = backup.path == self.declared.backup.dir.join(id);
+            let in_source_dir = self
+                .copy
+                .as_ref()
+                .is_some_and(|copy| backup.path == self.declared.backup.of_sibling(&copy.source.cluster).dir.join(id));
+            if in_backup_dir || in_source_dir { id.to_owned() } else { backup.path.display().to_string() }
         });
         // Kubernetes data gets a bump unless 0 is given.
         let is_kubernetes = |backup: &RestoreSource| backup.v3.as_ref().is_some_and(|v3| v3.kubernetes);
         let bump = self.restored_from().and_then(|backup| backup.bump_revision.or(is_kubernetes(backup).then_some(0)));
         let bump = bump.or(self.bump_without_marker);
+        let is_unleased = self.restored_from().is_some_and(|backup| backup.id.ends_with(UNLEASED));
         let compacts = self.steps().any(|step| matches!(step.action, Action::Compact { .. }));
         let skips_backup = self.warnings.iter().any(|note| note.is(PlanRule::FinalBackup));
         std::iter::once(self.kind.command().to_owned())
@@ -421,6 +425,7 @@ impl Plan {
             .chain(self.restarts_only.iter().map(|name| format!("-member={name}")))
             .chain(compacts.then(|| "-compact".to_owned()))
             .chain(bump.map(|bump| format!("-bump-revision={bump}")))
+            .chain(is_unleased.then(|| "-without-leased-keys".to_owned()))
             .chain(backup)
             .chain(self.restored_keys().into_iter().flat_map(KeyRestore::arguments))
             .chain(self.replace_options())

@@ -123,6 +123,8 @@ pub(crate) struct Watchers {
     pub asked_bump: Option<u64>,
     /// A member's database looks as if kube-apiserver has written to it.
     pub is_kubernetes: bool,
+    /// It has the keys of Patroni.
+    pub has_patroni: bool,
     /// The data directories and rollback points that have a raft snapshot, each with its member.
     pub with_raft_snapshot: BTreeSet<(MemberName, String)>,
 }

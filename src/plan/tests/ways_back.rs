@@ -298,6 +298,7 @@ fn rollback_points_bump_the_revision_of_kubernetes() {
     let watchers = |asked_bump, is_kubernetes| Watchers {
         asked_bump,
         is_kubernetes,
+        has_patroni: false,
         with_raft_snapshot: NAMES.map(point_of).into(),
     };
     let planned = |asked_bump, is_kubernetes| {

@@ -1,6 +1,9 @@
-# Reports which data directories have a raft snapshot, and whether one of the first two has a key of kube-apiserver. Arguments: DATA...
+# Reports which data directories have a raft snapshot, and whether one of the first two has keys of kube-apiserver or Patroni.
+# Arguments: DATA...
 main() {
-    if has_kubernetes_key "$1" || { [ $# -ge 2 ] && has_kubernetes_key "$2"; }; then emit kubernetes yes; fi
+    # A record begins with a line feed, the length of its key, and the key.
+    if has_text '^.(/registry/|compact_rev_key)' "$1" "${2:-}"; then emit kubernetes yes; fi
+    if has_text '"conn_url": ?"postgres' "$1" "${2:-}"; then emit patroni yes; fi
     set +f
     for data in "$@"; do
         for file in "$data"/member/snap/????????????????-????????????????.snap; do
@@ -12,8 +15,10 @@ main() {
     finish ok
 }
 
-# A record begins with a line feed, the length of its key, and the key. Kubernetes writes all over the file, so its start is enough.
-has_kubernetes_key() { # DATA
-    from_file "$1/member/snap/db" head -c 268435456 2>/dev/null | tr -s '\000' '\n' |
-        LC_ALL=C grep -aqE '^.(/registry/|compact_rev_key)'
+# Both clients write all over the file, so its start is enough.
+has_text() { # PATTERN DATA OTHER_DATA
+    for data in "$2" ${3:+"$3"}; do
+        from_file "$data/member/snap/db" head -c 268435456 2>/dev/null | tr -s '\000' '\n' | grep -aqE "$1" && return 0
+    done
+    return 1
 }

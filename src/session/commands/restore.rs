@@ -15,10 +15,11 @@ use crate::knowledge::Feature;
 use crate::observe::declared_login;
 use crate::plan::base::estimate;
 use crate::plan::base::findings::Findings;
+use crate::plan::changes::going_back::locks;
 use crate::plan::commands::rebuild::{self, attempt, copy};
 use crate::plan::commands::restore::{self, Begin, RestoreInput};
 use crate::plan::model::{
-    Action, CopyPlan, Kind, Note, Plan, Proof, RestoreSource, SavedV2, SavedV3, SnapshotFile, StepId,
+    Action, CopyPlan, Kind, Note, Plan, Proof, RestoreSource, SavedV2, SavedV3, SnapshotFile, StepId, WayBack,
 };
 use crate::plan::preconditions::checks::external::HostCommand;
 use crate::plan::preconditions::identity::{Intent, branches, check_source};
@@ -37,6 +38,7 @@ pub(crate) struct RestoreRequest {
     pub begin: Begin,
     /// Without a number, only Kubernetes data gets a bump.
     pub bump_revision: Option<u64>,
+    pub omits_leased_keys: bool,
     /// The name of the cluster to build a separate copy of.
     pub copy_of: Option<ClusterName>,
 }
@@ -55,7 +57,8 @@ impl RestoreRequest {
     pub fn arguments(&self) -> Vec<String> {
         let from_scratch = (self.begin == Begin::Anew).then(|| "-from-scratch".to_owned());
         let bump = self.bump_revision.map(|bump| format!("-bump-revision={bump}"));
-        from_scratch.into_iter().chain(bump).chain([self.source.argument()]).collect()
+        let unleased = self.omits_leased_keys.then(|| "-without-leased-keys".to_owned());
+        from_scratch.into_iter().chain(bump).chain(unleased).chain([self.source.argument()]).collect()
     }
 }
 
@@ -78,7 +81,8 @@ impl Session {
         bump_revision: Option<u64>,
         events: Events<'_>,
     ) -> Result<Planned, SessionError> {
-        let request = RestoreRequest { source: source.clone(), begin, bump_revision, copy_of: None };
+        let request =
+            RestoreRequest { source: source.clone(), begin, bump_revision, omits_leased_keys: false, copy_of: None };
         let restore = self.open_restore(&request, events).await?;
         self.plan_opened(&restore, false, events).await
     }
@@ -164,7 +168,12 @@ impl Session {
             None => Box::pin(self.check_restores_own_cluster(restore, &mut live)).await?,
         }
         let quota = restore::quota::smallest(&self.cluster, &live.observation.inventory, &self.modules.knowledge);
-        let fitted = backup::fit_quota(opened, quota, &self.state.scratch_dir()?).await;
+        let scratch = self.state.scratch_dir()?;
+        let opened = match request.omits_leased_keys {
+            true => backup::without_leased_keys(opened, &scratch).await.map_err(SessionError::NotRestorable)?,
+            false => opened,
+        };
+        let fitted = backup::fit_quota(opened, quota, &scratch).await;
         let (opened, shrunk) = fitted.map_err(SessionError::NotRestorable)?;
         let highest_revision = if kubernetes { self.highest_known_revision() } else { Revision(0) };
         let source = |examined: &Examined, proof| RestoreSource {
@@ -224,7 +233,10 @@ impl Session {
         }
         provenance::add_warnings(&mut plan, exposure);
         if plan.copy.is_none() {
-            self.note_former_client_urls(&mut plan, &opened, inventory);
+            self.note_former_client_urls(&mut plan, &restore.opened, inventory);
+            if scan.has_patroni && !request.omits_leased_keys {
+                plan.warnings.push(locks::patroni_warning(WayBack::Restore));
+            }
             plan.warnings.extend(inventory.own_record().and_then(copy::warn_that_it_stays));
         }
         if declared_login(&self.cluster).is_none()

@@ -24,7 +24,7 @@ impl Session {
         let mut live = self.observe_hosts(Scope::Present, crate::spec::model::Toggle::Off).await?;
         live.intent = Intent::ReplaceData;
         let found = match notes(&live.observation.inventory) {
-            Notes::One(note) => Ok(note.backup().to_owned()),
+            Notes::One(note) => Ok(note.stored_backup().to_owned()),
             _ => self.copy_newest_database(&live, events).await.map(|path| path.display().to_string()),
         };
         live.close().await;

@@ -5,6 +5,7 @@ use std::path::Path;
 use crate::backup::log::{ChangeLog, LogError, Restorable, Route, Target, parse_replayed_id};
 use crate::backup::{self, BackupError, BackupScope, Identities, Opened, Repository, StoredBackup};
 use crate::execute::event::Event;
+use crate::facts::data_swap::stored_id;
 use crate::plan::commands::rebuild::copy;
 use crate::plan::model::{PlanKind, StepId};
 use crate::session::base::context::{Events, Session};
@@ -150,7 +151,7 @@ impl Session {
                 .run_head(run)
                 .filter(|head| head.cluster == self.cluster.name && !PlanKind::from(head.kind).only_reads())?;
             let plan = self.state.run(run).ok()?.plan.ok()?;
-            let backup = plan.restored_from().filter(|backup| backup.id == backup_ref)?;
+            let backup = plan.restored_from().filter(|backup| stored_id(&backup.id) == backup_ref)?;
             let is_elsewhere = backup.path != policy.dir.join(backup_ref);
             (is_elsewhere && (backup.path.exists() || StoreLocation::is_url(&backup.path))).then(|| backup.path.clone())
         });

@@ -20,6 +20,7 @@ impl Session {
         let mut watchers = Watchers { asked_bump, ..Watchers::default() };
         for (name, found) in join_all(each).await.into_iter().flatten() {
             watchers.is_kubernetes |= found.has_kubernetes_keys;
+            watchers.has_patroni |= found.has_patroni_keys;
             watchers.with_raft_snapshot.extend(found.with_raft_snapshot.into_iter().map(|dir| (name.clone(), dir)));
         }
         watchers

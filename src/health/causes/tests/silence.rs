@@ -104,11 +104,13 @@ fn the_member_that_disagrees_with_most_about_a_ca_is_blamed() {
     });
     let untrusted = secured.clone().host("m3", |host| host.vitals.peer_chain = theirs.clone());
     let distrustful = secured.host("m3", |host| host.vitals.peer_authorities = theirs.clone());
+    let at_next_start = super::status(&distrustful).wrong;
+    assert_eq!(Vec::from_iter(at_next_start.iter().map(|finding| finding.check.name())), ["certificate-valid"]);
     for (situation, text) in
         [(untrusted, "a CA that the others trust"), (distrustful, "add the CA of the other members")]
     {
         // The running members have loaded other files.
-        assert_causes(&situation, &[]);
+        assert!(super::status(&situation).causes.is_empty());
         let status = assert_causes(&situation.silent("m3"), &[(Kind::CertificateMismatch, "FixCertificates")]);
         assert_eq!(status.causes[0].members, ["m3".parse().unwrap()]);
         assert!(status.causes[0].fix().to_string().contains(text), "{}", status.causes[0].fix().to_string());

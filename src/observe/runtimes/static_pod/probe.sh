@@ -9,7 +9,7 @@ report_pod() {
     [ -f "$definition" ] || return 0
     [ -r "$definition" ] || { emit manifest-unreadable; return 0; }
     read_file "$definition" | encode manifest
-    [ -n "$brief" ] || emit manifest-kubeadm "$(kubeadm_version 2>/dev/null)"
+    emit manifest-kubeadm "$(kubeadm_version 2>/dev/null)"
     pod=$(pod_name "$definition")
     for file in $(stray_manifests "$name" "$pod"); do emit manifest-stray "$file"; done
 }

@@ -12,6 +12,7 @@ mod separation;
 mod tests;
 
 use crate::diff::certificates::{Needs, Observed};
+use crate::facts::inventory::{self, Inventory};
 use crate::facts::survey::Survey;
 use crate::facts::tls_files::Side;
 use crate::pki::{Authorities, Authority};
@@ -137,6 +138,17 @@ pub(crate) fn plan(input: &Input<'_>, observed: &Observed) -> Result<Plan, Vec<R
     Ok(assemble(input, &survey, findings, rungs))
 }
 
+/// The CA files are written before any restart, so what they have now is no reason to refuse one.
+fn with_new_ca_files(inventory: &Inventory) -> Inventory {
+    let mut inventory = inventory.clone();
+    for view in &mut inventory.members {
+        if let inventory::Observed::Known(host) = &mut view.host {
+            host.vitals.peer_authorities.clear();
+        }
+    }
+    inventory
+}
+
 /// Returns the steps, in one list for each rolling restart.
 fn passes(
     input: &Input<'_>,
@@ -153,7 +165,7 @@ fn passes(
     let restarts = trusts_first || all.iter().any(|needs| for_trust(needs) || to_serve(needs));
     let mut restart = Vec::new();
     if restarts {
-        match maintenance::plan(input, Job::Restart) {
+        match maintenance::plan(&Input { inventory: &with_new_ca_files(input.inventory), ..*input }, Job::Restart) {
             Ok(plan) => {
                 restart.extend(plan.steps().cloned());
                 findings.checks.extend(plan.checks);

@@ -1,5 +1,6 @@
 //! Carries out what `model/going_back.rs` decides for the options, the revision and the users, and warns of what still goes back.
 
+pub(crate) mod locks;
 pub(in crate::plan) mod options;
 pub(crate) mod revisions;
 

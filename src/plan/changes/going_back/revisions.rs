@@ -23,14 +23,12 @@ pub(crate) fn recommended_bump(behind: u64) -> u64 {
 
 /// Adds a bump to the plan if one is wanted and possible, and otherwise says what to restart.
 pub(in crate::plan) fn attach(plan: &mut Plan, input: &Input<'_>, watchers: &Watchers) -> Result<(), Vec<Refusal>> {
-    let way = plan.way_back();
-    if !matches!(way, Some(WayBack::Points | WayBack::Recovery)) {
-        return Ok(());
-    }
+    let Some(way @ (WayBack::Points | WayBack::Recovery)) = plan.way_back() else { return Ok(()) };
+    plan.warnings.extend(watchers.has_patroni.then(|| super::locks::patroni_warning(way)));
     let survey = Survey::from_inventory(input.inventory);
     let live = survey.serving().filter_map(|(_, etcd)| etcd.revision).max();
     // The revision of a rollback point is not recorded, and an earlier bump may lie in between.
-    let behind = if way == Some(WayBack::Points) { live.unwrap_or_default().0 } else { 0 };
+    let behind = if way == WayBack::Points { live.unwrap_or_default().0 } else { 0 };
     let recommended = recommended_bump(behind);
     let wanted = match watchers.asked_bump {
         Some(0) => None,
@@ -41,7 +39,7 @@ pub(in crate::plan) fn attach(plan: &mut Plan, input: &Input<'_>, watchers: &Wat
     let restart = if watchers.is_kubernetes { RESTART_KUBERNETES } else { "restart the clients that watch or cache" };
     let warning = match (wanted, obstacle(plan, input, watchers)) {
         _ if plan.revision_bump().is_some() => None,
-        _ if is_resumed(plan) && way == Some(WayBack::Recovery) => {
+        _ if is_resumed(plan) && way == WayBack::Recovery => {
             Some(format!("unless the earlier run has bumped the revision, {restart} afterwards"))
         }
         _ if is_resumed(plan) => Some(format!("the revision decreases, so {restart} afterwards")),

@@ -10,6 +10,8 @@ use std::borrow::Cow;
 use kinds::{ChangeKind, Facts, Next, Planned, Planner};
 pub(crate) use past::{FormerName, Past};
 
+use crate::facts::survey::{Survey, SurveyedMember};
+use crate::plan::preconditions::checks::next_options;
 use crate::diff::Diff;
 use crate::diff::certificates::Observed;
 use crate::plan::base::draft::Projected;
@@ -103,6 +105,8 @@ struct Backlog {
     /// Counted separately, because replacing a member does not change `diff`.
     replacements: usize,
     owes_clients: bool,
+    /// The members whose next start would fail on an option, which `diff` does not show either.
+    unstartable: usize,
 }
 
 struct Stage {
@@ -167,8 +171,14 @@ fn plan_stages(
     let mut earlier: Vec<Backlog> = Vec::new();
     for _ in 0..MAX_STAGES {
         let diff = facts.diff(input);
-        let backlog =
-            Backlog { diff: diff.clone(), replacements: facts.replace.len(), owes_clients: facts.owed.is_some() };
+        let members = Survey::from_inventory(&facts.inventory).members;
+        let would_exit = |member: &&SurveyedMember<'_>| !next_options::refusals(input.cluster, member, input.knowledge).is_empty();
+        let backlog = Backlog {
+            diff: diff.clone(),
+            replacements: facts.replace.len(),
+            owes_clients: facts.owed.is_some(),
+            unstartable: members.iter().filter(would_exit).count(),
+        };
         check_progress(&earlier, &backlog)?;
         earlier.push(backlog);
 

@@ -1,5 +1,6 @@
 //! Decides what to do with an earlier attempt at a rebuild, from the markers that it has left on the hosts.
 
+use crate::facts::data_swap::stored_id;
 use crate::facts::inventory::{Inventory, MemberView};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::health::traces;
@@ -33,7 +34,7 @@ pub(crate) fn how_to_begin(cluster: &Cluster, inventory: &Inventory, asked: Begi
         return Begin::Anew;
     }
     match (data_swap::notes(inventory), moment) {
-        (Notes::One(note), Some(moment)) if note.source != moment => Begin::Anew,
+        (Notes::One(note), Some(moment)) if stored_id(&note.source) != moment => Begin::Anew,
         _ => asked,
     }
 }

@@ -20,7 +20,8 @@ pub(crate) fn refusals(cluster: &Cluster, member: &SurveyedMember<'_>, knowledge
     options::check_member(cluster, &restart, knowledge, member, None, &mut findings);
     let exits = |refusal: &Refusal| {
         let mut rules = knowledge.config_rules(version);
-        refusal.is(PlanRule::OptionRemoved) || rules.any(|rule| rule.effect == Effect::Exits && rule.fact.name == refusal.rule)
+        refusal.is(PlanRule::OptionRemoved)
+            || rules.any(|rule| rule.effect == Effect::Exits && rule.fact.name == refusal.rule)
     };
     findings.refusals.into_iter().filter(exits).collect()
 }

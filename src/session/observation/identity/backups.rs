@@ -64,7 +64,8 @@ impl Session {
         let StoredBackup { path, manifest } = backup;
         self.require_identity(live, live.intent)?;
         let inventory = &live.observation.inventory;
-        let is_being_restored = matches!(data_swap::notes(inventory), Notes::One(note) if note.backup() == manifest.id);
+        let is_being_restored =
+            matches!(data_swap::notes(inventory), Notes::One(note) if note.stored_backup() == manifest.id);
         let Some(own) = self.backup_scope().record else { return Ok(()) };
         if own.ownership(&manifest.known()) != Ownership::Other || is_being_restored {
             return Ok(());

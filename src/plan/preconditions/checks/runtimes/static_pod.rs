@@ -4,7 +4,7 @@ use super::RuntimePlanner;
 use crate::diff::images::declared_images;
 use crate::diff::kubeadm::Mismatch;
 use crate::facts::inventory::{MemberFacts, PodFacts};
-use crate::facts::kubeadm::{KubeadmKey, is_stacked};
+use crate::facts::kubeadm::{KubeadmKey, is_stacked, unsupported_by};
 use crate::facts::settings::SettingsKind;
 use crate::facts::survey::{MemberState, SurveyedMember};
 use crate::plan::base::findings::Findings;
@@ -14,7 +14,7 @@ use crate::plan::rules::PlanRule;
 use crate::settings::{RequiredOptions, adapted_probes, rewrite};
 use crate::site::{CreateSpec, SiteError, render_manifest};
 use crate::spec::model::{Cluster, Member, SettingsPolicy, StaticPod};
-use crate::units::{Problem, Version, image};
+use crate::units::{Problem, image};
 
 impl RuntimePlanner for StaticPod {
     fn check_member(&self, input: &Input<'_>, member: &SurveyedMember<'_>, findings: &mut Findings) {
@@ -40,19 +40,22 @@ impl RuntimePlanner for StaticPod {
         let violation = findings.rule(PlanRule::KubeadmConfig).member(member.view);
         let has_other_dir = |other: &Member| other.data_dir.as_ref() != cluster.members[0].data_dir.as_ref();
         match (data.outer_wal_dir(), cluster.updates_kubeadm) {
-(Some(wal), true) => violation.refuse(
-Problem::observed(format!("kubeadm would not mount {wal}, which is outside the data directory"))
-.expected("`kubeadm upgrade` must not start a member without its WAL")
-.fix(format!("mount that disk below {}, or remove update_kubeadm and use kubeadm's --patches", data.path))),
-(Some(wal), false) => violation.warn(format!(
-"`kubeadm upgrade` would start it without its WAL. Always give kubeadm --patches that mount {wal} and set \
- wal-dir, or --etcd-upgrade=false")),
-(None, true) if cluster.members.iter().any(has_other_dir) => violation.refuse(Mismatch::NotUniform(KubeadmKey::DataDir).problem()),
-(None, true) => {}
-(None, false) => violation.warn(format!(
-"`kubeadm upgrade` would start it in the old directory, without data. Set update_kubeadm = true in the \
- runtime block, or set etcd.local.dataDir in kubeadm-config to {}, and any wal-dir in etcd.local.extraArgs", data.path)),
-}
+            (Some(wal), true) => violation.refuse(Mismatch::WalOutside(wal.to_owned()).problem()),
+            (Some(wal), false) => violation.warn(format!(
+                "`kubeadm upgrade` would start it without its WAL. Always give kubeadm --patches that mount {wal} and \
+                 set wal-dir, or --etcd-upgrade=false"
+            )),
+            (None, true) if cluster.members.iter().any(has_other_dir) => {
+                violation.refuse(Mismatch::NotUniform(KubeadmKey::DataDir).problem());
+            }
+            (None, true) => {}
+            (None, false) => violation.warn(format!(
+                "`kubeadm upgrade` would start it in the old directory, without data. Set update_kubeadm = true in the \
+                 runtime block, or set etcd.local.dataDir in kubeadm-config to {}, and any wal-dir in \
+                 etcd.local.extraArgs",
+                data.path
+            )),
+        }
     }
 
     fn service_definition(&self, spec: &CreateSpec) -> Result<Option<String>, SiteError> {
@@ -118,19 +121,6 @@ fn check_probes(input: &Input<'_>, member: &SurveyedMember<'_>, facts: &MemberFa
     findings.rule(PlanRule::ProbesValid).member(member.view).refuse(Problem::observed(seen).expected(must).fix(fix));
 }
 
-/// Returns what kubeadm would write that `etcd` does not work with, whatever the image's tag. Its source is
-/// `cmd/kubeadm/app/phases/etcd/local.go` of each release.
-fn kubeadm_conflict(kubeadm: &Version, etcd: &Version) -> Option<&'static str> {
-    let is_before = |version: &Version, major, minor, patch| *version < Version::new(major, minor, patch);
-    if is_before(kubeadm, 1, 34, 0) && !is_before(etcd, 3, 7, 0) {
-        Some("--experimental-initial-corrupt-check")
-    } else if !is_before(kubeadm, 1, 36, 0) && is_before(etcd, 3, 6, 0) {
-        Some("--feature-gates")
-    } else {
-        (!is_before(kubeadm, 1, 31, 0) && is_before(etcd, 3, 5, 11)).then_some("probes of /livez and /readyz")
-    }
-}
-
 /// Warns once for all members.
 fn warn_of_kubeadm(cluster: &Cluster, pod: &PodFacts, facts: &MemberFacts, findings: &mut Findings) {
     let Some(own) = facts.container.as_ref().map(|container| container.image.as_str()) else { return };
@@ -138,7 +128,7 @@ fn warn_of_kubeadm(cluster: &Cluster, pod: &PodFacts, facts: &MemberFacts, findi
         return;
     }
     if let Some((kubeadm, conflict)) =
-        pod.kubeadm.as_ref().and_then(|kubeadm| Some((kubeadm, kubeadm_conflict(kubeadm, &cluster.version)?)))
+        pod.kubeadm.as_ref().and_then(|kubeadm| Some((kubeadm, unsupported_by(kubeadm, &cluster.version)?)))
     {
         let text = format!(
             "kubeadm {kubeadm} writes {conflict} to {}, whatever etcd.local.imageTag is, and etcd {} does not work with that. \
@@ -167,22 +157,4 @@ fn warn_of_kubeadm(cluster: &Cluster, pod: &PodFacts, facts: &MemberFacts, findi
         settings.join(", and ")
     );
     findings.rule(PlanRule::KubeadmConfig).warn(text);
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_image_tag_is_advised_only_if_the_manifest_of_that_kubeadm_would_work() {
-        let works =
-            |kubeadm: &str, etcd: &str| kubeadm_conflict(&kubeadm.parse().unwrap(), &etcd.parse().unwrap()).is_none();
-        assert!(
-            works("1.33.4", "3.6.14")
-                && works("1.34.3", "3.7.1")
-                && works("1.35.0", "3.5.33")
-                && works("1.30.2", "3.4.45")
-        );
-        assert!(!works("1.33.4", "3.7.1") && !works("1.36.0", "3.5.33") && !works("1.34.3", "3.4.45"));
-    }
 }
