@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::facts::inventory::ListedMember;
+use crate::facts::inventory::{DataDirFacts, ListedMember};
 use crate::facts::settings::SettingsChange;
 use crate::units::{Bytes, Invocation, MemberName, Sha256, Version, quorate};
 
@@ -73,6 +73,14 @@ impl Replacement {
         let (name, member) = self.members.first_key_value()?;
         let before = self.member_list.iter().find(|listed| listed.name == name.as_str())?;
         Some((name, member, before))
+    }
+
+    /// Whether `rollback -undo-restore` has returned this directory to its previous data. It moves the restored data aside under
+    /// the ID of its own run, with `.1`.
+    pub(crate) fn is_undone_in(&self, data: &DataDirFacts) -> bool {
+        let is_previous = data.not_put_in_place && !data.set_aside.iter().any(|run| Some(run) == self.id.as_ref());
+        let is_later = |run: &String| run.ends_with(".1") && Some(run) > self.id.as_ref();
+        self.kind == ReplacementKind::Restore && is_previous && data.set_aside.iter().any(is_later)
     }
 
     /// Returns the ID of the backup in its store.

@@ -30,6 +30,9 @@ pub(super) fn data_swap(input: &DiagnosisInput<'_>, survey: &Survey<'_>) -> Opti
 
 /// A restore continues only with the version that it began with, and only while each member has the data that it got.
 fn finish_restore(input: &DiagnosisInput<'_>, survey: &Survey<'_>, note: &Replacement) -> Cure {
+    if survey.members.iter().filter_map(SurveyedMember::facts).any(|facts| note.is_undone_in(&facts.data_dir)) {
+        return Cure::of([CureStep::command(quorate!("rollback", "-undo-restore"))]).risk(NO_START_BY_HAND);
+    }
     let mut steps = Vec::new();
     if input.cluster.version != note.to {
         steps.push(set_version(&note.to));

@@ -1,7 +1,7 @@
 //! Detects a data swap in progress from the marker files next to the data directories. Only the operation that
 //! started it may continue.
 
-use crate::facts::inventory::{Inventory, RollbackPointFacts};
+use crate::facts::inventory::{DataDirFacts, Inventory, RollbackPointFacts};
 use crate::facts::survey::{MemberState, Survey, SurveyedMember};
 use crate::facts::swap_markers::describe_progress;
 pub use crate::facts::swap_markers::{Notes, called, notes, noun};
@@ -65,6 +65,12 @@ pub(crate) fn why_not_undoable(note: &Replacement) -> Option<String> {
     }
     let (name, _) = note.members.iter().find(|(_, member)| member.was_empty)?;
     Some(format!("{name} had no data before the restore"))
+}
+
+/// Whether the member has moved its previous data aside for this restore, and that is no longer there.
+pub(crate) fn lacks_previous_data(data: &DataDirFacts, note: &Replacement) -> bool {
+    let is_in_place = data.has_member && (data.not_put_in_place || data.replacing.is_none());
+    !is_in_place && !data.set_aside.iter().any(|run| Some(run) == note.id.as_ref())
 }
 
 /// Returns the refusals that block all other operations during a replacement.

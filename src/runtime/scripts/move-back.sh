@@ -22,6 +22,9 @@ main() {
     [ -z "$inner" ] || move_back "$real.$suffix$inner" "$unit"
     [ -e "$real.$suffix" ] || remove_file "$real.$suffix.json"
     [ -d "$real/member" ] || refuse missing "there is no data to move back to $data"
+    case $suffix in
+        quorate-replaced-*) [ ! -e "$real/member/quorate-put-in-place" ] || refuse missing "the previous data of $data is gone" ;;
+    esac
     finish ok
 }
 

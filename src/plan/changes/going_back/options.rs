@@ -93,7 +93,8 @@ pub(super) fn check_accepted(
             Problem::observed(format!("it has the argument --{}, which was only added in {first}", option.name))
                 .expected(format!("etcd {to} must accept every argument, or the member does not start"))
                 .fix(
-                    "remove it from the member's arguments and from `settings` in the spec, and run this command again",
+                    "remove it from `settings` in the spec, and by hand from the member's unit or manifest. After a unit, run \
+                     `systemctl daemon-reload`. Then run this command again",
                 ),
         );
     }

@@ -10,16 +10,16 @@ use std::borrow::Cow;
 use kinds::{ChangeKind, Facts, Next, Planned, Planner};
 pub(crate) use past::{FormerName, Past};
 
-use crate::facts::survey::{Survey, SurveyedMember};
-use crate::plan::preconditions::checks::next_options;
 use crate::diff::Diff;
 use crate::diff::certificates::Observed;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::plan::base::draft::Projected;
 use crate::plan::base::input::Input;
 use crate::plan::changes::membership::{History, Replacements};
 use crate::plan::changes::{certificates, urls, versions};
 use crate::plan::model::{ClientUrlChange, Note, Plan, Refusal, StageSubject, Step};
 use crate::plan::preconditions::checks::min_members;
+use crate::plan::preconditions::checks::next_options;
 use crate::plan::preconditions::needs::{Gathered, Lookup, Need, NoPlan, PlanResult};
 use crate::plan::rules::PlanRule;
 use crate::plan::steps::{clients, stages};
@@ -172,7 +172,8 @@ fn plan_stages(
     for _ in 0..MAX_STAGES {
         let diff = facts.diff(input);
         let members = Survey::from_inventory(&facts.inventory).members;
-        let would_exit = |member: &&SurveyedMember<'_>| !next_options::refusals(input.cluster, member, input.knowledge).is_empty();
+        let would_exit =
+            |member: &&SurveyedMember<'_>| !next_options::refusals(input.cluster, member, input.knowledge).is_empty();
         let backlog = Backlog {
             diff: diff.clone(),
             replacements: facts.replace.len(),

@@ -7,12 +7,13 @@ use crate::facts::survey::{Survey, SurveyedMember};
 use crate::plan::base::estimate;
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
+use crate::plan::changes::going_back::revisions::RESTART_KUBERNETES;
 use crate::plan::commands::rollback::{Rollback, assemble};
 use crate::plan::model::{
     Action, BinaryChange, Gate, MemberReplacement, Refusal, ReplaceAction, Replacement, Step, Undo,
 };
 use crate::plan::preconditions::checks::safe_start;
-use crate::plan::preconditions::data_swap::{self, Notes, may_have_served, why_not_undoable};
+use crate::plan::preconditions::data_swap::{self, Notes, lacks_previous_data, may_have_served, why_not_undoable};
 use crate::plan::rules::PlanRule;
 use crate::units::{MemberName, Problem, fix, is_below, quorate};
 
@@ -45,6 +46,11 @@ pub(crate) fn plan(input: &Input<'_>) -> Result<Rollback, Vec<Refusal>> {
     if may_have_served(&survey) {
         let text = "what clients have written to the restored data is lost. That data is moved aside, and not deleted";
         findings.rule(PlanRule::WritesLost).warn(text);
+        let amount = note.bump_revision.map_or_else(String::new, |bump| format!(", and the bump of {bump} is undone"));
+        findings.rule(PlanRule::RevisionsGoBack).warn(format!(
+            "watchers of the restored data will miss changes{amount}. Afterwards, restart the clients that watch or cache. \
+             For Kubernetes, {RESTART_KUBERNETES}"
+        ));
     }
     let clients = vec!["the cluster is unavailable until the members have started again".to_owned()];
     let mut plan = assemble(input, &survey, &note.to, &note.from, findings, steps(input, &note), clients);
@@ -65,6 +71,9 @@ fn obstacle(input: &Input<'_>, member: &SurveyedMember<'_>, note: &Replacement) 
     let has_own_files = edits.all(|edit| facts.files.iter().any(|file| file.path == edit.path));
     if planned.data_dir != facts.data_dir.path || !planned.binary.iter().all(is_own_binary) || !has_own_files {
         return Some(format!("the marker file has other paths than {name}"));
+    }
+    if lacks_previous_data(&facts.data_dir, note) {
+        return Some(format!("the previous data of {name} is no longer beside {}", planned.data_dir));
     }
     let wal_mount = host.vitals.profile.mount_point(WAL_DIR);
     let is_wal_a_mount = wal_mount.is_some() && wal_mount == planned.wal_dir.as_deref();

@@ -57,6 +57,14 @@ pub fn check_disks_mounted(survey: &Survey<'_>, note: &Replacement, findings: &m
 pub fn check_replaced_data(survey: &Survey<'_>, note: &Replacement, findings: &mut Findings) {
     for member in &survey.members {
         let Some(data) = member.facts().map(|facts| &facts.data_dir) else { continue };
+        if note.is_undone_in(data) {
+            findings.rule(PlanRule::MemberHasData).member(member.view).refuse(
+                Problem::observed("it has its previous data again, from an undo that was interrupted")
+                    .expected("all members must have either the restored data or their previous data")
+                    .fix(fix!("finish the undo with ", quorate!("rollback", "-undo-restore"))),
+            );
+            continue;
+        }
         let problem = match (data.has_member, data.lacks_log) {
             (false, _) => "is no member data",
             (true, true) if member.etcd().is_none() => "is data without a WAL",

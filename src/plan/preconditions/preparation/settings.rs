@@ -175,7 +175,9 @@ pub(in crate::plan) fn files_under(member: &SurveyedMember<'_>, version: &Versio
     let facts = member.facts()?;
     let host = member.host()?;
     let kept = recorded_changes(member, host);
-    let found: Vec<_> = facts.files.iter().filter_map(|file| content_under_version(version, file, &kept)).collect();
+    let installed = facts.binary.version.as_ref();
+    let found: Vec<_> =
+        facts.files.iter().filter_map(|file| content_under_version(version, installed, file, &kept)).collect();
     let args = found.iter().map(|reversal| reversal.oldest).min_by_key(|note| &note.run)?.args_before.clone();
     let undoes_other_changes = found.iter().any(|reversal| reversal.undoes_other_changes);
     let files = found.into_iter().map(|reversal| reversal.edit).collect();
@@ -253,6 +255,7 @@ struct Reversal<'k> {
 /// Walks back through the recorded edits to the file's content when its member last ran `version`.
 fn content_under_version<'k>(
     version: &Version,
+    installed: Option<&'k Version>,
     file: &SettingsFile,
     kept: &[&'k KeptSettings],
 ) -> Option<Reversal<'k>> {
@@ -261,6 +264,7 @@ fn content_under_version<'k>(
     let mut text = file.text.clone();
     let mut first = None;
     let mut undoes_other_changes = false;
+    let mut later_version = installed;
     while !first.is_some_and(left_version) {
         let sha256 = Sha256::of(text.as_bytes());
         let Some(index) = notes.iter().position(|note| note.edit.after == sha256) else { break };
@@ -268,6 +272,12 @@ fn content_under_version<'k>(
         if note.version < *version || (note.version == *version && note.binary_stayed) {
             break;
         }
+        // An earlier way back has made this edit, so the content before it belongs to a newer version.
+        let has_gone_back = !note.binary_stayed && later_version.is_some_and(|later| *later <= note.version);
+        if has_gone_back && note.version > *version {
+            break;
+        }
+        later_version = Some(&note.version);
         // The record comes from a host, so its edit must apply cleanly to the content that was read.
         text = note.edit.reversed().apply(&text)?;
         first = Some(note);

@@ -71,5 +71,12 @@ is_undone 3.5.37
 log "an undo also brings the binary back, and finishes after an interruption"
 apply 3.6.18
 break_members_during_restore 3.5.37
+previous=$SPEC/members/m2/data.quorate-replaced-$(basename "$(dirname "$(journal)")")
+mv "$previous" "$WORK/previous"
+run_expect 1 quorate rollback -undo-restore -auto-approve -var release=3.6.18
+assert_contains "$ERR" "the previous data of m2 is no longer"
+mv "$WORK/previous" "$previous"
 kill_at outcome replace-data rollback -undo-restore -var release=3.6.18
+run_expect 2 quorate status -var release=3.6.18
+assert_contains "$OUT" "rollback -undo-restore"
 is_undone 3.6.18
