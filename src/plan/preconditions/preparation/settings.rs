@@ -265,6 +265,7 @@ fn content_under_version<'k>(
     let mut first = None;
     let mut undoes_other_changes = false;
     let mut later_version = installed;
+    let mut gone_back_from = None;
     while !first.is_some_and(left_version) {
         let sha256 = Sha256::of(text.as_bytes());
         let Some(index) = notes.iter().position(|note| note.edit.after == sha256) else { break };
@@ -272,10 +273,9 @@ fn content_under_version<'k>(
         if note.version < *version || (note.version == *version && note.binary_stayed) {
             break;
         }
-        // An earlier way back has made this edit, so the content before it belongs to a newer version.
-        let has_gone_back = !note.binary_stayed && later_version.is_some_and(|later| *later <= note.version);
-        if has_gone_back && note.version > *version {
-            break;
+        // An edit that came with a version which is no newer than the previous one is that of a way back.
+        if !note.binary_stayed && later_version.is_some_and(|later| *later <= note.version) {
+            gone_back_from = Some(&note.version);
         }
         later_version = Some(&note.version);
         // The record comes from a host, so its edit must apply cleanly to the content that was read.
@@ -287,6 +287,10 @@ fn content_under_version<'k>(
         return None;
     }
     let first = first?;
+    // The records end before the upgrade that the way back has undone, so this is content of the newer version.
+    if !left_version(first) && gone_back_from.is_some_and(|newer| first.version >= *newer) {
+        return None;
+    }
     // The user edited the file in between.
     if !left_version(first) && notes.iter().any(|note| left_version(note)) {
         return None;
