@@ -33,8 +33,13 @@ pub(in crate::plan) fn review(plan: &mut Plan, input: &Input<'_>) -> Result<(), 
     if uses_authentication(input.cluster, &survey) {
         warn_of_users(plan, replaces_data, input.cluster, &mut findings);
     }
+    let gets_data = |name: &MemberName| {
+        plan.steps().any(|step| matches!(&step.action, Action::ReplaceData(swap) if swap.member == *name))
+    };
     for step in plan.steps() {
         let (name, change, to) = match &step.action {
+            // Such a step only starts the member, with the options that came with its data.
+            Action::Member(action) if gets_data(&action.member) => continue,
             Action::Member(action) => (&action.member, &action.settings, &action.to),
             Action::ReplaceData(action) => (&action.member, &action.replacement.settings, &action.to),
             _ => continue,
