@@ -79,10 +79,9 @@ pub(crate) fn mismatch<'a>(survey: &Survey<'a>, member: &SurveyedMember<'a>) -> 
 pub(crate) fn at_next_start(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Option<Problem> {
     const EXPECTED: &str = "a restarted member and its running peers accept each other's certificates";
     let vitals = &member.host().filter(|_| member.etcd().is_some())?.vitals;
-    if let Some(identity) = vitals.renewed_identity.as_ref().filter(|_| !vitals.rejected_by.is_empty()) {
+    if let Some(identity) = vitals.peer_identity.as_ref().filter(|_| !vitals.rejected_by.is_empty()) {
         let peers = listed(vitals.rejected_by.iter().map(MemberName::as_str));
-        let observed =
-            format!("the CA that {peers} loaded at the start has not issued the new {}", identity.certificate);
+        let observed = format!("the CA that {peers} loaded at the start has not issued {}", identity.certificate);
         let fix = "restart no single member. Put the previous CA and certificates back, and then rotate the CA in steps. \
                    Or, if all hosts have the new CA, restart etcd on all of them at once, and give the clients new certificates";
         return Some(Problem::new(EXPECTED, observed).about("peer-cert-file").fix(fix));

@@ -92,7 +92,7 @@ const CONTAINER_CGROUPS: [&str; 6] = ["docker", "kubepods", "libpod", "container
 pub struct Process {
     pub pid: u32,
     pub started: u64,
-    /// In seconds since the Unix epoch. Only reported for etcd.
+    /// In seconds since the Unix epoch. Only reported for a member that has a config file.
     pub started_at: Option<u64>,
     /// The inode and path of the database and of a WAL file that it has open. Only reported for a member that has a
     /// config file.

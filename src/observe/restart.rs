@@ -29,14 +29,12 @@ pub fn facts(output: &ProbeOutput, setup: &Setup, config: Option<&str>, data: &D
     }
 }
 
-/// Returns the files with which the member connects to its peers, if they are newer than its process.
-pub(super) fn renewed_identity(output: &ProbeOutput, setup: &Setup, facts: &MemberFacts) -> Option<PeerIdentity> {
+/// Returns the files with which the member connects to its peers, unless they have a fault of their own.
+pub(super) fn peer_identity(setup: &Setup, facts: &MemberFacts) -> Option<PeerIdentity> {
     let certificate = shown_to_peers(&facts.certificates).filter(|it| it.problem.is_none() && it.valid_now)?;
-    let started = output.processes.iter().find(|process| Some(process.pid) == setup.pid)?.started_at?;
-    let written = output.file("cert", &certificate.path)?.written_at?;
     let (_, key_option) = CERTIFICATES.into_iter().find(|(option, _)| *option == certificate.option)?;
     let key = setup.host_path(&facts.option(key_option)?.value);
-    (written > started).then(|| PeerIdentity { certificate: certificate.path.clone(), key })
+    Some(PeerIdentity { certificate: certificate.path.clone(), key })
 }
 
 /// Returns an open data file outside the configured directories. It compares inodes, because links and mounts give a

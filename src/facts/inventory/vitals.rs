@@ -25,8 +25,8 @@ pub(crate) struct Vitals {
     pub is_data_hidden: bool,
     /// The certificates in `peer-cert-file`.
     pub peer_chain: Vec<Certificate>,
-    /// Set if the certificate that it shows to its peers was written after its process started.
-    pub renewed_identity: Option<PeerIdentity>,
+    /// The certificate that it shows to its peers, with its key.
+    pub peer_identity: Option<PeerIdentity>,
     /// The members whose processes reject that certificate. They have loaded another CA.
     pub rejected_by: Vec<MemberName>,
     /// The peer URLs that the proxy of its process does not reach.

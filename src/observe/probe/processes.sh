@@ -195,9 +195,8 @@ report_process() {
             consider_variables "$cwd"
         fi
         [ -z "$base" ] && base=$cwd
-        [ "$process_kind" != etcd ] || report_started "$started"
         # The config file may have changed since the start, so only the process's open files show where the data is.
-        case $process_kind:$nl$wanted in etcd:*"${nl}config="*) report_open_data ;; esac
+        case $process_kind:$nl$wanted in etcd:*"${nl}config="*) report_started "$started" && report_open_data ;; esac
     fi
 }
 

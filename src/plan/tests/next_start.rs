@@ -54,7 +54,7 @@ fn such_an_option_is_removed_if_the_spec_allows_rewrites() {
 fn a_certificate_that_the_running_peers_reject_stops_every_pass() {
     let replaced = healthy("3.5.37").host("m1", |host| {
         let identity = PeerIdentity { certificate: "/pki/peer.crt".to_owned(), key: "/pki/peer.key".to_owned() };
-        host.vitals.renewed_identity = Some(identity);
+        host.vitals.peer_identity = Some(identity);
         host.vitals.rejected_by = vec![name("m2"), name("m3")];
     });
     assert_eq!(critical_checks(&replaced), [Check::CertificateValid]);

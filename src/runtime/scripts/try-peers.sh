@@ -13,10 +13,18 @@ main() {
 
 # Only these alerts show that the peer's process does not trust the certificate. Its own is not verified here.
 try_certificate() { # URL
-    error=$(from_file "$certificate" request_with_certificate "$1" 2>&1) && return 0
-    case $error in
-        *'alert unknown ca'* | *'alert bad certificate'* | *'CA is unknown'* | *'Certificate is bad'*) emit rejected "$1" ;;
-    esac
+    for _ in 1 2 3 4 5 6 7 8; do
+        error=$(from_file "$certificate" request_with_certificate "$1" 2>&1) && return 0
+        case $error in
+            *'alert unknown ca'* | *'alert bad certificate'* | *'CA is unknown'* | *'Certificate is bad'*)
+                emit rejected "$1"
+                return 0
+                ;;
+            # With TLS 1.3, the end of the connection can overtake the alert.
+            *'reset by peer'* | *'Broken pipe'* | *'errno 104'* | *'errno 32'* | *'(16)'* | *'(55)'*) ;;
+            *) return 0 ;;
+        esac
+    done
 }
 
 # The certificate is on standard input.

@@ -9,7 +9,7 @@ use crate::health::member_list;
 use crate::runtime::peer_trial::{self, PeerTrial};
 use crate::units::MemberName;
 
-/// Costs a round trip only for a member whose certificate is newer than its process, or that uses a proxy for its peers.
+/// Costs a round trip for a member with peer TLS or a proxy. The times of its files prove nothing, because a copy can keep them.
 pub(super) async fn look_up(inventory: &mut Inventory, hosts: &Hosts) {
     let survey = Survey::from_inventory(inventory);
     let Some(list) = member_list::newest(&survey) else { return };
@@ -47,7 +47,7 @@ fn peer_urls<'a>(
 
 fn trial<'a>(member: &SurveyedMember<'a>, peers: &[(&MemberName, &'a str)]) -> Option<PeerTrial<'a>> {
     let vitals = &member.host()?.vitals;
-    let identity = vitals.renewed_identity.as_ref();
+    let identity = vitals.peer_identity.as_ref();
     let urls = || peers.iter().map(|(_, url)| *url);
     let with_certificate: Vec<&str> = urls().filter(|url| identity.is_some() && url.starts_with("https:")).collect();
     // The proxy may be reachable only from the network of the container.

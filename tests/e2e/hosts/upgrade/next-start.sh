@@ -31,8 +31,8 @@ log "a playbook replaces the peers' CA and certificates, and restarts nothing"
 "$TESTS/tools/pki" "$WORK/pki" h1:10.77.0.11 h2:10.77.0.12 h3:10.77.0.13
 for host in h1 h2 h3; do
   cp "$WORK/pki/ca.crt" "$WORK/pki/$host/new-ca.crt"
-  tar -C "$WORK/pki/$host" -cf - new-ca.crt peer.crt peer.key |
-    on_host "$host" 'cd /etc/etcd/pki && tar -xmf - && cat new-ca.crt >>ca.crt && chown etcd: ./*'
+  tar -C "$WORK/pki/$host" --mtime=yesterday -cf - new-ca.crt peer.crt peer.key |
+    on_host "$host" 'cd /etc/etcd/pki && tar -xf - && cat new-ca.crt >>ca.crt && chown etcd: ./*'
 done
 is_critical certificate-valid
 assert_contains "$ERR" "loaded at the start"
