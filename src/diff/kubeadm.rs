@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::facts::inventory::{Inventory, MemberFacts, Observed};
+use crate::facts::inventory::{Inventory, MemberFacts, Observed, OptionFact, OptionSource};
 use crate::facts::kubeadm::{KubeadmChange, KubeadmKey, LocalEtcd, own_flags, present_and_next, unsupported_by};
 use crate::facts::url_list;
 use crate::health::{Judged, NotMade};
@@ -10,7 +10,7 @@ use crate::knowledge::{Flag, Knowledge, Replacement};
 use crate::settings::FEATURE_GATES;
 use crate::spec::is_reserved_option;
 use crate::spec::model::Cluster;
-use crate::units::{Problem, Version, fix, image, is_secret, quorate};
+use crate::units::{Problem, Version, fix, image, is_below, is_secret, quorate};
 
 /// What kubeadm sets by itself, besides a member's URLs (kubernetes: cmd/kubeadm/app/phases/etcd/local.go).
 const GENERATED: [(&str, &str); 14] = [
@@ -39,8 +39,8 @@ pub(crate) enum Mismatch {
     NotUniform(KubeadmKey),
     #[error("kubeadm can only name an image that is called etcd and has a tag, unlike {0}")]
     Image(String),
-    #[error("kubeadm would not mount {0}, and so start etcd without its WAL")]
-    WalOutside(String),
+    #[error("kubeadm would not mount {0}, and so start etcd without it")]
+    NotMounted(String),
     #[error("kubeadm {} writes --{own} by itself, and etcd refuses to have that beside {option}", kubeadm.minor())]
     BothNames { kubeadm: Version, own: &'static str, option: String },
 }
@@ -104,11 +104,12 @@ fn is_former_name(old: &Flag, (name, value): (&str, &str)) -> bool {
     }
 }
 
-/// Whether an entry that no member has must go: the version lacks it, or the members have it in another form.
+/// Whether an entry that no member has must go: the version lacks it, it would hide the WAL, or it has another form now.
 fn is_superseded(key: &KubeadmKey, wanted: &LocalEtcd, version: &Version, knowledge: &Knowledge) -> bool {
     let Some(flag) = flag_of(key, knowledge) else { return matches!(key, KubeadmKey::Argument(_)) };
     let mut set = wanted.iter().filter_map(|(key, value)| Some((flag_of(key, knowledge)?, value)));
     !flag.versions.contains(version)
+        || flag.name == "wal-dir"
         || set.any(|(other, value)| {
             other.name == flag.name
                 || is_former_name(flag, (&other.name, value))
@@ -149,39 +150,55 @@ fn wanted_for(
     wanted.insert(KubeadmKey::DataDir, facts.data_dir.path.clone());
     for option in facts.options.iter().filter(|option| option.effective && !is_secret(&option.name)) {
         let name = option.name.as_str();
-        let key = KubeadmKey::Argument(name.to_owned());
+        let key = key_of(option, config, knowledge);
         let value = match (name, &facts.data_dir.wal_dir) {
             // kubeadm mounts the data at the path that it has on the host.
             ("data-dir", _) => &facts.data_dir.path,
             ("wal-dir", Some(on_host)) => on_host,
             _ => &option.value,
         };
-        // etcd refuses to have an option both as a flag and as a variable.
-        if let Some(variable) = knowledge.flag(name).map(|flag| KubeadmKey::Variable(flag.env.clone()))
-            && let Some(listed) = config.get(&variable)
-        {
-            wanted.insert(variable, if listed.is_empty() { String::new() } else { value.clone() });
+        let listed = config.get(&key);
+        let is_from_elsewhere = matches!(key, KubeadmKey::Variable(_)) && listed.is_some_and(String::is_empty);
+        let unmounted = unmounted_path(name, value, facts);
+        // If such a path is listed already, a patch of kubeadm mounts it.
+        let is_patched = unmounted.is_some() && listed.is_some_and(|listed| [value, &option.value].contains(&listed));
+        if let Some(listed) = listed.filter(|_| is_from_elsewhere || is_patched) {
+            wanted.insert(key, listed.clone());
             continue;
         }
-        // If it is listed already, a patch of kubeadm mounts it.
-        if name == "wal-dir" && facts.data_dir.outer_wal_dir().is_some() {
-            match config.get(&key) {
-                Some(listed) if [value, &option.value].contains(&listed) => wanted.insert(key, listed.clone()),
-                _ => return Err(Mismatch::WalOutside(value.clone())),
-            };
+        if GENERATED.contains(&(name, value)) && listed.is_none() {
             continue;
         }
         let is_of_member = is_reserved_option(name) || name.ends_with("-urls");
-        if GENERATED.contains(&(name, value)) && !config.contains_key(&key) {
-            continue;
-        }
         let is_default = name.ends_with("-file") || url_list::value(facts, name).is_none();
-        let is_listed = config.contains_key(&key) && (!is_of_member || name == "data-dir");
+        let is_listed = listed.is_some() && (!is_of_member || name == "data-dir");
         if cluster.settings.contains_key(name) || is_listed || !(is_of_member || is_default) {
+            if let Some(path) = unmounted {
+                return Err(Mismatch::NotMounted(path.to_owned()));
+            }
             wanted.insert(key, value.clone());
         }
     }
     Ok(wanted)
+}
+
+/// etcd refuses to have an option both as a flag and as a variable. So a variable stays one, also if a patch has added it.
+fn key_of(option: &OptionFact, config: &LocalEtcd, knowledge: &Knowledge) -> KubeadmKey {
+    let is_generated = GENERATED.iter().any(|(name, _)| *name == option.name) || option.name == "data-dir";
+    let is_variable = option.source == OptionSource::Environment && !is_generated;
+    let variable = knowledge.flag(&option.name).map(|flag| KubeadmKey::Variable(flag.env.clone()));
+    let variable = variable.filter(|variable| is_variable || config.contains_key(variable));
+    variable.unwrap_or_else(|| KubeadmKey::Argument(option.name.clone()))
+}
+
+/// kubeadm mounts only the data directory and that of etcd's certificates.
+fn unmounted_path<'v>(name: &str, value: &'v str, facts: &MemberFacts) -> Option<&'v str> {
+    if name != "wal-dir" && name != "log-outputs" && !name.ends_with("-file") {
+        return None;
+    }
+    let ca_dir = facts.option("trusted-ca-file").and_then(|ca| Some(ca.value.rsplit_once('/')?.0));
+    let available = [facts.data_dir.path.as_str(), ca_dir.unwrap_or("/etc/kubernetes/pki/etcd"), "/dev"];
+    value.split(',').find(|path| path.starts_with('/') && !available.iter().any(|dir| is_below(path, dir)))
 }
 
 pub(super) fn compare(cluster: &Cluster, inventory: &Inventory, knowledge: &Knowledge) -> Judged {
@@ -223,9 +240,9 @@ impl Mismatch {
     pub fn problem(&self) -> Problem {
         let hint = match self {
             Self::NotUniform(_) => "declare the same for all members, and apply",
-            Self::WalOutside(_) => {
-                "mount that disk below the data directory. Or give kubeadm --patches that mount it, and add wal-dir to \
-                 etcd.local.extraArgs yourself"
+            Self::NotMounted(_) => {
+                "keep it below the data directory, or with etcd's certificates. Otherwise give kubeadm --patches that mount it, \
+                 and add the option to etcd.local.extraArgs yourself"
             }
             Self::BothNames { .. } => {
                 "leave that option to kubeadm, or remove update_kubeadm and edit etcd.local.extraArgs at each kubeadm upgrade"

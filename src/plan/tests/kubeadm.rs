@@ -39,12 +39,16 @@ fn planned(situation: &Situation) -> Result<Vec<String>, Mismatch> {
 }
 
 #[test]
-fn a_wal_outside_the_data_directory_is_never_written() {
+fn a_path_that_kubeadm_does_not_mount_is_never_written() {
     let with_wal = |local| {
         let situation = node("1.34.3", "3.6.18", local).option("m1", "wal-dir", "/mnt/wal");
         situation.every_facts(|facts| facts.data_dir.wal_dir = Some("/mnt/wal".to_owned()))
     };
-    assert!(matches!(planned(&with_wal("")), Err(Mismatch::WalOutside(_))));
+    assert!(matches!(planned(&with_wal("")), Err(Mismatch::NotMounted(_))));
+    let with_log = node("1.34.3", "3.6.18", "").option("m1", "log-outputs", "stderr,/var/log/etcd/etcd.log");
+    assert!(matches!(planned(&with_log), Err(Mismatch::NotMounted(_))));
+    let stale = node("1.34.3", "3.6.18", "    extraArgs:\n    - {name: wal-dir, value: /mnt/wal}\n");
+    assert_eq!(planned(&stale).unwrap(), ["etcd.local.extraArgs.wal-dir goes"]);
     assert_eq!(planned(&with_wal("    extraArgs:\n    - {name: wal-dir, value: /mnt/wal}\n")).unwrap(), [""; 0]);
 }
 
@@ -55,6 +59,8 @@ fn an_option_in_extra_envs_stays_there() {
         node("1.34.3", "3.6.18", local).option_from("m1", "heartbeat-interval", value, OptionSource::Environment)
     };
     assert_eq!(planned(&with("200")).unwrap(), [""; 0]);
+    let patched = node("1.34.3", "3.6.18", "").option_from("m1", "max-wals", "9", OptionSource::Environment);
+    assert_eq!(planned(&patched).unwrap(), ["etcd.local.extraEnvs.ETCD_MAX_WALS 9"]);
     let raised = with("250");
     assert_eq!(planned(&raised).unwrap(), ["etcd.local.extraEnvs.ETCD_HEARTBEAT_INTERVAL 250"]);
     let changes = changes(&raised.cluster, &raised.inventory, &KNOWLEDGE).unwrap();

@@ -232,6 +232,10 @@ impl Session {
             _ => plan.warnings.extend(branches::warn_of_old_members(&self.cluster, inventory)),
         }
         provenance::add_warnings(&mut plan, exposure);
+        if request.omits_leased_keys {
+            let text = "every key that has a lease is left out, whether it is a lock or data that expires";
+            plan.warnings.push(Note::new(PlanRule::KeysSkipped, text));
+        }
         if plan.copy.is_none() {
             self.note_former_client_urls(&mut plan, &restore.opened, inventory);
             if scan.has_patroni && !request.omits_leased_keys {

@@ -40,7 +40,10 @@ impl RuntimePlanner for StaticPod {
         let violation = findings.rule(PlanRule::KubeadmConfig).member(member.view);
         let has_other_dir = |other: &Member| other.data_dir.as_ref() != cluster.members[0].data_dir.as_ref();
         match (data.outer_wal_dir(), cluster.updates_kubeadm) {
-            (Some(wal), true) => violation.refuse(Mismatch::WalOutside(wal.to_owned()).problem()),
+            (Some(wal), true) => {
+                let fix = format!("mount that disk below {}, or remove update_kubeadm and use --patches", data.path);
+                violation.refuse(Mismatch::NotMounted(wal.to_owned()).problem().fix(fix));
+            }
             (Some(wal), false) => violation.warn(format!(
                 "`kubeadm upgrade` would start it without its WAL. Always give kubeadm --patches that mount {wal} and \
                  set wal-dir, or --etcd-upgrade=false"
