@@ -64,7 +64,7 @@ run_expect 0 quorate backup -var release=$new
 planted=$disk/member/snap/00000000000000ff-00000000000000ff.snap
 as_etcd ln -s /root/private/member/file $planted
 run_expect 1 quorate backup -var release=$new
-assert_contains "$OUT$ERR" "not permitted to follow it"
+assert_contains "$OUT$ERR" "belongs to the account etcd, but its target"
 as_etcd rm $planted
 
 log "the link to the data now leads to root's files"

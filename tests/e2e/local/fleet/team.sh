@@ -144,7 +144,7 @@ rm "$SPEC/staging.hcl"
 run_expect 0 fleet plan -all -json
 assert_eq "$(json "$WORK/OUT" 'select(.type == "fleet").spec_warnings[].summary')" "Cluster staging is in the state, but not in the spec"
 run_expect 0 fleet backup list
-assert_contains "$OUT" "$backups"
+for backup in $backups; do assert_contains "$OUT" "$backup"; done
 page state list
 assert_row staging "no +[0-9a-f]+ +[0-9a-f-]+ +3 "
 page state rm staging
