@@ -96,11 +96,14 @@ for member in m2 m3; do
   stop_manually "$member"
   rm -r "$SPEC/members/$member/data/member"
 done
-run_shown recover 1 "quorate recover" "$UNMARKED_STEPS"
+# Whether a bump is offered depends on the survivor's raft snapshot.
+run_shown recover 1 "quorate recover" "$UNMARKED_STEPS" '/^Warning: watchers/,+1'
 assert_contains "$ERR" "requires approval"
 # Test restores are slow, so from here on only the upgrade has one.
 set_variable verify '"hash"'
 run_documented recover 0 "quorate recover -lost=m2 -lost=m3"
+# A free page may still have the entry of a learner, which would add a step to the upgrade.
+run_expect 0 quorate defrag -auto-approve
 
 # Pause while versions are mixed, then roll back: first directly, then through a saved plan.
 set_variable release '"3.6.18"'
@@ -174,6 +177,8 @@ run_elsewhere statefulsets leave-bitnami
 run_elsewhere external
 # local/maintenance and hosts/maintenance
 run_elsewhere hooks maintain restart#patch-and-reboot-the-hosts
+# local/restore/patroni.sh and abandoned.sh
+run_elsewhere patroni restore#get-the-previous-data-back
 # hosts/moves/systemd.sh
 run_elsewhere move-data
 # hosts/members/terraform.sh
