@@ -162,7 +162,9 @@ fn wanted_for(
         let unmounted = unmounted_path(name, value, facts);
         // If such a path is listed already, a patch of kubeadm mounts it.
         let is_patched = unmounted.is_some() && listed.is_some_and(|listed| [value, &option.value].contains(&listed));
-        if let Some(listed) = listed.filter(|_| is_from_elsewhere || is_patched) {
+        if let Some(listed) = listed
+            && (is_from_elsewhere || is_patched)
+        {
             wanted.insert(key, listed.clone());
             continue;
         }

@@ -78,8 +78,12 @@ pub(crate) fn mismatch<'a>(survey: &Survey<'a>, member: &SurveyedMember<'a>) -> 
 /// Finds why a running member would not get back to its peers with the files that it has now.
 pub(crate) fn at_next_start(survey: &Survey<'_>, member: &SurveyedMember<'_>) -> Option<Problem> {
     const EXPECTED: &str = "a restarted member and its running peers accept each other's certificates";
-    let vitals = &member.host().filter(|_| member.etcd().is_some())?.vitals;
-    if let Some(identity) = vitals.peer_identity.as_ref().filter(|_| !vitals.rejected_by.is_empty()) {
+    // A member that does not respond has a finding of its own.
+    member.etcd()?;
+    let vitals = &member.host()?.vitals;
+    if let Some(identity) = &vitals.peer_identity
+        && !vitals.rejected_by.is_empty()
+    {
         let peers = listed(vitals.rejected_by.iter().map(MemberName::as_str));
         let observed = format!("the CA that {peers} loaded at the start has not issued {}", identity.certificate);
         let fix = "restart no single member. Put the previous CA and certificates back, and then rotate the CA in steps. \

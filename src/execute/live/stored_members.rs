@@ -13,7 +13,7 @@ pub(super) async fn learners(
     turn: &Turn<'_>,
     among: &[MemberId],
 ) -> Result<Vec<MemberId>, ExecuteError> {
-    let (name, step, events) = (turn.member, turn.step, turn.events);
+    let Turn { member: name, step, events, .. } = *turn;
     let what = format!("a snapshot of {name}");
     let progress = |done, total| events(Event::transfer(step, Some(name), what.clone(), done, Some(total), None));
     let snapshot = world.member(name)?.client.temporary_snapshot(&world.scratch_dir, &progress).await?;

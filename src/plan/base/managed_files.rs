@@ -70,7 +70,7 @@ fn managing_tool(text: &str) -> Option<&'static str> {
         let has = |wanted: &str| line.split(|letter: char| !letter.is_alphabetic()).any(|word| word == wanted);
         let is_claim = CLAIMS.into_iter().any(has) && !line.contains("not managed") && !line.contains("no longer");
         let is_named = |tool: &&str| has(&tool.to_lowercase()) || has(&format!("{}stack", tool.to_lowercase()));
-        TOOLS.into_iter().find(is_named).filter(|_| is_claim)
+        if is_claim { TOOLS.into_iter().find(is_named) } else { None }
     })
 }
 
