@@ -3,20 +3,21 @@
 //! The records are written as etcd would have stored them. So no lease can expire meanwhile, no request limit applies, and
 //! the result has the original's `HashKV`.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::cell::OnceCell;
+use std::collections::{BTreeMap, HashSet};
 use std::fs::File;
-use std::io::{BufRead as _, BufReader, BufWriter, Read as _, Seek as _, Write as _};
 
 use crc_fast::{CrcAlgorithm, Digest};
 use prost::Message as _;
 
 use super::bolt::{BoltError, field};
 use super::bolt_writer::BoltWriter;
+use super::lifetimes::{KeyEffect, KeyIndex, Lifetimes};
 use super::snapshot_db::{COMPACTION_KEYS, SnapshotDb, is_deletion, is_no_space, position, revision_of};
+use super::spill::{SpillFile, Stream};
 use super::{HashKv, KeyChange, Record, Transaction};
 use crate::units::Revision;
 
-const BUFFER_SIZE: usize = 1024 * 1024;
 /// For a lease that was gone before its TTL could be read. Its keys were then short-lived too.
 const UNKNOWN_TTL: i64 = 60;
 
@@ -38,36 +39,19 @@ struct Lease {
     ttl: i64,
 }
 
-#[derive(Default)]
-struct Index {
-    /// For each record, the revision from which on it is no longer its key's value. That is 0 for a deletion.
-    ended_at: Vec<Revision>,
-    /// The record and the lease of each key that exists.
-    current: HashMap<Box<[u8]>, (usize, i64)>,
-    used_leases: HashSet<i64>,
-}
-
-impl Index {
-    fn add(&mut self, revision: Revision, (key, lease): (&[u8], i64), is_deletion: bool) {
-        let entry = (self.ended_at.len(), lease);
-        let previous = match self.current.get_mut(key) {
-            _ if is_deletion => self.current.remove(key),
-            Some(known) => Some(std::mem::replace(known, entry)),
-            None => self.current.insert(key.into(), entry),
-        };
-        if let Some((record, _)) = previous {
-            self.ended_at[record] = revision;
-        }
-        self.ended_at.push(Revision(if is_deletion { 0 } else { u64::MAX }));
-        self.used_leases.extend((lease != 0).then_some(lease));
-    }
+fn effect_of(position: &[u8], lease: i64) -> KeyEffect {
+    if is_deletion(position) { KeyEffect::Delete } else { KeyEffect::Put { lease } }
 }
 
 pub(crate) struct History {
     base: SnapshotDb,
-    /// The appended records, each as its sizes, position and message.
-    appended: BufWriter<File>,
-    index: Index,
+    scratch: SpillFile,
+    /// The appended records, each as its position and its message.
+    appended: Stream,
+    index: KeyIndex,
+    lifetimes: OnceCell<Lifetimes>,
+    /// The leases that any record has.
+    used_leases: HashSet<i64>,
     /// The TTLs of leases that the base may not have.
     pub ttls: BTreeMap<i64, i64>,
     revision: Revision,
@@ -79,16 +63,26 @@ impl History {
     /// Reads and checks every record of `base`. `scratch` is an empty file.
     pub(crate) fn open(base: File, scratch: File) -> Result<Self, BoltError> {
         let base = SnapshotDb::open(base)?;
-        let mut index = Index::default();
+        let scratch = SpillFile::new(scratch);
+        let mut index = KeyIndex::new();
+        let mut used_leases = HashSet::new();
         base.bolt.for_each(&base.keys, |position, record| {
             let Head { key, lease } = Head::decode(record).map_err(|_| BoltError::Corrupt)?;
-            index.add(revision_of(position)?, (&key, lease), is_deletion(position));
-            Ok(())
+            used_leases.extend((lease != 0).then_some(lease));
+            Ok(index.add(&scratch, revision_of(position)?, &key, effect_of(position, lease))?)
         })?;
-        let revision = base.revisions()?.current;
-        let compacted = base.compacted()?;
-        let appended = BufWriter::with_capacity(BUFFER_SIZE, scratch);
-        Ok(Self { base, appended, index, ttls: BTreeMap::new(), revision, compacted, keeps_no_space: true })
+        Ok(Self {
+            revision: base.revisions()?.current,
+            compacted: base.compacted()?,
+            base,
+            scratch,
+            appended: Stream::default(),
+            index,
+            lifetimes: OnceCell::new(),
+            used_leases,
+            ttls: BTreeMap::new(),
+            keeps_no_space: true,
+        })
     }
 
     pub(crate) fn revision(&self) -> Revision {
@@ -98,21 +92,21 @@ impl History {
     /// `transaction` must have the next revision.
     pub(crate) fn append(&mut self, transaction: &Transaction) -> Result<(), BoltError> {
         self.revision = Revision(transaction.revision);
+        self.lifetimes.take();
         for (number, change) in (0..).zip(&transaction.changes) {
             let position = position(self.revision, number, change.is_deletion);
-            let record = change.record.encode_to_vec();
-            for part in [&position.len().to_ne_bytes()[..], &record.len().to_ne_bytes(), &position, &record] {
-                self.appended.write_all(part)?;
-            }
-            self.index.add(self.revision, (&change.record.key, change.record.lease), change.is_deletion);
+            let lease = change.record.lease;
+            self.appended.write_field(&self.scratch, &position)?;
+            self.appended.write_field(&self.scratch, &change.record.encode_to_vec())?;
+            self.index.add(&self.scratch, self.revision, &change.record.key, effect_of(&position, lease))?;
+            self.used_leases.extend((lease != 0).then_some(lease));
         }
         Ok(())
     }
 
     /// Appends one revision that deletes every key with a lease, if there is any.
     pub(crate) fn delete_leased_keys(&mut self) -> Result<(), BoltError> {
-        let leased = self.index.current.iter().filter(|(_, (_, lease))| *lease != 0);
-        let keys: BTreeSet<Vec<u8>> = leased.map(|(key, _)| key.to_vec()).collect();
+        let keys = self.index.leased_keys(&self.scratch)?;
         if keys.is_empty() {
             return Ok(());
         }
@@ -121,28 +115,32 @@ impl History {
         self.append(&Transaction { revision: self.revision.0 + 1, changes, ..Transaction::default() })
     }
 
-    /// Visits each record's position and message, with its revision and the one that ended it. Nothing may be appended
-    /// afterwards.
+    fn lifetimes(&self) -> Result<&Lifetimes, BoltError> {
+        if let Some(known) = self.lifetimes.get() {
+            return Ok(known);
+        }
+        let resolved = self.index.resolve(&self.scratch)?;
+        Ok(self.lifetimes.get_or_init(|| resolved))
+    }
+
+    /// Visits each record's position and message, with its revision and the one that ended it.
     fn for_each(
         &self,
         mut visit: impl FnMut(&[u8], &[u8], (Revision, Revision)) -> Result<(), BoltError>,
     ) -> Result<(), BoltError> {
-        let mut ends = self.index.ended_at.iter();
+        let mut ends = self.index.ends(self.lifetimes()?, &self.scratch);
         let mut visit = |position: &[u8], record: &[u8]| {
-            visit(position, record, (revision_of(position)?, *ends.next().ok_or(BoltError::Corrupt)?))
+            let ended_at = ends.next().ok_or(BoltError::Corrupt)??;
+            visit(position, record, (revision_of(position)?, ended_at))
         };
         self.base.bolt.for_each(&self.base.keys, &mut visit)?;
-        let mut file = self.appended.get_ref();
-        file.rewind()?;
-        let mut appended = BufReader::with_capacity(BUFFER_SIZE, file.chain(self.appended.buffer()));
-        let mut sizes = [[0; size_of::<usize>()]; 2];
-        let mut bytes = Vec::new();
-        while !appended.fill_buf()?.is_empty() {
-            appended.read_exact(sizes.as_flattened_mut())?;
-            let [position, record] = sizes.map(usize::from_ne_bytes);
-            bytes.resize(position + record, 0);
-            appended.read_exact(&mut bytes)?;
-            visit(&bytes[..position], &bytes[position..])?;
+        let mut appended = self.appended.reader(&self.scratch);
+        let mut position = Vec::new();
+        let mut record = Vec::new();
+        while !appended.is_at_end()? {
+            appended.read_field(&mut position)?;
+            appended.read_field(&mut record)?;
+            visit(&position, &record)?;
         }
         Ok(())
     }
@@ -203,7 +201,7 @@ impl History {
                     Ok(())
                 })?;
                 if name == b"lease" {
-                    self.update_leases(&mut entries);
+                    self.update_leases(&mut entries)?;
                 } else if name == b"alarm" && !self.keeps_no_space {
                     entries.retain(|alarm, _| !is_no_space(alarm));
                 } else if name == b"meta" && compacted.0 > 0 {
@@ -218,20 +216,21 @@ impl History {
 
     /// A watch shows a lease only through its keys. So one that has lost them all counts as gone, and one of the base that
     /// never had any is kept.
-    fn update_leases(&self, leases: &mut BTreeMap<Vec<u8>, Vec<u8>>) {
-        if self.base.revisions().is_ok_and(|base| base.current == self.revision) {
-            return;
+    fn update_leases(&self, leases: &mut BTreeMap<Vec<u8>, Vec<u8>>) -> Result<(), BoltError> {
+        if self.base.revisions()?.current == self.revision {
+            return Ok(());
         }
-        let attached: BTreeSet<i64> = self.index.current.values().map(|(_, id)| *id).filter(|id| *id != 0).collect();
-        let is_gone = |id: i64| self.index.used_leases.contains(&id) && !attached.contains(&id);
+        let attached = &self.lifetimes()?.attached_leases;
+        let is_gone = |id: i64| self.used_leases.contains(&id) && !attached.contains(&id);
         leases.retain(|key, _| !field(key, 0).map(i64::from_be_bytes).is_ok_and(is_gone));
-        for id in attached {
+        for &id in attached {
             let key = id.to_be_bytes().to_vec();
             let ttl = self.ttls.get(&id).copied();
             if ttl.is_some() || !leases.contains_key(&key) {
                 leases.insert(key, Lease { id, ttl: ttl.unwrap_or(UNKNOWN_TTL) }.encode_to_vec());
             }
         }
+        Ok(())
     }
 }
 
