@@ -96,8 +96,8 @@ impl Hinted for BackupError {
             }
             Self::NotASnapshot { .. } => {
                 fix!(
-                    "use a file that `etcdctl snapshot save` wrote, or the member/snap/db of a stopped member, \
-                     uncompressed and unchanged"
+                    "use a file that `etcdctl snapshot save` wrote, or the member/snap/db of a stopped member. It may be \
+                     compressed with gzip, zstd or zip"
                 )
             }
             Self::NoHostTool { .. } => fix!("stage the release first"),

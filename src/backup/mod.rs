@@ -5,7 +5,7 @@
 //! tools are. The output is a directory `DIR/ID` on the controller with `snapshot.db` and/or `v2.tar.gz`, and a
 //! `manifest.json` that records what was taken and which checks were made. The directory gets its final name only after
 //! all checks have passed, so a failure or crash leaves nothing that could be mistaken for a backup. A
-//! `Repository` adds buckets, encryption and signatures.
+//! `Repository` adds buckets, compression, encryption and signatures.
 //!
 //! The comparisons are valid while the cluster accepts writes: the v3 key space is compared at one revision, and the v2
 //! key space by the rules of [`v2_compare`]. This module never stops, changes or restores the cluster itself.
@@ -37,8 +37,8 @@ pub use error::BackupError;
 pub use formats::directory::{orphans, remove_orphan};
 pub(crate) use formats::identities::Identities;
 pub use formats::manifest::{
-    Broken, Check, EncryptedFile, Encryption, Listing, Manifest, Pruning, StoredBackup, V2Content, V3Content,
-    decide_pruning, find, has_manifest, list, prune,
+    Broken, Check, EncryptedFile, Encryption, Listing, Manifest, StoredBackup, V2Content, V3Content, find,
+    has_manifest, list,
 };
 pub(crate) use formats::opened::PlainCopy;
 pub use formats::opened::{BackupFile, Opened};
@@ -46,6 +46,7 @@ pub use formats::pack::Packed;
 pub use formats::removed::removed_members;
 pub(crate) use formats::scope::{BackupScope, Owner};
 pub(crate) use formats::signing::load_signing_key;
+pub use formats::surplus::{Pruning, decide_pruning, prune};
 pub(crate) use formats::trust::Trust;
 pub use formats::unfinished::{begin_restore, end_restore, unfinished_restore};
 pub(crate) use formats::{retention, saved_keys};
@@ -53,7 +54,7 @@ pub(crate) use origin::Sifted;
 pub(crate) use pruning::why_not_counted;
 pub(crate) use rename::rename;
 pub use repository::verify_stored;
-pub(crate) use repository::{PendingBackup, Repository};
+pub(crate) use repository::{Occasion, PendingBackup, Repository};
 pub use restoring::assemble::{Assembled, Assembly, assemble};
 pub(crate) use restoring::examine::{ExamineBy, examine_by};
 pub use restoring::examine::{Examined, ExaminedV3, examine};

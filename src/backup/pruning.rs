@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 
 use super::error::BackupError;
-use super::formats::manifest::{Listing, Pruning, decide_pruning};
+use super::formats::manifest::Listing;
 use super::formats::scope::BackupScope;
+use super::formats::surplus::{Pruning, decide_pruning};
 use super::formats::trust::Trust;
 use super::origin::Sifted;
 use super::repository::Repository;

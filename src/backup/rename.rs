@@ -7,8 +7,10 @@ use super::formats::scope::Owner;
 use super::formats::trust::Trust;
 use super::log::change_log::ChangeLog;
 use super::repository::Repository;
+use super::stores::background::Job;
 use super::stores::branch_store::BranchStore;
-use super::stores::copy::{self, Job};
+use super::stores::copy::BackupCopy;
+use super::stores::encoding::Encoding;
 use super::stores::folder::interface::Folder;
 use super::stores::{folder, signed};
 use crate::atomic_file::{self, WriteMode};
@@ -44,7 +46,15 @@ pub(crate) fn rename(
             rewrite_manifest(&renamed)?;
             continue;
         }
-        let write = |to: &dyn Folder| copy::copy_backup(&*original, to, &renamed.manifest, &[], key, &Job::default());
+        let job = Job::default();
+        let copy = BackupCopy {
+            from: &*original,
+            manifest: &renamed.manifest,
+            encoding: &Encoding::default(),
+            key,
+            job: &job,
+        };
+        let write = |to: &dyn Folder| copy.write(to, None);
         match target.add_backup(&manifest.id, &write) {
             Ok(_) | Err(BackupError::AlreadyThere { .. }) => {}
             Err(error) => return Err(error),

@@ -1,7 +1,7 @@
-//! The place where a cluster's backups are kept: a directory or a bucket, with or without encryption.
+//! The place where a cluster's backups are kept: a directory or a bucket, with or without compression and encryption.
 //!
-//! A test restore needs a plain local file. So a backup for a bucket or with encryption is first taken and verified in a
-//! private scratch directory, and a restore first fetches it into one.
+//! A test restore needs a plain local file. So any other backup is also written to a private scratch directory and verified
+//! there, and a restore first fetches it into one.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -15,7 +15,10 @@ use super::formats::manifest::{self, Listing, Manifest, SNAPSHOT, StoredBackup, 
 use super::formats::opened::{BackupFile, Opened, Origin, PlainCopy};
 use super::formats::scope::BackupScope;
 use super::formats::unfinished;
-use super::stores::copy::{self, Job, StoredPart, in_background};
+use super::stores::arriving::Upload;
+use super::stores::background::{Job, in_background};
+use super::stores::copy::{BackupCopy, StoredPart};
+use super::stores::encoding::Encoding;
 use super::stores::folder::interface::Folder;
 use super::stores::folder::{self, LocalFolder};
 use super::taking::request::{Progress, Request};
@@ -32,23 +35,36 @@ use crate::units::Bytes;
 pub(crate) struct Repository {
     pub(super) root: Arc<dyn Folder>,
     /// For new backups. Each existing one has its own.
-    recipients: Vec<String>,
+    encoding: Encoding,
 }
 
 /// A verified backup that is not stored yet. Dropping it removes it.
 pub(crate) struct PendingBackup {
     hidden: HiddenBackup,
-    /// Holds it, if it must still be uploaded or encrypted.
+    /// Holds it, if it must still be uploaded or encoded.
     scratch: Option<Arc<PartDir>>,
+    upload: Option<Upload>,
+}
+
+/// What a run adds to a [`Request`].
+pub(crate) struct Occasion<'a> {
+    /// The member that the test restore is compared with, which spares the source the reads.
+    pub follower: Option<LiveMember<'a>>,
+    pub precedes_change: bool,
+    /// The backup may never be kept, so the store must not be written to before that.
+    pub is_tentative: bool,
+    pub setup: ClusterSetup,
+    pub scope: &'a BackupScope,
+    pub scratch: &'a Path,
 }
 
 impl Repository {
     pub fn of(policy: &BackupPolicy) -> Self {
-        Self { root: folder::of(policy), recipients: policy.encrypt_to.clone() }
+        Self { root: folder::of(policy), encoding: Encoding::of(policy) }
     }
 
     pub fn in_dir(dir: &Path) -> Self {
-        Self { root: Arc::new(LocalFolder(dir.to_owned())), recipients: Vec::new() }
+        Self { root: Arc::new(LocalFolder(dir.to_owned())), encoding: Encoding::default() }
     }
 
     /// Finds the backup at a store's URL, in the same store as `beside`, or in a directory. Returns `None` for any other
@@ -58,7 +74,7 @@ impl Repository {
         if let Some(location) = path.to_str().and_then(|url| StoreLocation::from_url(url, beside)) {
             let location = location.map_err(no_path)?;
             let id = location.prefix.rsplit('/').next().unwrap_or_default();
-            let found = Self { root: Arc::new(Bucket::at(&location.parent())), recipients: Vec::new() };
+            let found = Self { root: Arc::new(Bucket::at(&location.parent())), encoding: Encoding::default() };
             let backup = found.list()?.find(id)?.ok_or_else(|| no_path("there is no backup at this URL"))?;
             return Ok(Some((found, backup)));
         }
@@ -94,37 +110,48 @@ impl Repository {
     pub fn setup(&self, backup: &StoredBackup, identities: &Identities) -> Result<ClusterSetup, BackupError> {
         backup
             .manifest
-            .setup
-            .as_ref()
+            .setup_files()
             .map_or(Ok(ClusterSetup::new()), |files| files.read(&*self.folder(backup), identities))
     }
 
     /// Takes and verifies a backup, for [`Self::keep`].
-    pub async fn take(
-        &self,
-        request: Request<'_>,
-        follower: Option<LiveMember<'_>>,
-        precedes_change: bool,
-        setup: ClusterSetup,
-        scope: &BackupScope,
-        scratch: &Path,
-    ) -> Result<PendingBackup, BackupError> {
-        let mut circumstances =
-            take::Circumstances { record: scope.record.clone(), precedes_change, setup, recipients: &self.recipients };
-        if self.root.is_local() && self.recipients.is_empty() {
+    pub async fn take(&self, request: Request<'_>, occasion: Occasion<'_>) -> Result<PendingBackup, BackupError> {
+        let Occasion { follower, precedes_change, is_tentative, setup, scope, scratch } = occasion;
+        let mut circumstances = take::Circumstances {
+            record: scope.record.clone(),
+            precedes_change,
+            setup,
+            recipients: &self.encoding.recipients,
+            arrival: None,
+        };
+        if self.root.is_local() && self.encoding.is_plain() {
             let hidden = take::take_hidden(&request, follower, circumstances).await?;
-            return Ok(PendingBackup { hidden, scratch: None });
+            return Ok(PendingBackup { hidden, scratch: None, upload: None });
         }
         // The manifest is not encrypted, so it must reveal nothing about single keys.
         if let Some(position) = circumstances.record.as_mut().and_then(|record| record.position.as_mut())
-            && !self.recipients.is_empty()
+            && self.encoding.encrypts()
         {
             position.keys.clear();
         }
         let scratch = Arc::new(PartDir::temporary(scratch)?);
         let request = Request { dir: scratch.path(), ..request };
-        let hidden = take::take_hidden(&request, follower, circumstances).await?;
-        Ok(PendingBackup { hidden, scratch: Some(scratch) })
+        let mut upload = None;
+        // Beside v2 keys, the snapshot may have to be taken again.
+        if !is_tentative && request.v2.is_none() {
+            let (started, arrival) = Upload::start(self.root.clone(), request.id.to_owned(), self.encoding.clone());
+            upload = Some(started);
+            circumstances.arrival = Some(arrival);
+        }
+        match take::take_hidden(&request, follower, circumstances).await {
+            Ok(hidden) => Ok(PendingBackup { hidden, scratch: Some(scratch), upload }),
+            Err(error) => {
+                if let Some(upload) = upload {
+                    upload.abandon().await;
+                }
+                Err(error)
+            }
+        }
     }
 
     /// Stores a backup that [`Self::take`] has returned.
@@ -138,34 +165,57 @@ impl Repository {
         let plain = pending.hidden.keep()?;
         let Some(scratch) = pending.scratch else { return Ok((plain, None)) };
         let of = plain.manifest.size();
-        let stored = self.store(&plain, key, &|done| progress(Progress::Storing { done, of })).await?;
-        Ok((stored, Some(PlainCopy::below(scratch, plain.path))))
+        let progress = |done| progress(Progress::Storing { done, of });
+        let uploaded = match pending.upload {
+            Some(upload) => upload.finish(&plain, key, &progress).await,
+            None => None,
+        };
+        let manifest = match uploaded {
+            Some(manifest) => manifest?,
+            // A store that failed during the snapshot or the test restore may be back by now.
+            None => self.add(&plain, self.encoding.clone(), key, &progress).await?,
+        };
+        Ok((self.stored(manifest), Some(PlainCopy::below(scratch, plain.path))))
     }
 
-    /// Copies a local backup here, and signs it with `key`.
+    /// Copies a local backup here, and signs it with `key`. It is encrypted as new ones are, but keeps its compression.
     pub async fn store(
         &self,
         local: &StoredBackup,
         key: Option<&SigningKey>,
         progress: &(dyn Fn(Bytes) + Send + Sync),
     ) -> Result<StoredBackup, BackupError> {
-        let this = self.clone();
+        let encoding = Encoding { compresses: false, ..self.encoding.clone() };
+        Ok(self.stored(self.add(local, encoding, key, progress).await?))
+    }
+
+    async fn add(
+        &self,
+        local: &StoredBackup,
+        encoding: Encoding,
+        key: Option<&SigningKey>,
+        progress: &(dyn Fn(Bytes) + Send + Sync),
+    ) -> Result<Manifest, BackupError> {
+        let root = self.root.clone();
         let key = key.cloned();
         let StoredBackup { path, manifest } = local.clone();
         in_background(progress, move |job| {
-            let from = LocalFolder(path);
-            let write = |to: &dyn Folder| copy::copy_backup(&from, to, &manifest, &this.recipients, key.as_ref(), job);
-            let copied = this.root.add_backup(&manifest.id, &write)?;
-            Ok(StoredBackup { path: this.root.path().join(&manifest.id), manifest: copied })
+            let from = &LocalFolder(path);
+            let copy = BackupCopy { from, manifest: &manifest, encoding: &encoding, key: key.as_ref(), job };
+            root.add_backup(&manifest.id, &|to| copy.write(to, None))
         })
         .await
+    }
+
+    fn stored(&self, manifest: Manifest) -> StoredBackup {
+        StoredBackup { path: self.root.path().join(&manifest.id), manifest }
     }
 
     /// Reads a backup and verifies it against its manifest. Without identities, that covers only the ciphertext of an
     /// encrypted one.
     pub async fn verify(&self, backup: &StoredBackup, identities: &Identities) -> Result<(), BackupError> {
         self.verify_data(backup, identities).await?;
-        backup.manifest.setup.as_ref().map_or(Ok(()), |files| files.contents(&*self.folder(backup)).map(drop))
+        backup.manifest.setup_files().map_or(Ok(()), |files| files.contents(&*self.folder(backup)).map(drop))
     }
 
     async fn verify_data(&self, backup: &StoredBackup, identities: &Identities) -> Result<(), BackupError> {
@@ -187,7 +237,7 @@ impl Repository {
     ) -> Result<(), BackupError> {
         let folder = self.folder(backup);
         for part in &backup.manifest.parts() {
-            StoredPart { folder: &*folder, part, job }.copy(identities, &mut std::io::sink(), PathBuf::new())?;
+            StoredPart { folder: &*folder, part, job }.copy(identities, &mut std::io::sink(), Path::new(""))?;
         }
         Ok(())
     }
@@ -253,7 +303,7 @@ impl Repository {
             for part in &opened.kept.manifest.parts() {
                 let mut sink = LocalFolder(dir.clone()).create(part.name)?;
                 let path = dir.join(part.name);
-                let sha256 = StoredPart { folder: &*folder, part, job }.copy(&identities, &mut sink, path.clone())?;
+                let sha256 = StoredPart { folder: &*folder, part, job }.copy(&identities, &mut sink, &path)?;
                 let file = if part.has_trailer { &mut opened.snapshot } else { &mut opened.v2_archive };
                 *file = Some(BackupFile { path, size: part.size, sha256 });
             }
@@ -282,7 +332,7 @@ impl Repository {
     }
 
     fn is_plain_and_local(&self, backup: &StoredBackup) -> bool {
-        self.root.is_local() && backup.manifest.encryption.is_none()
+        self.root.is_local() && backup.manifest.is_plain()
     }
 
     pub(super) fn folder(&self, backup: &StoredBackup) -> Arc<dyn Folder> {
@@ -301,15 +351,12 @@ pub async fn verify_stored(backup: &StoredBackup) -> Result<(), BackupError> {
     Repository::in_dir(dir).verify(backup, &Identities::default()).await
 }
 
-pub(in crate::backup) async fn open_stored(
-    kept: StoredBackup,
-    progress: &(dyn Fn(Bytes) + Send + Sync),
-) -> Result<Opened, BackupError> {
+async fn open_stored(kept: StoredBackup, progress: &(dyn Fn(Bytes) + Send + Sync)) -> Result<Opened, BackupError> {
     if kept.manifest.encryption.is_some() {
         return Err(BackupError::no_identity(&kept));
     }
     let whole = manifest::verify_plain(&kept, progress).await?;
-    if let Some(setup) = &kept.manifest.setup {
+    if let Some(setup) = kept.manifest.setup_files() {
         setup.contents(&LocalFolder(kept.path.clone()))?;
     }
     let file = |name: &str, size, sha256| BackupFile { path: kept.path.join(name), size, sha256 };

@@ -297,7 +297,7 @@ pub(crate) async fn verify_and_digest(
 }
 
 /// Checks bbolt's first page: a 16-byte page header, then the magic number in the byte order of the member's machine.
-fn is_bbolt(head: &[u8]) -> bool {
+pub(crate) fn is_bbolt(head: &[u8]) -> bool {
     const MAGIC: u32 = 0xED0C_DAED;
     let Some(magic) = head.get(16..20).and_then(|bytes| <[u8; 4]>::try_from(bytes).ok()) else { return false };
     u32::from_le_bytes(magic) == MAGIC || u32::from_be_bytes(magic) == MAGIC

@@ -1,15 +1,14 @@
-//! A backup's manifest, and listing, pruning and verifying the backups in a directory.
+//! A backup's manifest, and listing and verifying the backups in a directory.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 use time::format_description::well_known::Rfc3339;
 use time::{OffsetDateTime, UtcOffset};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
+use super::additions::{Additions, Compression};
 use super::damage::{self, Stamp};
 use super::directory::{self, BRANCH_FOLDER, LOG_FOLDER};
 use super::limits::{self, MAX_DATA_SIZE, MAX_RECORD_SIZE, MAX_SETUP_SIZE};
@@ -20,7 +19,7 @@ use crate::etcd::{KeyDigest, snapshot};
 use crate::facts::identity::IdentityRecord;
 use crate::spec::model::Verify;
 use crate::units::{
-    Bytes, ClusterId, ClusterName, Hasher, MemberId, MemberName, Minor, RaftIndex, Revision, Sha256, Timestamp, Version,
+    Bytes, ClusterId, ClusterName, Hasher, MemberId, MemberName, RaftIndex, Revision, Sha256, Timestamp, Version,
 };
 
 pub(in crate::backup) const FILE: &str = "manifest.json";
@@ -29,10 +28,8 @@ pub(in crate::backup) const CHECKSUM_FILE: &str = "manifest.json.sha256";
 pub(in crate::backup) const SNAPSHOT: &str = "snapshot.db";
 pub(in crate::backup) const V2_ARCHIVE: &str = "v2.tar.gz";
 const FORMAT: u32 = 1;
-
-/// The newest backup of each etcd minor version is kept until the cluster's newest backup is this much younger. It is
-/// the only way to roll back across several rungs.
-const MINOR_RETENTION: Duration = Duration::from_secs(30 * 24 * 3600);
+/// That of a compressed backup, in which an older reader would look for `snapshot.db`.
+const COMPRESSED_FORMAT: u32 = 2;
 
 /// The maximum number of bytes that are read from the checksum file.
 const MAX_CHECKSUM_FILE_SIZE: u64 = 200;
@@ -78,10 +75,10 @@ pub struct Manifest {
     /// Set if the files are encrypted. `v3` and `v2` then describe the plaintext.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub encryption: Option<Encryption>,
-    /// How the members ran. Earlier releases did not record it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(flatten, deserialize_with = "Additions::deserialize_flattened")]
+    #[cfg_attr(test, schemars(with = "Additions"))]
     #[doc(hidden)]
-    pub setup: Option<SetupFiles>,
+    pub setup: Option<Additions>,
 }
 
 /// How a backup is encrypted with age. Each file's name has the suffix `.age`.
@@ -110,21 +107,28 @@ pub(in crate::backup) struct Part {
     pub sha256: Sha256,
     /// Whether the file ends with `sha256`, which then covers the rest. Only the v3 snapshot does.
     pub has_trailer: bool,
+    pub compression: Option<Compression>,
     pub encrypted: Option<EncryptedFile>,
 }
 
 impl Part {
-    pub fn encrypted_name(&self) -> String {
-        format!("{}.age", self.name)
-    }
-
     pub fn stored_name(&self) -> String {
-        if self.encrypted.is_some() { self.encrypted_name() } else { self.name.to_owned() }
+        stored_name(self.name, self.compression.is_some(), self.encrypted.is_some())
     }
 
     pub fn stored_size(&self) -> Bytes {
-        self.encrypted.as_ref().map_or(self.size, |file| file.size)
+        match (&self.encrypted, &self.compression) {
+            (Some(file), _) => file.size,
+            (None, Some(file)) => file.size,
+            (None, None) => self.size,
+        }
     }
+}
+
+pub(in crate::backup) fn stored_name(name: &str, is_compressed: bool, is_encrypted: bool) -> String {
+    let zst = if is_compressed { ".zst" } else { "" };
+    let age = if is_encrypted { ".age" } else { "" };
+    format!("{name}{zst}{age}")
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -208,10 +212,35 @@ impl Manifest {
         !self.precedes_change && self.before.is_none()
     }
 
-    /// The value of `format`. A manifest with another value is rejected.
+    pub(crate) fn setup_files(&self) -> Option<&SetupFiles> {
+        self.setup.as_ref()?.setup.as_ref()
+    }
+
+    pub(crate) fn compression(&self) -> Option<Compression> {
+        self.setup.as_ref()?.compression
+    }
+
+    pub(in crate::backup) fn set_compression(&mut self, compression: Option<Compression>) {
+        self.format = if compression.is_some() { COMPRESSED_FORMAT } else { Self::FORMAT };
+        self.setup = Additions { compression, ..self.setup.take().unwrap_or_default() }.unless_empty();
+    }
+
+    /// Whether other programs can use the backup's files as they are.
+    pub(in crate::backup) fn is_plain(&self) -> bool {
+        self.encryption.is_none() && self.compression().is_none()
+    }
+
+    /// Returns the manifest of a decrypted and unpacked copy.
+    pub(in crate::backup) fn to_plain(&self) -> Self {
+        let mut plain = Self { encryption: None, ..self.clone() };
+        plain.set_compression(None);
+        plain
+    }
+
+    /// The value of `format`, unless the backup is compressed.
     pub const FORMAT: u32 = FORMAT;
 
-    /// Returns the total size of the backup's files.
+    /// Returns the total size of the backup's files, unpacked.
     pub fn size(&self) -> Bytes {
         let v3 = self.v3.as_ref().map_or(0, |part| part.size.0);
         Bytes(v3 + self.v2.as_ref().map_or(0, |part| part.size.0))
@@ -219,10 +248,22 @@ impl Manifest {
 
     pub(in crate::backup) fn parts(&self) -> Vec<Part> {
         let (v3, v2) = self.encryption.clone().map(|encryption| (encryption.v3, encryption.v2)).unwrap_or_default();
-        let part =
-            |name, size, sha256, encrypted| Part { name, size, sha256, has_trailer: name == SNAPSHOT, encrypted };
-        let v3 = self.v3.as_ref().map(|content| part(SNAPSHOT, content.size, content.sha256, v3));
-        let v2 = self.v2.as_ref().map(|content| part(V2_ARCHIVE, content.size, content.sha256, v2));
+        let v3 = self.v3.as_ref().map(|content| Part {
+            name: SNAPSHOT,
+            size: content.size,
+            sha256: content.sha256,
+            has_trailer: true,
+            compression: self.compression(),
+            encrypted: v3,
+        });
+        let v2 = self.v2.as_ref().map(|content| Part {
+            name: V2_ARCHIVE,
+            size: content.size,
+            sha256: content.sha256,
+            has_trailer: false,
+            compression: None,
+            encrypted: v2,
+        });
         v3.into_iter().chain(v2).collect()
     }
 
@@ -264,9 +305,9 @@ impl Manifest {
         }
         let head: Head =
             serde_json::from_slice(text).map_err(|error| file_error(format!("not a manifest: {error}")))?;
-        if head.format != FORMAT {
+        if ![FORMAT, COMPRESSED_FORMAT].contains(&head.format) {
             return Err(file_error(format!(
-                "format {}, but this version of quorate reads format {FORMAT}",
+                "format {}, but this version of quorate reads formats {FORMAT} and {COMPRESSED_FORMAT}",
                 head.format
             )));
         }
@@ -284,7 +325,8 @@ impl Manifest {
         for part in self.parts() {
             sizes.push((part.size.max(part.stored_size()), MAX_DATA_SIZE));
         }
-        if let Some(setup) = &self.setup {
+        sizes.extend(self.compression().map(|file| (file.size, MAX_DATA_SIZE)));
+        if let Some(setup) = self.setup_files() {
             sizes.push((setup.public.size, MAX_SETUP_SIZE));
             sizes.extend(setup.encrypted.as_ref().map(|file| (file.size, MAX_SETUP_SIZE)));
         }
@@ -409,86 +451,6 @@ pub fn find(dir: &Path, id: &str) -> Result<Option<StoredBackup>, BackupError> {
     Ok(list(dir)?.complete.into_iter().find(|backup| backup.manifest.id == id))
 }
 
-/// Which backups to remove and which to keep.
-#[derive(Debug, Default)]
-pub struct Pruning {
-    /// Oldest first.
-    pub remove: Vec<StoredBackup>,
-    /// Each with the reason for keeping it.
-    pub keep: Vec<(StoredBackup, String)>,
-}
-
-/// What has been seen of one cluster's backups so far, going from newest to oldest.
-#[derive(Default)]
-struct Newer {
-    scheduled: usize,
-    by_runs: usize,
-    /// One of them was verified by a test restore.
-    restored: bool,
-    minors: BTreeSet<Minor>,
-    newest: Option<OffsetDateTime>,
-}
-
-/// Decides which backups of `cluster` to remove. It keeps the newest `keep` scheduled ones, as many of those that runs
-/// have taken, the newest with a test restore, the newest
-/// of each minor version for a limited time, and those that a run may still need (`needed` maps an ID to the reason).
-/// Each etcd cluster ID is pruned separately, because different clusters may share a name and a restore changes the ID.
-pub fn decide_pruning(
-    listing: Listing,
-    cluster: &ClusterName,
-    keep: u32,
-    needed: &BTreeMap<String, String>,
-) -> Pruning {
-    let backups: Vec<_> = listing.complete.into_iter().filter(|backup| &backup.manifest.cluster == cluster).collect();
-    let mut newer: BTreeMap<ClusterId, Newer> = BTreeMap::new();
-    let mut pruning = Pruning::default();
-    for backup in backups.into_iter().rev() {
-        let newer = newer.entry(backup.manifest.cluster_id).or_default();
-        let is_newest_restored =
-            backup.manifest.verify == Verify::Restore && !std::mem::replace(&mut newer.restored, true);
-        let minor = backup.manifest.server_version.minor();
-        let taken_at = OffsetDateTime::parse(&backup.manifest.taken_at, &Rfc3339).ok();
-        let newest = newer.newest.get_or_insert(taken_at.unwrap_or(OffsetDateTime::UNIX_EPOCH));
-        let is_newest_of_minor =
-            newer.minors.insert(minor) && taken_at.is_some_and(|taken_at| *newest - taken_at < MINOR_RETENTION);
-        let (count, group) = match backup.manifest.is_scheduled() {
-            true => (&mut newer.scheduled, "with its cluster ID"),
-            false => (&mut newer.by_runs, "that runs have taken"),
-        };
-        let rank = *count;
-        *count += 1;
-        if let Some(why) = needed.get(&backup.manifest.id) {
-            pruning.keep.push((backup, why.clone()));
-        } else if rank < keep.max(1) as usize {
-            pruning.keep.push((backup, format!("one of the newest {keep} {group}")));
-        } else if is_newest_restored {
-            pruning.keep.push((backup, "the newest verified by a test restore".to_owned()));
-        } else if is_newest_of_minor {
-            pruning.keep.push((backup, format!("the newest of etcd {minor}, kept for 30 days")));
-        } else {
-            pruning.remove.push(backup);
-        }
-    }
-    pruning.keep.reverse();
-    pruning.remove.reverse();
-    pruning
-}
-
-/// Removes the backups that [`decide_pruning`] selects, and returns their IDs.
-pub fn prune(
-    dir: &Path,
-    cluster: &ClusterName,
-    keep: u32,
-    needed: &BTreeMap<String, String>,
-) -> Result<Vec<String>, BackupError> {
-    let mut removed = Vec::new();
-    for backup in decide_pruning(list(dir)?, cluster, keep, needed).remove {
-        directory::remove(dir, &backup.manifest.id)?;
-        removed.push(backup.manifest.id);
-    }
-    Ok(removed)
-}
-
 /// Returns the digest of the whole snapshot file, if there is one.
 pub(in crate::backup) async fn verify_plain(
     backup: &StoredBackup,
@@ -563,6 +525,9 @@ pub(in crate::backup) fn rfc3339(now: OffsetDateTime) -> String {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
+    use super::super::surplus::{decide_pruning, prune};
     use super::*;
     use crate::units::Hinted;
 
@@ -687,7 +652,7 @@ mod tests {
         // The schema is strict: every field is required, and no others are allowed.
         let json = assert_matches_schema(&root.path().join("both"));
         assert_eq!(crate::view::accepted("backup-manifest", &json), std::collections::BTreeSet::new());
-        for (field, invalid) in [("format", 2.into()), ("raft_index", "77".into()), ("verify", "none".into())] {
+        for (field, invalid) in [("format", 3.into()), ("raft_index", "77".into()), ("verify", "none".into())] {
             let mut json = json.clone();
             json[field] = invalid;
             assert!(crate::view::testing::schema::violation_by("backup-manifest", &json).is_some(), "{field}");
@@ -774,14 +739,14 @@ mod tests {
         let root = tempfile::tempdir().unwrap();
         put(root.path(), &manifest("a", "prod", "2026-11-21T01:00:00Z")).await;
         std::fs::rename(root.path().join("a"), root.path().join("renamed")).unwrap();
-        put(root.path(), &Manifest { format: 2, ..manifest("b", "prod", "2026-11-21T01:00:00Z") }).await;
+        put(root.path(), &Manifest { format: 3, ..manifest("b", "prod", "2026-11-21T01:00:00Z") }).await;
         std::fs::create_dir(root.path().join("c")).unwrap();
         std::fs::write(root.path().join("c/manifest.json"), vec![b' '; 2_000_000]).unwrap();
         let listing = list(root.path()).unwrap();
         assert!(listing.complete.is_empty());
         let mut messages: Vec<_> = listing.broken.iter().map(|broken| broken.error.to_string()).collect();
         messages.sort();
-        assert!(messages[0].contains("format 2"), "{messages:?}");
+        assert!(messages[0].contains("format 3"), "{messages:?}");
         assert!(messages[1].contains("too large"), "{messages:?}");
         assert!(messages[2].contains("its manifest belongs to backup \"a\""), "{messages:?}");
         assert!(list(&root.path().join("nowhere")).unwrap().complete.is_empty());

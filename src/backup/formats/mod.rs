@@ -1,6 +1,8 @@
 //! The files of a backup, and what they say.
 
+pub(super) mod additions;
 pub(super) mod archive;
+pub(super) mod checksum;
 pub(super) mod damage;
 pub(super) mod directory;
 pub(super) mod identities;
@@ -15,5 +17,6 @@ pub(crate) mod saved_keys;
 pub(super) mod scope;
 pub(super) mod setup_files;
 pub(super) mod signing;
+pub(super) mod surplus;
 pub(super) mod trust;
 pub(super) mod unfinished;

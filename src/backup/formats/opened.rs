@@ -15,7 +15,7 @@ pub struct Opened {
     pub kept: StoredBackup,
     pub snapshot: Option<BackupFile>,
     pub v2_archive: Option<BackupFile>,
-    /// Holds the files, if the backup is in a bucket or encrypted.
+    /// Holds the files, if the backup is in a bucket, compressed or encrypted.
     pub(crate) plain: Option<PlainCopy>,
     pub(crate) origin: Origin,
     /// What is not proved about who wrote it.
@@ -55,7 +55,7 @@ impl Opened {
             return Ok(&self.kept.path);
         }
         let Some(plain) = self.plain.as_ref() else { return Ok(&self.kept.path) };
-        Manifest { encryption: None, setup: None, ..self.kept.manifest.clone() }.write(&plain.dir).await?;
+        Manifest { setup: None, ..self.kept.manifest.to_plain() }.write(&plain.dir).await?;
         Ok(&plain.dir)
     }
 }
@@ -80,7 +80,7 @@ pub struct BackupFile {
     pub sha256: Sha256,
 }
 
-/// The plain local copy of a backup that is stored elsewhere or encrypted. It is removed when the last clone is dropped.
+/// The plain local copy of a backup that is stored elsewhere, compressed or encrypted. It is removed when the last clone is dropped.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct PlainCopy {
     pub dir: PathBuf,

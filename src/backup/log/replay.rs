@@ -18,7 +18,7 @@ use crate::backup::formats::manifest::{Manifest, StoredBackup, V3Content, rfc333
 use crate::backup::formats::opened::{Opened, Origin, PlainCopy};
 use crate::backup::formats::rebuilt;
 use crate::backup::log_error::LogError;
-use crate::backup::stores::copy::{Job, in_background};
+use crate::backup::stores::background::{Job, in_background};
 use crate::etcd::{HashKv, History};
 use crate::facts::origin::Doubts;
 use crate::units::{Bytes, Revision, Timestamp};
@@ -124,8 +124,7 @@ impl ChangeLog {
                 v2: None,
                 before: None,
                 checks: Vec::new(),
-                encryption: None,
-                ..base.kept.manifest.clone()
+                ..base.kept.manifest.to_plain()
             };
             Ok(Opened {
                 kept: StoredBackup { path: base.kept.path.with_file_name(&manifest.id), manifest },

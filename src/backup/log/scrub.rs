@@ -16,7 +16,7 @@ use crate::backup::formats::damage::Stamp;
 use crate::backup::formats::identities::Identities;
 use crate::backup::formats::manifest::StoredBackup;
 use crate::backup::formats::retention;
-use crate::backup::stores::copy::{Job, in_background};
+use crate::backup::stores::background::{Job, in_background};
 use crate::erased::Order as _;
 use crate::units::{Bytes, Timestamp};
 

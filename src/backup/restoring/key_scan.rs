@@ -6,7 +6,7 @@ use std::path::Path;
 
 use crate::backup::error::BackupError;
 use crate::backup::formats::opened::Opened;
-use crate::backup::stores::copy::{Job, in_background};
+use crate::backup::stores::background::{Job, in_background};
 use crate::etcd::{Direction, KeyScan, SnapshotDb};
 use crate::units::Bytes;
 

@@ -10,3 +10,4 @@ pub mod packed_set;
 pub(super) mod shrink;
 pub(super) mod snapshot_file;
 pub(super) mod unleased;
+mod unpack;

@@ -4,9 +4,10 @@ use std::path::Path;
 
 use super::snapshot_file;
 use crate::backup::error::BackupError;
+use crate::backup::formats::identities::Identities;
 use crate::backup::formats::manifest::{self, Manifest, StoredBackup};
 use crate::backup::formats::opened::Opened;
-use crate::backup::repository::{choose, open_stored};
+use crate::backup::repository::{Repository, choose};
 use crate::units::Bytes;
 
 /// Opens a backup. `which` is an ID in `dir`, or the path of a backup directory or snapshot file.
@@ -15,10 +16,11 @@ pub async fn open(dir: &Path, which: &str) -> Result<Opened, BackupError> {
     if which.contains('/') || (path.exists() && !dir.join(which).is_dir()) {
         return open_path(path, &std::env::temp_dir(), &|_| ()).await;
     }
-    open_stored(choose(manifest::list(dir)?, dir, which)?, &|_| ()).await
+    let backup = choose(manifest::list(dir)?, dir, which)?;
+    Repository::in_dir(dir).open(backup, &Identities::default(), &std::env::temp_dir(), &|_| ()).await
 }
 
-/// Opens a backup directory, a snapshot file or a member's database.
+/// Opens a backup directory, or a snapshot file or a member's database, which may be compressed.
 pub(crate) async fn open_path(
     path: &Path,
     scratch: &Path,
@@ -34,7 +36,7 @@ pub(crate) async fn open_path(
         return Err(BackupError::not_a_snapshot(path, &"it is not a regular file"));
     }
     let manifest = Manifest::read(&path)?;
-    open_stored(StoredBackup { path, manifest }, progress).await
+    Repository::in_dir(&path).open(StoredBackup { path, manifest }, &Identities::default(), scratch, progress).await
 }
 
 #[cfg(test)]

@@ -8,7 +8,7 @@ use crate::backup::error::BackupError;
 use crate::backup::formats::directory::PartDir;
 use crate::backup::formats::opened::{Opened, PlainCopy};
 use crate::backup::formats::rebuilt;
-use crate::backup::stores::copy::in_background;
+use crate::backup::stores::background::in_background;
 use crate::etcd::SnapshotDb;
 use crate::health::capacity::has_room;
 use crate::units::{Bytes, Revision};

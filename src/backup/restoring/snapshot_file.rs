@@ -1,17 +1,18 @@
 //! Opens a plain snapshot file, as `etcdctl snapshot save` writes it, or a member's database, for a restore or a
-//! verification.
+//! verification. Either may be compressed.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use time::OffsetDateTime;
 
+use super::unpack::{MAX_UNPACKED_SIZE, Packing, Unpacker};
 use crate::backup::error::BackupError;
 use crate::backup::formats::directory::PartDir;
 use crate::backup::formats::manifest::{Manifest, StoredBackup, V3Content, rfc3339};
 use crate::backup::formats::opened::{BackupFile, Opened, Origin, PlainCopy};
 use crate::backup::formats::rebuilt;
-use crate::backup::stores::copy::in_background;
+use crate::backup::stores::background::in_background;
 use crate::etcd::SnapshotDb;
 use crate::etcd::snapshot::{self, SnapshotFileError};
 use crate::facts::origin::Doubts;
@@ -31,12 +32,37 @@ pub(in crate::backup) async fn open(
     scratch: &Path,
     progress: &(dyn Fn(Bytes) + Send + Sync),
 ) -> Result<Opened, BackupError> {
-    let (snapshot, sha256, plain) = match snapshot::verify_and_digest(path, None, progress).await {
-        Ok((facts, sha256)) => (BackupFile { path: path.to_owned(), size: facts.size, sha256 }, facts.sha256, None),
-        Err(SnapshotFileError::NoDigest { .. }) => from_database(path.to_owned(), scratch).await?,
-        Err(error) => return Err(explain(path, error)),
-    };
-    describe(path, snapshot, sha256, plain).await
+    let unpacked = unpack(path, scratch).await?;
+    let content = unpacked.as_ref().map_or(path, |unpacked| &unpacked.path);
+    let size = Bytes(path.metadata().map_or(0, |metadata| metadata.len()));
+    // The caller only knows the size of its file.
+    let progress = |done: Bytes| progress(done.min(size));
+    match snapshot::verify_and_digest(content, None, &progress).await {
+        Ok((facts, sha256)) => {
+            let snapshot = BackupFile { path: content.to_owned(), size: facts.size, sha256 };
+            let opened = describe(path, snapshot, facts.sha256, Origin::SnapshotFile).await?;
+            Ok(Opened { plain: unpacked.map(|unpacked| unpacked.holder), ..opened })
+        }
+        Err(SnapshotFileError::NoDigest { .. }) => from_database(path, content, scratch).await,
+        Err(error) => Err(explain(path, error)),
+    }
+}
+
+struct Unpacked {
+    path: PathBuf,
+    holder: PlainCopy,
+}
+
+/// Returns `None` if the file is not compressed.
+async fn unpack(path: &Path, scratch: &Path) -> Result<Option<Unpacked>, BackupError> {
+    let Some(packing) = Packing::of(path) else { return Ok(None) };
+    let scratch = Arc::new(PartDir::temporary(scratch)?);
+    let path = path.to_owned();
+    in_background(&|_| (), move |job| {
+        let path = Unpacker { path: &path, dir: scratch.path(), limit: MAX_UNPACKED_SIZE, job }.unpack(packing)?;
+        Ok(Some(Unpacked { path, holder: PlainCopy::in_scratch(scratch) }))
+    })
+    .await
 }
 
 /// Opens a snapshot file without reading all of it. If that fails, [`open`] finds the cause.
@@ -46,8 +72,7 @@ pub(crate) async fn open_unverified(path: &Path) -> Option<Opened> {
     let path = std::path::absolute(path).ok()?;
     let facts = snapshot::read_trailer(&path)?;
     let file = BackupFile { path: path.clone(), size: facts.size, sha256: facts.sha256 };
-    let opened = describe(&path, file, facts.sha256, None).await.ok()?;
-    Some(Opened { origin: Origin::UnverifiedFile, ..opened })
+    describe(&path, file, facts.sha256, Origin::UnverifiedFile).await.ok()
 }
 
 /// Does what [`open_unverified`] has left out. Any other backup is already verified.
@@ -62,12 +87,7 @@ pub(crate) async fn verify_file(
     Ok(())
 }
 
-async fn describe(
-    path: &Path,
-    snapshot: BackupFile,
-    sha256: Sha256,
-    plain: Option<PlainCopy>,
-) -> Result<Opened, BackupError> {
+async fn describe(path: &Path, snapshot: BackupFile, sha256: Sha256, origin: Origin) -> Result<Opened, BackupError> {
     let contents = SnapshotDb::read(&snapshot.path, |db| Ok((db.revisions()?.current, db.minor()?))).await;
     let (revision, minor) = contents.map_err(|error| BackupError::not_a_snapshot(path, &error))?;
     let modified = path.metadata().and_then(|metadata| metadata.modified());
@@ -98,21 +118,22 @@ async fn describe(
         setup: None,
         identity: None,
     };
-    let origin = if plain.is_some() { Origin::Database } else { Origin::SnapshotFile };
     let kept = StoredBackup { path: path.to_owned(), manifest };
-    Ok(Opened { kept, snapshot: Some(snapshot), v2_archive: None, plain, origin, doubts: Doubts::default() })
+    Ok(Opened { kept, snapshot: Some(snapshot), v2_archive: None, plain: None, origin, doubts: Doubts::default() })
 }
 
 /// A database has no checksum. Copying its records checks its structure, and leaves out its free pages.
-async fn from_database(path: PathBuf, scratch: &Path) -> Result<(BackupFile, Sha256, Option<PlainCopy>), BackupError> {
+async fn from_database(path: &Path, content: &Path, scratch: &Path) -> Result<Opened, BackupError> {
     let scratch = Arc::new(PartDir::temporary(scratch)?);
-    in_background(&|_| (), move |_| {
-        let file = std::fs::File::open(&path).map_err(|error| BackupError::not_a_snapshot(&path, &error))?;
-        let history = rebuilt::open(file, &path, scratch.path())?;
-        let (snapshot, sha256) = rebuilt::write(&history, Revision(0), (&path, scratch.path()))?;
-        Ok((snapshot, sha256, Some(PlainCopy::in_scratch(scratch))))
-    })
-    .await
+    let plain = Some(PlainCopy::in_scratch(scratch.clone()));
+    let file = std::fs::File::open(content).map_err(|error| BackupError::not_a_snapshot(path, &error))?;
+    let source = path.to_owned();
+    let rebuild = in_background(&|_| (), move |_| {
+        let history = rebuilt::open(file, &source, scratch.path())?;
+        rebuilt::write(&history, Revision(0), (&source, scratch.path()))
+    });
+    let (snapshot, sha256) = rebuild.await?;
+    Ok(Opened { plain, ..describe(path, snapshot, sha256, Origin::Database).await? })
 }
 
 /// Rewords the error for a file that may never have been a snapshot.
@@ -121,7 +142,7 @@ fn explain(path: &Path, error: SnapshotFileError) -> BackupError {
         SnapshotFileError::Unreadable { reason, .. } => format!("it cannot be read: {reason}"),
         SnapshotFileError::TooSmall { size, .. } => format!("it has only {size} bytes"),
         SnapshotFileError::Cut { size, .. } => {
-            format!("no snapshot has {size} bytes, so it is truncated, compressed, or another kind of file")
+            format!("no snapshot has {size} bytes, so it is truncated, encrypted, or another kind of file")
         }
         SnapshotFileError::Damaged { .. } => "its content does not match the checksum at its end".to_owned(),
         SnapshotFileError::NotADatabase { .. } => "it does not contain a bbolt database".to_owned(),
@@ -145,7 +166,7 @@ mod tests {
         for (content, cause) in [
             (Vec::new(), "only 0 bytes"),
             (vec![1; 4096], "not a bbolt database"),
-            (vec![1; 5000], "compressed"),
+            (vec![1; 5000], "truncated"),
             (vec![1; 4096 + 32], "does not match the checksum"),
             (sealed(vec![1; 4096]), "does not contain a bbolt database"),
             (sealed(only_magic), "format version 2"),

@@ -9,7 +9,7 @@ use crate::backup::formats::directory::PartDir;
 use crate::backup::formats::manifest::V3Content;
 use crate::backup::formats::opened::{Opened, PlainCopy};
 use crate::backup::formats::rebuilt;
-use crate::backup::stores::copy::in_background;
+use crate::backup::stores::background::in_background;
 use crate::facts::data_swap::UNLEASED;
 use crate::units::Revision;
 
@@ -18,7 +18,7 @@ use crate::units::Revision;
 pub(crate) async fn without_leased_keys(mut opened: Opened, scratch: &Path) -> Result<Opened, BackupError> {
     super::snapshot_file::verify_file(&mut opened, &|_| ()).await?;
     let (Some(source), None) = (opened.snapshot.clone(), &opened.v2_archive) else {
-        let reason = "it has v2 keys, so its leased keys cannot be left out. Restore only its snapshot.db".to_owned();
+        let reason = "it has v2 keys, so its leased keys cannot be left out. Restore only its snapshot, from `quorate backup export`".to_owned();
         return Err(BackupError::File { path: opened.kept.path, reason });
     };
     let scratch = Arc::new(PartDir::temporary(scratch)?);

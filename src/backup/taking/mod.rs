@@ -3,6 +3,7 @@
 pub(super) mod launcher;
 pub(super) mod network;
 pub(super) mod programs;
+mod receive;
 pub(super) mod relay;
 pub(super) mod request;
 mod root_login;

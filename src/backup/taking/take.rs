@@ -9,11 +9,14 @@ use super::v2::{self, TakeOutcome};
 use super::v3;
 use super::v3_compare::LiveMember;
 use crate::backup::error::BackupError;
+use crate::backup::formats::additions::Additions;
 use crate::backup::formats::directory::PartDir;
 use crate::backup::formats::manifest::{
     self, Check, Manifest, SNAPSHOT, StoredBackup, V2_ARCHIVE, V2Content, V3Content, rfc3339,
 };
 use crate::backup::formats::setup_files::SetupFiles;
+use crate::backup::formats::surplus;
+use crate::backup::stores::arriving::Arrival;
 use crate::backup::stores::folder::LocalFolder;
 use crate::backup::stores::signed;
 use crate::crypto::SigningKey;
@@ -45,6 +48,8 @@ pub(in crate::backup) struct Circumstances<'a> {
     pub setup: ClusterSetup,
     /// Those for whom the secrets in the setup are encrypted.
     pub recipients: &'a [String],
+    /// Set if an upload follows the snapshot.
+    pub arrival: Option<Arrival>,
 }
 
 /// The source member's identity and raft index.
@@ -59,6 +64,36 @@ struct Parts {
     v3: Option<V3Content>,
     v2: Option<V2Content>,
     checks: Vec<Check>,
+    users: SnapshotUsers,
+}
+
+/// The programs whose keys are in a snapshot, as far as they need more than the snapshot.
+#[derive(Clone, Copy, Default)]
+struct SnapshotUsers {
+    kubernetes: bool,
+    needs_server_token: bool,
+}
+
+impl SnapshotUsers {
+    /// Reads up to the whole snapshot. Without one, there are no users.
+    async fn find(snapshot: &Path) -> Self {
+        let find = |db: &SnapshotDb| {
+            let kubernetes = db.has_kubernetes_keys()?;
+            Ok(Self { kubernetes, needs_server_token: kubernetes && db.has_bootstrap_key().unwrap_or(false) })
+        };
+        SnapshotDb::read(snapshot, find).await.unwrap_or_default()
+    }
+}
+
+/// What each attempt at a backup works with.
+#[derive(Clone, Copy)]
+struct Attempt<'a> {
+    request: &'a Request<'a>,
+    follower: Option<LiveMember<'a>>,
+    /// `None` without a test restore.
+    release: Option<&'a Release>,
+    dir: &'a Path,
+    arrival: Option<&'a Arrival>,
 }
 
 /// A verified backup that no listing shows yet. Dropping it removes it.
@@ -81,7 +116,7 @@ impl HiddenBackup {
 /// Takes one backup. On error, nothing is left behind.
 pub async fn take(request: &Request<'_>) -> Result<Taken, BackupError> {
     let backup = take_hidden(request, None, Circumstances::default()).await?.keep()?;
-    Ok(Taken::new(backup, manifest::prune(request.dir, request.cluster, request.keep, request.needed)))
+    Ok(Taken::new(backup, surplus::prune(request.dir, request.cluster, request.keep, request.needed)))
 }
 
 impl Taken {
@@ -100,7 +135,7 @@ impl Taken {
 pub(in crate::backup) async fn take_hidden(
     request: &Request<'_>,
     follower: Option<LiveMember<'_>>,
-    Circumstances { record, precedes_change, setup, recipients }: Circumstances<'_>,
+    Circumstances { record, precedes_change, setup, recipients, arrival }: Circumstances<'_>,
 ) -> Result<HiddenBackup, BackupError> {
     let started = Instant::now();
     let part = PartDir::create(request.dir, request.id)?;
@@ -109,8 +144,9 @@ pub(in crate::backup) async fn take_hidden(
         Verify::Restore => Some(Release::find(&request.tools).await?),
         Verify::Hash => None,
     };
-    let parts = collect(request, follower, release.as_ref(), part.path()).await?;
-    let setup = write_setup(part.path(), &setup, recipients).await?;
+    let attempt = Attempt { request, follower, release: release.as_ref(), dir: part.path(), arrival: arrival.as_ref() };
+    let parts = collect(attempt).await?;
+    let setup = Additions::of_setup(write_setup(part.path(), &setup, recipients, parts.users)?);
     let manifest = Manifest {
         format: Manifest::FORMAT,
         id: request.id.to_owned(),
@@ -158,20 +194,15 @@ async fn identify(request: &Request<'_>) -> Result<Identity, BackupError> {
     Ok(Identity { version, member_id, raft_index })
 }
 
-async fn collect(
-    request: &Request<'_>,
-    follower: Option<LiveMember<'_>>,
-    release: Option<&Release>,
-    dir: &Path,
-) -> Result<Parts, BackupError> {
+async fn collect(attempt: Attempt<'_>) -> Result<Parts, BackupError> {
     let mut meanwhile = "";
     for _ in 0..ATTEMPTS {
-        match attempt(request, follower, release, dir).await? {
+        match take_parts(attempt).await? {
             TakeOutcome::Done(parts) => return Ok(parts),
             TakeOutcome::Again(what) => meanwhile = what,
         }
         for name in [SNAPSHOT, V2_ARCHIVE] {
-            let path = dir.join(name);
+            let path = attempt.dir.join(name);
             match tokio::fs::remove_file(&path).await {
                 Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
                     return Err(BackupError::file(&path, &error));
@@ -185,16 +216,12 @@ async fn collect(
 
 /// Makes one attempt, taking the v3 snapshot first. Its db must be neither older than the raft snapshot in the v2
 /// backup nor newer than that backup's end, because etcd skips v3 entries up to the index recorded in the db.
-async fn attempt(
-    request: &Request<'_>,
-    follower: Option<LiveMember<'_>>,
-    release: Option<&Release>,
-    dir: &Path,
-) -> Result<TakeOutcome<Parts>, BackupError> {
-    let mut parts = Parts { v3: None, v2: None, checks: Vec::new() };
+async fn take_parts(attempt: Attempt<'_>) -> Result<TakeOutcome<Parts>, BackupError> {
+    let Attempt { request, dir, arrival, .. } = attempt;
+    let mut parts = Parts { v3: None, v2: None, checks: Vec::new(), users: SnapshotUsers::default() };
     let mut saved = None;
     if let Some(part) = request.v3 {
-        let taken = v3::save(request, part, dir, &mut parts.checks).await?;
+        let taken = v3::save(request, part, dir, arrival, &mut parts.checks).await?;
         parts.v3 = Some(taken.content());
         saved = Some((part, taken));
     }
@@ -205,19 +232,34 @@ async fn attempt(
             TakeOutcome::Again(what) => return Ok(TakeOutcome::Again(what)),
         }
     }
-    let Some(release) = release else { return Ok(TakeOutcome::Done(parts)) };
-    if let Some((part, saved)) = &saved {
+    let snapshot = dir.join(SNAPSHOT);
+    let (restored, users) = tokio::join!(
+        test_restore(attempt, saved.as_ref(), pulled.as_ref(), &mut parts),
+        SnapshotUsers::find(&snapshot)
+    );
+    restored?;
+    Ok(TakeOutcome::Done(Parts { users, ..parts }))
+}
+
+async fn test_restore(
+    Attempt { request, follower, release, dir, .. }: Attempt<'_>,
+    saved: Option<&(V3Part, v3::Saved)>,
+    pulled: Option<&v2::Pulled>,
+    parts: &mut Parts,
+) -> Result<(), BackupError> {
+    let Some(release) = release else { return Ok(()) };
+    if let Some((part, saved)) = saved {
         let (content, checks) = v3::verify_by_restore(request, *part, follower, (release, dir), saved).await?;
         parts.v3 = Some(content);
         parts.checks.extend(checks);
     }
-    if let Some(pulled) = &pulled {
-        let db = saved.as_ref().map(|(_, saved)| saved);
+    if let Some(pulled) = pulled {
+        let db = saved.map(|(_, saved)| saved);
         let (content, checks) = v2::verify_by_restore(request, release, dir, pulled, db).await?;
         parts.v2 = Some(content);
         parts.checks.extend(checks);
     }
-    Ok(TakeOutcome::Done(parts))
+    Ok(())
 }
 
 async fn pull(
@@ -251,15 +293,12 @@ async fn pull(
 }
 
 /// Also notes what the snapshot in `dir` needs besides itself. Returns `None` if there is nothing to record.
-async fn write_setup(
+fn write_setup(
     dir: &Path,
     setup: &ClusterSetup,
     recipients: &[String],
+    SnapshotUsers { kubernetes, needs_server_token }: SnapshotUsers,
 ) -> Result<Option<SetupFiles>, BackupError> {
-    let snapshot = dir.join(SNAPSHOT);
-    let kubernetes = SnapshotDb::read(&snapshot, SnapshotDb::has_kubernetes_keys).await.unwrap_or(false);
-    let needs_server_token =
-        kubernetes && SnapshotDb::read(&snapshot, SnapshotDb::has_bootstrap_key).await.unwrap_or(false);
     if setup.is_empty() && !needs_server_token {
         return Ok(None);
     }

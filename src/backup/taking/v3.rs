@@ -1,18 +1,21 @@
 //! Backs up the v3 key space: takes a snapshot, and verifies that it can be restored and matches the live cluster.
 
+use std::io::{self, Read as _};
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use tokio::io::{AsyncReadExt, AsyncWriteExt, BufWriter};
-
 use super::programs::{Release, deadline_for};
+use super::receive::{Received, receive};
 use super::request::{Progress, Request, V3Part};
 use super::test_restore::{Start, TestRestore};
 use super::v3_compare::{LiveMember, LiveSummary, ReadPlan, Verified};
 use crate::backup::error::BackupError;
+use crate::backup::formats::checksum::Checksum;
 use crate::backup::formats::directory;
 use crate::backup::formats::manifest::{Check, SNAPSHOT, V3Content};
-use crate::etcd::snapshot::{self, SnapshotFacts};
+use crate::backup::stores::arriving::Arrival;
+use crate::erased::tasks;
+use crate::etcd::snapshot::SnapshotFacts;
 use crate::etcd::{Client, SnapshotDb};
 use crate::units::{Bytes, Hinted, RaftIndex, Revision};
 
@@ -20,11 +23,11 @@ use crate::units::{Bytes, Hinted, RaftIndex, Revision};
 const TRAILER_SIZE: u64 = 32;
 /// Progress is reported in steps of this many bytes.
 const PROGRESS_STEP: u64 = 256 * 1024;
-const WRITE_BUFFER_SIZE: usize = 1024 * 1024;
 
 /// A snapshot on disk.
 pub(in crate::backup) struct Saved {
     facts: SnapshotFacts,
+    checksum: Checksum,
     /// The snapshot must include this revision.
     min_revision: Revision,
     /// The revision that its database ends at.
@@ -44,6 +47,7 @@ pub(in crate::backup) async fn save(
     request: &Request<'_>,
     part: V3Part,
     dir: &Path,
+    arrival: Option<&Arrival>,
     checks: &mut Vec<Check>,
 ) -> Result<Saved, BackupError> {
     let client = request.source.client;
@@ -57,8 +61,6 @@ pub(in crate::backup) async fn save(
         return Err(BackupError::TooOld { member, found: min_revision, wanted });
     }
     let path = dir.join(SNAPSHOT);
-    // etcd sends 32 KiB at a time, and each write to a file is a trip to another thread.
-    let mut file = BufWriter::with_capacity(WRITE_BUFFER_SIZE, directory::create_file(&path).await?);
     let reported = AtomicU64::new(0);
     let progress = |done: Bytes, of: Bytes| {
         if done == of || done.0 >= reported.load(Ordering::Relaxed) + PROGRESS_STEP {
@@ -66,14 +68,10 @@ pub(in crate::backup) async fn save(
             (request.progress)(Progress::Snapshot { done, of });
         }
     };
-    let facts = client.snapshot(&mut file, &progress).await?;
-    // Read the file back to verify what was written, while it is being synced.
-    let (synced, stored) = tokio::join!(file.get_ref().sync_all(), snapshot::verify(&path, Some(facts.sha256)));
-    synced.map_err(|error| BackupError::file(&path, &error))?;
-    let stored = stored?;
+    let Received { facts, checksum } = receive(client, &path, arrival, &progress).await?;
     checks.push(Check {
         what: "snapshot hash".to_owned(),
-        result: format!("{} bytes, SHA-256 {} as sent by etcd", stored.size.0, stored.sha256),
+        result: format!("{} bytes, SHA-256 {} as sent by etcd", facts.size.0, facts.sha256),
     });
     checks.push(Check {
         what: "snapshot age".to_owned(),
@@ -84,7 +82,7 @@ pub(in crate::backup) async fn save(
     });
     let revision =
         SnapshotDb::read(&path, |db| Ok(db.revisions()?.current)).await.unwrap_or_default().max(min_revision);
-    Ok(Saved { facts, min_revision, revision, applied })
+    Ok(Saved { facts, checksum, min_revision, revision, applied })
 }
 
 /// Restores the snapshot, starts it, and compares it with `follower` or with the member that it was taken from.
@@ -98,8 +96,7 @@ pub(in crate::backup) async fn verify_by_restore(
     let path = dir.join(SNAPSHOT);
     let size = saved.facts.size;
     let data_dir = dir.join("trial-v3");
-    let plan = SnapshotDb::read(&path, |db| Ok(ReadPlan { revision: db.revisions()?.current, splits: db.splits()? }));
-    let plan = plan.await.map_err(|error| BackupError::not_a_snapshot(&path, &error))?;
+    let plan = ReadPlan::of(&path).await?;
     let revision = plan.revision;
     let source = LiveMember { name: request.source.name, client: request.source.client };
     let restore = async {
@@ -108,14 +105,12 @@ pub(in crate::backup) async fn verify_by_restore(
         release.restore_snapshot(&path, &data_dir, size, None).await?;
         (request.progress)(Progress::Starting { within });
         // The restore command of some releases has been observed to modify its input file.
-        let (copy, intact) = tokio::join!(
-            TestRestore::start(release, &data_dir, size, Start::Plain),
-            snapshot::verify(&path, Some(saved.facts.sha256))
-        );
+        let (copy, intact) =
+            tokio::join!(TestRestore::start(release, &data_dir, size, Start::Plain), saved.checksum.verify(&path));
         let copy = copy?;
         if let Err(error) = intact {
             copy.stop().await;
-            return Err(error.into());
+            return Err(error);
         }
         (request.progress)(Progress::Comparing { within });
         Ok::<_, BackupError>(copy)
@@ -180,9 +175,10 @@ pub(in crate::backup) async fn install_db(dir: &Path, data_dir: &Path, saved: &S
 
 /// Copies the database out of a snapshot of this size, without its trailing digest.
 pub(in crate::backup) async fn copy_database(from: &Path, to: &Path, size: Bytes) -> Result<(), BackupError> {
-    let source = tokio::fs::File::open(from).await.map_err(|error| BackupError::file(from, &error))?;
+    let source = std::fs::File::open(from).map_err(|error| BackupError::file(from, &error))?;
     let mut source = source.take(size.0.saturating_sub(TRAILER_SIZE));
-    let mut file = directory::create_file(to).await?;
-    tokio::io::copy(&mut source, &mut file).await.map_err(|error| BackupError::file(to, &error))?;
-    file.flush().await.map_err(|error| BackupError::file(to, &error))
+    let mut file = directory::create_file(to).await?.into_std().await;
+    // Between two files, this makes a reflink where the file system has them.
+    let copied = tasks::spawn_blocking(move || io::copy(&mut source, &mut file)).await;
+    copied.map_err(io::Error::other).flatten().map(drop).map_err(|error| BackupError::file(to, &error))
 }

@@ -3,10 +3,14 @@
 //! The live side is read as soon as the snapshot is on disk, while the copy is still being restored, because a compaction
 //! can make the snapshot's revision unreadable at any time. If that happens anyway, the keys are compared one by one.
 
+use std::path::{Path, PathBuf};
+
+use tokio::sync::OnceCell;
+
 use super::request::V3Compare;
 use crate::backup::error::BackupError;
 use crate::backup::formats::manifest::Check;
-use crate::etcd::{Client, Comparison, EtcdError, HashKv, KeyDigest, KeyMismatch, compare_copy};
+use crate::etcd::{Client, Comparison, EtcdError, HashKv, KeyDigest, KeyMismatch, SnapshotDb, compare_copy};
 use crate::units::{MemberName, Revision};
 
 /// A live member that a copy is compared with.
@@ -19,8 +23,23 @@ pub(crate) struct LiveMember<'a> {
 /// What to read from the copy and the live member, derived from the snapshot file.
 pub(in crate::backup) struct ReadPlan {
     pub revision: Revision,
-    /// The keys at which to split the key space into ranges.
-    pub splits: Vec<Vec<u8>>,
+    snapshot: PathBuf,
+    splits: OnceCell<Vec<Vec<u8>>>,
+}
+
+impl ReadPlan {
+    pub(in crate::backup) async fn of(snapshot: &Path) -> Result<Self, BackupError> {
+        let revisions = SnapshotDb::read(snapshot, SnapshotDb::revisions).await;
+        let revision = revisions.map_err(|error| BackupError::not_a_snapshot(snapshot, &error))?.current;
+        Ok(Self { revision, snapshot: snapshot.to_owned(), splits: OnceCell::new() })
+    }
+
+    /// Returns the keys at which to split the key space into ranges. That takes a pass over the snapshot, which a comparison
+    /// by hash does without.
+    async fn splits(&self) -> Result<&[Vec<u8>], BackupError> {
+        let splits = self.splits.get_or_try_init(|| SnapshotDb::read(&self.snapshot, SnapshotDb::splits)).await;
+        Ok(splits.map_err(|error| BackupError::not_a_snapshot(&self.snapshot, &error))?)
+    }
 }
 
 /// A live member's key space at the snapshot's revision.
@@ -53,7 +72,7 @@ impl LiveMember<'_> {
                 hash => return Ok(LiveSummary::Hash(hash?)),
             }
         }
-        match self.client.digest_in_ranges(at, &plan.splits).await {
+        match self.client.digest_in_ranges(at, plan.splits().await?).await {
             Err(EtcdError::Compacted { .. }) => Ok(LiveSummary::Compacted),
             digest => Ok(LiveSummary::Digest(digest?)),
         }
@@ -80,7 +99,7 @@ impl LiveMember<'_> {
         let (restored, changed_since) = match live {
             LiveSummary::Digest(live) => {
                 let restored =
-                    copy.digest_in_ranges(at, &plan.splits).await.map_err(BackupError::from_restored_copy)?;
+                    copy.digest_in_ranges(at, plan.splits().await?).await.map_err(BackupError::from_restored_copy)?;
                 if restored != live {
                     let at_revision = |digest| format!("{} at revision {at}", summary(digest));
                     let restored = at_revision(&restored);
@@ -91,7 +110,7 @@ impl LiveMember<'_> {
             }
             // The live member has already accepted these credentials, so a denial comes from the copy.
             LiveSummary::Hash(_) | LiveSummary::Compacted => {
-                match compare_copy(copy, self.client, at, &plan.splits)
+                match compare_copy(copy, self.client, at, plan.splits().await?)
                     .await
                     .map_err(BackupError::from_restored_copy)?
                 {

@@ -9,8 +9,8 @@ use futures_util::stream::FuturesUnordered;
 use time::OffsetDateTime;
 
 use crate::backup::{
-    Assembled, Assembly, ExamineBy, Examined, LiveMember, Progress, Repository, Request, Source, Tools, TrialListens,
-    V2Part, V3Compare, V3Part, assemble, examine_by, packed_set, removed_members, verify_file,
+    Assembled, Assembly, ExamineBy, Examined, LiveMember, Occasion, Progress, Repository, Request, Source, Tools,
+    TrialListens, V2Part, V3Compare, V3Part, assemble, examine_by, packed_set, removed_members, verify_file,
 };
 use crate::execute::interfaces::environment::{Backups, OpenBackup, StoredBackup, VerifiedBackup};
 use crate::execute::interfaces::error::ExecuteError;
@@ -48,7 +48,7 @@ impl Backups for World {
     }
 
     async fn take_early(&self, plan: &Plan, run: &str, action: &BackupAction) -> Option<VerifiedBackup> {
-        take_and_verify(self, plan, run, action, &|_| ()).await.ok()
+        take_and_verify(self, plan, run, action, Timing::Early, &|_| ()).await.ok()
     }
 
     async fn take(
@@ -61,7 +61,7 @@ impl Backups for World {
     ) -> Result<StoredBackup, ExecuteError> {
         let VerifiedBackup { pending, gaps } = match early {
             Some(early) => early,
-            None => take_and_verify(self, plan, run, action, progress).await?,
+            None => take_and_verify(self, plan, run, action, Timing::InItsStep, progress).await?,
         };
         let repository = Repository::of(&self.cluster.backup);
         let (taken, plain) = repository.keep(pending, self.signing_key.as_ref(), progress).await?;
@@ -129,11 +129,18 @@ impl Backups for World {
     }
 }
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Timing {
+    Early,
+    InItsStep,
+}
+
 async fn take_and_verify(
     world: &World,
     plan: &Plan,
     run: &str,
     action: &BackupAction,
+    timing: Timing,
     progress: &(dyn Fn(Progress) + Send + Sync),
 ) -> Result<VerifiedBackup, ExecuteError> {
     let member = world.member(&action.member)?;
@@ -175,11 +182,15 @@ async fn take_and_verify(
         follower(world, plan, action, request.source.cluster_id),
         super::setup::record_for_backup(world, plan)
     );
-    let repository = Repository::of(&world.cluster.backup);
-    let precedes_change = !plan.kind().only_reads();
-    let pending = repository
-        .take(request, follower, precedes_change, recorded.setup, &world.backup_scope, &world.scratch_dir)
-        .await?;
+    let occasion = Occasion {
+        follower,
+        precedes_change: !plan.kind().only_reads(),
+        is_tentative: timing == Timing::Early,
+        setup: recorded.setup,
+        scope: &world.backup_scope,
+        scratch: &world.scratch_dir,
+    };
+    let pending = Repository::of(&world.cluster.backup).take(request, occasion).await?;
     Ok(VerifiedBackup { pending, gaps: recorded.gaps })
 }
 

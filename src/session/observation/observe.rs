@@ -334,8 +334,8 @@ impl Session {
             disks.extend(local_disk(Holds::Backups, &policy.dir));
         }
         if let Some(scratch) = scratch {
-            // A backup for a bucket or with encryption is first taken in the scratch directory.
-            if policy.store().is_some() || !policy.encrypt_to.is_empty() {
+            // Any backup but a plain local one is also written to the scratch directory.
+            if policy.store().is_some() || policy.compresses() || !policy.encrypt_to.is_empty() {
                 disks.extend(local_disk(Holds::Backups, &scratch));
             }
             disks.extend(local_disk(Holds::Trials, &scratch));

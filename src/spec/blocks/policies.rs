@@ -57,6 +57,7 @@ pub const BACKUP: Schema = Schema {
         "keep_log",
         "log_interval",
         "verify",
+        "compress",
         "encrypt_to",
         "signed_by",
         "include_keys",
@@ -253,7 +254,9 @@ fn retention(section: &Section, cx: &mut Cx) -> Retention {
     }
     let keep_log =
         section.parsed("keep_log", SpecRule::Value, "Invalid duration", cx).map_or(defaults.keep_log, |it| it.value);
-    Retention { hourly, daily, weekly, log_interval: interval.map_or(defaults.log_interval, |it| it.value), keep_log }
+    let log_interval = interval.map_or(defaults.log_interval, |it| it.value);
+    let compress = section.flag("compress", cx).is_some_and(|flag| flag.value);
+    Retention { hourly, daily, weekly, log_interval, keep_log, compress }
 }
 
 /// Reads `to`. Returns false if it is set, but its value is invalid or unknown.

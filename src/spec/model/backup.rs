@@ -33,6 +33,10 @@ pub struct BackupPolicy {
 }
 
 impl BackupPolicy {
+    pub(crate) fn compresses(&self) -> bool {
+        self.retention.compress
+    }
+
     /// Returns the policy that the same `backup` block gives another cluster.
     pub(crate) fn of_sibling(&self, cluster: &ClusterName) -> Self {
         let Some(own) = &self.s3 else { return self.clone() };
@@ -41,7 +45,7 @@ impl BackupPolicy {
     }
 }
 
-/// What is kept besides the newest backups.
+/// What is kept besides the newest backups, and in which form.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(test, derive(schemars::JsonSchema))]
 pub struct Retention {
@@ -54,11 +58,21 @@ pub struct Retention {
     /// How far back the change log reaches.
     #[cfg_attr(test, schemars(with = "String"))]
     pub(crate) keep_log: Age,
+    /// The snapshots of new backups are compressed with zstd.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) compress: bool,
 }
 
 impl Default for Retention {
     fn default() -> Self {
-        Self { hourly: 0, daily: 0, weekly: 0, log_interval: Span::from_secs(1), keep_log: Age::from_days(7) }
+        Self {
+            hourly: 0,
+            daily: 0,
+            weekly: 0,
+            log_interval: Span::from_secs(1),
+            keep_log: Age::from_days(7),
+            compress: false,
+        }
     }
 }
 

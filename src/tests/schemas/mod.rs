@@ -116,8 +116,10 @@ fn document(name: &str, mut schema: Value, definitions: &Object, format: u32) ->
     if let Some(kind) = schema["properties"].get_mut("type") {
         *kind = json!({ "const": name });
     }
-    schema["properties"]["format"] =
-        json!({ "const": format, "description": "Raised when an old reader would misread the object." });
+    schema["properties"]["format"] = match name {
+        "backup-manifest" => json!({ "enum": [format, 2], "description": "2 if the backup is compressed." }),
+        _ => json!({ "const": format, "description": "Raised when an old reader would misread the object." }),
+    };
     let required = schema["required"].as_array_mut().unwrap();
     if !required.contains(&json!("format")) {
         required.insert(1, json!("format"));

@@ -73,7 +73,10 @@ fn bump_obstacle(backup: &RestoreSource, knowledge: &Knowledge, to: &Version) ->
     }
     backup.v2.is_some().then(|| BumpObstacle {
         why: format!("the backup {} has v2 keys, so it is not restored with `snapshot restore`", backup.id),
-        hint: format!("restore only the v3 keys by passing {}", backup.path.join("snapshot.db").display()),
+        hint: format!(
+            "restore only the v3 keys: write the snapshot to a file with `quorate backup export -out=FILE {}`, and pass that",
+            backup.path.display()
+        ),
     })
 }
 

@@ -1,0 +1,98 @@
+//! Decides which backups exceed the number to keep, and removes them from a directory.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
+use std::time::Duration;
+
+use time::OffsetDateTime;
+use time::format_description::well_known::Rfc3339;
+
+use super::directory;
+use super::manifest::{Listing, StoredBackup, list};
+use crate::backup::error::BackupError;
+use crate::spec::model::Verify;
+use crate::units::{ClusterId, ClusterName, Minor};
+
+/// The newest backup of each etcd minor version is kept until the cluster's newest backup is this much younger. It is
+/// the only way to roll back across several rungs.
+const MINOR_RETENTION: Duration = Duration::from_secs(30 * 24 * 3600);
+
+/// Which backups to remove and which to keep.
+#[derive(Debug, Default)]
+pub struct Pruning {
+    /// Oldest first.
+    pub remove: Vec<StoredBackup>,
+    /// Each with the reason for keeping it.
+    pub keep: Vec<(StoredBackup, String)>,
+}
+
+/// What has been seen of one cluster's backups so far, going from newest to oldest.
+#[derive(Default)]
+struct Newer {
+    scheduled: usize,
+    by_runs: usize,
+    /// One of them was verified by a test restore.
+    restored: bool,
+    minors: BTreeSet<Minor>,
+    newest: Option<OffsetDateTime>,
+}
+
+/// Decides which backups of `cluster` to remove. It keeps the newest `keep` scheduled ones, as many of those that runs
+/// have taken, the newest with a test restore, the newest
+/// of each minor version for a limited time, and those that a run may still need (`needed` maps an ID to the reason).
+/// Each etcd cluster ID is pruned separately, because different clusters may share a name and a restore changes the ID.
+pub fn decide_pruning(
+    listing: Listing,
+    cluster: &ClusterName,
+    keep: u32,
+    needed: &BTreeMap<String, String>,
+) -> Pruning {
+    let backups: Vec<_> = listing.complete.into_iter().filter(|backup| &backup.manifest.cluster == cluster).collect();
+    let mut newer: BTreeMap<ClusterId, Newer> = BTreeMap::new();
+    let mut pruning = Pruning::default();
+    for backup in backups.into_iter().rev() {
+        let newer = newer.entry(backup.manifest.cluster_id).or_default();
+        let is_newest_restored =
+            backup.manifest.verify == Verify::Restore && !std::mem::replace(&mut newer.restored, true);
+        let minor = backup.manifest.server_version.minor();
+        let taken_at = OffsetDateTime::parse(&backup.manifest.taken_at, &Rfc3339).ok();
+        let newest = newer.newest.get_or_insert(taken_at.unwrap_or(OffsetDateTime::UNIX_EPOCH));
+        let is_newest_of_minor =
+            newer.minors.insert(minor) && taken_at.is_some_and(|taken_at| *newest - taken_at < MINOR_RETENTION);
+        let (count, group) = match backup.manifest.is_scheduled() {
+            true => (&mut newer.scheduled, "with its cluster ID"),
+            false => (&mut newer.by_runs, "that runs have taken"),
+        };
+        let rank = *count;
+        *count += 1;
+        if let Some(why) = needed.get(&backup.manifest.id) {
+            pruning.keep.push((backup, why.clone()));
+        } else if rank < keep.max(1) as usize {
+            pruning.keep.push((backup, format!("one of the newest {keep} {group}")));
+        } else if is_newest_restored {
+            pruning.keep.push((backup, "the newest verified by a test restore".to_owned()));
+        } else if is_newest_of_minor {
+            pruning.keep.push((backup, format!("the newest of etcd {minor}, kept for 30 days")));
+        } else {
+            pruning.remove.push(backup);
+        }
+    }
+    pruning.keep.reverse();
+    pruning.remove.reverse();
+    pruning
+}
+
+/// Removes the backups that [`decide_pruning`] selects, and returns their IDs.
+pub fn prune(
+    dir: &Path,
+    cluster: &ClusterName,
+    keep: u32,
+    needed: &BTreeMap<String, String>,
+) -> Result<Vec<String>, BackupError> {
+    let mut removed = Vec::new();
+    for backup in decide_pruning(list(dir)?, cluster, keep, needed).remove {
+        directory::remove(dir, &backup.manifest.id)?;
+        removed.push(backup.manifest.id);
+    }
+    Ok(removed)
+}
