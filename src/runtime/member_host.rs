@@ -44,7 +44,7 @@ interface! {
             progress: CopyProgress<'_>,
         ) -> Result<bool, RuntimeError>
             => super::copy_ahead(self, site, request, deadline, progress).await;
-        async fn preload_copy(&self, site: &Site) -> Result<(), RuntimeError> => super::preload_copy(self, site).await;
+        async fn preload_copy(&self, site: &Site) -> Result<bool, RuntimeError> => super::preload_copy(self, site).await;
         async fn discard_copy_ahead(&self, site: &Site) -> Result<(), RuntimeError>
             => super::discard_copy_ahead(self, site).await;
         async fn copy_data_dir(

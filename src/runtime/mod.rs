@@ -13,6 +13,7 @@ mod bare;
 mod binary;
 pub(crate) mod boot;
 mod certificates;
+pub(crate) mod clients;
 mod compat;
 mod container;
 mod copy_progress;

@@ -114,9 +114,10 @@ pub(crate) async fn copy_ahead(
     Ok(while_copying(host, &dirs, &format!("{suffix}-ahead"), progress, copying).await?.require("copied")? == "yes")
 }
 
-/// Reads the database and its copy from [`copy_ahead`] into the host's page cache, if they fit. It changes no file.
-pub(crate) async fn preload_copy(host: &Host, site: &Site) -> Result<(), RuntimeError> {
-    run_script(host, scripts::PRELOAD_COPY, &[&site.data_dir], FLUSH_DEADLINE).await.map(drop)
+/// Reads the database and its copy from [`copy_ahead`] into the host's page cache, and returns whether they fit. It
+/// changes no file.
+pub(crate) async fn preload_copy(host: &Host, site: &Site) -> Result<bool, RuntimeError> {
+    Ok(run_script(host, scripts::PRELOAD_COPY, &[&site.data_dir], FLUSH_DEADLINE).await?.get("loaded").is_some())
 }
 
 /// Removes what [`copy_ahead`] has copied.

@@ -76,6 +76,7 @@ scripts! {
     END_MOVE = "move the old data aside", [moves, "end-move.sh"];
     PRELOAD_COPY = "read the copy into memory", ["preload-copy.sh"];
     COPIED = "check the copy's progress", ["copied.sh"];
+    DROP_CLIENTS = "reset the clients' connections", ["drop-clients.sh"];
     FLUSH = "flush the copy", ["flush.sh"];
     SEAL = "hash the copy", ["seal.sh"];
     ABANDON_POINTS = "abandon rollback points", ["abandon-points.sh"];

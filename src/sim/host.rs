@@ -205,8 +205,8 @@ impl MemberHost for SimMember<'_> {
         Ok(false)
     }
 
-    async fn preload_copy(&self, _site: &Site) -> Result<(), RuntimeError> {
-        Ok(())
+    async fn preload_copy(&self, _site: &Site) -> Result<bool, RuntimeError> {
+        Ok(false)
     }
 
     async fn discard_copy_ahead(&self, _site: &Site) -> Result<(), RuntimeError> {

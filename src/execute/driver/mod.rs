@@ -247,8 +247,8 @@ impl<'a> Driver<'a> {
                     return Ok(Ending::Interrupted { signal: TERMINATE.to_owned() });
                 }
                 Directive::Await { step, stage, gates } => {
-                    if stage == GateStage::Before && step.action.disrupts().is_none() {
-                        self.performer.begin_flush();
+                    if stage == GateStage::Before {
+                        self.performer.begin_flush_before(step);
                     }
                     self.watcher.turn_to(step.id);
                     if stage == GateStage::Before && !stop_written {

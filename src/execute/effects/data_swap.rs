@@ -2,6 +2,7 @@
 //! starts them again. Each effect can be repeated, whatever an earlier run left.
 
 use std::collections::BTreeMap;
+use std::convert::Infallible;
 use std::time::Duration;
 
 use crate::erased::join_all;
@@ -71,6 +72,9 @@ async fn stage_data(
 /// seven seconds to transfer leadership to one of them (`TransferLeadership`, 3.1 and later).
 const PEER_LOSS_DELAY: Duration = Duration::from_millis(300);
 
+/// How long requests have to finish on a stopping member, before its clients' connections are reset.
+const CLIENT_GRACE: Duration = Duration::from_millis(300);
+
 /// Stops the followers in parallel, and the leader a moment later. If it were stopped with them, it would try for
 /// seconds to transfer leadership. If any member does not stop, the others are restarted, because no data has been
 /// replaced yet.
@@ -87,7 +91,8 @@ pub async fn stop_all(
     if finishes && let Some(reason) = quorum_started_since_plan(performer.plan, running(performer, members).await?) {
         return Ok(EffectResult::refusal(reason, vec![Fix::from(DATA_LOSS_HINT)]));
     }
-    let leader = observer.observation(&[], false).await.leader().cloned();
+    let (observation, pids) = tokio::join!(observer.observation(&[], false), find_pids(performer, members));
+    let leader = observation.leader().cloned();
     for name in members {
         performer.world.member(name)?.client.close().await;
         observer.forget(name);
@@ -105,8 +110,9 @@ pub async fn stop_all(
         if !outcomes.is_empty() {
             performer.world.clock.sleep(PEER_LOSS_DELAY).await;
         }
-        outcomes
-            .extend(join_all(wave.iter().map(async |name| (*name, stop_one(performer, name, timeout).await))).await);
+        let each =
+            wave.iter().map(async |name| (*name, stop_one(performer, name, pids.get(name).copied(), timeout).await));
+        outcomes.extend(join_all(each).await);
     }
     let mut stopped = Vec::new();
     let mut errors = Vec::new();
@@ -155,10 +161,51 @@ pub fn quorum_started_since_plan(plan: &Plan, running: usize) -> Option<String> 
     })
 }
 
-async fn stop_one(performer: &Performer<'_>, name: &MemberName, timeout: Span) -> Result<StopOutcome, ExecuteError> {
+/// Returns the processes whose clients can be dropped.
+async fn find_pids<'m>(performer: &Performer<'_>, members: &'m [MemberName]) -> BTreeMap<&'m MemberName, u32> {
+    if performer.world.host_work.is_none() {
+        return BTreeMap::new();
+    }
+    let each = members.iter().map(async |name| {
+        match performer.world.member(name).ok()?.runtime.is_running(Digest::Skip).await.ok()? {
+            MemberNow::Running(now) => Some((name, now.pid)),
+            MemberNow::Stopped { .. } => None,
+        }
+    });
+    join_all(each).await.into_iter().flatten().collect()
+}
+
+async fn stop_one(
+    performer: &Performer<'_>,
+    name: &MemberName,
+    pid: Option<u32>,
+    timeout: Span,
+) -> Result<StopOutcome, ExecuteError> {
     let member = performer.world.member(name)?;
     // If the disk has filled up since the data was staged, the member would not start again with any data.
-    Ok(member.runtime.stop(timeout.duration(), Room::ForStart).await?)
+    let stop = member.runtime.stop(timeout.duration(), Room::ForStart);
+    tokio::select! {
+        biased;
+        outcome = stop => Ok(outcome?),
+        never = keep_dropping_clients(performer, name, pid) => match never {},
+    }
+}
+
+/// A stopping etcd refuses requests, but waits about seven seconds for watches to end, which they never do. The whole
+/// cluster is being stopped, so their clients lose nothing that they would have kept.
+async fn keep_dropping_clients(performer: &Performer<'_>, name: &MemberName, pid: Option<u32>) -> Infallible {
+    if let Some(host_work) = performer.world.host_work
+        && let Some(pid) = pid
+    {
+        // etcd closes its listeners one after another, so a client may connect again.
+        loop {
+            performer.world.clock.sleep(CLIENT_GRACE).await;
+            if !host_work.drop_clients(name, pid).await {
+                break;
+            }
+        }
+    }
+    std::future::pending().await
 }
 
 /// Restarts the stopped members, and returns one sentence about each.

@@ -70,7 +70,7 @@ pub(in crate::execute) async fn prepare(
         kept.push((change.member.clone(), path));
         performer.world.member(change.member)?.host.be_ready();
     }
-    crate::execute::effects::rollback_point::copy_ahead(performer, step.id, members).await?;
+    crate::execute::effects::rollback_point::prepare(performer, step.id, members).await;
     Ok(done(Detail::Prepared { kept }))
 }
 

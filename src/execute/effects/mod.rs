@@ -9,6 +9,7 @@ pub(crate) mod data_swap;
 mod defrag;
 mod downgrade;
 mod first_write;
+mod flushes;
 pub(super) mod log_watch;
 pub(super) mod logs;
 pub mod member;
@@ -32,14 +33,10 @@ mod tools;
 mod v2_keys;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::sync::Mutex;
-
 use crate::backup::ExaminedV3;
-use crate::clock::{TaskHandle, millis};
-use crate::erased::join_all;
+use crate::clock::millis;
 use crate::execute::effects::log_watch::LogWatch;
 use crate::execute::effects::logs::Logs;
 use crate::execute::effects::membership::peer_urls;
@@ -52,7 +49,7 @@ use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
 use crate::journal::{Detail, Effect, EffectResult};
 use crate::plan::model::{HandOver, MemberAction, Operation, Plan, Step, StepId, Work};
-use crate::runtime::{FLUSH_DEADLINE, PreflightOutcome, PreparedSwap, RollbackPoint};
+use crate::runtime::{PreflightOutcome, PreparedSwap};
 use crate::state::stamp_of;
 use crate::units::{Bytes, Hinted, MemberName, Version, one_line};
 
@@ -71,18 +68,13 @@ pub struct Performer<'a> {
     pub(super) staged: BTreeMap<(MemberName, Version), String>,
     /// The preflight results obtained right after the release was staged on each host.
     preflighted: BTreeMap<MemberName, (PreflightOutcome, u32)>,
-    /// The members that may have a copy of their data from before their stop, and whether it is complete.
-    pub(super) copied_ahead: BTreeMap<MemberName, bool>,
-    /// The rollback points that have not been flushed to disk yet.
-    unflushed: Vec<(MemberName, RollbackPoint)>,
+    /// The members that may have a copy of their data from before their stop.
+    copied_ahead: BTreeMap<MemberName, rollback_point::CopyAhead>,
+    flushes: flushes::Flushes,
     /// The members whose new binary this run has installed, with its version.
     pub(super) swapped: BTreeMap<MemberName, Version>,
     /// When each member was asked to stop. The cluster continued without it from then on.
     pub(super) stopped_at: BTreeMap<MemberName, String>,
-    /// The flushes in progress. Each returns an error message if it fails.
-    flushing: Vec<TaskHandle>,
-    /// Allows one flush at a time. A member with a busy disk responds slowly, so the others must stay fast.
-    busy_disk: Arc<Mutex<()>>,
     logs: Logs,
     early_backup: Option<take_backup::EarlyBackup<'a>>,
 
@@ -109,10 +101,8 @@ impl<'a> Performer<'a> {
             staged: BTreeMap::new(),
             preflighted: BTreeMap::new(),
             copied_ahead: BTreeMap::new(),
-            unflushed: Vec::new(),
+            flushes: flushes::Flushes::default(),
             stopped_at: BTreeMap::new(),
-            flushing: Vec::new(),
-            busy_disk: Arc::default(),
             logs: Logs::default(),
             early_backup: None,
             test_restored: None,
@@ -129,51 +119,6 @@ impl<'a> Performer<'a> {
     pub(super) async fn watch_logs(&mut self) -> LogWatch {
         self.logs.mark(self.world).await;
         LogWatch::new(self.logs.cursors())
-    }
-
-    /// Starts flushing the rollback points to disk in the background. Call it once the last member is done.
-    pub fn begin_flush(&mut self) {
-        for (name, point) in std::mem::take(&mut self.unflushed) {
-            let Ok(member) = self.world.member(&name) else { continue };
-            let flush = member.host.flush_rollback_point(&point);
-            let seal = member.host.seal_rollback_point(&point);
-            let busy_disk = self.busy_disk.clone();
-            let is_large = rollback_point::is_large(self.plan);
-            self.flushing.push(self.world.clock.spawn(Box::pin(async move {
-                let one_at_a_time = busy_disk.lock().await;
-                if let Err(error) = flush.await {
-                    return Some(format!(
-                        "the rollback point of {name} may not have been flushed to disk: {error}",
-                        error = error.with_inline_hints()
-                    ));
-                }
-                // A small point is hashed from the page cache, so the next member need not wait for that.
-                let _one_at_a_time = is_large.then_some(one_at_a_time);
-                let error = seal.await.err()?;
-                Some(format!(
-                    "the rollback point of {name} has no digest, so corruption would go undetected: {error}",
-                    error = error.with_inline_hints()
-                ))
-            })));
-        }
-    }
-
-    /// Waits for the flushes that [`Self::begin_flush`] started.
-    pub async fn finish_flush(&mut self) {
-        let flushing = std::mem::take(&mut self.flushing);
-        if !flushing.is_empty() {
-            // The flushes run one at a time, and each may use its whole timeout.
-            let longest = FLUSH_DEADLINE.saturating_mul(u32::try_from(flushing.len()).unwrap_or(u32::MAX));
-            let what = "flushing the rollback points to disk";
-            (self.events)(Event::slow_operation(StepId(0), what, Some(longest)));
-        }
-        for flushed in join_all(flushing).await {
-            match flushed {
-                Ok(None) => {}
-                Ok(Some(problem)) => self.notice(problem),
-                Err(error) => self.notice(format!("a rollback point may not have been flushed to disk: {error}")),
-            }
-        }
     }
 
     /// Removes the binaries, settings files and data that were staged for members whose turn never came. Call it at the end of a
@@ -198,7 +143,7 @@ impl<'a> Performer<'a> {
     }
 
     /// Shortens the downtime of the step's member. Call it before the step's gates.
-    pub async fn warm_up(&self, step: &Step) {
+    pub async fn warm_up(&mut self, step: &Step) {
         match self.plan.work(&step.action) {
             Work::MoveData(..) => data_move::catch_up(self, step).await,
             _ => rollback_point::preload(self, step).await,
@@ -362,10 +307,6 @@ impl<'a> Performer<'a> {
                 stall_ms: None,
             });
         }
-    }
-
-    pub(super) fn keep_unflushed(&mut self, member: &MemberName, point: RollbackPoint) {
-        self.unflushed.push((member.clone(), point));
     }
 
     pub(super) async fn hand_over(&self, name: &MemberName, how: HandOver, observer: &mut Observer<'_>) -> Performed {

@@ -146,7 +146,9 @@ impl<'a> Performer<'a> {
 
     /// Discards what the first attempt at a step has made of the member's data, which has changed since.
     pub(in crate::execute) async fn prepare_to_repeat(&mut self, step: &Step) -> Result<(), ExecuteError> {
-        self.unflushed.retain(|(member, _)| Some(member) != step.action.disrupts());
+        if let Some(member) = step.action.disrupts() {
+            self.flushes.forget(member);
+        }
         data_move::begin_again(self, step).await
     }
 

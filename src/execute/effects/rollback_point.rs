@@ -1,12 +1,16 @@
 //! Takes a member's rollback point. A large one is copied while the member still runs, and brought up to date after its stop.
 
+use std::cell::Cell;
+
+use crate::clock::millis;
+use crate::execute::effects::flushes::UnflushedPoint;
 use crate::execute::effects::member::copy_timeout;
 use crate::execute::effects::{Performer, done};
 use crate::execute::gates::observer::Observer;
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
 use crate::journal::Detail;
-use crate::plan::model::{MemberAction, Operation, Plan, Step, StepId, Work};
+use crate::plan::model::{Action, MemberAction, Operation, Plan, Step, StepId, Work};
 use crate::runtime::{CopyRequest, FLUSH_DEADLINE, Room};
 use crate::units::{Bytes, Hinted, MemberName};
 
@@ -18,60 +22,127 @@ pub(in crate::execute) fn is_large(plan: &Plan) -> bool {
     plan.summary.db_size.is_some_and(|size| size >= MIN_SIZE_AHEAD)
 }
 
-/// Copies the data of these members ahead, one at a time, because a member with a busy disk responds slowly. A failure only
-/// lengthens that member's downtime.
-pub(in crate::execute) async fn copy_ahead(
-    performer: &mut Performer<'_>,
+/// How far the copy of a running member's data is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(in crate::execute) enum CopyAhead {
+    /// It is due, or may be unfinished.
+    Pending,
+    /// It has failed, or would not help on that host.
+    Skipped,
+    OnDisk,
+    /// It is in the host's page cache too, so reading it leaves the disk idle.
+    InMemory,
+}
+
+impl CopyAhead {
+    fn is_complete(self) -> bool {
+        matches!(self, Self::OnDisk | Self::InMemory)
+    }
+}
+
+/// Copies the data of these members ahead. If a backup comes before the first stop, leaves the copies for that step to overlap.
+pub(super) async fn prepare(performer: &mut Performer<'_>, step: StepId, members: &[MemberName]) {
+    if !is_large(performer.plan) {
+        return;
+    }
+    for name in members {
+        if planned_copy(performer.plan, name).is_some() {
+            performer.copied_ahead.insert(name.clone(), CopyAhead::Pending);
+        }
+    }
+    let later = performer.plan.steps().skip_while(|later| later.id != step);
+    let mut before_first_stop = later.take_while(|later| later.action.disrupts().is_none());
+    if !before_first_stop.any(|later| matches!(later.action, Action::Backup(_))) {
+        let copied = copy_pending(performer, step, None, &Cell::new(false)).await;
+        performer.copied_ahead.extend(copied);
+    }
+}
+
+fn planned_copy<'p>(plan: &'p Plan, name: &MemberName) -> Option<(&'p MemberAction, Bytes)> {
+    plan.all_work().find_map(|work| match work {
+        Work::ChangeMember(action) if action.member == *name => {
+            action.operations.iter().find_map(|operation| match operation {
+                Operation::CopyDataDir { size, .. } => Some((action, *size)),
+                _ => None,
+            })
+        }
+        _ => None,
+    })
+}
+
+/// Makes the pending copies one at a time, because a member with a busy disk responds slowly. `busy` comes last, and none
+/// begins once `is_abandoned` is set. A failure only lengthens that member's downtime.
+pub(super) async fn copy_pending(
+    performer: &Performer<'_>,
     step: StepId,
-    members: &[MemberName],
-) -> Result<(), ExecuteError> {
-    let plan = performer.plan;
-    if !is_large(plan) {
-        return Ok(());
-    }
-    for work in plan.all_work() {
-        let Work::ChangeMember(action) = work else { continue };
-        let size_of = |operation: &Operation| {
-            if let Operation::CopyDataDir { size, .. } = operation { Some(*size) } else { None }
-        };
-        if !members.contains(&action.member) {
-            continue;
+    busy: Option<&MemberName>,
+    is_abandoned: &Cell<bool>,
+) -> Vec<(MemberName, CopyAhead)> {
+    let pending = performer.copied_ahead.iter().filter(|(_, copy)| **copy == CopyAhead::Pending);
+    let (last, first): (Vec<_>, Vec<_>) = pending.map(|(name, _)| name).partition(|name| busy == Some(*name));
+    let mut copied = Vec::new();
+    for name in first.into_iter().chain(last) {
+        if is_abandoned.get() {
+            break;
         }
-        let Some(size) = action.operations.iter().find_map(size_of) else { continue };
-        // The copy is also flushed.
-        let member = performer.world.member(&action.member)?;
-        let timeout = copy_timeout(size) * 2;
-        let progress =
-            performer.copy_progress(step, &action.member, "copying its data ahead of its stop", size, timeout);
-        performer.copied_ahead.insert(action.member.clone(), false);
-        match member.host.copy_ahead(member.site, &request(performer, action), timeout, &progress).await {
-            Ok(is_copied) => {
-                performer.copied_ahead.insert(action.member.clone(), is_copied);
-            }
-            Err(error) => performer.notice(format!(
-                "the data of {} will be copied while it is stopped, because this failed: {}",
-                action.member,
-                error.with_inline_hints()
-            )),
-        }
+        let copy = copy_ahead(performer, step, name).await.unwrap_or_else(|error| {
+            let error = error.with_inline_hints();
+            performer
+                .notice(format!("the data of {name} will be copied while it is stopped, because this failed: {error}"));
+            CopyAhead::Skipped
+        });
+        copied.push((name.clone(), copy));
     }
-    Ok(())
+    copied
+}
+
+async fn copy_ahead(performer: &Performer<'_>, step: StepId, name: &MemberName) -> Result<CopyAhead, ExecuteError> {
+    let Some((action, size)) = planned_copy(performer.plan, name) else { return Ok(CopyAhead::Skipped) };
+    let member = performer.world.member(name)?;
+    // The copy is also flushed.
+    let timeout = copy_timeout(size) * 2;
+    let events = performer.events;
+    // Each member has one line of progress in a step, and the backup may have this member's.
+    let progress = |done| {
+        events(Event::Progress {
+            step,
+            member: None,
+            what: format!("copying the data of {name} ahead of its stop"),
+            done,
+            total: Some(size),
+            bound_ms: Some(millis(timeout)),
+            stall_ms: None,
+        });
+    };
+    let is_copied = member.host.copy_ahead(member.site, &request(performer, action), timeout, &progress).await?;
+    Ok(if is_copied { CopyAhead::OnDisk } else { CopyAhead::Skipped })
+}
+
+fn has_copy_ahead(performer: &Performer<'_>, name: &MemberName) -> bool {
+    performer.copied_ahead.get(name).is_some_and(|copy| copy.is_complete())
 }
 
 /// Returns the disk space that a member needs when it is stopped.
 pub(super) fn room_at_stop(performer: &Performer<'_>, action: &MemberAction) -> Room {
     let copies = action.operations.iter().any(|operation| matches!(operation, Operation::CopyDataDir { .. }));
-    if copies && performer.copied_ahead.get(&action.member) != Some(&true) { Room::ForCopy } else { Room::ForStart }
+    if copies && !has_copy_ahead(performer, &action.member) { Room::ForCopy } else { Room::ForStart }
 }
 
 /// Brings the copy of the step's member back into memory, because minutes may have passed since it was made. Call it before the
 /// step's gates, so that their observation is still fresh at the stop.
-pub(in crate::execute) async fn preload(performer: &Performer<'_>, step: &Step) {
-    let name = step.action.disrupts().filter(|name| performer.copied_ahead.get(*name) == Some(&true));
-    let Some(Ok(member)) = name.map(|name| performer.world.member(name)) else { return };
+pub(in crate::execute) async fn preload(performer: &mut Performer<'_>, step: &Step) {
+    let Some(name) = step.action.disrupts() else { return };
+    let Ok(member) = performer.world.member(name) else { return };
+    if !has_copy_ahead(performer, name) {
+        return;
+    }
     (performer.events)(Event::slow_operation(step.id, "reading the copy of its data", Some(FLUSH_DEADLINE)));
-    if let Err(error) = member.host.preload_copy(member.site).await {
-        tracing::debug!(%error, "the copy will be read from the disk");
+    match member.host.preload_copy(member.site).await {
+        Ok(true) => {
+            performer.copied_ahead.insert(name.clone(), CopyAhead::InMemory);
+        }
+        Ok(false) => {}
+        Err(error) => tracing::debug!(%error, "the copy will be read from the disk"),
     }
 }
 
@@ -99,9 +170,9 @@ pub(in crate::execute) async fn take(
     let timeout = copy_timeout(size);
     let progress = performer.copy_progress(step, &action.member, "copying its data", size, timeout);
     let point = member.host.copy_data_dir(member.site, &request, timeout, &progress).await?;
-    performer.copied_ahead.remove(&action.member);
+    let is_in_memory = performer.copied_ahead.remove(&action.member) == Some(CopyAhead::InMemory);
     let detail = Detail::RollbackPoint { path: point.path.clone(), size: point.size, raft_index: request.raft_index };
-    performer.keep_unflushed(&action.member, point);
+    performer.flushes.add(UnflushedPoint { member: action.member.clone(), point, is_in_memory });
     Ok(done(detail))
 }
 

@@ -1,12 +1,13 @@
 //! Takes the backup that a step specifies, from the planned member into the spec's backup directory.
 
+use std::cell::Cell;
 use std::path::Path;
 use std::sync::Mutex;
 use std::time::Duration;
 
 use crate::backup::Progress;
 use crate::clock::{Stopwatch, millis};
-use crate::execute::effects::{Performer, done};
+use crate::execute::effects::{Performer, done, rollback_point};
 use crate::execute::interfaces::environment::{Environment, Events, VerifiedBackup};
 use crate::execute::interfaces::error::{ExecuteError, Performed};
 use crate::execute::interfaces::event::Event;
@@ -67,7 +68,7 @@ fn due_after<'p>(plan: &'p Plan, staging: &Step) -> Option<&'p BackupAction> {
     None
 }
 
-/// Takes the backup, and stores it under the ID of this run.
+/// Takes the backup, and stores it under the ID of this run. Large data is copied ahead meanwhile.
 pub async fn take(performer: &mut Performer<'_>, step: &Step, action: &BackupAction) -> Performed {
     let world = performer.world;
     let events = performer.events;
@@ -77,7 +78,17 @@ pub async fn take(performer: &mut Performer<'_>, step: &Step, action: &BackupAct
     let last_reported = Mutex::new(u64::MAX);
     let progress = |progress: Progress| report_progress(world, events, step, action, progress, &last_reported);
     let early = performer.early_backup.take().and_then(EarlyBackup::if_fresh);
-    let taken = world.backups.take(performer.plan, performer.run, action, early, &progress).await?;
+    let has_failed = Cell::new(false);
+    let backup = async {
+        let taken = world.backups.take(performer.plan, performer.run, action, early, &progress).await;
+        has_failed.set(taken.is_err());
+        taken
+    };
+    let copies = rollback_point::copy_pending(performer, step.id, Some(&action.member), &has_failed);
+    let (taken, copied) = tokio::join!(backup, copies);
+    // After a failure, such as that of the link, the step may be repeated, and then makes the copies again.
+    let taken = taken?;
+    performer.copied_ahead.extend(copied);
     for gap in &taken.gaps {
         performer.notice(gap.observed.clone());
     }
@@ -191,7 +202,7 @@ fn report_progress(
     last_reported: &Mutex<u64>,
 ) {
     let (what, done, total, timeout) = match progress {
-        Progress::Snapshot { done, of: removed_names } => ("snapshot", done, Some(removed_names), None),
+        Progress::Snapshot { done, of } => ("snapshot", done, Some(of), None),
         Progress::V2 { done, within } => ("v2 backup", done, None, Some(within)),
         Progress::Storing { done, of } => ("storing the backup", done, Some(of), None),
         Progress::Unpacking => ("unpacking the v2 backup for the test restore", Bytes(0), None, None),

@@ -182,6 +182,8 @@ pub(crate) trait HostWork: Send + Sync {
     async fn run_hook(&self, turn: &Turn<'_>, call: &HookCall) -> Performed;
     async fn reboot(&self, turn: &Turn<'_>, reboot: &Reboot) -> Performed;
     async fn await_neighbors(&self, turn: &Turn<'_>, neighbors: &[Neighbor]) -> Performed;
+    /// Resets the connections of the member's clients. Returns false if its host cannot.
+    async fn drop_clients(&self, member: &MemberName, pid: u32) -> bool;
     /// Returns the ID under which the member serves, by whichever API it has.
     async fn served_id(&self, member: &MemberName) -> Result<MemberId, ExecuteError>;
     /// Returns the new revision.

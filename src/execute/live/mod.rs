@@ -3,6 +3,7 @@
 mod backups;
 mod bump;
 mod certificates;
+mod clients;
 mod hooks;
 pub(super) mod issuing;
 mod kubeadm;
@@ -214,6 +215,10 @@ impl HostWork for World {
 
     async fn await_neighbors(&self, turn: &Turn<'_>, neighbors: &[Neighbor]) -> Performed {
         reboot::await_neighbors(self, turn, neighbors).await
+    }
+
+    async fn drop_clients(&self, member: &MemberName, pid: u32) -> bool {
+        clients::drop_all(self, member, pid).await
     }
 
     async fn served_id(&self, member: &MemberName) -> Result<MemberId, ExecuteError> {

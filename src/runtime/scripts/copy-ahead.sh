@@ -46,11 +46,20 @@ copy() ( # DIR
     # etcd still writes to the newest WAL file.
     for file in $(find "$1" -name "*$nl*" -prune -o -type f -name '*.wal' -print | sort -r | tail -n +2) "$1/member/snap/db"; do
         [ -f "$file" ] || continue
-        # check-scripts: the file is pinned, and the copy is in a private directory
-        if pin 5 "$file" && cp -L --preserve=all --sparse=always -- "$pinned" next; then
+        if pin 5 "$file" && copy_pinned "$file"; then
             place_file ./next "./${file##*/}" || exit
         else
             [ ! -e "$file" ] || exit
         fi
     done
 )
+
+# The database is written through to the disk in small pieces. A flush of all of it at once would hold up etcd's own for seconds.
+# `copy-data` gives it the original's owner and mode.
+# check-scripts: the file is pinned, and the copy is in a private directory
+copy_pinned() { # FILE
+    case $1 in
+        *.wal) cp -L --preserve=all --sparse=always -- "$pinned" next ;;
+        *) dd if="$pinned" of=next bs=4M iflag=fullblock oflag=dsync conv=sparse status=none ;;
+    esac
+}

@@ -2,7 +2,16 @@
 main() {
     file=$1/member/snap/db
     from_file "$file" true 2>/dev/null || emit record unknown
-    # Without the line breaks, grep would hold a large part of the file in memory.
-    if from_file "$file" tr -s '\000' '\n' 2>/dev/null | LC_ALL=C grep -aqF '"isLearner":true'; then emit record found; fi
+    if from_file "$file" has_record 2>/dev/null; then emit record found; fi
     finish ok
+}
+
+# Lines end at zero bytes, or grep would hold a large part of the file in memory. tr takes ten times as long.
+has_record() {
+    record='"isLearner":true'
+    if echo x | grep -zq x; then
+        LC_ALL=C grep -zaqF "$record"
+    else
+        tr -s '\000' '\n' | LC_ALL=C grep -aqF "$record"
+    fi
 }

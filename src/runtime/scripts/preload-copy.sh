@@ -13,6 +13,7 @@ main() {
     if [ "$((3 * size / 1024))" -lt "${available:-0}" ]; then
         renice -n 10 -p "$$" >/dev/null 2>&1
         for file in "$@"; do must "reading $file" from_file "$file" discard_input; done
+        emit loaded yes
     fi
     finish ok
 }

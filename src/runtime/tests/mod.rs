@@ -3,6 +3,7 @@
 //! VERSION/etcd.
 
 mod binary;
+mod clients;
 mod copy;
 mod data_swap;
 mod leftovers;
