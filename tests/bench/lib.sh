@@ -62,3 +62,8 @@ peak_memory() {
   done
   echo "$peak"
 }
+
+# print_profile BEGIN END FILE: prints where the time went between these two moments, from the output of a command with -json.
+print_profile() {
+  jq -rs --argjson begin "$1" --argjson ending "$2" -f "$TESTS/bench/profile.jq" "$3"
+}

@@ -26,6 +26,7 @@ make_snapshot 3.5.37 "$megabytes"
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37
 start_lab 3
 lab_etcd 3.5.37 --config env
+prepare_hosts
 load_snapshot
 rm "$WORK/large.db"
 import_lab bench

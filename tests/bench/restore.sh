@@ -67,22 +67,14 @@ by_quorate() { # KIND ARG...
     | "  ms: " + join(", ")' "$(journal)"
 }
 
-if [[ -n ${SNAPSHOT:-} ]]; then
-  ln -s "$(realpath "$SNAPSHOT")" "$WORK/large.db"
-else
-  make_snapshot "$version" "${2:-200}" "${3:-large}"
-fi
+make_snapshot "$version" "${2:-200}" "${3:-large}"
 "$TESTS/fixtures/release-dir" "$RELEASES" "$version"
 start_lab 3
 lab_etcd "$version" --config env
 import_lab bench
 add_to_cluster "release { url = \"file://$RELEASES/etcd-v\${version}-linux-\${arch}.tar.gz\" }"
-for host in h1 h2 h3; do
-  # With ten million keys, a start takes longer than systemd's default of 90 s.
-  on_host "$host" "sed -i '/^Type=/a TimeoutStartSec=0' \$(systemctl show -P FragmentPath $UNIT); systemctl daemon-reload"
-  on_host "$host" "install /dev/stdin ${BINARY%/*}/etcdutl; echo ETCD_QUOTA_BACKEND_BYTES=$quota >>/etc/default/etcd; systemctl restart etcd" \
-    <"$("$TESTS/fixtures/get" "$version")/etcdutl"
-done
+prepare_hosts
+for host in h1 h2 h3; do on_host "$host" systemctl restart etcd; done
 # Any earlier command would have cached the release.
 wait_for 30 "a first backup" quorate backup
 [[ -z ${LIMIT:-} ]] || "${IN_NET[@]}" tc qdisc add dev br0 root tbf rate "$LIMIT" burst 256k latency 50ms

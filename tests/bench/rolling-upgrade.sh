@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # Compares quorate with a hand-written script and an Ansible playbook on three lab hosts.
 #
-#   tests/bench/rolling-upgrade.sh [RUNS [FROM TO [MEGABYTES]]]
+#   tests/bench/rolling-upgrade.sh [RUNS [FROM TO [MEGABYTES [large|small|kubernetes]]]]
 #
 # Each run installs FROM on bare hosts and upgrades to TO under a writing client, once with the script in tests/baseline and
 # once with quorate. ANSIBLE=1 adds the playbook, which needs 3.1 or later. Soak is off, and the rest is the default. With
-# MEGABYTES, the members start with that much data in values of 8 KB, and each one's downtime is measured too. That needs
-# 3.4 or later, and fifteen times as much disk space. Prints each run, then a table of medians. Needs root for the lab.
+# MEGABYTES, the members start with that much data, and each one's downtime is measured too. That needs
+# 3.5 or later, and fifteen times as much disk space. Prints each run, then a table of medians. Needs root for the lab.
 #
 # OTHER_BUILDS="PATH..." adds other binaries of quorate to each round. NO_SHA=1 hides the SHA instructions of an x86 processor
 # from quorate and from openssl on the hosts.
@@ -17,7 +17,7 @@ QUORATE_PROFILE=release
 # shellcheck source=tests/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/../lib.sh"
 
-runs=${1:-9} from=${2:-3.1.20} to=${3:-3.2.32} megabytes=${4:-}
+runs=${1:-9} from=${2:-3.1.20} to=${3:-3.2.32} megabytes=${4:-} shape=${5:-large}
 need_root
 # shellcheck source=tests/bench/lib.sh
 . "$TESTS/bench/lib.sh"
@@ -51,7 +51,10 @@ install() {
   while read -r host _; do on_host "$host" rm -rf /usr/local/lib/quorate </dev/null; done <"$LAB_DIR/hosts"
   rm -rf "$WORK/script-backup" "$WORK/spec"
   lab_etcd "$from" ${megabytes:+--config env} >/dev/null
-  [[ -z $megabytes ]] || load_snapshot
+  if [[ -n $megabytes ]]; then
+    prepare_hosts
+    load_snapshot
+  fi
   # The hosts share one disk. Flush the installation's pending writes, which would slow the members down during a run.
   sync
 }
@@ -113,6 +116,7 @@ under_writer() {
 
 by_script() {
   LINE=$(net "$TESTS/baseline/rolling-upgrade.sh" "$to" "$WORK/script-backup")
+  echo "  $LINE"
   TOTAL=$(grep -o '"total_s":[0-9.]*' <<<"$LINE" | cut -d: -f2)
   MOVED=$(grep -o '"cluster_version_s":[0-9.]*' <<<"$LINE" | cut -d: -f2)
 }
@@ -140,6 +144,7 @@ by_quorate() {
   peak_memory "$QUORATE -chdir=$WORK/spec apply" >"$WORK/memory" &
   wait "$job" || fail "apply: $(tail -n 3 "$WORK/events" "$WORK/errors")"
   MOVED=$(seconds_since "$begin")
+  print_profile "$begin" "$EPOCHREALTIME" "$WORK/events"
   # The time that etcd took to change the cluster version is the wait of the step that finishes the rung.
   local run waited
   run=$(find "$WORK/spec/.quorate/runs" -name journal.jsonl)
@@ -175,7 +180,7 @@ measure() {
   echo "$1 $TOTAL $MOVED $STALL $MEMORY $((($(bytes_sent) - sent_before) / 1000))" | tee -a "$WORK/rows"
 }
 
-[[ -z $megabytes ]] || make_snapshot "$from" "$megabytes"
+[[ -z $megabytes ]] || make_snapshot "$from" "$megabytes" "$shape"
 for ((round = 1; round <= runs; round++)); do
   for kind in "${kinds[@]}"; do measure "$kind"; done
 done
@@ -190,7 +195,3 @@ done
 echo "ratio quorate / script: $(ratio quorate script 2); peak memory $(($(largest quorate 5) / 1024)) MB"
 [[ -z $megabytes ]] ||
   echo "downtime of a member: script $(median script-down 3) s, quorate $(median quorate-down 3) s, ratio $(ratio quorate-down script-down 3)"
-echo "where the time of quorate's last run went, in ms:"
-jq -rs 'map(select(.entry == "outcome") | {what: (.effect.operation.type // .effect.effect), ms: .took_ms}) +
-    [{what: "gates", ms: map(.waited_ms // 0) | add}] | group_by(.what)[] | "  \(map(.ms) | add) \(.[0].what)"' \
-  "$WORK"/spec/.quorate/runs/*/journal.jsonl
