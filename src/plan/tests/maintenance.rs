@@ -5,6 +5,7 @@ use std::path::Path;
 
 use super::builders::*;
 use crate::execute::engine::{Directive, Engine};
+use crate::facts::inventory::PodFacts;
 use crate::journal::Entry;
 use crate::plan::changes::maintenance::{self, Job};
 use crate::plan::commands::leftovers::{PastRun, needed_runs};
@@ -264,4 +265,23 @@ fn allow_downtime_does_not_weaken_other_plans() {
     let plan = small("3.5.37", 3).to("3.6.18").plan().unwrap();
     assert!(guards_quorum(&plan) && !warns(&plan, PlanRule::QuorumWithoutMember));
     assert!(rules(small("2.3.8", 2).to("3.0.17").plan()).contains(&"quorum-without-member".to_owned()));
+}
+
+#[test]
+fn the_downtime_of_a_small_kubeadm_cluster_includes_the_kubelets_delay() {
+    let downtime = |case: &Situation| {
+        let plan = plan_job(case, Job::Restart).unwrap();
+        plan.warnings.into_iter().find(|note| note.is(PlanRule::QuorumWithoutMember)).unwrap().text
+    };
+    let kubeadm = |members| {
+        small("3.5.37", members).every_host(|host| {
+            host.vitals.is_control_plane = true;
+            host.pod = Some(PodFacts { by_kubeadm: true, kubelet_runs: true, ..PodFacts::default() });
+        })
+    };
+    for (case, expected) in
+        [(small("3.5.37", 1), "for about"), (kubeadm(1), "for up to 3m"), (kubeadm(2), "for up to 6m")]
+    {
+        assert!(downtime(&case).contains(expected), "{}", downtime(&case));
+    }
 }

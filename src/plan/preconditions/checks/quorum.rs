@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use crate::facts::survey::Survey;
+use crate::facts::kubeadm::is_stacked;
+use crate::facts::survey::{Survey, SurveyedMember};
 use crate::plan::base::findings::Findings;
 use crate::plan::base::input::Input;
 use crate::plan::base::transition::Transition;
@@ -15,6 +16,9 @@ use crate::units::{Problem, Span};
 
 /// The smallest cluster that has quorum without one of its voters.
 pub const MIN_VOTERS: usize = 3;
+
+/// The kubelet asks the API server about a static pod before it starts it. Without etcd, those requests have to time out.
+const KUBELET_DELAY: Duration = Duration::from_secs(180);
 
 /// A voter that is not in the spec gets its own refusal.
 fn voters(survey: &Survey<'_>) -> usize {
@@ -80,12 +84,21 @@ pub fn warn_downtime(cluster: &Cluster, survey: &Survey<'_>, steps: &[Step], fin
     if outages.is_empty() || !accepts_downtime(cluster, survey) {
         return;
     }
+    let expected: Duration = outages.iter().sum();
+    let duration = if survey.members.iter().filter_map(SurveyedMember::host).any(is_stacked) {
+        let delays: Duration = outages.iter().map(|_| KUBELET_DELAY).sum();
+        format!(
+            "up to {} in total, because the kubelet waits for the API server before it starts etcd",
+            Span::from(expected + delays)
+        )
+    } else {
+        format!("about {} in total", Span::from(expected))
+    };
     let text = format!(
-        "downtime: {}, so it is unavailable {}, for about {} in total. If a member does not come back, the cluster \
-         stays down until it is repaired",
+        "downtime: {}, so it is unavailable {}, for {duration}. If a member does not come back, the cluster stays down \
+         until it is repaired",
         describe_size(voters(survey)),
         if outages.len() == 1 { "once" } else { "twice" },
-        Span::from(outages.iter().sum::<Duration>()),
     );
     findings.rule(PlanRule::QuorumWithoutMember).warn(text);
 }

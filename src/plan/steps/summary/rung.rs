@@ -122,7 +122,9 @@ fn after_completion(paths: &[RollbackMethod], rollback_points: Toggle, without_p
         .filter(|path| has_points || !matches!(path, RollbackMethod::RollbackPoints))
         .map(|path| match path {
             RollbackMethod::DowngradeApi => "a downgrade (nothing is lost)",
-            RollbackMethod::NextVersionCompatible => "a downgrade with rewritten options (nothing is lost)",
+            RollbackMethod::NextVersionCompatible => {
+                "a downgrade with rewritten options (no key is lost, but users must be deleted)"
+            }
             RollbackMethod::RollbackPoints => "the rollback points of all members (later writes are lost)",
             RollbackMethod::Restore => "a restore of the backup (later writes are lost)",
         })
