@@ -60,25 +60,23 @@ impl Targets {
         Ok(true)
     }
 
-    /// The member falls behind at the first large value. It must not lead: the value would never reach the log, so no
-    /// member would lag, and `status` would have nothing to see.
+    /// A follower falls behind at the first large value. A leader never receives one from a follower, and cannot commit one of
+    /// its own.
     fn drop_large_packets(&mut self, client: Client<'_>, number: usize) -> Checked<bool> {
         if !client.hosts.is_adopted() {
             return Ok(false);
         }
         let Some(slot) = self.take(number) else { return Ok(false) };
-        self.move_leadership_from(client, slot);
+        let own_endpoint = client.healthy_endpoint(slot);
         client.hosts.drop_large_packets(slot)?;
-        // It times out if the other members are no majority.
-        let _ = client.etcdctl(&self.members[0].1, &["put", "/large", &"x".repeat(9000)]);
+        let put_large_value = |endpoint| client.etcdctl(endpoint, &["put", "/large", &"x".repeat(9000)]);
+        // It times out if this member leads, or if the others are no majority.
+        if put_large_value(&self.members[0].1).is_err()
+            && let Some(endpoint) = &own_endpoint
+        {
+            let _ = put_large_value(endpoint);
+        }
         Ok(true)
-    }
-
-    fn move_leadership_from(&self, client: Client<'_>, slot: Slot) {
-        let Some(endpoint) = client.healthy_endpoint(slot) else { return };
-        let Some(successor) = self.entry(self.members[0].0) else { return };
-        // etcdctl refuses if the member is a follower already.
-        let _ = client.etcdctl(&endpoint, &["move-leader", &format!("{:x}", successor.id)]);
     }
 
     fn add_stray(&self, client: Client<'_>, is_learner: bool) -> bool {
