@@ -4,6 +4,8 @@
 use_support pages maintenance certificates
 
 use_tls_spec basic 3.5.37
+# The page shows the default.
+sed -i '/^verify = /d' "$SPEC/test.auto.hclvars"
 run_expect 0 quorate cert init
 assert_eq "$(stat -c %a "$SPEC/ca-key.pem")" 600 "the key's mode"
 run_expect 1 quorate cert init

@@ -99,7 +99,7 @@ done
 # Whether a bump is offered depends on the survivor's raft snapshot.
 run_shown recover 1 "quorate recover" "$UNMARKED_STEPS" '/^Warning: watchers/,+1'
 assert_contains "$ERR" "requires approval"
-# Test restores are slow, so from here on only the upgrade has one.
+# Test restores are slow, so the commands before the upgrade do without.
 set_variable verify '"hash"'
 run_documented recover 0 "quorate recover -lost=m2 -lost=m3"
 # A free page may still have the entry of a learner, which would add a step to the upgrade.
@@ -127,7 +127,6 @@ run_shown upgrade 0 "quorate apply upgrade.plan"
 # Refused, as the page explains, because the cluster has changed since.
 run_documented gitops 1 "quorate apply -check-spec pr.plan"
 plan_shown rollback 'release = "3.5.37"'
-set_variable verify '"hash"'
 
 run_shown restart#restart-the-members 0 "quorate restart"
 run_documented restart 0 "quorate restart -member=m2"

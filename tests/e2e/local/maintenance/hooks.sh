@@ -4,7 +4,7 @@
 use_support maintenance pages
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
-use_process_spec hooks 'release = "3.5.37"' 'soak = "0s"' 'verify = "hash"'
+use_process_spec hooks 'release = "3.5.37"' 'soak = "0s"'
 run_expect 0 quorate apply -auto-approve
 assert_all_serve() { m1_etcdctl endpoint health --cluster >/dev/null 2>&1 || fail "a member is not healthy"; }
 

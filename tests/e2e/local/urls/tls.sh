@@ -7,7 +7,7 @@ use_support maintenance certificates containers urls
 
 version=${1:-3.5.37}
 "$TESTS/fixtures/release-dir" "$RELEASES" "$version"
-use_process_spec tls "release = \"$version\"" 'soak = "0s"' 'verify = "hash"'
+use_process_spec tls "release = \"$version\"" 'soak = "0s"'
 converge
 plain=$(endpoints) secure=$(endpoints | sed s/http:/https:/g)
 ENDPOINTS=$plain
