@@ -80,7 +80,8 @@ large_lab() {
 # timed_quorate ARG...: runs a command, sets TOOK to its seconds, and prints its profile.
 timed_quorate() {
   local begin=$EPOCHREALTIME ending
-  "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" "$@" -json >"$WORK/events" 2>&1 </dev/null || fail "$1: $(tail -n 3 "$WORK/events")"
+  "${IN_NET[@]}" "$QUORATE" -chdir="$SPEC" "$@" -json >"$WORK/events" 2>"$WORK/errors" </dev/null ||
+    fail "$1: $(tail -n 3 "$WORK/events" "$WORK/errors")"
   ending=$EPOCHREALTIME
   # shellcheck disable=SC2034 # for the caller
   TOOK=$(seconds_since "$begin")

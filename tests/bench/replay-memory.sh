@@ -6,7 +6,7 @@
 # The values have 100 bytes, and the log has 10,000 revisions. The command replays them, and exports the resulting snapshot.
 QUORATE_PROFILE=${QUORATE_PROFILE:-release}
 . "$(dirname "$0")/../prelude.sh"
-use_support members recover follow
+use_support members recover follow s3
 . "$TESTS/bench/lib.sh"
 [[ -x /usr/bin/time ]] || fail "needs GNU time"
 
