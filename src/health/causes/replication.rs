@@ -63,30 +63,52 @@ fn cure_without_left_out(survey: &Survey<'_>, precautions: &Precautions<'_>) -> 
 
 /// Returns a cause for the voters that fall short although their connections open, unless `known` explains that.
 pub(super) fn not_replicating(survey: &Survey<'_>, known: &[Cause]) -> Vec<Cause> {
-    let mut causes = Vec::new();
-    for (member, shortfall) in replication::falling_short(survey) {
-        let name = &member.view.name;
-        let is_explained = known.iter().any(|cause| cause.affects_others || cause.members.contains(name));
-        if is_explained || shortfall == Shortfall::NotCounted {
-            continue;
-        }
-        let logged = member.host().and_then(|host| silence::from_log(survey, host));
-        let evidence =
-            [Some(format!("{name} responds, but {shortfall}")), logged.map(|(_, line)| format!("{name}: {line}"))];
-        let mut cause =
-            Cause::new(CauseKind::NotReplicating, vec![name.clone()]).evidence(evidence.into_iter().flatten());
-        let others: Vec<&MemberName> =
-            survey.serving_voters().map(|(view, _)| &view.name).filter(|it| *it != name).collect();
-        let text = format!(
-            "check the links from {name} to {}. One that drops large packets still opens connections, so compare \
-             the MTU of the hosts with that of the path, for example with `ping -M do -s 1472`",
-            names(others)
-        );
-        cause = cause.cure(Cure::of([CureStep::on_hosts(HostAction::RepairNetwork, [name], text)]));
-        let wait = format!("wait if it is catching up, or else give {name} a faster disk or more CPU");
-        causes.push(
-            cause.cure(Cure::of([CureStep::on_hosts(HostAction::SpeedUp, [name], wait)]).when("if the links work")),
-        );
+    let is_explained =
+        |name: &MemberName| known.iter().any(|cause| cause.affects_others || cause.members.contains(name));
+    let mut lagging = replication::falling_short(survey);
+    lagging.retain(|(member, shortfall)| *shortfall != Shortfall::NotCounted && !is_explained(&member.view.name));
+    if let Some(leader) = leader_that_reaches_none(survey, &lagging) {
+        return vec![lagging_voters(survey, &lagging, leader)];
     }
-    causes
+    lagging.iter().map(|voter| lagging_voters(survey, std::slice::from_ref(voter), &voter.0.view.name)).collect()
+}
+
+/// Returns the leader if it has several followers and all are behind, because then its own link is the likely fault.
+fn leader_that_reaches_none<'a>(
+    survey: &Survey<'a>,
+    lagging: &[(SurveyedMember<'_>, Shortfall)],
+) -> Option<&'a MemberName> {
+    let followers = survey.serving_voters().count().saturating_sub(1);
+    let behind = lagging.iter().filter(|(_, shortfall)| matches!(shortfall, Shortfall::Behind { .. })).count();
+    if followers < 2 || behind < followers {
+        return None;
+    }
+    let (leader, _) = survey.serving_voters().find(|(_, etcd)| Some(etcd.member_id) == survey.acting_leader())?;
+    Some(&leader.name)
+}
+
+/// `suspect` is the member whose links the user should check.
+fn lagging_voters(survey: &Survey<'_>, lagging: &[(SurveyedMember<'_>, Shortfall)], suspect: &MemberName) -> Cause {
+    let members: Vec<MemberName> = lagging.iter().map(|(member, _)| member.view.name.clone()).collect();
+    let mut evidence = Vec::new();
+    for (member, shortfall) in lagging {
+        let name = &member.view.name;
+        evidence.push(format!("{name} responds, but {shortfall}"));
+        if let Some((_, line)) = member.host().and_then(|host| silence::from_log(survey, host)) {
+            evidence.push(format!("{name}: {line}"));
+        }
+    }
+    let others = survey.serving_voters().map(|(view, _)| &view.name).filter(|name| *name != suspect);
+    let check_links = format!(
+        "check the links from {suspect} to {}. One that drops large packets still opens connections, so compare \
+         the MTU of the hosts with that of the path, for example with `ping -M do -s 1472`",
+        names(others)
+    );
+    let repair = Cure::of([CureStep::on_hosts(HostAction::RepairNetwork, [suspect], check_links)]);
+    let wait = match members.as_slice() {
+        [name] => format!("wait if it is catching up, or else give {name} a faster disk or more CPU"),
+        _ => format!("wait if they are catching up, or else give {} faster disks or more CPU", names(&members)),
+    };
+    let speed_up = Cure::of([CureStep::on_hosts(HostAction::SpeedUp, &members, wait)]).when("if the links work");
+    Cause::new(CauseKind::NotReplicating, members).evidence(evidence).cure(repair).cure(speed_up)
 }

@@ -31,6 +31,19 @@ fn a_voter_that_the_leader_has_behind_is_no_spare() {
 }
 
 #[test]
+fn the_links_of_the_leader_are_suspected_if_every_follower_is_behind() {
+    let followers = [cluster().id("m1"), cluster().id("m3")];
+    let situation = cluster().with_progress(|progress| {
+        for follower in followers {
+            progress.behind.insert(follower, 3);
+        }
+    });
+    let status = assert_causes(&situation, &[(Kind::NotReplicating, "RepairNetwork | SpeedUp")]);
+    let repair = &status.causes[0].cures[0].steps[0];
+    assert!(repair.text.starts_with("check the links from m2 to m1 and m3."), "{}", repair.text);
+}
+
+#[test]
 fn a_voter_that_is_behind_is_cured_after_a_start_and_before_a_replacement() {
     let behind = cluster().id("m3");
     for (situation, expected) in [

@@ -13,19 +13,35 @@ etcdctl() { etcdctl_at "${ENDPOINTS:-10.77.0.11:2379}" "$@"; }
 on_all() { ENDPOINTS=10.77.0.11:2379,10.77.0.12:2379,10.77.0.13:2379 etcdctl "$@"; }
 lead() { on_all move-leader "$(etcdctl member list | sed -n "s/, started, $1,.*//p")" >/dev/null; }
 started_at() { on_host "$1" systemctl show -p ActiveEnterTimestampMonotonic --value etcd.service; }
-
-log "the links of h3 drop large packets"
-lead h1
-"${IN_NET[@]}" nft -f - <<'RULES'
+put_large_value() { etcdctl put large "$(printf '%9000s' x)" >/dev/null; }
+drop_large_packets() {
+  "${IN_NET[@]}" nft -f - <<RULES
 table bridge mtu {
   chain path {
     type filter hook forward priority 0
-    ip saddr 10.77.0.13 meta length > 1400 drop
-    ip daddr 10.77.0.13 meta length > 1400 drop
+    ip saddr $1 meta length > 1400 drop
+    ip daddr $1 meta length > 1400 drop
   }
 }
 RULES
-head -c 9000 /dev/zero | tr '\0' x | etcdctl put large >/dev/null
+}
+
+log "the links of the leader drop large packets"
+lead h1
+drop_large_packets 10.77.0.11
+assert_fails 1 "a large value was committed" put_large_value
+run_expect 2 quorate status -json
+assert_eq "$(jq -c '.status.causes[0] | [.members, (.cures[0].steps[0] | .action, .members)]' <<<"$OUT")" \
+  '[["h2","h3"],"repair-network",["h1"]]'
+run_expect 1 quorate prepare-stop h2
+"${IN_NET[@]}" nft delete table bridge mtu
+wait_for 90 "writes work again" put_large_value
+wait_for 90 "all are healthy" quorate status
+
+log "the links of h3 drop large packets"
+lead h1
+drop_large_packets 10.77.0.13
+put_large_value
 run_expect 2 quorate status -json
 assert_eq "$(jq -c '.status | [.quorum.may_fail, .causes[0].members, .causes[0].cures[0].steps[0].action]' <<<"$OUT")" \
   '[0,["h3"],"repair-network"]'
