@@ -567,7 +567,8 @@ fn a_bump_that_cannot_be_performed_is_refused() {
     };
     let too_old = refusal("3.4.23", backup("3.4.23"));
     assert!(too_old.seen.contains("3.4.23 cannot bump") && too_old.fix.contains("3.4.27"), "{too_old:?}");
-    assert!(refusal("3.5.37", with_v2("3.5.37")).fix.contains("5eed5eed/snapshot.db"));
+    let has_v2 = refusal("3.5.37", with_v2("3.5.37"));
+    assert!(has_v2.fix.contains("backup export -out=snapshot.db") && has_v2.fix.contains("5eed5eed"), "{has_v2:?}");
     assert!(refusal("2.2.5", with_v2("2.2.5")).seen.contains("only v2 keys"));
 }
 

@@ -7,7 +7,7 @@ use crate::plan::changes::going_back::revisions::{RESTART_KUBERNETES, recommende
 use crate::plan::commands::restore::RestoreInput;
 use crate::plan::model::RestoreSource;
 use crate::plan::rules::PlanRule;
-use crate::units::{Problem, Revision, Version};
+use crate::units::{Fix, Problem, Revision, Version, fix, mention};
 
 /// Returns the bump of a new restore. The API server keeps serving what it has cached unless the revision rises, so
 /// Kubernetes data gets one by default. A bump of 0 asks for none.
@@ -47,13 +47,13 @@ pub(super) fn check_bump(from: &RestoreInput<'_>, findings: &mut Findings) {
     findings.rule(PlanRule::BumpRevisionSupported).refuse(
         Problem::observed(why)
             .expected("-bump-revision needs a restore tool that has --bump-revision and --mark-compacted")
-            .fix(format!("{hint}, or restore without -bump-revision and restart every client that watches keys")),
+            .fix(fix!(hint, ", or restore without -bump-revision and restart every client that watches keys")),
     );
 }
 
 struct BumpObstacle {
     why: String,
-    hint: String,
+    hint: Fix,
 }
 
 /// Returns why this backup cannot be restored into `to` with a bump.
@@ -61,21 +61,22 @@ fn bump_obstacle(backup: &RestoreSource, knowledge: &Knowledge, to: &Version) ->
     if backup.v3.is_none() {
         return Some(BumpObstacle {
             why: format!("the backup {} has only v2 keys, which have no revision", backup.id),
-            hint: "choose a backup of v3 keys".to_owned(),
+            hint: fix!("choose a backup of v3 keys"),
         });
     }
     if !knowledge.features(to).has(Feature::BumpRevision) {
         let versions = knowledge.versions_with(Feature::BumpRevision).map(ToString::to_string).unwrap_or_default();
         return Some(BumpObstacle {
             why: format!("etcd {to} cannot bump revisions"),
-            hint: format!("declare a version that can ({versions})"),
+            hint: fix!("declare a version that can ({versions})"),
         });
     }
     backup.v2.is_some().then(|| BumpObstacle {
         why: format!("the backup {} has v2 keys, so it is not restored with `snapshot restore`", backup.id),
-        hint: format!(
-            "restore only the v3 keys: write the snapshot to a file with `quorate backup export -out=FILE {}`, and pass that",
-            backup.path.display()
+        hint: fix!(
+            "restore only the v3 keys: write the snapshot to a file with ",
+            mention!("backup", "export", "-out=snapshot.db", backup.path.display()),
+            ", and restore that file"
         ),
     })
 }
