@@ -167,7 +167,8 @@ impl Sim {
             }
             world.members[no].watch.timer = None;
             for _ in 0..MAX_TIME_ALONE / TICK {
-                if world.members[no].process.is_none() || world.is_healthy(no) {
+                let answers_as_healthy = world.is_ready(no) && world.is_healthy(no);
+                if world.members[no].process.is_none() || answers_as_healthy {
                     break;
                 }
                 world.advance(TICK);
