@@ -64,7 +64,12 @@ impl Walk<'_> {
 
     /// Every member must run the version that the command has named in the end.
     fn check_named_version(&self, ran: &Ran) -> Checked {
-        let Some(claim) = ran.final_claim() else { return Ok(()) };
+        let mut claims = ran.claims_of_success();
+        // After a restore, a further run may set the declared users.
+        if claims.len() > 1 {
+            claims.pop_if(|claim| claim.ends_with("has the declared users and roles."));
+        }
+        let Some(claim) = claims.last() else { return Ok(()) };
         match self.versions().into_iter().find(|(_, version)| !claim.contains(version.as_str())) {
             Some((slot, version)) => Err(FailureKind::FalseClaim.because(format!("{claim} But {slot} runs {version}"))),
             None => Ok(()),

@@ -44,16 +44,16 @@ impl Ran {
         self.status == Some(0)
     }
 
-    /// Returns the line in which a command that ran to its end reports its success.
-    pub fn final_claim(&self) -> Option<&str> {
+    /// Returns the lines in which a command that ran to its end reports the success of each of its runs.
+    pub fn claims_of_success(&self) -> Vec<&str> {
         if !self.succeeded() || self.was_cut {
-            return None;
+            return Vec::new();
         }
-        self.output.lines().rfind(|line| line.starts_with("Done in"))
+        self.output.lines().filter(|line| line.starts_with("Done in")).collect()
     }
 
     pub fn is_done(&self) -> bool {
-        self.final_claim().is_some()
+        !self.claims_of_success().is_empty()
     }
 
     pub fn has_started_run(&self) -> bool {
