@@ -6,7 +6,7 @@
 //! Five details are not in etcd's documentation:
 //!
 //! - Each assembly gets a new identity (by running `etcdctl backup` on the backup), so that two clusters from one
-//!   backup do not accept each other's messages.
+//!   backup do not accept each other's messages. The etcdctl of 3.5 may keep the IDs of the cluster and the member.
 //! - The WAL in the backup has no v3 entries. So the first member takes a raft snapshot and is restarted. From then on
 //!   it sends new members the snapshot, which includes the database, instead of the log.
 //! - A member may campaign before it has replayed the membership changes in its log. If its raft snapshot lists only

@@ -15,7 +15,7 @@ use crate::host::TRANSFER_STALL;
 use crate::journal::{Detail, EffectResult, KeysCompared};
 use crate::knowledge::RestoreMeans;
 use crate::plan::base::layout;
-use crate::plan::model::{RestoreAction, RestoreMember, RestoreSource, Step};
+use crate::plan::model::{Action, Plan, RestoreAction, RestoreMember, RestoreSource, Step};
 use crate::plan::preconditions::data_swap::offer_of_undo;
 use crate::runtime::{Identity, RestoreFrom, RestoreRequest, Site, StagedRestore};
 use crate::units::{Bytes, MemberName, Revision, fix, quorate};
@@ -230,10 +230,11 @@ pub async fn compare(performer: &Performer<'_>, backup: &RestoreSource) -> Perfo
 }
 
 /// A member's own data has the backup's keys at the backup's revision too, so only its ID shows that it serves the restored data.
-/// Every restore gives the members new IDs.
+/// A restore gives the members new IDs, except perhaps the one that an assembly has started from.
 async fn find_former_member(performer: &Performer<'_>) -> Result<Option<String>, ExecuteError> {
     let Some(host_work) = performer.world.host_work else { return Ok(None) };
-    for name in performer.world.members.keys() {
+    let may_keep_id = first_assembled_member(performer.plan);
+    for name in performer.world.members.keys().filter(|name| Some(*name) != may_keep_id) {
         let id = match host_work.served_id(name).await {
             // The comparison of the keys reports that.
             Err(ExecuteError::Etcd(EtcdError::Denied { .. })) => continue,
@@ -244,6 +245,14 @@ async fn find_former_member(performer: &Performer<'_>) -> Result<Option<String>,
         }
     }
     Ok(None)
+}
+
+/// Returns the member that starts from a v2 backup. On 3.5, it keeps the ID of the member that was backed up.
+fn first_assembled_member(plan: &Plan) -> Option<&MemberName> {
+    plan.steps().find_map(|step| match &step.action {
+        Action::LayRestored(action) if action.means == RestoreMeans::ForceNewCluster => action.members.keys().next(),
+        _ => None,
+    })
 }
 
 fn is_replaced(restore: OpenBackup<'_>) -> bool {

@@ -61,6 +61,22 @@ both_of_3_4() {
   restored 3.4.23 "$v3" "$v2"
 }
 
+# Here the first member keeps the ID of the one that was backed up.
+both_of_3_5() {
+  use_process_spec both_of_3_5 'settings = { enable-v2 = "true" }'
+  apply 3.5.37
+  put_data_v3
+  put_data_v2 "$(endpoint m1)"
+  local v3 v2
+  v3=$(own_v3 m1)
+  v2=$(own_v2 m1)
+  backup_now 3.5.37
+  write_after_v3
+  write_after_v2
+  restore 3.5.37
+  restored 3.5.37 "$v3" "$v2"
+}
+
 v3_of() {
   local version=$1 writer=w${1//./_}
   use_process_spec "v3-$version"
@@ -107,6 +123,9 @@ for case in "${@:-all}"; do
       "$TESTS/cluster/stop" "$SPEC"
       log "3.4.23, v2 and v3 keys"
       both_of_3_4
+      "$TESTS/cluster/stop" "$SPEC"
+      log "3.5.37, v2 and v3 keys"
+      both_of_3_5
       "$TESTS/cluster/stop" "$SPEC"
       for rung in $(sample 2.1.1:2.2.5 2.2.5:2.3.8); do
         log "${rung%:*}"
