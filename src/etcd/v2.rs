@@ -1,6 +1,7 @@
 //! The v2 API of one member, over HTTP.
 
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use http::{HeaderMap, Method, StatusCode};
 use http_body_util::BodyExt;
@@ -24,6 +25,10 @@ const KEY_NOT_FOUND: u64 = 100;
 const NOT_A_DIRECTORY: u64 = 104;
 /// The number of chunks that are buffered between the connection and the tree parser.
 const CHUNKS: usize = 16;
+/// How often, and at what interval, to ask again for statistics that came back empty. etcd cannot write them as JSON while its
+/// rate of appends is infinite, which it is for up to a second after a single append.
+const STATS_RETRIES: u32 = 30;
+const STATS_RETRY_DELAY: Duration = Duration::from_millis(50);
 
 /// A kind of account in v2 authentication.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -71,7 +76,14 @@ impl Client {
 
     async fn v2_self(&self) -> Result<responses::SelfStats, EtcdError> {
         let request = HttpRequest::get("/v2/stats/self");
-        let response = self.send_v2(&request).await?;
+        let mut response = self.send_v2(&request).await?;
+        for _ in 0..STATS_RETRIES {
+            if !response.body.is_empty() {
+                break;
+            }
+            tokio::time::sleep(STATS_RETRY_DELAY).await;
+            response = self.send_v2(&request).await?;
+        }
         self.read(&request, &response.body, responses::self_stats)
     }
 
@@ -158,6 +170,8 @@ impl Client {
             Err(EtcdError::HttpStatus { endpoint, request, status: 404, .. }) => {
                 return Err(EtcdError::V2NotServed { endpoint, request });
             }
+            // A quorum read is a proposal, and a deposed leader never answers the ones that it has dropped.
+            Err(error) if consistency == Consistency::Linearizable => return Err(error.for_quorum_read()),
             streamed => streamed?,
         };
         let index = header_number(&streamed.headers, "X-Etcd-Index")

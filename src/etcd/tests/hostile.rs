@@ -1,5 +1,7 @@
 //! Tests that slow, endless, broken and non-etcd servers each produce a distinct, clear error within the deadline.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -7,7 +9,7 @@ use tokio::net::TcpStream;
 
 use crate::etcd::testing::{client, serve};
 use crate::etcd::{Client, Consistency, EtcdError};
-use crate::units::Revision;
+use crate::units::{MemberId, Revision};
 
 const SHORT: Duration = Duration::from_millis(300);
 
@@ -139,6 +141,27 @@ async fn silent_server_hits_the_deadline() {
     assert!(matches!(client.status().await.unwrap_err(), EtcdError::Deadline { .. }));
     let error = client.snapshot(&mut tokio::io::sink(), &|_, _| {}).await.unwrap_err();
     assert!(matches!(&error, EtcdError::Deadline { .. }), "{error}");
+    let error = client.v2_tree(Consistency::Linearizable).await.unwrap_err();
+    assert!(error.may_be_an_election(), "{error}");
+}
+
+#[tokio::test]
+async fn empty_statistics_are_requested_again() {
+    let has_answered = Arc::new(AtomicBool::new(false));
+    let port = serve(move |mut stream: TcpStream| {
+        let is_first = !has_answered.swap(true, Ordering::SeqCst);
+        let body = if is_first { "" } else { r#"{"id":"2a","state":"StateFollower","leaderInfo":{"leader":"2b"}}"# };
+        async move {
+            read_head(&mut stream).await;
+            let headers = "X-Etcd-Cluster-Id: 1\r\nX-Raft-Index: 9\r\nX-Raft-Term: 2\r\nConnection: close";
+            let response = format!("HTTP/1.1 200 OK\r\n{headers}\r\nContent-Length: {}\r\n\r\n{body}", body.len());
+            let _ = stream.write_all(response.as_bytes()).await;
+            let _ = stream.shutdown().await;
+        }
+    })
+    .await;
+    let status = client(port, None, Duration::from_secs(5)).v2_status().await.unwrap();
+    assert_eq!(status.member_id, MemberId(0x2a));
 }
 
 #[tokio::test]
