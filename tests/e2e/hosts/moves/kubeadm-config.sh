@@ -5,7 +5,7 @@
 . "$(dirname "$0")/../../../prelude.sh"
 use_support containers moves
 
-api_has_data() { on_host h1 kubectl get configmap kept; }
+api_has_data() { on_host h1 'kubectl get --raw /readyz && kubectl get node h1 && kubectl get configmap kept'; }
 
 start_lab 1 --containers
 lab_install kubernetes 3.5.37 3.6.18
@@ -29,7 +29,9 @@ assert_contains "$OUT" 'quota-backend-bytes = "1000" in kubeadm-config'
 apply_spec
 
 log "kubeadm writes the manifest again"
-on_host h1 "sed -i 's/^    - etcd$/&\n    - --log-level=info/' /etc/kubernetes/manifests/etcd.yaml"
+# The kubelet would take the temporary file of `sed -i` for another manifest.
+on_host h1 "sed 's/^    - etcd$/&\n    - --log-level=info/' /etc/kubernetes/manifests/etcd.yaml >/etc/kubernetes/etcd.new"
+on_host h1 mv /etc/kubernetes/etcd.new /etc/kubernetes/manifests/etcd.yaml
 wait_for 120 "etcd has restarted" on_host h1 "pgrep -f '^etcd.*--log-level'"
 wait_for 180 "the API server reaches etcd" api_has_data
 run_expect 0 on_host h1 "kubeadm upgrade apply \$(kubeadm version -o short) --yes --force --skip-phases=preflight,addon"
