@@ -11,7 +11,8 @@ import_lab loop
 
 # A repair stops a member only once, so this runs the host script itself.
 cd "$REPO/src/runtime/scripts"
-grep ' STOP_CONTAINER = ' ../scripts.rs | grep -o '[^"]*\.sh' | xargs cat lib-common.sh >"$WORK/stop.sh"
+cat lib-common.sh ../../host/{paths,files,programs}.sh >"$WORK/stop.sh"
+grep -e '(container) => ' -e ' STOP_CONTAINER = ' ../scripts.rs | grep -o '[^"]*\.sh' | xargs cat >>"$WORK/stop.sh"
 echo 'main "$@" </dev/null' >>"$WORK/stop.sh"
 
 rounds=5
