@@ -13,10 +13,11 @@ pids() { each_lab_host pod_pid; }
 before=$(pids)
 old=$("$TESTS/fixtures/get" 3.5.37) new=$("$TESTS/fixtures/get" 3.6.18)
 
-# This etcd passes every check, and exits as a member.
+# This etcd passes every check, and exits as a member. The checks run without root, so every account can read the real one.
 mkdir "$WORK/bad"
-cc -O1 -static -DEVERYWHERE=0 -DHANGS=0 '-DWHERE="/var/lib/etcd"' "-DREAL=\"$new/etcd\"" -o "$WORK/bad/etcd" "$TESTS/specs/bad_etcd.c"
-for host in h1 h2 h3; do on_host "$host" "mkdir -p $new && cat >$new/etcd && chmod +x $new/etcd" <"$new/etcd"; done
+real=/opt/real-etcd
+cc -O1 -static -DEVERYWHERE=0 -DHANGS=0 '-DWHERE="/var/lib/etcd"' "-DREAL=\"$real\"" -o "$WORK/bad/etcd" "$TESTS/specs/bad_etcd.c"
+for host in h1 h2 h3; do on_host "$host" "cat >$real && chmod 755 $real" <"$new/etcd"; done
 "$TESTS/fixtures/make-image" "$WORK/bad.tar" "$IMAGE:3.6.18-bad" "$WORK/bad/etcd" "$new"/etcd{ctl,utl}
 "$TESTS/fixtures/make-image" "$WORK/mislabeled.tar" "$IMAGE:3.6.18-mislabeled" "$old"/etcd{,ctl}
 "$TESTS/lab/registry" "$WORK/bad.tar" "$WORK/mislabeled.tar"
@@ -33,6 +34,8 @@ assert_eq "$(pids)" "$before" "processes after the refusals"
 
 log "a member whose image does not come up is rolled back"
 sed -i 's/-mislabeled/-bad/' "$SPEC/cluster.hcl"
+# This etcd cannot do a test restore, because the controller's sandbox does not have the real one.
+declare_in_cluster 'backup { verify = "hash" }'
 run_expect 1 quorate apply -auto-approve
 assert_contains "$OUT$ERR" "this disk does not please me"
 for host in h1 h2 h3; do assert_pod "$host" 3.5.37; done
@@ -40,7 +43,7 @@ lab_at_version 3.5.37
 
 log "a run that is killed while a manifest is moved out resumes"
 "$TESTS/lab/registry" 3.6.18
-sed -i -e 's/-bad/-0/' -e 's/^  rollout {$/&\n    hold_before = "no-return"/' "$SPEC/cluster.hcl"
+sed -i -e 's/-bad/-0/' -e '/verify = "hash"/d' -e 's/^  rollout {$/&\n    hold_before = "no-return"/' "$SPEC/cluster.hcl"
 in_background apply -auto-approve
 journal_reaches "$RUN" 1 "$(entry_of intent stop)"
 is_parked() { for host in h1 h2 h3; do on_host "$host" test -e "$PARKED" && return; done; }
