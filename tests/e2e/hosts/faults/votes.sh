@@ -13,7 +13,8 @@ etcdctl() { etcdctl_at "${ENDPOINTS:-10.77.0.11:2379}" "$@"; }
 on_all() { ENDPOINTS=10.77.0.11:2379,10.77.0.12:2379,10.77.0.13:2379 etcdctl "$@"; }
 lead() { on_all move-leader "$(etcdctl member list | sed -n "s/, started, $1,.*//p")" >/dev/null; }
 started_at() { on_host "$1" systemctl show -p ActiveEnterTimestampMonotonic --value etcd.service; }
-put_large_value() { etcdctl put large "$(printf '%9000s' x)" >/dev/null; }
+# The client runs on the leader's host, so that its own packets arrive.
+put_large_value() { on_host h1 "etcdctl --endpoints=10.77.0.11:2379 put large '$(printf '%9000s' x)'" >/dev/null; }
 drop_large_packets() {
   "${IN_NET[@]}" nft -f - <<RULES
 table bridge mtu {
@@ -50,12 +51,12 @@ run_expect 1 quorate prepare-stop h2
 wait_for 90 "all are healthy" on_all endpoint health
 run_expect 0 quorate status
 
-log "from their next start on, h2 and h3 reach each other only through a proxy that is down"
+log "from their next start on, h2 and h3 have no route to each other"
 lead h1
-for host in h2 h3; do
-  on_host "$host" 'mkdir -p /etc/systemd/system/etcd.service.d &&
-    printf "[Service]\nEnvironment=HTTP_PROXY=http://127.0.0.1:9 NO_PROXY=10.77.0.11\n" >/etc/systemd/system/etcd.service.d/proxy.conf &&
-    systemctl daemon-reload'
+for pair in h2:10.77.0.13 h3:10.77.0.12; do
+  on_host "${pair%:*}" "mkdir -p /etc/systemd/system/etcd.service.d &&
+    printf '[Service]\nExecStartPre=ip route replace unreachable ${pair#*:}\n' >/etc/systemd/system/etcd.service.d/route.conf &&
+    systemctl daemon-reload"
 done
 before=$(started_at h1)
 run_expect 1 quorate restart -auto-approve
