@@ -3,10 +3,15 @@
 # root of a volume. Its pods are not root, and are evicted in the middle of a run.
 # suite: sampled
 . "$(dirname "$0")/../../../prelude.sh"
-use_support containers statefulset charts
+use_support containers statefulset charts link
 
 NODES=3 VOLUME_TYPE=local
 pods_with() { kubectl get pods -l app=wide -o json | jq -r ".items[] | select($1).metadata.name"; }
+# Asks for an eviction, as a drain or an autoscaler does.
+evict() {
+  jq -n --arg pod "$1" '{apiVersion: "policy/v1", kind: "Eviction", metadata: {name: $pod}}' |
+    on_host h1 "kubectl create --raw /api/v1/namespaces/$NAMESPACE/pods/$1/eviction -f -"
+}
 set_domain() { kubectl patch statefulset wide -p "{\"spec\": {\"template\": {\"metadata\": {\"annotations\": {\"example.org/domain\": \"$1\"}}}}}"; }
 
 "$TESTS/fixtures/release-dir" "$RELEASES" 3.5.37 3.6.18
@@ -34,17 +39,19 @@ run_expect 0 quorate apply -replace=wide-1 -auto-approve
 assert_settled 3 3.5.37
 
 log "an evicted pod that a run has stopped stays stopped"
+add_holding_hook
 declare_version 3.6.18
-kill_at "$(entry_of outcome stop)" 0 apply
+hold_at_stop
+in_background apply -auto-approve
+await_stop
 assert_eq "$(pods_with '.metadata.annotations["karpenter.sh/do-not-disrupt"] == "true"' | wc -l)" 3 "pods that autoscalers leave alone"
-stopped=$(pods_with '.spec.containers[0].image | test("stopped")')
-uid=$(pod_uids "$stopped")
-kubectl delete pod "$stopped" --wait=false
+uid=$(pod_uids "$STOPPED")
+evict "$STOPPED"
 sleep 10
-assert_eq "$(pod_uids "$stopped")" "$uid" "the stopped pod"
+assert_eq "$(pod_uids "$STOPPED")" "$uid" "the stopped pod"
+release_hold
 
 log "an evicted pod that the run has not reached keeps its version"
-in_background apply -auto-approve
 journal_reaches "$RUN" 2 "$(entry_of intent swap-binary)"
 kill "$RUN"
 wait "$RUN" || true
@@ -52,6 +59,16 @@ last=$(pods_with '.spec.containers[0].image | test("3.5.37")')
 kubectl delete pod "$last"
 wait_for 60 "$last is back" version_of_pod "$last"
 assert_eq "$(version_of_pod "$last")" 3.5.37 "the version of the evicted pod"
+
+log "a stopped pod that is deleted by hand comes back, and its data is not copied while it runs"
+hold_at_stop
+in_background apply -auto-approve
+await_stop
+kubectl delete pod "$STOPPED" --wait=false
+wait_for 60 "$STOPPED is back" version_of_pod "$STOPPED"
+release_hold
+run_ended 1
+assert_contains "$(<"$WORK/run")" "copy the data directory: in use"
 run_expect 0 quorate apply -auto-approve
 assert_settled 3 3.6.18
 stop_writer load
