@@ -69,12 +69,23 @@ allow_changes() { kubectl create rolebinding quorate-changes --role=quorate-chan
 # create_statefulset NAME SCHEME [JQ_FILTER]: starts three members of $VERSION. The filter changes the StatefulSet, and may use
 # `pod` and `etcd` for the paths of the pods' spec and container.
 create_statefulset() {
+  local version=${VERSION:-3.5.37} replicas number
   SET=$1 SCHEME=$2 SET_TLS=() SET_LOGIN=()
   [[ $SCHEME == http ]] || create_certificates
   create_volumes data
-  jq -n --arg namespace "$NAMESPACE" --arg name "$1" --arg scheme "$2" --arg version "${VERSION:-3.5.37}" -f "$TESTS/support/statefulset.jq" |
+  jq -n --arg namespace "$NAMESPACE" --arg name "$1" --arg scheme "$2" --arg version "$version" -f "$TESTS/support/statefulset.jq" |
     jq "def pod: .spec.template.spec; def etcd: pod.containers[0]; .items[0] |= (${3:-.}) | .items |= reverse" | kubectl apply -f -
-  wait_for 180 "the pods of $1 are ready" has_ready_pods "$1" "$(set_field .spec.replicas)"
+  replicas=$(set_field .spec.replicas)
+  wait_for 180 "the pods of $1 are ready" has_ready_pods "$1" "$replicas"
+  # A new cluster is ready some seconds before it has decided its version, and a test starts from a settled cluster.
+  for ((number = 0; number < replicas; number++)); do
+    wait_for 30 "$1-$number knows the cluster version" has_cluster_version "$1-$number" "${version%.*}.0"
+  done
+}
+
+# has_cluster_version POD VERSION
+has_cluster_version() {
+  "${WITH_POD_NAMES[@]}" curl -fsS -m 2 "${SET_TLS[@]}" "$(pod_url "$1")/version" | jq -e --arg version "$2" '.etcdcluster == $version'
 }
 
 # create_volumes CLAIM: gives five pods of $SET a file system each, at /volumes/POD of the nodes in turn. Like a new disk, it belongs

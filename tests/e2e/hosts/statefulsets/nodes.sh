@@ -7,7 +7,6 @@ use_support containers statefulset charts link
 
 NODES=3 VOLUME_TYPE=local
 pods_with() { kubectl get pods -l app=wide -o json | jq -r ".items[] | select($1).metadata.name"; }
-knows_cluster_version() { "${WITH_POD_NAMES[@]}" curl -fsS -m 2 "$(pod_url "$1")/version" | jq -e '.etcdcluster == "3.5.0"'; }
 # Asks for an eviction, as a drain or an autoscaler does.
 evict() {
   jq -n --arg pod "$1" '{apiVersion: "policy/v1", kind: "Eviction", metadata: {name: $pod}}' |
@@ -26,7 +25,6 @@ create_statefulset wide http ".spec.template.metadata.annotations[\"example.org/
   | pod.securityContext = {runAsUser: 1001, fsGroup: 1001}
   | pod.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution = [
       {labelSelector: .spec.selector, topologyKey: "kubernetes.io/hostname"}]'
-for pod in wide-{0,1,2}; do wait_for 20 "$pod knows the cluster version" knows_cluster_version "$pod"; done
 import_statefulset wide
 write_to_pods start_writer load
 
