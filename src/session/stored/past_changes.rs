@@ -121,13 +121,16 @@ fn change_record(run: &str, plan: &Plan, lines: &[Line]) -> Option<LastRun> {
         changed.iter().filter_map(|action| Some((action.member.clone(), action.binary.old_sha256?))).collect_map();
     let from = changed.iter().map(|action| &action.from);
     let from = if plan.kind().downgrades() { from.max() } else { from.min() };
-    Some(LastRun {
-        run: run.to_owned(),
-        from: from?.clone(),
-        to: plan.summary.to.clone(),
-        binaries,
-        backup: lines.iter().rev().find_map(backup),
-    })
+    let from = from?.clone();
+    // A resumed run may back up a member that has the new version already. The old version cannot restore that.
+    let is_of_old_version = backed_up_version(plan).is_none_or(|version| version.minor() == from.minor());
+    let backup = lines.iter().rev().find_map(backup).filter(|_| is_of_old_version);
+    Some(LastRun { run: run.to_owned(), from, to: plan.summary.to.clone(), binaries, backup })
+}
+
+/// Returns the version of the member that the plan takes its backup from.
+fn backed_up_version(plan: &Plan) -> Option<&Version> {
+    plan.basis.members.get(&plan.backup_member()?)?.server_version.as_ref()
 }
 
 fn backup(line: &Line) -> Option<BackupTaken> {

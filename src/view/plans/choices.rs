@@ -100,8 +100,7 @@ fn lost(set: &PointSet) -> String {
 fn write_restore(page: &mut Page, choices: &Choices, again: &dyn Fn(&[&str]) -> Again) {
     match &choices.restore {
         Some(backup) => {
-            let before = format!("restore the last backup taken before all members ran {}", choices.from);
-            head(page, "2", Tone::Good, &before);
+            head(page, "2", Tone::Good, &format!("restore the last backup of {}", choices.to.minor()));
             let revision = backup.revision.map(|at| format!(", revision {}", grouped(at.0))).unwrap_or_default();
             row(page, "loses", format!("every write since {}{revision}", backup.taken_at));
             row(page, "stops", "all members at once, for a few seconds; the cluster gets a new ID");

@@ -40,7 +40,7 @@ fn a_backup_that_is_kept_is_named() {
     let refused = far.result().unwrap_err().remove(0);
     assert!(refused.fix.contains("`quorate restore 20260102T030000Z-aaaaaaaa` to return to the data"), "{refused:?}");
     let choices = rollback_of(completed("3.1.20", "3.2.32")).to("3.1.20").backed_up_on("3.1.20").choices();
-    assert!(choices.contains("restore the last backup taken before all members ran 3.2.32"), "{choices}");
+    assert!(choices.contains("restore the last backup of 3.1"), "{choices}");
 }
 
 #[test]
