@@ -124,7 +124,7 @@ fn change_record(run: &str, plan: &Plan, lines: &[Line]) -> Option<LastRun> {
     let from = from?.clone();
     // A resumed run may back up a member that has the new version already. The old version cannot restore that.
     let is_of_old_version = backed_up_version(plan).is_none_or(|version| version.minor() == from.minor());
-    let backup = lines.iter().rev().find_map(backup).filter(|_| is_of_old_version);
+    let backup = if is_of_old_version { lines.iter().rev().find_map(backup) } else { None };
     Some(LastRun { run: run.to_owned(), from, to: plan.summary.to.clone(), binaries, backup })
 }
 
