@@ -53,9 +53,14 @@ skip_for_now() {
 }
 
 # Ends the script here, unless tests/run --full has it in its sample.
-rest_only_in_full_suite() { [[ -n ${QUORATE_TEST_FULL:-} ]] || exit 0; }
+rest_only_in_full_suite() { [[ -n ${QUORATE_TEST_FULL:-} ]] || end_after_first_part --full; }
 # The same for a part that repeats the script on another version.
-rest_only_in_exhaustive_suite() { [[ -n ${QUORATE_TEST_EXHAUSTIVE:-} ]] || exit 0; }
+rest_only_in_exhaustive_suite() { [[ -n ${QUORATE_TEST_EXHAUSTIVE:-} ]] || end_after_first_part --exhaustive; }
+# tests/run looks for this line, and marks the script's result.
+end_after_first_part() {
+  echo "FIRST-PART-ONLY: tests/run $1 runs the rest"
+  exit 0
+}
 
 # sample WORD...: prints the one that QUORATE_TEST_SEED chooses, or all of them in the exhaustive suite.
 sample() { sample_every $# "$@"; }

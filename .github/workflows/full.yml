@@ -38,4 +38,4 @@ jobs:
       # Each run takes the next sample, so four in a row run every sampled script.
       - run: >-
           sudo env "PATH=$PATH" "RUSTUP_HOME=$HOME/.rustup" CI=true "QUORATE_TEST_SEED=$GITHUB_RUN_NUMBER"
-          tests/run --full
+          tests/run --full --fail-flaky

@@ -23,7 +23,7 @@ jobs:
       # Each run takes a hundred seeds that no earlier one has had.
       - run: >-
           sudo env "PATH=$PATH" "RUSTUP_HOME=$HOME/.rustup" CI=true "QUORATE_TEST_SEED=$((GITHUB_RUN_NUMBER * 100))"
-          "QUORATE_WALKS_OUT=$PWD/failed-walks" tests/run --exhaustive walks/random
+          "QUORATE_WALKS_OUT=$PWD/failed-walks" tests/run --exhaustive --fail-flaky walks/random
       - if: failure()
         run: sudo chmod -R a+rX failed-walks
       - if: failure()

@@ -28,4 +28,6 @@ run_expect 0 cargo package --locked --no-verify --allow-dirty --target-dir "$tar
 mkdir "$WORK/crate"
 tar -C "$WORK/crate" --strip-components=1 -xzf "$target/package/quorate-$("$QUORATE" -version | cut -d' ' -f2).crate"
 install_and_check --path "$WORK/crate"
-[[ -z ${QUORATE_TEST_EXHAUSTIVE:-} ]] || install_and_check --git "file://$REPO" --rev "$(git rev-parse HEAD)" quorate
+
+rest_only_in_exhaustive_suite
+install_and_check --git "file://$REPO" --rev "$(git rev-parse HEAD)" quorate
