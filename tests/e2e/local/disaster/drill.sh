@@ -88,8 +88,11 @@ wait_for 20 "the old member serves" at prod responds m1
 run_expect 2 quorate status
 assert_contains "$OUT" "has forked"
 
-log "a store that a released version has written"
-tar -C "$WORK" -xzf "$TESTS/compat/bb56b655/identity/state.tar.gz"
-STORE=$WORK/.quorate/backups declare_cluster released test
-run_expect 0 quorate restore -as-copy -auto-approve -to-time=latest "-age-key=$TESTS/compat/ed257fed/identity.txt"
-assert_eq "$(m1 get --prefix /in- --print-value-only | xargs)" "1 2" "the keys of its base and its log"
+for release in bb56b655 82c32f8b; do
+  log "a store that $release has written"
+  mkdir "$WORK/state-$release"
+  tar -C "$WORK/state-$release" -xzf "$TESTS/compat/$release/identity/state.tar.gz"
+  STORE=$WORK/state-$release/.quorate/backups declare_cluster "released-$release" test
+  run_expect 0 quorate restore -as-copy -auto-approve -to-time=latest "-age-key=$TESTS/compat/ed257fed/identity.txt"
+  assert_eq "$(m1 get --prefix /in- --print-value-only | xargs)" "1 2" "the keys of its base and its log"
+done

@@ -78,15 +78,21 @@ encrypts_while_migrating() {
   set_backup
 }
 
-opens_a_released_bucket() {
-  local fixtures=$TESTS/compat/ed257fed key run
+opens_released_buckets() {
+  opens_bucket_of ed257fed
+  opens_bucket_of 82c32f8b
+}
+
+opens_bucket_of() { # COMMIT
+  local fixtures=$TESTS/compat/$1 bucket=released-$1 key run
+  rm -rf "$WORK/objects"
   mkdir "$WORK/objects"
   tar -C "$WORK/objects" -xzf "$fixtures/bucket.tar.gz"
-  s3 released -X PUT
+  s3 "$bucket" -X PUT
   find "$WORK/objects" -type f -printf '%P\n' | while read -r key; do
-    s3 "released/$key" -X PUT --data-binary "@$WORK/objects/$key"
+    s3 "$bucket/$key" -X PUT --data-binary "@$WORK/objects/$key"
   done
-  S3_BUCKET=released use_s3_state
+  S3_BUCKET=$bucket use_s3_state
   run_expect 0 quorate runs -json
   assert_eq "$(json "$WORK/OUT" '[.runs[].kind] | sort | join(" ")')" "create membership recover" "the runs"
   for run in "$WORK"/objects/team/runs/*/; do
@@ -154,7 +160,7 @@ MOCK
 
 start_s3
 use_process_spec records 'release = "3.5.37"'
-for scenario in migrates_a_released_state finds_damage_and_prunes encrypts_while_migrating opens_a_released_bucket \
+for scenario in migrates_a_released_state finds_damage_and_prunes encrypts_while_migrating opens_released_buckets \
   refuses_a_store_that_ignores_conditions explains_access_problems uses_an_instance_role; do
   log "$scenario"
   "$scenario"
